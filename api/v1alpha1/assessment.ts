@@ -21,6 +21,10 @@ export const Finding = z.strictObject({
   kind: z.enum(FINDING_KINDS),
   /** One clause for people, without a final period. */
   message: z.string(),
+  /** The error that Ichor got. It is shown on request. */
+  detail: z.string().optional(),
+  /** The kind of the finding that explains this one. Only that one gets a notice. */
+  causedBy: z.enum(FINDING_KINDS).optional(),
   targets: z.array(z.enum(TARGETS)).optional(),
   nodes: z.array(z.string()).optional(),
   operation: z.string().optional(),

@@ -37,7 +37,10 @@ export function clusterMessage(cluster: ClusterOverview): Cluster {
   return create(ClusterSchema, {
     ...cluster,
     drift: [...cluster.drift],
-    findings: cluster.findings.map(({ kind, message }) => ({ kind, message })),
+    findings: cluster.findings.map(({ kind, message, detail = '', causedBy = '', operation = '' }) => ({
+      ...{ kind, message, detail, causedBy, operation },
+    })),
+    choices: (cluster.next?.choices ?? []).map(({ label, ...step }) => ({ label, step })),
     checkedAt: timestampOf(cluster.checkedAt),
     nextRunAt: timestampOf(cluster.nextRunAt),
     materials: cluster.materials.map((each) => ({

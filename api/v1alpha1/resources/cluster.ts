@@ -109,6 +109,9 @@ export const TalosClusterStatus = z.object({
       z.object({
         kind: z.enum(FINDING_KINDS).describe('The kind of problem.'),
         message: z.string().describe('What is wrong.'),
+        detail: z.string().optional().describe('The error that Ichor got.'),
+        causedBy: z.enum(FINDING_KINDS).optional().describe('The kind of the finding that explains this one.'),
+        operation: z.string().optional().describe('The TalosOperation that it is about.'),
       }),
     )
     .optional()
@@ -119,6 +122,16 @@ export const TalosClusterStatus = z.object({
     .object({
       description: z.string().describe('What to do.'),
       commands: z.array(z.string()).describe('Complete ichor and kubectl commands, any one of which does it.'),
+      choices: z
+        .array(
+          z.object({
+            label: z.string().describe('The situation in which this choice is right.'),
+            description: z.string().describe('What to do then.'),
+            commands: z.array(z.string()).describe('Commands, any one of which does it.'),
+          }),
+        )
+        .optional()
+        .describe('Steps that exclude each other, when only a person can tell which is right. None is the default.'),
     })
     .optional()
     .describe('The next step, while there is a finding.'),

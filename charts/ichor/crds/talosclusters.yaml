@@ -318,6 +318,25 @@ spec:
                       message:
                         description: What is wrong.
                         type: string
+                      detail:
+                        description: The error that Ichor got.
+                        type: string
+                      causedBy:
+                        description: The kind of the finding that explains this one.
+                        type: string
+                        enum:
+                          - Exposed
+                          - StoreOutdated
+                          - Blocked
+                          - Unfinished
+                          - Drift
+                          - Unconfirmed
+                          - RebootRequired
+                          - NotReady
+                          - Unreadable
+                      operation:
+                        description: The TalosOperation that it is about.
+                        type: string
                 next:
                   description: The next step, while there is a finding.
                   type: object
@@ -333,6 +352,27 @@ spec:
                       type: array
                       items:
                         type: string
+                    choices:
+                      description: Steps that exclude each other, when only a person can tell which is right. None is the default.
+                      type: array
+                      items:
+                        type: object
+                        required:
+                          - label
+                          - description
+                          - commands
+                        properties:
+                          label:
+                            description: The situation in which this choice is right.
+                            type: string
+                          description:
+                            description: What to do then.
+                            type: string
+                          commands:
+                            description: Commands, any one of which does it.
+                            type: array
+                            items:
+                              type: string
                 conditions:
                   description: "`Ready`, `Healthy`, `Drifted`, `CertificatesExpiring`, `BundleBackupStale`, `BundleSecretStale`, `EtcdDataEncryptionUpToDate` and `SecretsExposed`."
                   type: array

@@ -1,5 +1,5 @@
 import type { Finding, Remedy, TalosOperation } from '../../../api/v1alpha1/index.ts';
-import type { PolicyClusterStatus } from '../../../api/v1alpha1/resources/index.ts';
+import type { PolicyClusterStatus, TalosClusterStatus } from '../../../api/v1alpha1/resources/index.ts';
 import type { ClusterStore } from '../../store/index.ts';
 import type { KubernetesStore } from '../../store/kubernetes/index.ts';
 import type { CredentialFiles } from '../handoff/credential-files.ts';
@@ -66,8 +66,8 @@ export interface ClusterOverview {
   readonly checkedAt: string | undefined;
   readonly drift: readonly string[];
   /** The cluster's assessment. */
-  readonly findings: readonly Pick<Finding, 'kind' | 'message'>[];
-  readonly next: { readonly description: string; readonly commands: string[] } | undefined;
+  readonly findings: readonly Pick<Finding, 'kind' | 'message' | 'detail' | 'causedBy' | 'operation'>[];
+  readonly next: TalosClusterStatus['next'];
   readonly problem: string;
   readonly backupStale: boolean;
   readonly nextRunAt?: string | undefined;

@@ -1,11 +1,13 @@
 import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
-import type {
-  OperationResource,
-  ResourceCondition,
-  RotationPolicy,
-  TalosCluster,
-  TalosMachine,
+import {
+  believedStatus,
+  type OperationResource,
+  type ResourceCondition,
+  type RotationPolicy,
+  type TalosCluster,
+  type TalosMachine,
 } from '../../../api/v1alpha1/resources/index.ts';
+import type { Clock } from '../../../pkg/clock/index.ts';
 import { changesIn, mergeChanges } from '../../rotation/history/changes.ts';
 import { StoreError } from '../../store/index.ts';
 import {
@@ -35,6 +37,7 @@ export interface KubernetesFleetOptions {
   /** The namespaces that the caches cover. All if absent. */
   readonly namespaces?: readonly string[] | undefined;
   readonly management: Pick<Management, 'client'>;
+  readonly clock: Pick<Clock, 'now'>;
   readonly clusters: Cache<TalosCluster>;
   readonly machines: Cache<TalosMachine>;
   readonly operations: Cache<OperationResource>;
@@ -43,7 +46,7 @@ export interface KubernetesFleetOptions {
 
 /** The registered clusters. Views come from the controller's caches, so they cost the API server and the nodes nothing. */
 export function createKubernetesFleet(options: KubernetesFleetOptions): Fleet {
-  const { clusters, machines, operations, policies } = options;
+  const { clusters, machines, operations, policies, clock } = options;
   const synced = Promise.all([clusters.synced, machines.synced, operations.synced]);
   const parsed = new WeakMap<OperationResource, TalosOperation[]>();
 
@@ -64,7 +67,7 @@ export function createKubernetesFleet(options: KubernetesFleetOptions): Fleet {
       return clusters
         .list()
         .filter(({ metadata }) => namespace === '' || metadata.namespace === namespace)
-        .map((cluster) => overviewOf(cluster, operationsOf(cluster.metadata), findings))
+        .map((cluster) => overviewOf(cluster, operationsOf(cluster.metadata), findings, clock.now()))
         .sort(byName);
     },
     async policies(namespace) {
@@ -90,7 +93,7 @@ function findCluster(clusters: Cache<TalosCluster>, { namespace, name }: ObjectN
 }
 
 function openCluster(
-  { management, clusters, machines, policies }: KubernetesFleetOptions,
+  { management, clusters, machines, policies, clock }: KubernetesFleetOptions,
   resource: TalosCluster,
   operations: () => TalosOperation[],
 ): FleetCluster {
@@ -105,7 +108,12 @@ function openCluster(
     selection: clusterSelection({ namespace, name }),
     commandsFor: (operation, remedy) => controllerCommands({ namespace, name }, operation, remedy),
     overview: async () =>
-      overviewOf(findCluster(clusters, resource.metadata), operations(), findingsByCluster(policies.list())),
+      overviewOf(
+        findCluster(clusters, resource.metadata),
+        operations(),
+        findingsByCluster(policies.list()),
+        clock.now(),
+      ),
     staleCopies: async () => [COPIES_ELSEWHERE],
     nodes: async () =>
       machines
@@ -155,12 +163,17 @@ function parseIfValid(resource: OperationResource): TalosOperation[] {
 }
 
 function overviewOf(
-  { metadata: { namespace, name }, status }: TalosCluster,
+  cluster: TalosCluster,
   operations: readonly TalosOperation[],
   byPolicies: Map<string, PolicyFindings>,
+  now: number,
 ): ClusterOverview {
-  const holding = (wanted: string) =>
-    (status?.conditions ?? []).filter((each) => each.type === wanted && each.status === 'True');
+  const {
+    metadata: { namespace, name },
+    status,
+  } = cluster;
+  const { findings = [], next, conditions } = believedStatus(cluster, now);
+  const holding = (wanted: string) => conditions.filter((each) => each.type === wanted && each.status === 'True');
   const cas = (status?.certificates ?? []).map((ca) => ({
     target: ca.name,
     fingerprint: ca.fingerprint,
@@ -173,11 +186,11 @@ function overviewOf(
     materials: cas.length === 0 ? [] : [...cas, ...undatedMaterials(mergeChanges(operations.flatMap(changesIn)))],
     // The status of an earlier release has no assessment, and must not pass for a healthy one.
     checkedAt: status?.findings && status.observedAt,
-    findings: status?.findings ?? [],
-    next: status?.next,
+    findings,
+    next,
     drift: holding('Drifted').map(({ message }) => message),
-    // The active operation is shown separately, and is no fault.
-    problem: problemIn(status?.conditions.filter((each) => !isRotating(each))),
+    // The active operation is shown separately, and a stale status is a finding.
+    problem: problemIn(conditions.filter((each) => !isRotating(each) && each.reason !== 'StatusStale')),
     backupStale: holding('BundleBackupStale').length > 0,
     activeOperation: activeOperationOf(operations),
     ...(byPolicies.get(`${namespace}/${name}`) ?? { pendingApprovals: [], policyProblems: [] }),

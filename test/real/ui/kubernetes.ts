@@ -98,6 +98,7 @@ export async function serveObjects(
   const fleet = createKubernetesFleet({
     namespaces: namespace === undefined ? undefined : [namespace],
     management,
+    clock: shared.clock,
     clusters: startInformer(TALOS_CLUSTER, shared),
     machines: startInformer(TALOS_MACHINE, shared),
     operations: startInformer(TALOS_OPERATION, shared),

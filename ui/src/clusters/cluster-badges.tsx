@@ -1,9 +1,12 @@
-import type { ReactNode } from 'react';
+import { timestampMs } from '@bufbuild/protobuf/wkt';
+import { type ReactNode, useEffect, useState } from 'react';
 import type { Cluster } from '../../../proto/generated/ichor/v1/cluster_pb.ts';
 import { Badge, StateBadge } from '../components/feedback.tsx';
+import { dateTime, span } from '../format.ts';
 import { findingsOf } from './findings.ts';
 
-export function ClusterBadges({ cluster }: { cluster: Cluster }): ReactNode {
+/** `isOffline`: the page has lost the server, so it cannot vouch for the cluster. */
+export function ClusterBadges({ cluster, isOffline }: { cluster: Cluster; isOffline: boolean }): ReactNode {
   const findings = findingsOf(cluster, Date.now());
   const { activeOperation, pairRole } = cluster;
   return (
@@ -11,7 +14,11 @@ export function ClusterBadges({ cluster }: { cluster: Cluster }): ReactNode {
       {activeOperation !== undefined && <StateBadge state={activeOperation.state} />}
       {activeOperation === undefined &&
         findings.length === 0 &&
-        (cluster.checkedAt ? <Badge tone="success">In sync</Badge> : <Badge tone="neutral">Not checked yet</Badge>)}
+        (cluster.checkedAt && !isOffline ? (
+          <Badge tone="success">In sync</Badge>
+        ) : (
+          <Badge tone="neutral">{isOffline ? 'Unknown' : 'Not checked yet'}</Badge>
+        ))}
       {pairRole !== '' && (
         <Badge tone="info" icon="server">
           Pair: {pairRole === 'Unknown' ? 'role unknown' : pairRole}
@@ -24,4 +31,15 @@ export function ClusterBadges({ cluster }: { cluster: Cluster }): ReactNode {
       ))}
     </div>
   );
+}
+
+/** When the nodes were last read. It ages without an update from the server. */
+export function LastCheck({ cluster: { checkedAt } }: { cluster: Cluster }): ReactNode {
+  const [, setTicks] = useState(0);
+  useEffect(() => {
+    const timer = window.setInterval(() => setTicks((ticks) => ticks + 1), 5_000);
+    return () => clearInterval(timer);
+  }, []);
+  if (checkedAt === undefined) return null;
+  return <span title={dateTime(checkedAt)}>Last checked {span(Date.now() - timestampMs(checkedAt))} ago</span>;
 }

@@ -5,8 +5,7 @@ import type { Operation } from '../../../proto/generated/ichor/v1/operation_pb.t
 import { api, type ClusterRef } from '../api/client.ts';
 import { useStream } from '../api/hooks.ts';
 import { usePermissions } from '../api/permissions.ts';
-import { Remedies } from '../components/command.tsx';
-import { Lines, Notice, StateBadge } from '../components/feedback.tsx';
+import { Badge, Notice, StateBadge } from '../components/feedback.tsx';
 import { Card, Empty, Page } from '../components/layout.tsx';
 import { Loaded } from '../components/loaded.tsx';
 import { Paged } from '../components/paged.tsx';
@@ -15,8 +14,9 @@ import { Approval } from '../policies/approval.tsx';
 import { operationPath } from '../routes.ts';
 import { StartButton } from '../start/start-dialog.tsx';
 import { targetList } from '../targets.ts';
-import { ClusterBadges } from './cluster-badges.tsx';
-import { assessed, isInvalid } from './findings.ts';
+import { Assessment } from './assessment.tsx';
+import { ClusterBadges, LastCheck } from './cluster-badges.tsx';
+import { isInvalid } from './findings.ts';
 import { Nodes } from './nodes.tsx';
 import { Timeline } from './timeline.tsx';
 
@@ -47,8 +47,13 @@ export function ClusterPage({ target }: { target: ClusterRef }): ReactNode {
     <Page
       title={target.cluster}
       parents={[{ title: 'Clusters', href: '/' }]}
-      badges={cluster && <ClusterBadges cluster={cluster} />}
-      subtitle={target.namespace && `Namespace ${target.namespace}`}
+      badges={cluster && <ClusterBadges cluster={cluster} isOffline={remote.error !== undefined} />}
+      subtitle={
+        <>
+          {target.namespace && `Namespace ${target.namespace}. `}
+          {cluster && <LastCheck cluster={cluster} />}
+        </>
+      }
       actions={cluster && action}
     >
       <Loaded remote={remote}>
@@ -70,7 +75,7 @@ export function ClusterPage({ target }: { target: ClusterRef }): ReactNode {
                 <Operations operations={data.operations} mayRotate={mayRotate} />
               </Card>
               <Card title="Nodes">
-                <Nodes nodes={data.nodes} clusterProblem={data.cluster.problem} />
+                <Nodes nodes={data.nodes} cluster={data.cluster} />
               </Card>
             </>
           )
@@ -80,27 +85,10 @@ export function ClusterPage({ target }: { target: ClusterRef }): ReactNode {
   );
 }
 
-const MOST_LINES = 10;
-
 function Notices({ cluster, target }: { cluster: Cluster; target: ClusterRef }): ReactNode {
   return (
     <>
-      {cluster.problem !== '' && (
-        <Notice tone="danger" title="The cluster is not ready">
-          <p>{cluster.problem}</p>
-        </Notice>
-      )}
-      {assessed(cluster).map(({ tone, title, messages }) => (
-        <Notice key={title} tone={tone} title={title}>
-          <Lines lines={messages.slice(0, MOST_LINES)} />
-          {messages.length > MOST_LINES && <p className="muted">and {messages.length - MOST_LINES} more</p>}
-        </Notice>
-      ))}
-      {cluster.next !== undefined && (
-        <Notice tone="info" title="Next step">
-          <Remedies remedies={[cluster.next]} />
-        </Notice>
-      )}
+      <Assessment cluster={cluster} target={target} />
       {cluster.backupStale && (
         <Notice tone="warning" title="The backup of the secrets bundle is out of date">
           <p>
@@ -161,7 +149,14 @@ function Operations({
                 <td className="wide">{targetList(operation)}</td>
                 <td className="wide">{dateTime(operation.createdAt)}</td>
                 <td>
-                  <StateBadge state={operation.state} />
+                  <div className="row">
+                    <StateBadge state={operation.state} />
+                    {operation.compromised && (
+                      <Badge tone={operation.state === 'Refused' ? 'danger' : 'neutral'} icon="warning">
+                        Leak response
+                      </Badge>
+                    )}
+                  </div>
                 </td>
               </tr>
             ))}

@@ -8,7 +8,7 @@ import { LoadedList, useNamespace } from '../components/namespace-field.tsx';
 import { Paged } from '../components/paged.tsx';
 import { dateTime, words } from '../format.ts';
 import { clusterPath, operationPath } from '../routes.ts';
-import { ClusterBadges } from './cluster-badges.tsx';
+import { ClusterBadges, LastCheck } from './cluster-badges.tsx';
 import { clusterLists } from './cluster-lists.ts';
 import { EXPIRY_WARNING_DAYS, expiryTone, needsAttention } from './findings.ts';
 import { Timeline } from './timeline.tsx';
@@ -30,13 +30,23 @@ export function ClustersPage({ hasNamespaces }: { hasNamespaces: boolean }): Rea
   return (
     <Page title="Clusters" subtitle="The age and expiry of every secret" actions={hasNamespaces && filters}>
       <LoadedList remote={remote} namespace={namespace} label="clusters">
-        {(clusters) => <Fleet clusters={clusters} filter={filter.trim().toLowerCase()} />}
+        {(clusters) => (
+          <Fleet clusters={clusters} filter={filter.trim().toLowerCase()} isOffline={remote.error !== undefined} />
+        )}
       </LoadedList>
     </Page>
   );
 }
 
-function Fleet({ clusters, filter }: { clusters: readonly Cluster[]; filter: string }): ReactNode {
+function Fleet({
+  clusters,
+  filter,
+  isOffline,
+}: {
+  clusters: readonly Cluster[];
+  filter: string;
+  isOffline: boolean;
+}): ReactNode {
   if (clusters.length === 0)
     return (
       <Empty title="No clusters">
@@ -67,7 +77,12 @@ function Fleet({ clusters, filter }: { clusters: readonly Cluster[]; filter: str
       <Paged key={filter} items={matching} size={10} label="clusters">
         {(page) =>
           page.map((cluster) => (
-            <ClusterCard key={`${cluster.namespace}/${cluster.name}`} cluster={cluster} peers={page} />
+            <ClusterCard
+              key={`${cluster.namespace}/${cluster.name}`}
+              cluster={cluster}
+              peers={page}
+              isOffline={isOffline}
+            />
           ))
         }
       </Paged>
@@ -75,7 +90,15 @@ function Fleet({ clusters, filter }: { clusters: readonly Cluster[]; filter: str
   );
 }
 
-function ClusterCard({ cluster, peers }: { cluster: Cluster; peers: readonly Cluster[] }): ReactNode {
+function ClusterCard({
+  cluster,
+  peers,
+  isOffline,
+}: {
+  cluster: Cluster;
+  peers: readonly Cluster[];
+  isOffline: boolean;
+}): ReactNode {
   const { namespace, name, activeOperation, nextRunAt } = cluster;
   const target = { namespace, cluster: name };
   return (
@@ -87,13 +110,18 @@ function ClusterCard({ cluster, peers }: { cluster: Cluster; peers: readonly Clu
           </h2>
           <p className="muted">{namespace || 'Cluster directory'}</p>
         </div>
-        <ClusterBadges cluster={cluster} />
+        <ClusterBadges cluster={cluster} isOffline={isOffline} />
         {activeOperation !== undefined && (
           <Link href={operationPath({ ...target, name: activeOperation.name })}>
             View rotation: {words(activeOperation.stage)}
           </Link>
         )}
-        <p className="muted">{nextRunAt === undefined ? 'No scheduled run' : `Next run: ${dateTime(nextRunAt)}`}</p>
+        <div className="muted">
+          <p>
+            <LastCheck cluster={cluster} />
+          </p>
+          <p>{nextRunAt === undefined ? 'No scheduled run' : `Next run: ${dateTime(nextRunAt)}`}</p>
+        </div>
       </div>
       <Timeline materials={cluster.materials} scale={peers.flatMap(({ materials }) => materials)} />
     </article>

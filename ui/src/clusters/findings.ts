@@ -29,16 +29,51 @@ const KINDS: Readonly<Record<string, Finding & { readonly title: string }>> = {
   Unconfirmed: { tone: 'warning', label: 'Unconfirmed node', title: 'Nodes are not confirmed after a leak' },
   RebootRequired: { tone: 'warning', label: 'Reboot required', title: 'Control planes need a reboot' },
   NotReady: { tone: 'danger', label: 'Node not ready', title: 'Nodes are not ready' },
-  Unreadable: { tone: 'warning', label: 'Not fully checked', title: 'Not every node could be checked' },
+  Unreadable: { tone: 'warning', label: 'Not fully checked', title: 'The cluster is not fully checked' },
 };
 
-/** The assessment's findings, grouped by kind. One that the cluster's own problem already states is left out. */
-export function assessed({ findings, problem }: Cluster): (Finding & { title: string; messages: string[] })[] {
-  const shown = findings.filter(({ message }) => message !== problem);
-  return [...new Set(shown.map(({ kind }) => kind))].map((kind) => ({
-    ...(KINDS[kind] ?? { tone: 'warning', label: kind, title: kind }),
-    messages: shown.filter((each) => each.kind === kind).map(({ message }) => message),
-  }));
+const REFUSED_RESPONSE = {
+  tone: 'danger',
+  label: 'Leak response refused',
+  title: 'A leak response was refused',
+} as const;
+const NOT_READY = { tone: 'danger', label: 'Not ready', title: 'The cluster is not ready' } as const;
+
+/** One cause of trouble. */
+export interface Cause extends Finding {
+  readonly title: string;
+  readonly messages: readonly string[];
+  /** The raw errors, and the findings that follow from it. */
+  readonly details: readonly string[];
+  /** The operations that it is about. */
+  readonly operations: readonly string[];
+}
+
+/** The findings by cause. Why the cluster is not ready is a cause of its own only if no finding explains it. */
+export function causesOf({ findings, problem }: Cluster): Cause[] {
+  const roots = findings.filter(({ causedBy, message }) => causedBy === '' && message !== problem);
+  const explaining = problem === '' ? undefined : roots.find(({ operation }) => operation === '');
+  const looks = new Map(roots.map(lookOf).map((look) => [look.title, look]));
+  const causes = [...looks.values()].map((look): Cause => {
+    const own = roots.filter((each) => lookOf(each).title === look.title);
+    const effects = findings.filter(({ causedBy }) => causedBy === own[0]?.kind && look !== REFUSED_RESPONSE);
+    const errors = [...own, ...effects].map(({ detail }) => detail);
+    const explains = explaining !== undefined && own.includes(explaining);
+    return {
+      ...look,
+      ...(explains && { tone: 'danger' }),
+      messages: own.map(({ message }) => message),
+      details: [...effects.map(({ message }) => message), ...errors, explains ? problem : ''].filter(Boolean),
+      operations: own.map(({ operation }) => operation).filter(Boolean),
+    };
+  });
+  if (problem === '' || explaining !== undefined) return causes;
+  return [...causes, { ...NOT_READY, messages: [problem], details: [], operations: [] }];
+}
+
+function lookOf({ kind, operation }: Cluster['findings'][number]): Finding & { readonly title: string } {
+  if (kind === 'Exposed' && operation !== '') return REFUSED_RESPONSE;
+  return KINDS[kind] ?? { tone: 'warning', label: kind, title: kind };
 }
 
 /** What about a cluster needs attention, most urgent first. */
@@ -46,8 +81,7 @@ export function findingsOf(cluster: Cluster, now: number): Finding[] {
   const tones = cluster.materials.map((material) => expiryTone(material, now));
   const findings: (Finding | false)[] = [
     // The state of the active operation has a badge of its own.
-    ...assessed(cluster).filter(({ label }) => label !== cluster.activeOperation?.state),
-    cluster.problem !== '' && { tone: 'danger', label: 'Not ready' },
+    ...causesOf(cluster).filter(({ label }) => label !== cluster.activeOperation?.state),
     cluster.policyProblems.some(isInvalid) && { tone: 'danger', label: 'Invalid policy' },
     !cluster.policyProblems.every(isInvalid) && { tone: 'danger', label: 'Policy blocked' },
     tones.includes('danger') && { tone: 'danger', label: 'CA expired' },

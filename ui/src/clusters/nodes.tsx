@@ -1,5 +1,5 @@
 import type { ReactNode } from 'react';
-import type { Node } from '../../../proto/generated/ichor/v1/cluster_pb.ts';
+import type { Cluster, Node } from '../../../proto/generated/ichor/v1/cluster_pb.ts';
 import { Breakable } from '../components/command.tsx';
 import { Badge, type Look, Notice } from '../components/feedback.tsx';
 import { Empty } from '../components/layout.tsx';
@@ -16,14 +16,13 @@ const STATES: Readonly<Record<string, Look>> = {
 };
 
 /** Each error appears once: the cluster's is above the table, and so is one that several nodes share. */
-export function Nodes({ nodes, clusterProblem }: { nodes: readonly Node[]; clusterProblem: string }): ReactNode {
+export function Nodes({ nodes, cluster }: { nodes: readonly Node[]; cluster: Cluster }): ReactNode {
   if (nodes.length === 0) return <Empty title="No nodes found">Nodes appear once a control plane responds.</Empty>;
+  const errors = [cluster.problem, ...cluster.findings.map(({ detail }) => detail)].filter((text) => text !== '');
+  const isAbove = (problem: string): boolean =>
+    problem !== '' && !(problem in STATES) && errors.some((text) => text.includes(problem) || problem.includes(text));
   const rows = nodes
-    .map((node) =>
-      node.problem !== '' && clusterProblem.includes(node.problem) && !(node.problem in STATES)
-        ? { ...node, problem: 'Unknown' }
-        : node,
-    )
+    .map((node) => (isAbove(node.problem) ? { ...node, problem: 'Unknown' } : node))
     .sort((a, b) => Number(b.problem !== '') - Number(a.problem !== ''));
   const affected = new Map<string, number>();
   for (const { problem } of rows) {

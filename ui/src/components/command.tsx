@@ -45,6 +45,16 @@ export function Command({ line }: { line: string }): ReactNode {
   );
 }
 
+/** Commands that have the same effect. */
+export function Commands({ lines }: { lines: readonly string[] }): ReactNode {
+  return lines.map((line, index) => (
+    <Fragment key={line}>
+      {index > 0 && <p className="muted">or</p>}
+      <Command line={line} />
+    </Fragment>
+  ));
+}
+
 /** Alternative ways out, best first. Either command of a remedy carries it out. */
 export function Remedies({ remedies }: { remedies: readonly Remedy[] }): ReactNode {
   const hasSeveral = remedies.length > 1;
@@ -55,12 +65,7 @@ export function Remedies({ remedies }: { remedies: readonly Remedy[] }): ReactNo
         {remedies.map(({ description, commands }) => (
           <li key={description}>
             <p>{description}</p>
-            {commands.map((line, index) => (
-              <Fragment key={line}>
-                {index > 0 && <p className="muted">or</p>}
-                <Command line={line} />
-              </Fragment>
-            ))}
+            <Commands lines={commands} />
           </li>
         ))}
       </ol>

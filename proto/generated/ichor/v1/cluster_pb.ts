@@ -14,7 +14,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file ichor/v1/cluster.proto.
  */
 export const file_ichor_v1_cluster: GenFile = /*@__PURE__*/
-  fileDesc("ChZpY2hvci92MS9jbHVzdGVyLnByb3RvEghpY2hvci52MSLdAwoHQ2x1c3RlchIRCgluYW1lc3BhY2UYASABKAkSDAoEbmFtZRgCIAEoCRIlCgltYXRlcmlhbHMYAyADKAsyEi5pY2hvci52MS5NYXRlcmlhbBINCgVkcmlmdBgEIAMoCRIUCgxiYWNrdXBfc3RhbGUYBSABKAgSLwoLbmV4dF9ydW5fYXQYBiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEjQKEXBlbmRpbmdfYXBwcm92YWxzGAcgAygLMhkuaWNob3IudjEuUGVuZGluZ0FwcHJvdmFsEjMKEGFjdGl2ZV9vcGVyYXRpb24YCCABKAsyGS5pY2hvci52MS5BY3RpdmVPcGVyYXRpb24SDwoHcHJvYmxlbRgJIAEoCRIuCgpjaGVja2VkX2F0GAogASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIwCg9wb2xpY3lfcHJvYmxlbXMYCyADKAsyFy5pY2hvci52MS5Qb2xpY3lQcm9ibGVtEhEKCXBhaXJfcm9sZRgMIAEoCRIjCghmaW5kaW5ncxgNIAMoCzIRLmljaG9yLnYxLkZpbmRpbmcSHgoEbmV4dBgOIAEoCzIQLmljaG9yLnYxLlJlbWVkeSIoCgdGaW5kaW5nEgwKBGtpbmQYASABKAkSDwoHbWVzc2FnZRgCIAEoCSI+Cg1Qb2xpY3lQcm9ibGVtEgwKBG5hbWUYASABKAkSDgoGcmVhc29uGAIgASgJEg8KB21lc3NhZ2UYAyABKAkijwEKCE1hdGVyaWFsEg4KBnRhcmdldBgBIAEoCRITCgtmaW5nZXJwcmludBgCIAEoCRIuCgpjcmVhdGVkX2F0GAMgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIuCgpleHBpcmVzX2F0GAQgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcCJzCg9QZW5kaW5nQXBwcm92YWwSDAoEbmFtZRgBIAEoCRIQCghyZXZpc2lvbhgCIAEoBRIPCgdtZXNzYWdlGAMgASgJEi8KC2FwcHJvdmVzX2F0GAQgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcCI9Cg9BY3RpdmVPcGVyYXRpb24SDAoEbmFtZRgBIAEoCRINCgVzdGFnZRgCIAEoCRINCgVzdGF0ZRgDIAEoCSJbCgROb2RlEgwKBG5hbWUYASABKAkSDAoEcm9sZRgCIAEoCRIPCgdhZGRyZXNzGAMgASgJEhUKDXRhbG9zX3ZlcnNpb24YBCABKAkSDwoHcHJvYmxlbRgFIAEoCWIGcHJvdG8z", [file_google_protobuf_timestamp, file_ichor_v1_operation]);
+  fileDesc("ChZpY2hvci92MS9jbHVzdGVyLnByb3RvEghpY2hvci52MSKABAoHQ2x1c3RlchIRCgluYW1lc3BhY2UYASABKAkSDAoEbmFtZRgCIAEoCRIlCgltYXRlcmlhbHMYAyADKAsyEi5pY2hvci52MS5NYXRlcmlhbBINCgVkcmlmdBgEIAMoCRIUCgxiYWNrdXBfc3RhbGUYBSABKAgSLwoLbmV4dF9ydW5fYXQYBiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEjQKEXBlbmRpbmdfYXBwcm92YWxzGAcgAygLMhkuaWNob3IudjEuUGVuZGluZ0FwcHJvdmFsEjMKEGFjdGl2ZV9vcGVyYXRpb24YCCABKAsyGS5pY2hvci52MS5BY3RpdmVPcGVyYXRpb24SDwoHcHJvYmxlbRgJIAEoCRIuCgpjaGVja2VkX2F0GAogASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIwCg9wb2xpY3lfcHJvYmxlbXMYCyADKAsyFy5pY2hvci52MS5Qb2xpY3lQcm9ibGVtEhEKCXBhaXJfcm9sZRgMIAEoCRIjCghmaW5kaW5ncxgNIAMoCzIRLmljaG9yLnYxLkZpbmRpbmcSHgoEbmV4dBgOIAEoCzIQLmljaG9yLnYxLlJlbWVkeRIhCgdjaG9pY2VzGA8gAygLMhAuaWNob3IudjEuQ2hvaWNlIjcKBkNob2ljZRINCgVsYWJlbBgBIAEoCRIeCgRzdGVwGAIgASgLMhAuaWNob3IudjEuUmVtZWR5Il4KB0ZpbmRpbmcSDAoEa2luZBgBIAEoCRIPCgdtZXNzYWdlGAIgASgJEg4KBmRldGFpbBgDIAEoCRIRCgljYXVzZWRfYnkYBCABKAkSEQoJb3BlcmF0aW9uGAUgASgJIj4KDVBvbGljeVByb2JsZW0SDAoEbmFtZRgBIAEoCRIOCgZyZWFzb24YAiABKAkSDwoHbWVzc2FnZRgDIAEoCSKPAQoITWF0ZXJpYWwSDgoGdGFyZ2V0GAEgASgJEhMKC2ZpbmdlcnByaW50GAIgASgJEi4KCmNyZWF0ZWRfYXQYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEi4KCmV4cGlyZXNfYXQYBCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wInMKD1BlbmRpbmdBcHByb3ZhbBIMCgRuYW1lGAEgASgJEhAKCHJldmlzaW9uGAIgASgFEg8KB21lc3NhZ2UYAyABKAkSLwoLYXBwcm92ZXNfYXQYBCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wIj0KD0FjdGl2ZU9wZXJhdGlvbhIMCgRuYW1lGAEgASgJEg0KBXN0YWdlGAIgASgJEg0KBXN0YXRlGAMgASgJIlsKBE5vZGUSDAoEbmFtZRgBIAEoCRIMCgRyb2xlGAIgASgJEg8KB2FkZHJlc3MYAyABKAkSFQoNdGFsb3NfdmVyc2lvbhgEIAEoCRIPCgdwcm9ibGVtGAUgASgJYgZwcm90bzM", [file_google_protobuf_timestamp, file_ichor_v1_operation]);
 
 /**
  * @generated from message ichor.v1.Cluster
@@ -107,6 +107,13 @@ export type Cluster = Message<"ichor.v1.Cluster"> & {
    * @generated from field: ichor.v1.Remedy next = 14;
    */
   next?: Remedy | undefined;
+
+  /**
+   * The alternatives within `next`, when only a person can tell which is right. None is the default.
+   *
+   * @generated from field: repeated ichor.v1.Choice choices = 15;
+   */
+  choices: Choice[];
 };
 
 /**
@@ -115,6 +122,30 @@ export type Cluster = Message<"ichor.v1.Cluster"> & {
  */
 export const ClusterSchema: GenMessage<Cluster> = /*@__PURE__*/
   messageDesc(file_ichor_v1_cluster, 0);
+
+/**
+ * @generated from message ichor.v1.Choice
+ */
+export type Choice = Message<"ichor.v1.Choice"> & {
+  /**
+   * The situation in which this choice is right.
+   *
+   * @generated from field: string label = 1;
+   */
+  label: string;
+
+  /**
+   * @generated from field: ichor.v1.Remedy step = 2;
+   */
+  step?: Remedy | undefined;
+};
+
+/**
+ * Describes the message ichor.v1.Choice.
+ * Use `create(ChoiceSchema)` to create a new message.
+ */
+export const ChoiceSchema: GenMessage<Choice> = /*@__PURE__*/
+  messageDesc(file_ichor_v1_cluster, 1);
 
 /**
  * @generated from message ichor.v1.Finding
@@ -131,6 +162,27 @@ export type Finding = Message<"ichor.v1.Finding"> & {
    * @generated from field: string message = 2;
    */
   message: string;
+
+  /**
+   * The error that Ichor got, if any.
+   *
+   * @generated from field: string detail = 3;
+   */
+  detail: string;
+
+  /**
+   * The kind of the finding that explains this one, if any.
+   *
+   * @generated from field: string caused_by = 4;
+   */
+  causedBy: string;
+
+  /**
+   * The operation that it is about, if any.
+   *
+   * @generated from field: string operation = 5;
+   */
+  operation: string;
 };
 
 /**
@@ -138,7 +190,7 @@ export type Finding = Message<"ichor.v1.Finding"> & {
  * Use `create(FindingSchema)` to create a new message.
  */
 export const FindingSchema: GenMessage<Finding> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_cluster, 1);
+  messageDesc(file_ichor_v1_cluster, 2);
 
 /**
  * @generated from message ichor.v1.PolicyProblem
@@ -167,7 +219,7 @@ export type PolicyProblem = Message<"ichor.v1.PolicyProblem"> & {
  * Use `create(PolicyProblemSchema)` to create a new message.
  */
 export const PolicyProblemSchema: GenMessage<PolicyProblem> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_cluster, 2);
+  messageDesc(file_ichor_v1_cluster, 3);
 
 /**
  * The public facts about one of the nine secrets.
@@ -205,7 +257,7 @@ export type Material = Message<"ichor.v1.Material"> & {
  * Use `create(MaterialSchema)` to create a new message.
  */
 export const MaterialSchema: GenMessage<Material> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_cluster, 3);
+  messageDesc(file_ichor_v1_cluster, 4);
 
 /**
  * @generated from message ichor.v1.PendingApproval
@@ -239,7 +291,7 @@ export type PendingApproval = Message<"ichor.v1.PendingApproval"> & {
  * Use `create(PendingApprovalSchema)` to create a new message.
  */
 export const PendingApprovalSchema: GenMessage<PendingApproval> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_cluster, 4);
+  messageDesc(file_ichor_v1_cluster, 5);
 
 /**
  * @generated from message ichor.v1.ActiveOperation
@@ -268,7 +320,7 @@ export type ActiveOperation = Message<"ichor.v1.ActiveOperation"> & {
  * Use `create(ActiveOperationSchema)` to create a new message.
  */
 export const ActiveOperationSchema: GenMessage<ActiveOperation> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_cluster, 5);
+  messageDesc(file_ichor_v1_cluster, 6);
 
 /**
  * @generated from message ichor.v1.Node
@@ -309,5 +361,5 @@ export type Node = Message<"ichor.v1.Node"> & {
  * Use `create(NodeSchema)` to create a new message.
  */
 export const NodeSchema: GenMessage<Node> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_cluster, 6);
+  messageDesc(file_ichor_v1_cluster, 7);
 

@@ -1,0 +1,61 @@
+import type { ReactNode } from 'react';
+import { Link } from 'react-aria-components';
+import type { Cluster } from '../../../proto/generated/ichor/v1/cluster_pb.ts';
+import type { ClusterRef } from '../api/client.ts';
+import { Commands, Remedies } from '../components/command.tsx';
+import { Lines, Notice } from '../components/feedback.tsx';
+import { operationPath } from '../routes.ts';
+import { causesOf } from './findings.ts';
+
+const MOST_LINES = 10;
+
+/** One notice for each cause of trouble, and the next step. */
+export function Assessment({ cluster, target }: { cluster: Cluster; target: ClusterRef }): ReactNode {
+  const { next, choices } = cluster;
+  return (
+    <>
+      {causesOf(cluster).map(({ tone, title, messages, details, operations }) => (
+        <Notice key={title} tone={tone} title={title}>
+          <SomeLines lines={messages} />
+          {operations.slice(0, MOST_LINES).map((name) => (
+            <p key={name}>
+              <Link href={operationPath({ ...target, name })}>View {name}</Link>
+            </p>
+          ))}
+          {details.length > 0 && (
+            <details>
+              <summary>Details</summary>
+              <SomeLines lines={[...new Set(details)]} />
+            </details>
+          )}
+        </Notice>
+      ))}
+      {next !== undefined && (
+        <Notice tone="info" title="Next step">
+          <Remedies remedies={[next]} />
+          {choices.length > 0 && (
+            // Side by side and not numbered, because neither is the default.
+            <ul className="choices">
+              {choices.map(({ label, step }) => (
+                <li key={label}>
+                  <p className="choice">{label}</p>
+                  <p>{step?.description}</p>
+                  <Commands lines={step?.commands ?? []} />
+                </li>
+              ))}
+            </ul>
+          )}
+        </Notice>
+      )}
+    </>
+  );
+}
+
+function SomeLines({ lines }: { lines: readonly string[] }): ReactNode {
+  return (
+    <>
+      <Lines lines={lines.slice(0, MOST_LINES)} />
+      {lines.length > MOST_LINES && <p className="muted">and {lines.length - MOST_LINES} more</p>}
+    </>
+  );
+}
