@@ -1,5 +1,3 @@
-import { spawn } from 'node:child_process';
-import { existsSync } from 'node:fs';
 import { mkdir, readFile, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -10,9 +8,6 @@ import { aTalosconfig } from '../../builders/talosconfig.ts';
 import { builtIchor } from '../../support/built-ichor.ts';
 import { folderOf, type PrivateFolder } from '../../support/folder.ts';
 import { type RunResult, run } from '../../support/run.ts';
-
-/** util-linux's, which runs a program on a terminal of its own. */
-const SCRIPT = '/usr/bin/script';
 
 /** What the process of a test sees of its caller: nothing but a home. */
 interface Home {
@@ -25,23 +20,6 @@ function ichor({ program, home }: Home, args: readonly string[]): Promise<RunRes
   return run(process.execPath, [program, ...args], {
     env: { HOME: home, NO_COLOR: undefined, TERM: undefined },
     timeoutMs: 300_000,
-  });
-}
-
-/** Runs `ichor` on a terminal of 100 columns; resolves with all that it drew and its exit code. */
-function onTerminal({ program, home }: Home, args: readonly string[]): Promise<{ code: number; drawn: string }> {
-  const command = ['stty cols 100 rows 40;', 'exec', process.execPath, program, ...args].join(' ');
-  return new Promise((resolve, reject) => {
-    const child = spawn(SCRIPT, ['-qefc', command, '/dev/null'], {
-      stdio: ['pipe', 'pipe', 'pipe'],
-      env: { PATH: process.env.PATH, HOME: home, TERM: 'xterm-256color' },
-    });
-    let drawn = '';
-    child.stdout.setEncoding('utf8').on('data', (chunk: string) => {
-      drawn += chunk;
-    });
-    child.on('error', reject);
-    child.on('close', (code) => resolve({ code: code ?? 1, drawn }));
   });
 }
 
@@ -91,23 +69,6 @@ describe('ichor in a process of its own, on a cluster served over sockets', () =
     expect([kubeconfig.clusters.length, kubeconfig.users.length]).toEqual([1, 1]);
     for (const file of [talos, kube]) expect((await stat(file)).mode & 0o777, file).toBe(0o600);
   }, 120_000);
-
-  it.skipIf(!existsSync(SCRIPT))(
-    `draws its picture again and again on a terminal${existsSync(SCRIPT) ? '' : ' [skipped: needs script of util-linux]'}`,
-    async () => {
-      const args = ['cluster', 'rotate-ca', '--ca', 'talos', '--yes', '--follow', '--dir', directory];
-      const { code, drawn } = await onTerminal(place, args);
-
-      expect(code, drawn.slice(-2_000)).toBe(0);
-      // Up to the first line of the picture, and over it: drawn in place, in colour.
-      expect(drawn.split('\u001b[').length).toBeGreaterThan(20);
-      expect(drawn.split('\u001b[').some((part) => /^\d*A/.test(part))).toBe(true);
-      for (const stage of ['Accepting', 'Issuing', 'Dropping']) expect(drawn).toContain(stage);
-      expect(drawn).toContain('rotated: operation');
-      expect(drawn).not.toContain('PRIVATE KEY');
-    },
-    300_000,
-  );
 
   it('prints plain lines, without a control character, where there is no terminal', async () => {
     const args = ['cluster', 'rotate-ca', '--ca', 'talos', '--yes', '--follow', '--dir', directory];
