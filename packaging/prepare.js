@@ -1,7 +1,7 @@
 // Builds dist/ for `npm ci`, `npm pack` and an install from a git URL.
 // This is JavaScript because it runs on the host's Node.js, which may not read TypeScript.
 import { execFileSync } from 'node:child_process';
-import { cpSync, existsSync, mkdirSync, readFileSync, realpathSync, unlinkSync } from 'node:fs';
+import { existsSync, mkdirSync, realpathSync, unlinkSync } from 'node:fs';
 import { basename, join } from 'node:path';
 
 if (process.platform === 'win32') {
@@ -22,6 +22,8 @@ if (isTemporaryClone && process.env._PACOTE_NO_PREPARE_ !== undefined) process.e
 
 // `npm install --global GIT_URL` passes --global on to the install in its clone. That replaces the package's directory
 // with a link to the clone, which npm later deletes. The link must go first, because npm still unpacks through it.
+// Node.js must not be unpacked there meanwhile, or npm warns about each of its files. npm finishes a package with
+// `bundleDependencies` before its dependencies, so package.json lists one. It is a dev dependency, which is never packed.
 const installed = join(process.env.npm_config_global_prefix ?? '', 'lib/node_modules/ichor');
 const isLinked = isTemporaryClone && existsSync(installed) && realpathSync(installed) === realpathSync('.');
 if (isLinked) {
@@ -31,11 +33,3 @@ if (isLinked) {
 
 if (!existsSync('node_modules/esbuild')) npm(['ci', '--ignore-scripts', '--include=dev', '--include=optional']);
 npm(['run', '--silent', 'build']);
-
-if (isLinked) {
-  // The link also displaced the Node.js that npm was unpacking there.
-  for (const name of Object.keys(JSON.parse(readFileSync('package.json', 'utf8')).optionalDependencies)) {
-    const runtime = join('node_modules', name);
-    if (existsSync(runtime)) cpSync(runtime, join(installed, runtime), { recursive: true });
-  }
-}

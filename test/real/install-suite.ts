@@ -10,6 +10,7 @@ export function installSuite(from: 'tarball' | 'git'): void {
   describeReal('installing Ichor', { programs: ['git', 'npm'] }, () => {
     it(`from ${from} gives a command that rotates a lab, with Node.js as its only dependency`, async () => {
       await using installed = await installIchor(from);
+      expect(installed.warnings.filter((line) => line.includes('TAR_ENTRY_ERROR')).slice(0, 3)).toEqual([]);
       await using home = await folderOf({});
       const ichor = (line: string) =>
         output('ichor', line.split(' '), { cwd: home.path, env: { PATH: installed.path, HOME: home.path } });

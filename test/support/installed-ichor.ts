@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { cp, mkdtempDisposable, symlink } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
-import { output } from './run.ts';
+import { output, run, tail } from './run.ts';
 
 const ROOT = join(import.meta.dirname, '..', '..');
 
@@ -14,6 +14,8 @@ export interface InstalledIchor extends AsyncDisposable {
   readonly directory: string;
   /** A PATH that has `ichor` and the host's own Node.js, but not the checkout's. */
   readonly path: string;
+  /** What npm warned about during the install. */
+  readonly warnings: readonly string[];
 }
 
 /** Installs the working tree from a packed tarball, or from a git URL. */
@@ -49,8 +51,13 @@ export async function installIchor(from: 'tarball' | 'git' = 'tarball'): Promise
     source = join(clone.path, (await inClone('npm', 'pack', '--silent')).trim());
   }
   const prefix = await mkdtempDisposable(join(tmpdir(), 'ichor-installed-'));
-  await output('npm', ['install', '--global', '--prefix', prefix.path, source], { cwd: prefix.path, env });
+  const { code, stderr } = await run('npm', ['install', '--global', '--prefix', prefix.path, source], {
+    cwd: prefix.path,
+    env,
+  });
+  if (code !== 0) throw new Error(`npm install exited with code ${code}:\n${tail(stderr)}`);
   return {
+    warnings: stderr.split('\n').filter((line) => line.startsWith('npm warn')),
     command: join(prefix.path, 'bin', 'ichor'),
     directory: join(prefix.path, 'lib', 'node_modules', 'ichor'),
     path: [join(prefix.path, 'bin'), ...hostPath].join(delimiter),
