@@ -20,7 +20,7 @@ export interface Screen {
   readonly splitRows: readonly string[];
 }
 
-const TOKEN = new RegExp(`${'\u001b'}\\[([\\d;]*)([A-Za-z])|[^]`, 'gu');
+const TOKEN = new RegExp(`${'\u001b'}\\[([\\d;]*)([A-Za-z])|.`, 'gsu');
 
 /** Plays output on a terminal of this size. The cursor cannot move up into rows that have scrolled away. */
 export function screenAfter(output: string, { columns, height }: { columns: number; height: number }): Screen {

@@ -38,14 +38,15 @@ export function isCommand(text: string): boolean {
  * A command as one line, so that it can be copied. If it is wider than the terminal, extra spaces make the terminal
  * wrap it between words. A shell ignores them.
  */
-export function unbrokenLine(command: string, indent: number, columns: number): string {
+export function unbrokenLine(command: string, wantedIndent: number, columns: number): string {
+  const indent = wantedIndent + command.length <= columns ? wantedIndent : Math.min(wantedIndent, 4);
   if (command.length + 2 <= columns) return ' '.repeat(Math.min(indent, columns - command.length)) + command;
   const [program = '', ...words] = wordsOf(command);
-  let line = `  ${program}`;
+  let line = ' '.repeat(Math.max(0, Math.min(indent, columns - program.length))) + program;
   for (const word of words) {
     const room = (columns - (line.length % columns)) % columns;
-    const startsRow = word.length >= room && word.length + 4 <= columns;
-    line += `${' '.repeat(startsRow ? room + 4 : 1)}${word}`;
+    const startsRow = word.length >= room && word.length < columns;
+    line += `${' '.repeat(startsRow ? room + Math.min(indent + 2, columns - word.length) : 1)}${word}`;
   }
   return line;
 }

@@ -28,7 +28,7 @@ describe.skipIf(!HAS_PSEUDO_TERMINAL).each([80, 120])('a terminal of %i columns'
     await rotation.shows(/\[y\/N]$/);
     rotation.type('y\r');
     const { rows: running } = await rotation.shows(/● Accepting.*Finalizing\n\n.*\ncp1 /);
-    await rotation.shows(/Switch to the new[^]*\[y\/N]$/);
+    await rotation.shows(/Switch to the new[\s\S]*\[y\/N]$/);
     rotation.type('y\r');
 
     expect(await rotation.exitCode).toBe(0);
@@ -40,7 +40,7 @@ describe.skipIf(!HAS_PSEUDO_TERMINAL).each([80, 120])('a terminal of %i columns'
     expect(splitRows).toEqual([]);
     const summary = rows.slice(rows.findIndex((row) => row.startsWith('rotated: ')));
     expect(summary.length, summary.join('\n')).toBeLessThanOrEqual(30);
-    expect(summary.join('\n')).toMatch(/Only you can change:[^]*Next steps:[^]*report\.html$/);
+    expect(summary.join('\n')).toMatch(/Only you can change:[\s\S]*Next steps:[\s\S]*report\.html$/);
 
     for (const line of ['cluster status', 'operation list']) {
       const table = ichor(line);
@@ -57,7 +57,7 @@ describe.skipIf(!HAS_PSEUDO_TERMINAL).each([80, 120])('a terminal of %i columns'
     const rotation = ichor('cluster rotate --only talos --dry-run');
 
     expect(await rotation.exitCode).not.toBe(0);
-    expect(rotation.screen().rows.join('\n')).toMatch(/cannot start[^]*--exclude-node w1/);
+    expect(rotation.screen().rows.join('\n')).toMatch(/cannot start[\s\S]*--exclude-node w1/);
     expect(rotation.screen().splitRows).toEqual([]);
   });
 });
