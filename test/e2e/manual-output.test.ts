@@ -4,13 +4,17 @@ import { SCENARIOS } from '../manual/scenarios.ts';
 import { describeReal } from '../support/real.ts';
 
 for (const scenario of SCENARIOS) {
-  describeReal(scenario.page, { tools: scenario.tools ?? [] }, () => {
-    it('shows what its commands print; run "npm run generate:output" if this fails', {
-      timeout: 3_600_000,
-    }, async () => {
-      const { stored, fresh } = await generate(scenario);
+  describeReal(
+    scenario.page,
+    { tools: scenario.tools ?? [], programs: scenario.screenshot ? ['chromium'] : [] },
+    () => {
+      it('shows what its commands print; run "npm run generate:output" if this fails', {
+        timeout: 3_600_000,
+      }, async () => {
+        const { stored, fresh } = await generate(scenario);
 
-      expect(stored).toBe(fresh);
-    });
-  });
+        expect(stored).toBe(fresh);
+      });
+    },
+  );
 }

@@ -13,12 +13,12 @@ it('replaces a block whose words have changed', () => {
   expect(withOutputs(page('cp1 in sync'), { plan: 'cp1 DRIFTED' })).toBe(page('cp1 DRIFTED'));
 });
 
-it('wraps a long sentence under its first word, and is then stable', () => {
-  const plan = `  - ${'word '.repeat(25)}end`;
-  const written = withOutputs(page('old'), { plan });
+it('wraps an excerpt as a terminal of 80 columns does, and keeps a wider command on one line', () => {
+  const command = `  ichor cluster status --dir /${'a'.repeat(60)}`;
 
-  expect(written).toBe(page(`  - ${'word '.repeat(20)}word\n    word word word word end`));
-  expect(withOutputs(written, { plan })).toBe(written);
+  expect(excerpt(`  - ${'word '.repeat(17)}end\n${command}`, [/word/])).toBe(
+    `  - ${'word '.repeat(14)}word\n    word word end\n${command}`,
+  );
 });
 
 it('marks omitted lines, and fails if a part is gone', () => {

@@ -1,7 +1,9 @@
+import { wrap } from '../../internal/cli/layout/wrap.ts';
+
 /** A fenced block after `<!-- output: NAME -->`, which the generator fills. */
 const BLOCK = /(<!-- output: ([\w-]+) -->\n```text\n)([\s\S]*?)(```\n)/g;
 
-const WIDTH = 110;
+const COLUMNS = 80;
 
 /** Output by the name of its block. */
 export type Outputs = Readonly<Record<string, string>>;
@@ -15,12 +17,12 @@ export function withOutputs(page: string, outputs: Outputs): string {
   return page.replaceAll(BLOCK, (block, start: string, name: string, current: string, end: string) => {
     const output = outputs[name];
     if (output === undefined || masked(output) === masked(current)) return block;
-    return `${start}${output.split('\n').flatMap(wrapped).join('\n')}\n${end}`;
+    return `${start}${output}\n${end}`;
   });
 }
 
 /** Hides fingerprints, times, counts and layout. */
-function masked(text: string): string {
+export function masked(text: string): string {
   return text
     .replaceAll(/\s+/g, ' ')
     .replaceAll(/\b(?=[\da-f-]*\d)[\da-f][\da-f-]{7,}\b/g, '0')
@@ -29,18 +31,16 @@ function masked(text: string): string {
     .trim();
 }
 
-/** Wraps a sentence under its first word. A row of a table stays whole. */
-function wrapped(line: string): string[] {
-  const indent = /^(?: *|\w+(?: \w+)* {2,})(?:- |\d\. )?(?=\S)(?!.* {2})/.exec(line)?.[0].length;
-  const end = line.lastIndexOf(' ', WIDTH);
-  if (line.length <= WIDTH || indent === undefined || end <= indent) return [line];
-  return [line.slice(0, end), ...wrapped(' '.repeat(indent) + line.slice(end + 1))];
+/** Text as Ichor wraps it on a terminal of 80 columns. A command that is wider stays one line, without its padding. */
+export function onTerminal(text: string): string {
+  const unpadded = (line: string): string => (line.length > COLUMNS ? line.replaceAll(/(?<=\S) +/g, ' ') : line);
+  return wrap(text, COLUMNS).split('\n').map(unpadded).join('\n');
 }
 
 /** The lines from the first that matches `from`, up to the next that matches `until` or to the end. */
 export type Part = readonly [from: RegExp, until?: RegExp];
 
-/** These parts of the output, with `...` for the rest. Throws if a part is missing. */
+/** These parts of Ichor's output as a terminal shows them, with `...` for the rest. Throws if a part is missing. */
 export function excerpt(output: string, ...parts: readonly Part[]): string {
   const lines = output.trimEnd().split('\n');
   const kept: string[] = [];
@@ -54,5 +54,5 @@ export function excerpt(output: string, ...parts: readonly Part[]): string {
     position = end < 0 ? lines.length : end;
     kept.push(...lines.slice(start, position));
   }
-  return [...kept, ...(position < lines.length ? ['...'] : [])].join('\n');
+  return onTerminal([...kept, ...(position < lines.length ? ['...'] : [])].join('\n'));
 }

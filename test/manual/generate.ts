@@ -2,14 +2,25 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { blockNames, withOutputs } from './blocks.ts';
 import type { Scenario } from './scenarios.ts';
+import { takeScreenshot, withDigest } from './screenshot.ts';
 import { openTerminal, ROOT } from './terminal.ts';
 
-/** Follows a page, and returns its text as it is stored and with the output of this run. */
-export async function generate({ page, follow }: Scenario): Promise<{ stored: string; fresh: string }> {
+interface Generated {
+  readonly stored: string;
+  /** The page with the output of this run. */
+  readonly fresh: string;
+  readonly png?: Uint8Array;
+}
+
+/** Follows a page on a lab. */
+export async function generate({ page, follow, screenshot }: Scenario): Promise<Generated> {
   await using terminal = await openTerminal(page);
   const outputs = await follow(terminal);
   const stored = await readFile(join(ROOT, page), 'utf8');
   const [blocks, names] = [blockNames(stored).sort().join(), Object.keys(outputs).sort().join()];
   if (blocks !== names) throw new Error(`${page} has the blocks ${blocks}, but its scenario fills ${names}`);
-  return { stored, fresh: withOutputs(stored, outputs) };
+  const fresh = withOutputs(stored, outputs);
+  if (screenshot === undefined) return { stored, fresh };
+  const { png, digest } = await takeScreenshot(join(terminal.home, 'prod'));
+  return { stored, fresh: withDigest(fresh, digest), png };
 }

@@ -17,8 +17,9 @@ await ensureTools(tools);
 await Promise.all(
   chosen.map(async (scenario) => {
     try {
-      const { stored, fresh } = await generate(scenario);
+      const { stored, fresh, png } = await generate(scenario);
       if (fresh !== stored) await writeFile(join(ROOT, scenario.page), fresh);
+      if (scenario.screenshot && png) await writeFile(join(ROOT, scenario.screenshot), png);
       console.log(`${scenario.page}: ${fresh === stored ? 'up to date' : 'updated'}`);
     } catch (error) {
       console.error(error);

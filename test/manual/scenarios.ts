@@ -2,7 +2,7 @@ import { setTimeout } from 'node:timers/promises';
 import { MANAGEMENT_TOOLS, startManagementCluster } from '../real/controller/management.ts';
 import { startReplica } from '../real/controller/replica.ts';
 import { toolPath } from '../tools/tools.ts';
-import { excerpt, type Outputs } from './blocks.ts';
+import { excerpt, type Outputs, onTerminal } from './blocks.ts';
 import type { Terminal } from './terminal.ts';
 
 /** Follows one page on a lab, and returns the output for its blocks. */
@@ -10,6 +10,8 @@ export interface Scenario {
   readonly page: string;
   /** The real components that it needs. */
   readonly tools?: readonly string[];
+  /** The file that shows the web UI in the state that `follow` leaves. */
+  readonly screenshot?: string;
   readonly follow: (terminal: Terminal) => Promise<Outputs>;
 }
 
@@ -17,7 +19,7 @@ const BLANK = /^$/;
 const SETTLE = { extra: '--settle 1s' };
 
 export const SCENARIOS: readonly Scenario[] = [
-  { page: 'README.md', follow: readme },
+  { page: 'README.md', screenshot: 'docs/images/ui.png', follow: readme },
   { page: 'docs/guides/first-rotation.md', follow: firstRotation },
   { page: 'docs/guides/leaked-secrets.md', follow: leak },
   { page: 'docs/troubleshooting.md', follow: block },
@@ -32,6 +34,7 @@ async function importLab(terminal: Terminal, controlPlanes = 3): Promise<void> {
 async function readme(terminal: Terminal): Promise<Outputs> {
   await importLab(terminal);
   const plan = await terminal.follow('ichor cluster rotate --dir prod --all --restart-workloads --dry-run');
+  await terminal.run('ichor cluster rotate --dir prod --all --restart-workloads --yes', { ...SETTLE, exit: 5 });
   return {
     'short-plan': excerpt(
       plan,
@@ -78,7 +81,7 @@ async function leak(terminal: Terminal): Promise<Outputs> {
   await terminal.follow('ichor cluster bundle-export --dir prod --to prod-secrets.yaml');
   await terminal.follow('ichor cluster status --dir prod --check');
   return {
-    'leak-summary': excerpt(rotated, [/^Plan:/, /./], [/^Only these nodes/, BLANK], [/^rotated:/, /^\S/]),
+    'leak-summary': excerpt(rotated, [/^Plan:/, /./], [/^Only these nodes/, BLANK], [/^rotated:/]),
   };
 }
 
@@ -96,7 +99,7 @@ async function block(terminal: Terminal): Promise<Outputs> {
   }
   await terminal.run('ichor lab mend --dir my-lab');
   await rotation;
-  return { explain: excerpt(explained, [/^state /, /^next /]) };
+  return { explain: excerpt(explained, [/^state /]) };
 }
 
 /** The controller runs as a process beside a real API server, so this skips the chart and `--merge`. */
@@ -120,5 +123,5 @@ async function controller(terminal: Terminal): Promise<Outputs> {
   await terminal.run('ichor cluster credentials prod -n ichor-system --acknowledge');
   await kubectl('wait talosoperation/rotate-all --for=condition=Complete --timeout=1h');
   await terminal.follow('ichor cluster bundle-export prod -n ichor-system --to rotated.yaml');
-  return { registered, awaiting, completed: await kubectl('get talosoperations') };
+  return { registered, awaiting: onTerminal(awaiting), completed: await kubectl('get talosoperations') };
 }

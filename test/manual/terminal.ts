@@ -14,6 +14,7 @@ export interface StepOptions {
 
 /** A reader's shell, with a home directory of its own and the built `ichor`. Disposing of it stops its labs. */
 export interface Terminal extends AsyncDisposable {
+  readonly home: string;
   readonly env: Record<string, string | undefined>;
   /** Runs a command line, and returns what it prints with example paths and addresses. */
   run(command: string, options?: StepOptions): Promise<string>;
@@ -44,6 +45,7 @@ export async function openTerminal(page: string): Promise<Terminal> {
   }
 
   return {
+    home,
     env,
     run: step,
     follow(command, options) {

@@ -123,7 +123,7 @@ describe('the output of a command', () => {
   it.each([
     ['a help text', ['cluster', 'access', '--help']],
     ['a usage error', ['cluster', 'status', `--${'x'.repeat(85)}`]],
-    ['an error', ['cluster', 'status', '--dir', `/missing/${'x'.repeat(80)}`]],
+    ['an error', ['help', 'x'.repeat(85)]],
   ])('fits a terminal, and keeps its lines in a pipe: %s', async (_name, args) => {
     const [shown, piped] = [await printedBy(args, true), await printedBy(args, false)];
 
