@@ -48,9 +48,10 @@ export async function showCredentials(invocation: Invocation): Promise<ExitName>
     { store: cluster.store, view, clock: environment.clock, commandText },
   );
   const { record } = await cluster.store.readState();
+  let next: string | undefined;
   if (operation?.status.stage === 'AwaitingCredentials') {
     for (const line of [...workloadLines(operation), ...clientLines(operation)]) output.say(line);
-    await handOver(invocation, { cluster, view }, acknowledging ? operation.metadata.name : undefined);
+    next = await handOver(invocation, { cluster, view }, acknowledging ? operation.metadata.name : undefined);
   } else if (record !== undefined || (operation !== undefined && operation.status.stage !== 'Pending')) {
     // They may have been issued by the CAs of the record, which secrets.yaml does not hold yet.
     const why =
@@ -62,6 +63,7 @@ export async function showCredentials(invocation: Invocation): Promise<ExitName>
     await bringUpToDate(invocation, { cluster, view });
   }
   await report(invocation, cluster);
+  if (next !== undefined) output.say(next);
   return 'ok';
 }
 
@@ -70,11 +72,12 @@ interface Opened {
   readonly view: ClusterView;
 }
 
+/** Returns the line that says what to do next. */
 async function handOver(
   invocation: Invocation,
   { cluster, view }: Opened,
   acknowledged: string | undefined,
-): Promise<void> {
+): Promise<string> {
   const { environment, output } = invocation;
   const { clock, interrupted } = environment;
   const say = (line: string): void => output.say(line);
@@ -84,14 +87,13 @@ async function handOver(
     say(
       `New credentials verified and written to ${cluster.files.path('talosconfig')}.new and ${cluster.files.path('kubeconfig')}.new`,
     );
-    say(`To switch to them and continue, run: ${commandFor(invocation, cluster, 'cluster credentials --acknowledge')}`);
-    return;
+    return `To switch to them and continue, run: ${commandFor(invocation, cluster, 'cluster credentials --acknowledge')}`;
   }
   const lines = await switchedLines(cluster);
   const operation = await acknowledge(cluster.store, cluster.files, acknowledged);
   for (const line of lines) say(line);
-  const next = nextOf(operation, await runnerOf(cluster), directoryOption(cluster));
-  say(`acknowledged: ${next}; the old files are kept as *.old until it completes`);
+  say('The old files are kept as *.old until the rotation completes.');
+  return `acknowledged: ${nextOf(operation, await runnerOf(cluster), directoryOption(cluster))}`;
 }
 
 async function bringUpToDate({ environment, output }: Invocation, { cluster, view }: Opened): Promise<void> {

@@ -194,7 +194,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     assert.match(early.stderr, /^error: the operation rotate-ca-.* --merge would merge the old ones\n/);
     assert.match(paused.stdout, /^acknowledged: it is paused; resume it with ichor operation resume rotate-ca-/m);
     assert.equal(taken.code, 0, taken.stderr);
-    assert.match(taken.stdout, /^acknowledged: no process is running it, so run ichor cluster rotate --dir \S+; /m);
+    assert.match(taken.stdout, /^acknowledged: no process is running it, so run ichor cluster rotate --dir \S+\n$/m);
     assert.match(taken.stdout, /talosconfig: valid until /);
     // Taken twice: a kubeconfig that there was not before is not kept as one from before.
     assert.deepEqual(kept, { 'kubeconfig.old': 0, 'talosconfig.old': size });
