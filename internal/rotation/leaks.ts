@@ -1,5 +1,6 @@
 import { isJoinTarget, JOIN_TARGETS, TARGETS, type Target } from '../../api/v1alpha1/index.ts';
 import type { LeakedSecret } from '../../api/v1alpha1/leaked-secrets.ts';
+import { shortFingerprint } from '../../pkg/pki/index.ts';
 
 /** A secret in a bundle or a machine config, by the fingerprint that the list of leaked secrets uses. */
 export interface HeldSecret {
@@ -94,11 +95,11 @@ export function revivedBy(
   return leakedAmong(leaked, gained).filter(({ revoked }) => revoked);
 }
 
-/** Names leaked secrets in a message, for example `talos 1f0c9a7be2d4 (listed by rotate-1)`. */
+/** Names leaked secrets in a message, for example `talos 1f0c9a7be2d48c03 (listed by rotate-1)`. */
 export function describeLeaks(entries: readonly LeakedSecret[]): string {
   return [...Map.groupBy(entries, ({ operation }) => operation)]
     .map(([operation, group]) => {
-      const names = group.map(({ target, fingerprint }) => `${target} ${fingerprint.slice(0, 12)}`);
+      const names = group.map(({ target, fingerprint }) => `${target} ${shortFingerprint(fingerprint)}`);
       return `${names.join(', ')} (listed by ${operation})`;
     })
     .join(', ');

@@ -28,7 +28,7 @@ it('prunes on request, keeps the key of a listed backup, and names the pruned ke
   const keys = [{ provider: 'secretbox', name: 'key2', fingerprint: cipherFingerprint(key(2)), objects: 1 }];
   await addBackups(store, [{ name: 'b', path: '', takenAt: '', node: '', bytes: 0, sha256: '', rules: [], keys }]);
   const labels = (...numbers: number[]) =>
-    numbers.map((number) => expect.stringContaining(`secretbox:key2 (${cipherFingerprint(key(number)).slice(0, 8)}`));
+    numbers.map((number) => expect.stringContaining(`secretbox:key2 (${cipherFingerprint(key(number)).slice(0, 16)}`));
 
   expect(await pruneRetiredKeys(store, { keep: 2, operation: '5' })).toEqual(labels(3, 1));
   expect(await pruneRetiredKeys(store, { keep: 2, operation: '5' })).toEqual(labels(3, 1));

@@ -10,7 +10,7 @@ import {
   isLocalKey,
   layoutFrom,
 } from '../../pkg/machineconfig/index.ts';
-import { type EncryptionKey, parseEncryptionKey } from '../../pkg/pki/index.ts';
+import { type EncryptionKey, parseEncryptionKey, shortFingerprint } from '../../pkg/pki/index.ts';
 import { readBackups } from './backup-catalog.ts';
 import { type DocumentStore, ENCRYPTION_PATCH_DOCUMENT } from './documents.ts';
 import { readTyped, updateTyped } from './typed-document.ts';
@@ -129,7 +129,9 @@ export async function pruneRetiredKeys(
     const pruned = all.filter((key) => !kept.has(cipherFingerprint(key)));
     labels = [
       ...(document?.lastPruned?.operation === operation ? document.lastPruned.keys : []),
-      ...pruned.map((key) => `${cipherLabel(key)} (${cipherFingerprint(key).slice(0, 8)}, retired ${key.retiredAt})`),
+      ...pruned.map(
+        (key) => `${cipherLabel(key)} (${shortFingerprint(cipherFingerprint(key))}, retired ${key.retiredAt})`,
+      ),
     ];
     if (pruned.length === 0) return undefined;
     return { keys: all.filter((key) => !pruned.includes(key)).map(stored), lastPruned: { operation, keys: labels } };

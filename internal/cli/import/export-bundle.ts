@@ -1,6 +1,7 @@
 import { basename, join, resolve } from 'node:path';
 import { openBundle } from '../../../pkg/bundle/index.ts';
 import { readLimited } from '../../../pkg/files/index.ts';
+import { shortFingerprint } from '../../../pkg/pki/index.ts';
 import { parseTalosconfig } from '../../../pkg/talos/index.ts';
 import { YAML_LIMITS } from '../../../pkg/yaml/index.ts';
 import { checkClusterName } from '../../operations/cluster-name.ts';
@@ -84,8 +85,8 @@ export async function runExport(invocation: Invocation): Promise<ExitName> {
     },
     [
       `Exported to ${path} (${encrypted ? 'encrypted' : 'NOT encrypted: it holds private keys'})`,
-      `fingerprint ${fingerprint}`,
-      ...certificates.map((each) => `  ${each.name}: ${each.fingerprint}`),
+      `fingerprint ${shortFingerprint(fingerprint)}`,
+      ...certificates.map((each) => `  ${each.name}: ${shortFingerprint(each.fingerprint)}`),
       ...(steps.length > 0 ? ['', ...steps] : []),
     ].join('\n'),
   );

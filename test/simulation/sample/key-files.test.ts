@@ -42,7 +42,7 @@ it.each([
 
   expect(new Set((await readRetiredKeys(documentsIn(store.texts))).map(cipherFingerprint)).size).toBe(kept);
   const evidence = JSON.stringify(operation?.status.keyRotation?.evidence);
-  expect(evidence.includes(`pruned the retired keys secretbox:key2 (${cipherFingerprint(oldest).slice(0, 8)}`)).toBe(
+  expect(evidence.includes(`pruned the retired keys secretbox:key2 (${cipherFingerprint(oldest).slice(0, 16)}`)).toBe(
     kept === 2,
   );
 });
