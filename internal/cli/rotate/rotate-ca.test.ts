@@ -544,7 +544,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     assert.equal(early.code, 4);
     assert.equal(
       early.stderr,
-      'error: no operation is in progress; credentials can only be acknowledged in stage AwaitingCredentials\nAn earlier acknowledgement would be ignored.\n',
+      'error: no operation is in progress; credentials can only be acknowledged in stage AwaitingCredentials\nAn earlier acknowledgement would be ignored.\nNothing was changed.\n',
     );
     assert.deepEqual(await store.listOperations(), []);
   });

@@ -51,9 +51,17 @@ export async function staleCopiesFor(
   ];
   const brief = staleCopies
     .slice(0, local.length)
-    .map(({ what, refresh, command }) => `Now stale: ${what}. ${refresh}${command ? ` ${command}` : ''}`);
+    .map(
+      ({ what, refresh, command }) => `${nowStale(what, target.directory)}. ${refresh}${command ? ` ${command}` : ''}`,
+    );
   const lines = { plan: [...warnings, ...planned], summary, brief: [...warnings, ...brief] }[part];
   return { staleCopies, lines, annotations: staleAnnotations(local) };
+}
+
+/** Names the cluster directory once, if all of the files are in it. */
+function nowStale(what: string, directory: string): string {
+  const isInside = what.split(', ').every((file) => file.startsWith(`${directory}/`));
+  return isInside ? `Now stale in ${directory}: ${what.replaceAll(`${directory}/`, '')}` : `Now stale: ${what}`;
 }
 
 /** A decrypted `secrets.yaml` that was left beside a SOPS bundle takes precedence over it. */

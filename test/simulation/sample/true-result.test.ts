@@ -22,7 +22,7 @@ it('says what is true during and after a rotation that leaves a running worker o
 
   expect(summary).toMatch(/cluster-identity +replaced; .*STILL ACCEPTS/);
   expect(summary).toMatch(/talos-token +replaced; the old value is refused/);
-  expect(summary).toMatch(/Now stale: .*old token\.txt/);
+  expect(summary).toMatch(/Now stale.*old token\.txt/);
   expect(exited(await ichor('operation report'))).toContain('Still accepted: old cluster identity in the config of w1');
   exited(await ichor('cluster bundle-export --format terraform --to out.yaml'));
 });
