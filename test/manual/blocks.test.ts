@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { excerpt, withOutputs } from './blocks.ts';
+import { excerpt, onTerminal, withOutputs } from './blocks.ts';
 
 const page = (text: string): string => `Before.\n\n<!-- output: plan -->\n\`\`\`text\n${text}\n\`\`\`\n\nAfter.\n`;
 
@@ -11,6 +11,12 @@ it('keeps a block that differs only in fingerprints, times and layout', () => {
 
 it('replaces a block whose words have changed', () => {
   expect(withOutputs(page('cp1 in sync'), { plan: 'cp1 DRIFTED' })).toBe(page('cp1 DRIFTED'));
+});
+
+it('replaces a block that has the same words but is wider than the terminal', () => {
+  const plan = 'word '.repeat(20).trim();
+
+  expect(withOutputs(page(plan), { plan: onTerminal(plan) })).toBe(page(onTerminal(plan)));
 });
 
 it('wraps an excerpt as a terminal of 80 columns does, and keeps a wider command on one line', () => {

@@ -16,9 +16,14 @@ export function blockNames(page: string): string[] {
 export function withOutputs(page: string, outputs: Outputs): string {
   return page.replaceAll(BLOCK, (block, start: string, name: string, current: string, end: string) => {
     const output = outputs[name];
-    if (output === undefined || masked(output) === masked(current)) return block;
+    if (output === undefined) return block;
+    if (masked(output) === masked(current) && isWrapped(output) === isWrapped(current)) return block;
     return `${start}${output}\n${end}`;
   });
+}
+
+function isWrapped(text: string): boolean {
+  return onTerminal(text) === text;
 }
 
 /** Hides fingerprints, times, counts and layout. */

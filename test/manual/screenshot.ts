@@ -38,7 +38,7 @@ export async function takeScreenshot(directory: string): Promise<{ png: Uint8Arr
   await tab.press('Resume');
   await page.getByText('No process is running this operation').waitFor({ state: 'detached' });
   await page.getByRole('button', { name: 'Download talosconfig' }).waitFor();
-  await page.setViewportSize({ width: 1360, height: 1000 });
+  await page.setViewportSize({ width: 1360, height: 840 });
   await page.mouse.move(0, 0);
   const labels = masked((await page.locator(LABELS).allTextContents()).join('\n'));
   const version = await output(process.execPath, [program, '--version']);

@@ -32,7 +32,14 @@ export async function openTerminal(page: string): Promise<Terminal> {
   await chmod(join(home, 'bin/ichor'), 0o700);
   await symlink(join(ROOT, 'docs'), join(home, 'docs'));
   const path = [join(home, 'bin'), process.env.PATH].join(delimiter);
-  const env = { HOME: home, PATH: path, NO_COLOR: '1', TALOSCONFIG: undefined, KUBECONFIG: undefined };
+  const env = {
+    HOME: home,
+    USER: 'operator',
+    PATH: path,
+    NO_COLOR: '1',
+    TALOSCONFIG: undefined,
+    KUBECONFIG: undefined,
+  };
 
   async function step(command: string, { extra = '', exit = 0 }: StepOptions = {}): Promise<string> {
     const options = { cwd: home, env, timeoutMs: 1_800_000 };
