@@ -158,6 +158,7 @@ describe('a directory whose owner changes the encryption of the bundle', async (
     put(await sealedFor(after));
     const store = await open({ ...as(first, second), recipients: recipientsOf(after) });
     expect(await retiredIn(store)).toEqual(['kept']);
+    expect(store.repairs.join().includes('holds plain keys')).toBe(before.length === 0);
 
     await store.acquireLock({ purpose: 'a test' });
 

@@ -3,9 +3,10 @@ import { type EncryptionLayout, readLayout } from '../../../pkg/machineconfig/in
 import { type ClusterView, createClusterView } from '../../operations/cluster-view.ts';
 import { assessCluster } from '../../operations/status/read-assessment.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
+import { bundleDocuments } from '../../store/bundle-documents.ts';
 import type { ClusterStore } from '../../store/index.ts';
 import { isRecordFile } from '../../store/key-files.ts';
-import { bundleIn, type KubernetesStore, keysIn } from '../../store/kubernetes/index.ts';
+import { documentIn, type KubernetesStore, keysIn } from '../../store/kubernetes/index.ts';
 import type { ControllerContext } from '../context.ts';
 import type { ClusterKeys } from './keys.ts';
 import { driftVerdict, type Nodes } from './status.ts';
@@ -46,15 +47,18 @@ export async function followNodes(
   const drifted = driftVerdict(nodes).status;
   if ((standing !== 'reverted' && standing !== 'newer') || drifted === 'False') return undefined;
   const other = standing === 'reverted' ? 'secret' : 'recovery';
-  const bundle = await bundleIn(keysIn(copies[other]));
-  if (bundle === undefined) return undefined;
+  const document = await documentIn(keysIn(copies[other]));
+  if (document === undefined) return undefined;
+  const { bundle } = document;
   // Nodes that do not answer say nothing against the copy in use, unless its Talos CA may be the cause.
   if (drifted === 'Unknown' && bundle.talos.certificate.fingerprint === inUse.talos.certificate.fingerprint)
     return undefined;
+  // The other copy may be an export, whose encryption patch the nodes follow.
+  const documents = bundleDocuments(store.stored, { read: async () => document, detach: async () => undefined });
   const withOther: ClusterStore = {
     ...store,
     readState: async () => ({ bundle, previous: undefined, record: undefined }),
-    readDocument: async (file) => (isRecordFile(file) ? undefined : store.readDocument(file)),
+    readDocument: async (file) => (isRecordFile(file) ? undefined : documents.readDocument(file)),
   };
   if (driftVerdict(await readNodes(context, withOther)).status !== 'False') return undefined;
   const movedTo = await store.preferCopy(other, copies);

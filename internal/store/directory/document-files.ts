@@ -1,6 +1,6 @@
 import { basename, dirname, join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import type { BundleDocument } from '../../../pkg/bundle/index.ts';
+import { type BundleDocument, encryptionOf } from '../../../pkg/bundle/index.ts';
 import { parseDocuments, plainValue } from '../../../pkg/yaml/index.ts';
 import {
   checkCondition,
@@ -12,6 +12,8 @@ import {
   RECORD_DOCUMENTS,
 } from '../documents.ts';
 import { StoreError } from '../error.ts';
+import { isKeyDocument } from '../key-files.ts';
+import { EXPORTED_DOCUMENTS } from '../merge-documents.ts';
 import { REPAIR_DOCUMENT } from '../repair-record.ts';
 import { ensureDirectory, removeFile, replaceFile } from './atomic-file.ts';
 import { type BundleFiles, isSealedAlike, openBeside, readBundleFile } from './bundle-files.ts';
@@ -91,6 +93,25 @@ export async function sealedOtherwise(at: BundleFiles): Promise<string[]> {
   for (const name of names.filter((each) => !UNSEALED.includes(each)))
     if (!(await isSealedAlike(at, documentPath(at.directory, name)))) found.push(name);
   return found;
+}
+
+/** The paths of the documents that hold keys and are not encrypted. */
+export async function plainKeyDocuments(files: BundleFiles['files'], directory: string): Promise<string[]> {
+  const found: string[] = [];
+  for (const path of EXPORTED_DOCUMENTS.filter(isKeyDocument).map((name) => documentPath(directory, name))) {
+    const bytes = await files.read(path);
+    if (bytes !== undefined && !isEncrypted(bytes, path)) found.push(path);
+  }
+  return found;
+}
+
+/** A damaged age file counts too. Whoever reads it reports that. */
+function isEncrypted(bytes: Uint8Array, path: string): boolean {
+  try {
+    return encryptionOf(bytes, path) !== undefined;
+  } catch {
+    return true;
+  }
 }
 
 function valuesOf(text: string): unknown[] {

@@ -26,7 +26,7 @@ import {
   settlePreviousFiles,
   writeRecordFile,
 } from './bundle-files.ts';
-import { createDocumentFiles, documentPath, sealedOtherwise } from './document-files.ts';
+import { createDocumentFiles, documentPath, plainKeyDocuments, sealedOtherwise } from './document-files.ts';
 import { createNodeFileSystem, type StoreFileSystem } from './file-system.ts';
 import { keepOutOfGit, letIntoGit, renewGitRules, storeGitRules } from './git-guard.ts';
 import { credentialPath } from './layout.ts';
@@ -94,7 +94,12 @@ export async function openEmbeddedStore(options: EmbeddedStoreOptions): Promise<
   const found = await inspectDirectory(files, { directory: options.directory, uid });
   const isInUse = (await files.facts(join(options.directory, 'operations'))) !== undefined;
   if (isInUse && options.files === undefined) await renewGitRules(options.directory, found);
-  return new DirectoryStore(options, files, found);
+  const plain = found.isEncrypted ? await plainKeyDocuments(files, options.directory) : [];
+  const notes = plain.map(
+    (path) =>
+      `${path} holds plain keys, although the bundle is encrypted. The next rotation or config apply encrypts it`,
+  );
+  return new DirectoryStore(options, files, { ...found, repairs: [...found.repairs, ...notes] });
 }
 
 class DirectoryStore implements EmbeddedStore {

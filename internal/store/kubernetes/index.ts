@@ -12,7 +12,7 @@ export { connectManagement, type Management, type ManagementOptions } from './co
 export type { SecretObject } from './file-secrets.ts';
 export { lacksHealthCondition, withHealthCondition } from './health-conditions.ts';
 export { hasStoredKeys, readInitialBundle } from './initial-bundle.ts';
-export { bundleIn, keysIn } from './key-copies.ts';
+export { bundleIn, documentIn, keysIn } from './key-copies.ts';
 export { findBundleSecret, fingerprintOfKeys, type StoredKeys } from './key-custody.ts';
 export { receiptsOf, type SecretData, unexportedIn } from './key-hold.ts';
 export { kubeconfigFiles } from './kubeconfig.ts';

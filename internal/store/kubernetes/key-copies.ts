@@ -1,4 +1,4 @@
-import { BundleError, type SecretsBundle } from '../../../pkg/bundle/index.ts';
+import { type BundleDocument, BundleError, type SecretsBundle } from '../../../pkg/bundle/index.ts';
 import { StoreError } from '../error.ts';
 import { BUNDLE_FILE, isBundleFile, isRecordFile } from '../key-files.ts';
 import { backupFingerprint, bundleDigest } from './clusters.ts';
@@ -67,8 +67,13 @@ export function bundleOnly({ [BUNDLE_FILE]: bundle }: SecretData): SecretData {
 
 /** The bundle among these files, if it is valid. */
 export async function bundleIn(data: SecretData): Promise<SecretsBundle | undefined> {
+  return (await documentIn(data))?.bundle;
+}
+
+/** The same with its text. */
+export async function documentIn(data: SecretData): Promise<BundleDocument | undefined> {
   try {
-    return (await openPlainBundle(Buffer.from(data[BUNDLE_FILE] ?? '', 'base64'), { path: BUNDLE_FILE })).bundle;
+    return await openPlainBundle(Buffer.from(data[BUNDLE_FILE] ?? '', 'base64'), { path: BUNDLE_FILE });
   } catch (error) {
     if (error instanceof BundleError || error instanceof StoreError) return undefined;
     throw error;
