@@ -60,7 +60,7 @@ export const REASONS = {
     'Another controller is upgrading the cluster, and Ichor changes no node until it has finished. If that upgrade is stuck, suspend the controller and delete the Job that the message names. Resume the controller after the operation.',
   ControlPlanePodNotReady: 'A control plane pod is not ready. Check it with kubectl -n kube-system get pods.',
   ForeignConfiguration:
-    'A machine config was changed outside Ichor. Undo the change named in the message, or finish it on every node. For a staged or trial config, apply the config that you want to keep. If the store was restored from a backup, see ichor cluster status first.',
+    'A machine config was changed outside Ichor. Undo the change named in the message, or finish it on every node. For a staged or trial config, apply the config that you want to keep. If the store was restored from a backup, use the current one.',
   NotQuiescent: 'The reply to a request was lost. Ichor waits until that request can no longer take effect.',
   // Progress.
   Starting: 'Ichor is running preflight checks.',

@@ -1,6 +1,13 @@
-import { type CaTarget, isAtLeast, type OperationStage } from '../../api/v1alpha1/index.ts';
+import {
+  type CaTarget,
+  isAtLeast,
+  isRepair,
+  type OperationStage,
+  type TalosOperation,
+} from '../../api/v1alpha1/index.ts';
 import { caOf } from '../../pkg/bundle/index.ts';
-import type { ClusterState } from './ports.ts';
+import { readHistory } from '../store/cluster-history.ts';
+import type { ClusterState, EngineStore } from './ports.ts';
 
 /** The Kubernetes API depends on these. With an expired aggregator CA, an ordinary rotation still works. */
 const VITAL: readonly CaTarget[] = ['kubernetes', 'etcd'];
@@ -8,6 +15,18 @@ const VITAL: readonly CaTarget[] = ['kubernetes', 'etcd'];
 /** The Kubernetes and etcd CAs of the bundle that have expired, and that no rotation is replacing. */
 export function expiredCas({ bundle, record }: ClusterState, now: number): CaTarget[] {
   return VITAL.filter((target) => !record?.targets[target] && caOf(bundle, target).certificate.notAfter <= now);
+}
+
+/** What the history and the audit log call the replacement of an expired CA. */
+export const EXPIRED_CA = 'expired-ca';
+
+/** Whether an expired CA was replaced in the bundle after this rotation began. A repair may then interrupt it. */
+export async function outlivedCa(store: EngineStore, { metadata, spec, status }: TalosOperation): Promise<boolean> {
+  if (isRepair(spec) || status.phase === 'Completed') return false;
+  const since = Date.parse(metadata.creationTimestamp);
+  return (await readHistory(store)).changes.some(
+    (each) => each.operation === EXPIRED_CA && Date.parse(each.startedAt) >= since,
+  );
 }
 
 /** For example `the etcd CA expired at 2027-01-10T00:00:00.000Z`. */

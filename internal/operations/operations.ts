@@ -2,13 +2,14 @@ import { isDeepStrictEqual } from 'node:util';
 import {
   API_VERSION,
   type CaTarget,
+  isRepair,
   type OperationSpec,
   pendingStatus,
   RESUME_COMMANDS,
   type TalosOperation,
 } from '../../api/v1alpha1/index.ts';
 import { withdrawnFromSpec } from '../rotation/membership/approvals.ts';
-import { isLeakResponse, isRefused, isSetAside } from '../rotation/queue.ts';
+import { blocksNothing, isLeakResponse } from '../rotation/queue.ts';
 import { DRAFT_UID } from '../rotation/remedies/remedy.ts';
 import { JOIN_RECORD_DOCUMENT, KEY_RECORD_DOCUMENT } from '../store/documents.ts';
 import {
@@ -18,6 +19,7 @@ import {
   type OperationChange,
   StaleOperationError,
 } from '../store/index.ts';
+import { readRecordOwner } from '../store/key-record.ts';
 import { withEarlierWaivers } from './clients/waivers.ts';
 import { OperationError } from './error.ts';
 
@@ -26,15 +28,24 @@ export function isUnderWay(operation: TalosOperation): boolean {
   return operation.status.phase !== 'Completed' || operation.metadata.finalizers.length > 0;
 }
 
-/** The operation that is under way on this cluster; there is never more than one that has begun. */
+/** The operation that is under way on this cluster. Only a repair that interrupts a rotation makes two that have begun. */
 export async function operationUnderWay(store: ClusterStore): Promise<TalosOperation | undefined> {
   const open = await openOperations(store);
-  return open.find((each) => each.status.stage !== 'Pending') ?? open.find((each) => !isLeakResponse(each)) ?? open[0];
+  const begun = open.filter((each) => each.status.stage !== 'Pending');
+  return begun.find(({ spec }) => isRepair(spec)) ?? begun[0] ?? open.find((each) => !isLeakResponse(each)) ?? open[0];
 }
 
 /** The operations that are running or waiting for their turn. */
 export async function openOperations(store: ClusterStore): Promise<TalosOperation[]> {
-  return (await store.listOperations()).filter((each) => isUnderWay(each) && !isRefused(each));
+  const all = (await store.listOperations()).filter(isUnderWay);
+  // One that has stored its keys keeps its place, because they belong to this bundle.
+  const owner = all.some(isStoppedBeforeStart) ? await readRecordOwner(store) : undefined;
+  return all.filter((each) => !blocksNothing(each) || each.metadata.uid === owner);
+}
+
+/** It blocks nothing, but the engine has run it, so it can be resumed. */
+export function isStoppedBeforeStart(operation: TalosOperation): boolean {
+  return operation.status.phase === 'Paused' && blocksNothing(operation);
 }
 
 /** The response to a leak that is running or waiting. */
@@ -50,7 +61,7 @@ export async function operationAhead(
 ): Promise<TalosOperation | undefined> {
   if (metadata.uid === DRAFT_UID) return operationUnderWay(store);
   return (await openOperations(store)).find(
-    (each) => each.metadata.uid !== metadata.uid && each.status.phase !== 'Pending' && !isSetAside(each),
+    (each) => each.metadata.uid !== metadata.uid && each.status.phase !== 'Pending',
   );
 }
 
@@ -76,7 +87,7 @@ export async function findOperation(store: ClusterStore, name: string | undefine
       `operation ${name} not found; existing operations: ${names.join(', ') || 'none'}`,
     );
   }
-  const open = await operationUnderWay(store);
+  const open = (await operationUnderWay(store)) ?? (await store.listOperations()).find(isStoppedBeforeStart);
   if (open !== undefined) return open;
   const newest = [...(await store.listOperations())].sort((a, b) =>
     a.metadata.creationTimestamp < b.metadata.creationTimestamp ? -1 : 1,

@@ -3,7 +3,7 @@ import type { OperationSpec, OperationStatus } from '../../api/v1alpha1/index.ts
 /** The part of an operation, or of its resource, that decides its place among the others. */
 export interface Queued {
   readonly status?:
-    | (Pick<OperationStatus, 'phase' | 'stage' | 'caRotation' | 'joinRotation' | 'keyRotation'> & {
+    | (Pick<OperationStatus, 'phase' | 'stage' | 'caRotation' | 'joinRotation'> & {
         readonly reason: string;
       })
     | undefined;
@@ -14,14 +14,17 @@ export function isLeakResponse({ spec }: { readonly spec: Pick<OperationSpec, 'r
   return spec.rotation?.compromised === true;
 }
 
-/** The controller has declined to start it, and not just for its turn or a failed call. It holds up nothing. */
-export function isRefused({ status }: Queued): boolean {
-  return status?.phase === 'Pending' && !['Starting', 'ForeignOperation', 'CallFailed'].includes(status.reason);
+/**
+ * It has not started and cannot start now, so other operations go first. Either the admission or its own preflight has
+ * refused it, or it was paused before it stored a CA or a join secret.
+ */
+export function blocksNothing({ status }: Queued): boolean {
+  if (status?.phase === 'Pending') return !['Starting', 'ForeignOperation', 'CallFailed'].includes(status.reason);
+  if (status?.stage !== 'Pending' || status.phase !== 'Paused') return false;
+  return status.caRotation.certificates.length === 0 && !status.joinRotation?.secrets.length;
 }
 
-/** It is blocked in its preflight and has stored no CA or join secret, so other operations may go first. */
-export function isSetAside({ status }: Queued): boolean {
-  if (status?.stage !== 'Pending' || status.phase !== 'Paused') return false;
-  if (status.caRotation.certificates.length > 0 || status.joinRotation?.secrets.length) return false;
-  return status.reason !== 'PausedByUser' || status.keyRotation !== undefined;
+/** It blocks nothing, and not because its user has paused it. */
+export function isRefused(operation: Queued): boolean {
+  return blocksNothing(operation) && operation.status?.reason !== 'PausedByUser';
 }

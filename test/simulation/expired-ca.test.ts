@@ -71,6 +71,27 @@ it.each([[['etcd']], [['kubernetes', 'etcd']]])('replaces an expired %j once the
   await cluster.expectRotated(['cp1', 'cp2', 'cp3', 'w1']);
 });
 
+describe('a Kubernetes CA that expires during a rotation of other secrets', () => {
+  it.each([
+    ['AwaitingCredentials', 'talos'],
+    ['Dropping', 'talos,service-account,bootstrap-token'],
+  ])('is replaced in %s, and the rotation of %s then finishes', async (stage, only) => {
+    const madeAt = (target) => (target === 'kubernetes' ? WORLD_START + 3_600_000 - LIFETIME_MS : undefined);
+    const cluster = await aTroubledCluster(1, 1, { mint: await createMint(1, { madeAt }) });
+    await cluster.stopIn(stage, `cluster rotate --only ${only}`);
+    await cluster.sleep(3_700_000);
+    const { next } = JSON.parse((await cluster.ichor('cluster status -o json')).stdout);
+    expect(next.args.join(' ')).toBe('cluster rotate --only kubernetes');
+    exited(await cluster.ichor('operation abort --yes'), 'refused');
+
+    expect(await cluster.finish(next.args.join(' '))).toContain('To finish it');
+
+    await cluster.finish('cluster rotate');
+    await cluster.expectRotated(['cp1', 'w1']);
+    await cluster.ok('cluster status --check');
+  });
+});
+
 it('says that it cannot replace an expired Talos CA', async () => {
   const { ichor } = await anExpiredCluster(['talos'], 1);
 

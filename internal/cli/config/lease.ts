@@ -7,6 +7,9 @@ import { CliError } from '../cli-error.ts';
 import type { CliEnvironment } from '../environment.ts';
 import type { RegisteredCluster } from '../kubernetes/open-registered.ts';
 
+/** The controller holds the Lease briefly whenever it rechecks a refused operation. */
+const POLL_MS = 1_000;
+
 /**
  * Takes the cluster's Lease, so that the controller starts no rotation meanwhile. The returned store refuses writes once
  * the Lease is lost. Errors: `locked`.
@@ -17,14 +20,19 @@ export async function takeLease(
 ): Promise<AsyncDisposable & { readonly store: ClusterStore }> {
   const name = { namespace: store.namespace, name: store.name };
   const leases = createLeases(client, clock, `config-apply_${hostname()}_${randomUUID()}`);
-  const acquire = (): ReturnType<typeof leases.tryAcquire> => leases.tryAcquire(clusterLease(name));
   // A killed run leaves its Lease behind. It is free once it has been seen unchanged for its whole duration.
-  const lock = (await acquire()) ?? (await clock.sleep(LEASE_MS + 1_000, interrupted).then(acquire));
-  if (lock === undefined) {
+  const deadline = clock.monotonic() + LEASE_MS + POLL_MS;
+  let lock = await leases.tryAcquire(clusterLease(name));
+  while (lock === undefined && clock.monotonic() <= deadline) {
+    await clock.sleep(POLL_MS, interrupted);
+    lock = await leases.tryAcquire(clusterLease(name));
+  }
+  const held = lock;
+  if (held === undefined) {
     throw new CliError('locked', `${await store.leaseHolder()} is working on this cluster`, 'Wait for it to finish.');
   }
   return {
-    store: Object.assign(openKubernetesStore({ client }, { ...name, lock }), { access: store.access }),
-    [Symbol.asyncDispose]: () => lock[Symbol.asyncDispose](),
+    store: Object.assign(openKubernetesStore({ client }, { ...name, lock: held }), { access: store.access }),
+    [Symbol.asyncDispose]: () => held[Symbol.asyncDispose](),
   };
 }

@@ -4,10 +4,12 @@ import { readLimited } from '../../../pkg/files/index.ts';
 import { shortFingerprint } from '../../../pkg/pki/index.ts';
 import { parseTalosconfig } from '../../../pkg/talos/index.ts';
 import { YAML_LIMITS } from '../../../pkg/yaml/index.ts';
+import { checkAdmitted } from '../../operations/admission/ways-out.ts';
 import { checkClusterName } from '../../operations/cluster-name.ts';
+import { createClusterView } from '../../operations/cluster-view.ts';
 import { OperationError } from '../../operations/error.ts';
 import { clusterApiName, clusterApiSteps } from '../../operations/export/cluster-api.ts';
-import { checkForTool, missingKeyNotes } from '../../operations/export/completeness.ts';
+import { missingKeyNotes, warningsForTool } from '../../operations/export/completeness.ts';
 import { backUpDirectory } from '../../operations/export/directory.ts';
 import {
   type ExportedBundle,
@@ -160,14 +162,16 @@ async function checkedForTool(
   { options, environment }: Invocation,
   cluster: Target | DeletedCluster,
 ): Promise<Pick<RecoveryBundle, 'warnings'> & Partial<RecoveryBundle>> {
+  const ports = { store: cluster.store, connections: await environment.connections(), clock: environment.clock };
   try {
-    return { warnings: await checkForTool(cluster.store) };
+    using view = createClusterView(ports);
+    await checkAdmitted({ kind: 'export' }, { ...ports, view });
+    return { warnings: await warningsForTool(cluster.store) };
   } catch (error) {
     const isRefused = error instanceof OperationError && error.exit === 'refused';
     if (!isRefused || text(options, 'format') !== 'talosctl' || cluster.kind === 'deleted') throw error;
     const { recoveryBundle } = await import('../../operations/export/recovery.ts');
-    const connections = await environment.connections();
-    const recovery = await recoveryBundle({ store: cluster.store, connections, clock: environment.clock });
+    const recovery = await recoveryBundle(ports);
     if (recovery === undefined) throw error;
     return recovery;
   }

@@ -1,4 +1,5 @@
 import type { CaTarget } from '../../../api/v1alpha1/index.ts';
+import { isRepair, resumeArgs } from '../../../api/v1alpha1/index.ts';
 import { checkClusterName } from '../../operations/cluster-name.ts';
 import type { ClusterView } from '../../operations/cluster-view.ts';
 import { planReplacement, replaceExpiredCas, replacementFor } from '../../operations/recovery/expired-cas.ts';
@@ -40,7 +41,7 @@ export async function replaceExpired(invocation: Invocation, replacing: Replacin
   const hasSource = text(options, 'to') !== undefined;
   const replacement = await replacementFor({ store: cluster.store, view, clock, commandText }, request, hasSource);
   if (replacement === undefined) return undefined;
-  const { targets, cause } = replacement;
+  const { targets, cause, interrupts } = replacement;
 
   const dryRun = flag(options, 'dryRun');
   await using leased =
@@ -67,8 +68,15 @@ export async function replaceExpired(invocation: Invocation, replacing: Replacin
     await output.result({ end: 'gone', expired: targets }, `The repair was aborted. To finish, run: ${resume}`);
     return 'abandoned';
   }
-  await replacing.renew();
-  await output.result({ end: 'done', expired: targets }, summaryLines(targets).join('\n'));
+  // The credentials may be from that operation's hand-off, and its end renews them.
+  const isOpen = interrupts !== undefined && !isRepair(interrupts.spec);
+  if (!isOpen) await replacing.renew();
+  const rest = isOpen
+    ? [
+        `Operation ${interrupts.metadata.name} is unfinished. To finish it and renew the kubeconfig, run: ${commandText(resumeArgs(interrupts.spec))}`,
+      ]
+    : [];
+  await output.result({ end: 'done', expired: targets }, [...summaryLines(targets), ...rest].join('\n'));
   return 'ok';
 }
 

@@ -103,7 +103,8 @@ async function rotateOnce(invocation: Invocation, command: RotateCommand, read: 
     return 'ok';
   }
   if (isDryRun) {
-    if (resumed !== undefined) throw underWayError(invocation, cluster, resumed);
+    if (resumed !== undefined && (underWay !== undefined || request.targets === undefined))
+      throw underWayError(invocation, cluster, resumed);
     await checkLiveName(expectedName(cluster, invocation), view);
     const { plan, json } = await showPlan(invocation, starting);
     const found = await dryRun({ store, view, clock }, plan);

@@ -7,7 +7,7 @@ import {
   TALOS_OPERATION,
   type TalosCluster,
 } from '../../../api/v1alpha1/resources/index.ts';
-import { isSetAside } from '../../rotation/queue.ts';
+import { blocksNothing } from '../../rotation/queue.ts';
 import {
   type KubernetesStore,
   listForCluster,
@@ -72,7 +72,7 @@ interface Activity extends Pick<ClusterFacts, 'changing' | 'stranded'> {
 
 function activityOf(operations: readonly OperationResource[], files: readonly string[]): Activity {
   const started = operations.filter(isRunning);
-  const running = started.find((each) => !isSetAside(each)) ?? started[0];
+  const running = started.find((each) => !blocksNothing(each)) ?? started[0];
   // An operation that is blocked in its preflight has not resumed a record, so it does not hide one.
   const resuming = started.filter(({ status }) => status?.stage !== 'Pending' || status.phase !== 'Paused');
   return {

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { adviceFor, pendingStatus, type Remedy } from '../../../api/v1alpha1/index.ts';
 import {
   type OperationResource,
@@ -18,7 +19,8 @@ export async function reportObstacle(
   { reason, message, remedies: given }: Obstacle,
 ): Promise<void> {
   const { metadata, spec, status = pendingStatus() } = operation;
-  const isSame = status.reason === reason && status.message === message;
+  const isSame =
+    status.reason === reason && status.message === message && (!given || isDeepStrictEqual(status.remedies, given));
   if (isSame && status.observedGeneration === metadata.generation && !lacksHealthCondition(status)) return;
   const types = [TYPE_ALIASES[spec.type] ?? spec.type, 'Complete'];
   const blocked = types.map((type) => ({ type, status: 'False' as const, reason, message }));

@@ -50,7 +50,7 @@ it.each([
   [['refused', 'aside'], { last: 'b' }, 'a'],
   [['declared'], {}, undefined],
   [['blockedCa', 'new'], {}, 'b'],
-  [['pausedCa', 'new'], {}, 'a'],
+  [['pausedCa', 'new'], {}, 'b'],
   [['storedCa', 'new'], {}, 'a'],
   [['blockedLate', 'new'], {}, 'a'],
   [['aside', 'new'], {}, 'b'],

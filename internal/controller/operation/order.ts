@@ -5,7 +5,7 @@ import {
   type TalosCluster,
 } from '../../../api/v1alpha1/resources/index.ts';
 import { interruptedMessage } from '../../operations/admission/store.ts';
-import { isLeakResponse, isRefused, isSetAside } from '../../rotation/queue.ts';
+import { blocksNothing, isLeakResponse } from '../../rotation/queue.ts';
 import { parseOperation } from '../../store/kubernetes/index.ts';
 import { ignoresRecords } from './interrupted.ts';
 
@@ -70,7 +70,7 @@ export function hookRefusal(allowedHooks: readonly string[]): string {
   return `is not allowed by the controller's administrator (allowed: ${allowedHooks.join(', ') || 'none'})`;
 }
 
-/** What orders the operations that are refused or set aside. */
+/** What orders the operations that block nothing. */
 export interface Turns {
   /** The uid of the operation whose pending keys are stored. It keeps its place, because they belong to this bundle. */
   readonly keyOwner?: string | undefined;
@@ -79,8 +79,8 @@ export interface Turns {
 }
 
 /**
- * The operation that is running, or else the oldest that can start, with responses to a leak first. Those that are
- * refused or set aside take turns after that.
+ * The operation that is running, or else the oldest that can start, with responses to a leak first. Those that
+ * block nothing take turns after that.
  */
 export function nextOperation(
   operations: readonly OperationResource[],
@@ -99,9 +99,11 @@ export function nextOperation(
   const running = ordered.filter(isRunning);
   const retried = ordered.filter((each) => isRunning(each) || canStart(each));
   return (
-    running.find((each) => !isSetAside(each)) ??
+    // A repair interrupts a rotation during which a CA has expired.
+    running.find((each) => each.spec.type === 'repair' && !blocksNothing(each)) ??
+    running.find((each) => !blocksNothing(each)) ??
     running.find(({ metadata }) => metadata.uid === keyOwner || metadata.deletionTimestamp !== undefined) ??
-    ordered.find((each) => canStart(each) && !isRefused(each)) ??
+    ordered.find((each) => canStart(each) && !blocksNothing(each)) ??
     retried[retried.findIndex(({ metadata }) => metadata.uid === last) + 1] ??
     retried[0]
   );

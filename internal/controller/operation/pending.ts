@@ -5,7 +5,7 @@ import {
   statusForResource,
   TALOS_OPERATION,
 } from '../../../api/v1alpha1/resources/index.ts';
-import { isLeakResponse, isRefused, isSetAside } from '../../rotation/queue.ts';
+import { blocksNothing, isLeakResponse } from '../../rotation/queue.ts';
 import { readCompletion } from '../../store/cluster-history.ts';
 import { type KubernetesStore, objectsOf, openKubernetesStore, parseOperation } from '../../store/kubernetes/index.ts';
 import type { ControllerContext, Reconciler } from '../context.ts';
@@ -42,11 +42,11 @@ export function pendingReconciler(context: ControllerContext): Reconciler {
     const keyOwner = isLeakResponse(operation) ? await keyOwnerAmong(store, all) : undefined;
     const next = nextOperation(all, cluster, allowedHooks, { keyOwner });
     if (next === undefined || next.metadata.uid === operation.metadata.uid) return undefined;
-    const holdsCluster = isRunning(next) && (!isSetAside(next) || next.metadata.uid === keyOwner);
+    const holdsCluster = isRunning(next) && (!blocksNothing(next) || next.metadata.uid === keyOwner);
     const isUrgent = isLeakResponse(operation) && !operation.spec.paused;
     if (isUrgent && !isLeakResponse(next) && holdsCluster) return goAhead(store, operation, next);
-    // The operation reconciler reports why it is refused or set aside.
-    if (!isPending(operation) || (!holdsCluster && (isRefused(operation) || isRefused(next)))) return undefined;
+    // The operation reconciler reports why it is refused.
+    if (!isPending(operation) || (!holdsCluster && (blocksNothing(operation) || blocksNothing(next)))) return undefined;
     return waitingFor(operation, next);
   }
 
@@ -69,6 +69,10 @@ export function pendingReconciler(context: ControllerContext): Reconciler {
       checks.set(keyOf(response.metadata), check);
     }
     const { reason, message } = check.obstacle;
+    // The operation ahead restarts API servers. It stays hurried while a repeated check cannot read the cluster.
+    const wasAdmitted =
+      response.status?.reason === 'ForeignOperation' && response.status.observedGeneration === generation;
+    if (reason === 'CallFailed' && wasAdmitted) return undefined;
     if (reason !== 'ForeignOperation' || !isBlocked) return check.obstacle;
     return { reason, message: `${message} It is blocked (${ahead.status.reason}); its status has the remedies.` };
   }
@@ -122,7 +126,7 @@ const SECOND_LEAK =
 
 /** It has not started, or it responds to a leak and may have to go ahead of an operation that started meanwhile. */
 function isWaiting(operation: OperationResource): boolean {
-  const isAside = isLeakResponse(operation) && isSetAside(operation) && !operation.metadata.deletionTimestamp;
+  const isAside = isLeakResponse(operation) && blocksNothing(operation) && !operation.metadata.deletionTimestamp;
   return isPending(operation) || isAside;
 }
 

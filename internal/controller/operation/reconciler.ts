@@ -8,7 +8,9 @@ import {
 } from '../../../api/v1alpha1/resources/index.ts';
 import { isKubeError } from '../../../pkg/kube/index.ts';
 import { createClusterView } from '../../operations/cluster-view.ts';
-import { isRefused } from '../../rotation/queue.ts';
+import { BLOCKED_RECHECK_MS } from '../../rotation/decision.ts';
+import { pendingRetirements } from '../../rotation/membership/retirements.ts';
+import { blocksNothing } from '../../rotation/queue.ts';
 import { StaleOperationError, StoreError } from '../../store/index.ts';
 import {
   clusterLease,
@@ -39,7 +41,6 @@ const BLOCKED_MS = 5_000;
 
 /** How long the Lease stays free for the CLI before the controller checks a repair again. */
 const LEFT_TO_CLI_MS = 120_000;
-const LEFT_TO_CLI = Symbol('left to the CLI');
 
 /** A replica waits this long per Lease that it holds before it asks for another, so the least busy one wins. */
 const YIELD_MS = 100;
@@ -61,29 +62,48 @@ export function operationReconciler(context: ControllerContext): Reconciler {
       if (next === undefined && !cluster?.metadata.finalizers?.includes(CLUSTER_FINALIZER)) return undefined;
       await pause(clock, Math.min((leases.held() + Math.random()) * YIELD_MS, LONGEST_YIELD_MS), signal);
       if (signal.aborted) return undefined;
-      await using lease = await leases.tryAcquire(clusterLease(name));
-      if (lease === undefined) return STANDBY_MS;
-      const stop = AbortSignal.any([signal, lease.lost]);
-      let last: string | undefined;
-      while (!stop.aborted) {
-        const ran = await runNext({ ...context, signal: stop }, name, lease, last);
-        if (ran === undefined) return undefined;
-        if (ran === LEFT_TO_CLI) return LEFT_TO_CLI_MS;
-        last = ran;
-      }
-      context.log.info(signal.aborted ? 'releasing the Lease' : 'lost the Lease', { cluster: keyOf(name) });
-      return 0;
+      const outcome = await runUnderLease(context, name);
+      if (typeof outcome !== 'object') return outcome;
+      // A refusal's own status write queues the cluster again at once.
+      await pause(clock, BLOCKED_MS, signal);
+      return outcome.recheckMs - BLOCKED_MS;
     },
   };
 }
 
-/** Returns the uid of the operation that ran, if any. Reads from the API server: the cache may predate the last holder's writes. */
+/** What one holder of the Lease has done so far. */
+interface Round {
+  /** The uid of the operation that ran last. */
+  last?: string;
+  /** The operations that have had their turn, each with the phase that it had. */
+  readonly tried: Set<string>;
+  recheckMs: number;
+}
+
+/** Returns when to come back, or the round if only operations that block nothing are left. They do not hold the Lease. */
+async function runUnderLease(context: ControllerContext, name: ObjectName): Promise<number | Round | undefined> {
+  const { leases, signal } = context;
+  await using lease = await leases.tryAcquire(clusterLease(name));
+  if (lease === undefined) return STANDBY_MS;
+  const stop = AbortSignal.any([signal, lease.lost]);
+  const round: Round = { tried: new Set(), recheckMs: BLOCKED_RECHECK_MS };
+  while (!stop.aborted) {
+    const outcome = await runNext({ ...context, signal: stop }, name, lease, round);
+    if (outcome === 'none') return undefined;
+    if (outcome === 'left-to-cli') return LEFT_TO_CLI_MS;
+    if (outcome === 'all-tried') return round;
+  }
+  context.log.info(signal.aborted ? 'releasing the Lease' : 'lost the Lease', { cluster: keyOf(name) });
+  return 0;
+}
+
+/** Gives one operation its turn. Reads from the API server: the cache may predate the last holder's writes. */
 async function runNext(
   context: ControllerContext,
   name: ObjectName,
   lease: HeldLease,
-  last: string | undefined,
-): Promise<string | typeof LEFT_TO_CLI | undefined> {
+  round: Round,
+): Promise<'ran' | 'none' | 'all-tried' | 'left-to-cli'> {
   const { client, clock, signal } = context;
   const clusters = objectsOf<TalosCluster>(client, TALOS_CLUSTER, name.namespace);
   const operations = objectsOf<OperationResource>(client, TALOS_OPERATION, name.namespace);
@@ -96,37 +116,60 @@ async function runNext(
   });
   const listed = await listForCluster(operations, name.name);
   const next = nextOperation(listed, cluster, context.allowedHooks, {
-    last,
+    last: round.last,
     keyOwner: await keyOwnerAmong(store, listed),
   });
   if (cluster) await setFinalizer(clusters, cluster, CLUSTER_FINALIZER, next !== undefined);
-  if (next === undefined) return undefined;
+  if (next === undefined) return 'none';
 
-  const { uid } = next.metadata;
+  const turn = `${next.metadata.uid} ${next.status?.phase}`;
+  if (isUnstarted(next) && blocksNothing(next) && round.tried.has(turn)) return 'all-tried';
+  round.tried.add(turn);
+  round.last = next.metadata.uid;
+  return takeTurn(context, store, next, round);
+}
+
+/** It has changed nothing, so it must be admitted before the engine runs it. */
+function isUnstarted(operation: OperationResource): boolean {
+  return (isPending(operation) || blocksNothing(operation)) && operation.metadata.deletionTimestamp === undefined;
+}
+
+async function takeTurn(
+  context: ControllerContext,
+  store: KubernetesStore,
+  next: OperationResource,
+  round: Round,
+): Promise<'ran' | 'left-to-cli'> {
+  const { client, clock, signal } = context;
+  const operations = objectsOf<OperationResource>(client, TALOS_OPERATION, store.namespace);
+  if (isUnstarted(next) && next.spec.paused && next.status?.reason === 'PausedByUser') return 'ran';
   try {
     // An operation without a usable bundle stays pending, so that it can simply be deleted.
     await store.readState();
-    const { obstacle: refusal, ...found } = isPending(next) ? await prepare(context, store, next) : {};
+    const { obstacle: refusal, ...found } = isUnstarted(next) ? await prepare(context, store, next) : {};
     if (refusal) {
       await reportObstacle(context, next, refusal);
-      if (isRefused(next)) await pause(clock, BLOCKED_MS, signal);
-      return uid;
+      // Without remedies, it was refused before any node was read.
+      if (refusal.remedies === undefined) round.recheckMs = BLOCKED_MS;
+      if (refusal.reason === 'ForeignOperation') await pause(clock, BLOCKED_MS, signal);
+      return 'ran';
     }
     const operation = parseOperation(await setFinalizer(operations, next, ROTATION_FINALIZER, true));
     if (isPending(next)) {
       const started = { phase: 'InProgress', reason: 'Starting', message: 'running preflight checks' } as const;
       await store.updateOperation(operation, { status: { ...operation.status, ...started, ...found, conditions: [] } });
     }
-    if ((await runEngine(context, store, next)) === 'cli') return LEFT_TO_CLI;
+    if ((await runEngine(context, store, next)) === 'cli') return 'left-to-cli';
   } catch (error) {
-    if (signal.aborted) return uid;
-    const obstacle = obstacleFrom(error, name);
+    if (signal.aborted) return 'ran';
+    const obstacle = obstacleFrom(error, store);
     const current = obstacle && (await operations.get(next.metadata.name));
     if (!obstacle || !current) throw error;
     await reportObstacle(context, current, obstacle);
+    round.recheckMs = BLOCKED_MS;
     await pause(clock, BLOCKED_MS, signal);
   }
-  return uid;
+  return 'ran';
 }
 
 async function prepare(
@@ -136,8 +179,10 @@ async function prepare(
 ): Promise<Omit<Resolved, 'bundle'>> {
   using view = createClusterView({ store, connections: context.connections, clock: context.clock });
   const { bundle, obstacle, isPreflight, ...found } = await checkStart(context, { store, view }, operation);
-  // The engine reports its own preflight, in the phase Paused.
-  if (obstacle && !isPreflight) return { obstacle };
+  // The engine reports its own preflight once, in the phase Paused. It also retires a node, or pauses, before that.
+  const isEngines =
+    isPending(operation) || operation.spec.paused || pendingRetirements(parseOperation(operation)).length > 0;
+  if (obstacle && !(isPreflight && isEngines)) return { obstacle };
   // Nothing reads the source's Secret later.
   if (bundle) await saveSourceBundle(store, bundle);
   return found;

@@ -5,8 +5,10 @@ import { ownerOf } from '../../operations/claim.ts';
 import { createEvacuationHook } from '../../operations/hook/evacuation-hook.ts';
 import { driveOperation } from '../../operations/run.ts';
 import { withdrawnFromSpec } from '../../rotation/membership/approvals.ts';
+import { isLeakResponse } from '../../rotation/queue.ts';
 import { StoreError } from '../../store/index.ts';
 import { type KubernetesStore, lacksHealthCondition } from '../../store/kubernetes/index.ts';
+import { parseUnlessRejected } from '../../store/kubernetes/operations.ts';
 import type { ControllerContext } from '../context.ts';
 import { noteRebootRequired } from '../machine/reboot-required.ts';
 import { keyOf } from '../queue.ts';
@@ -63,12 +65,16 @@ export async function runEngine(
       settings,
       signal,
       owner: await ownerOf(store),
+      others: {
+        listOperations: async () =>
+          context.operations.ofCluster(store).filter(isLeakResponse).flatMap(parseUnlessRejected),
+      },
       // The engine logs every reconcile. The reporter logs only changes.
       log: { ...log, info: () => undefined },
       async onLook(reconciled) {
         report(reconciled);
         await noteRebootRequired(context, store, reconciled);
-        successor = await shouldYield(context, store, reconciled.operation, clock.monotonic() - startedAt);
+        successor = await shouldYield(context, store, reconciled, clock.monotonic() - startedAt);
         // Another controller's finalizer may keep an abandoned operation in existence.
         return successor !== undefined || reconciled.operation.metadata.finalizers.length === 0;
       },

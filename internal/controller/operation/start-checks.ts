@@ -32,7 +32,9 @@ export async function checkStart(
   const asked = parseOperation(resource);
   const shared = sharedSecretProblem(await store.readCluster(), clusters.list());
   if (shared !== undefined) return { obstacle: { reason: 'BundleUnavailable', message: shared } };
-  const early = (await reusedName(store, resource)) ?? (await leaveKeyToPair({ store, view, clock }, asked));
+  const early =
+    (await reusedName(store, resource)) ??
+    (isPending(resource) ? await leaveKeyToPair({ store, view, clock }, asked) : undefined);
   if (early) return { obstacle: early };
   // One that has had a turn has its copy of the source.
   const resolved = isPending(resource) ? await resolveTargets(store, asked, clock) : {};

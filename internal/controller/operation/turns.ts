@@ -1,11 +1,14 @@
 import { isRepair, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import type { OperationResource } from '../../../api/v1alpha1/resources/index.ts';
-import { isRefused, isSetAside } from '../../rotation/queue.ts';
+import { expiredCas, outlivedCa } from '../../engine/expired-cas.ts';
+import type { Reconciled } from '../../engine/index.ts';
+import { blocksNothing } from '../../rotation/queue.ts';
+import { startBlocker } from '../../rotation/refused-targets.ts';
 import { readRecordOwner } from '../../store/key-record.ts';
 import type { KubernetesStore } from '../../store/kubernetes/index.ts';
 import { isBundleProblem } from '../bundle-problem.ts';
 import type { ControllerContext } from '../context.ts';
-import { nextOperation } from './order.ts';
+import { isRunning, nextOperation } from './order.ts';
 
 /** How long one blocked preflight is retried before the next blocked one gets its turn. */
 const TURN_MS = 120_000;
@@ -16,7 +19,7 @@ export async function keyOwnerAmong(
   operations: readonly OperationResource[],
 ): Promise<string | undefined> {
   try {
-    return operations.some(isSetAside) ? await readRecordOwner(store) : undefined;
+    return operations.some((each) => isRunning(each) && blocksNothing(each)) ? await readRecordOwner(store) : undefined;
   } catch (error) {
     // No operation runs without the bundle, and the one that is tried reports why.
     if (isBundleProblem(error)) return undefined;
@@ -29,18 +32,27 @@ export type Successor = 'cli' | 'operation';
 
 /** Whom the operation that has run for `elapsedMs` should make way for, if anyone. */
 export async function shouldYield(
-  { operations, clusters, allowedHooks }: ControllerContext,
+  { operations, clusters, allowedHooks, clock, settings }: ControllerContext,
   store: KubernetesStore,
-  operation: TalosOperation,
+  { operation, observation }: Reconciled,
   elapsedMs: number,
 ): Promise<Successor | undefined> {
   const { metadata, spec, status } = operation;
+  // Only the CLI replaces an expired CA, and it needs the Lease.
+  if (observation.machinesIncomplete !== undefined && (await awaitsNewCa(store, operation, clock.now()))) return 'cli';
   if (metadata.deletionTimestamp !== undefined) return undefined;
   // Only `ichor config apply --trust-retired-ca` may repair a node on a retired Talos CA, and it needs the Lease.
   if (isRepair(spec) && status.phase === 'Paused' && status.reason === 'MachineUntrusted') return 'cli';
-  if (!isSetAside(operation)) return undefined;
+  if (!blocksNothing(operation) || (await readRecordOwner(store)) === metadata.uid) return undefined;
+  // From here on the admission rechecks it, and leaves the Lease free in between.
+  if (spec.paused || startBlocker(observation, settings) !== undefined) return 'operation';
   const others = operations.ofCluster(store).filter((each) => each.metadata.uid !== metadata.uid);
   const next = nextOperation(others, clusters.get(store), allowedHooks);
-  if (next === undefined || ((isSetAside(next) || isRefused(next)) && elapsedMs < TURN_MS)) return undefined;
-  return (await readRecordOwner(store)) === metadata.uid ? undefined : 'operation';
+  return next === undefined || (blocksNothing(next) && elapsedMs < TURN_MS) ? undefined : 'operation';
+}
+
+/** Whether a CA has expired, or its successor has not reached the nodes although no repair is running. */
+async function awaitsNewCa(store: KubernetesStore, operation: TalosOperation, now: number): Promise<boolean> {
+  if (expiredCas(await store.readState(), now).length > 0) return true;
+  return operation.status.phase === 'Paused' && (await outlivedCa(store, operation));
 }

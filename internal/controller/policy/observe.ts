@@ -12,7 +12,7 @@ import { type ClusterContext, createClusterView } from '../../operations/cluster
 import { OperationError } from '../../operations/error.ts';
 import { readPairObjects } from '../../operations/policy/pair-objects.ts';
 import type { ObservedCluster, PolicyObservation } from '../../policy/index.ts';
-import { isLeakResponse, isRefused, isSetAside } from '../../rotation/queue.ts';
+import { blocksNothing, isLeakResponse } from '../../rotation/queue.ts';
 import { readCompletion } from '../../store/cluster-history.ts';
 import { objectsOf, openKubernetesStore } from '../../store/kubernetes/index.ts';
 import { parseUnlessRejected } from '../../store/kubernetes/operations.ts';
@@ -120,7 +120,9 @@ async function operationsOf(
   const cached = context.operations
     .ofCluster({ namespace, name })
     .filter(
-      (each) => each.metadata.name !== current && !isRefused(each) && (isLeakResponse(each) || !isSetAside(each)),
+      (each) =>
+        each.metadata.name !== current &&
+        (!blocksNothing(each) || (isLeakResponse(each) && each.status?.phase === 'Paused')),
     );
   return [...cached, ...(fresh ? [fresh] : [])].flatMap((resource) => {
     const parsed = context.parsed.get(resource) ?? parseUnlessRejected(resource);

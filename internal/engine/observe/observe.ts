@@ -7,7 +7,7 @@ import { hasDroppedOldCas } from '../../rotation/membership/exclusions.ts';
 import { isDispensable, type StrayNode, withValidExclusions } from '../../rotation/membership/participation.ts';
 import { blockingStrays, describeStrays } from '../../rotation/membership/strays.ts';
 import type { MachineObservation, Needs, Observation } from '../../rotation/observation.ts';
-import { isSetAside } from '../../rotation/queue.ts';
+import { blocksNothing } from '../../rotation/queue.ts';
 import { readRecordOwner } from '../../store/key-record.ts';
 import { withExpiry } from '../expired-cas.ts';
 import { authoritiesOf, type Identities } from '../identities.ts';
@@ -191,7 +191,7 @@ function isSettled({ status }: TalosOperation, needs: { readonly authentication:
 
 function isOther(each: TalosOperation, operation: TalosOperation): boolean {
   // An operation that fails its preflight has changed no node, and repeats the preflight before it does.
-  if (isSetAside(each) || (tracksOf(each.spec).join() === 'keys' && each.status.stage === 'Pending')) return false;
+  if (blocksNothing(each) || (tracksOf(each.spec).join() === 'keys' && each.status.stage === 'Pending')) return false;
   return (
     each.metadata.uid !== operation.metadata.uid && each.status.phase !== 'Completed' && each.status.phase !== 'Pending'
   );

@@ -1,3 +1,4 @@
+import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
 import {
   CA_TARGETS,
   type CaTarget,
@@ -20,10 +21,12 @@ import type { RepairObservation } from '../../rotation/repair/model.ts';
 import { readChanges, readValues } from '../../store/changes.ts';
 import { type DocumentStore, readRepairRecord } from '../../store/index.ts';
 import { readCurrentLayout, readReplacedKeys } from '../../store/retired-keys.ts';
+import { outlivedCa } from '../expired-cas.ts';
 import type { Identities } from '../identities.ts';
 import { knownLeaks } from '../leaks/exposure.ts';
 import { type Observed, type ObserveInput, observe } from '../observe/observe.ts';
 import { secretDrift } from '../observe/secret-drift.ts';
+import type { EngineStore } from '../ports.ts';
 import { readingOf } from '../unknown.ts';
 import { observeLeftovers } from './leftovers.ts';
 
@@ -50,7 +53,10 @@ export async function observeDrift(input: ObserveInput, base: Observed): Promise
   const current = fingerprintsOf(state.bundle);
   const operations = await store.listOperations();
   const report = await secretDrift(store, session, observation.machines);
-  const { rootCaBundle, ...leftovers } = await observeLeftovers(input, base, { report, operations });
+  const interrupted = await namesOfInterrupted(store, operations);
+  // What a rotation has put on the nodes and into Kubernetes is neither left over nor unloaded.
+  const isRotating = interrupted.length > 0;
+  const { rootCaBundle, ...leftovers } = isRotating ? {} : await observeLeftovers(input, base, { report, operations });
   const [secrets, unread] = [report.drift, new Map(report.unread)];
   const expected = joinFingerprints(joinSecretsOf(state.bundle));
   const unloaded = new Map<string, JoinTarget[]>();
@@ -60,7 +66,7 @@ export async function observeDrift(input: ObserveInput, base: Observed): Promise
       const loaded = await readingOf(() => session.talos(node, readLoadedJoinSecrets));
       if (!loaded.known) return unread.set(node.name, loaded.message);
       const stale = JOIN_TARGETS.filter((target) => (loaded.value[target] ?? expected[target]) !== expected[target]);
-      return unloaded.set(node.name, stale);
+      return unloaded.set(node.name, isRotating ? [] : stale);
     }),
   );
 
@@ -102,7 +108,20 @@ export async function observeDrift(input: ObserveInput, base: Observed): Promise
     ...leftovers,
   };
   const kubernetes = { ...observation.kubernetes, ...(rootCaBundle && { rootCaBundle }) };
-  return { ...base, observation: { ...observation, kubernetes, repair } };
+  const otherOperations = observation.store.otherOperations.filter((name) => !interrupted.includes(name));
+  return {
+    ...base,
+    observation: { ...observation, store: { ...observation.store, otherOperations }, kubernetes, repair },
+  };
+}
+
+/** The rotations that wait for a repair to bring the successor of an expired CA to the nodes. */
+async function namesOfInterrupted(store: EngineStore, operations: readonly TalosOperation[]): Promise<string[]> {
+  const begun = operations.filter(({ status }) => status.stage !== 'Pending');
+  const found = await Promise.all(
+    begun.map(async (each) => ((await outlivedCa(store, each)) ? each.metadata.name : [])),
+  );
+  return found.flat();
 }
 
 async function storedKeysOf(store: DocumentStore, bundle: SecretsBundle): Promise<string[]> {

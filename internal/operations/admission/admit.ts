@@ -1,5 +1,6 @@
 import { observeNodes } from '../status/observe-nodes.ts';
 import { credentialsRefusal } from './credentials.ts';
+import { exportRefusal } from './export.ts';
 import type { Facts } from './facts.ts';
 import type { Move, Refusal } from './move.ts';
 import { abortRefusal, resumeRefusal } from './operation.ts';
@@ -23,6 +24,8 @@ export async function admit(move: Move, facts: Facts): Promise<Refusal | undefin
     case 'backup':
       // An outdated bundle would seal the snapshot with a cluster secret that may have leaked, and lacks the live key.
       return storeNotCurrent(facts, (await observeNodes(facts.view, facts.clock.now())).machines, 'backup');
+    case 'export':
+      return exportRefusal(facts);
     case 'credentials':
       return credentialsRefusal(move, facts);
   }

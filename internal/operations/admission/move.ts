@@ -9,7 +9,7 @@ import type { ApplyRequest } from '../recovery/draft-repair.ts';
 import type { RotationRequest } from '../request.ts';
 
 /** Something that a user, the controller or a leak response asks Ichor to do. */
-export type Move = Rotate | Repair | ReplaceExpired | Resume | Abort | Backup | IssueCredentials;
+export type Move = Rotate | Repair | ReplaceExpired | Resume | Abort | Backup | Export | IssueCredentials;
 
 /** Starts an operation. The controller also starts a stored repair this way. */
 export interface Rotate {
@@ -56,6 +56,11 @@ export interface Abort {
 /** Backs up etcd. */
 export interface Backup {
   readonly kind: 'backup';
+}
+
+/** Exports the bundle for another tool. The default format is never refused: it may hold the only copy of a key. */
+export interface Export {
+  readonly kind: 'export';
 }
 
 /** Renews admin credentials, merges them into the user's files, or takes part in the hand-off of `operation`. */

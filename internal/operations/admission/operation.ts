@@ -12,7 +12,7 @@ import {
 import { routeRequest } from '../../rotation/keys/route.ts';
 import { confirmedBy } from '../../rotation/membership/approvals.ts';
 import { invalidExclusion } from '../../rotation/membership/exclusions.ts';
-import { isLeakResponse, isRefused } from '../../rotation/queue.ts';
+import { blocksNothing, isLeakResponse } from '../../rotation/queue.ts';
 import { abortability } from '../abortability.ts';
 import { isUnderWay, resumeCommand } from '../operations.ts';
 import { hurryingResponse } from '../recovery/hurry.ts';
@@ -45,7 +45,7 @@ export async function resumeRefusal(move: Resume, facts: Facts): Promise<Refusal
   if (change?.paused) return overriddenPause(facts, operation);
   // The controller makes these checks itself, and its users may lack the right to read the keys.
   if (facts.store.directory === undefined || move.change !== undefined) return undefined;
-  if (!isRefused(operation) || isRepair(operation.spec)) return expiredCa(facts);
+  if (!blocksNothing(operation) || isRepair(operation.spec)) return expiredCa(facts);
   // It starts only now. The engine reports its own preflight.
   const start = await rotationRefusal(
     { kind: 'rotate', operation: { ...operation, spec: { ...operation.spec, ...change } } },
@@ -145,7 +145,8 @@ export async function abortRefusal({ operation }: Abort, facts: Facts): Promise<
   const { metadata, spec, status } = operation;
   if (!isUnderWay(operation) || status.stage === 'Done') return undefined;
   const { abandonable, why, stage } = await abortability(operation, facts.store.directory ? facts.view : undefined);
-  if (abandonable) return undefined;
+  // A rollback needs the Kubernetes API.
+  if (abandonable) return stage === 'Pending' || isRepair(spec) ? undefined : expiredCa(facts);
   const refusal = { reason: 'PastPointOfNoReturn', first: [toFinish(facts, operation)] } as const;
   if (stage !== status.stage) {
     return {

@@ -1,5 +1,6 @@
 import { adviceFor, TARGETS, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { keepsKey } from '../../../api/v1alpha1/key-source.ts';
+import { outlivedCa } from '../../engine/expired-cas.ts';
 import { knownLeaks } from '../../engine/leaks/exposure.ts';
 import { secretsInBundle } from '../../engine/leaks/held.ts';
 import { controlPlanes } from '../../rotation/context.ts';
@@ -17,7 +18,7 @@ import { readKeptOptions } from '../../store/source-bundle.ts';
 import { claimantOf, claimRefusal, ownerOf, readClaim } from '../claim.ts';
 import { operationUnderWay } from '../operations.ts';
 import { approvalAdvice, DOUBT, unapprovedText } from '../recovery/approval.ts';
-import { draftRepair, isPartOfRepair, type RepairDraft } from '../recovery/draft-repair.ts';
+import { draftRepair, type RepairDraft, repairToResume } from '../recovery/draft-repair.ts';
 import { restoredByRepair } from '../status/drift.ts';
 import type { Facts } from './facts.ts';
 import { forControlPlanes } from './foreign-nodes.ts';
@@ -28,8 +29,8 @@ import { expiredCa, storeNotCurrent, strandedRecords } from './store.ts';
 
 /** Why a repair must not start or resume. */
 export async function repairRefusal(move: Repair, facts: Facts): Promise<Refusal | undefined> {
-  const underWay = await operationUnderWay(facts.store);
-  const early = await otherWork(facts, underWay);
+  const underWay = await repairToResume(facts);
+  const early = await otherWork(move, facts, underWay);
   if (early !== undefined) return early;
   const draft = draftRepair(await facts.drift(), move.request, underWay);
   const { observation } = draft;
@@ -50,8 +51,8 @@ export async function repairRefusal(move: Repair, facts: Facts): Promise<Refusal
 
 /** Why expired CAs must not be replaced: a repair could not follow, as when the nodes have another CA than the bundle. */
 export async function replacementRefusal(move: ReplaceExpired, facts: Facts): Promise<Refusal | undefined> {
-  const underWay = await operationUnderWay(facts.store);
-  const early = await otherWork(facts, underWay);
+  const underWay = await repairToResume(facts);
+  const early = await otherWork(move, facts, underWay);
   if (early !== undefined) return early;
   const draft = draftRepair(await facts.drift(), move.request, underWay);
   const context = contextOf(draft.observation);
@@ -61,11 +62,24 @@ export async function replacementRefusal(move: ReplaceExpired, facts: Facts): Pr
   return problem === undefined ? objection(draft) : unrepairable(problem);
 }
 
-/** A repair would undo what an unfinished rotation has done. */
-async function otherWork(facts: Facts, underWay: TalosOperation | undefined): Promise<Refusal | undefined> {
+/** A repair would undo what an unfinished rotation has done, unless it only replaces a CA that has expired meanwhile. */
+async function otherWork(
+  { kind }: Repair | ReplaceExpired,
+  facts: Facts,
+  underWay: TalosOperation | undefined,
+): Promise<Refusal | undefined> {
+  const { store } = facts;
   const message = 'a rotation is in progress';
-  if (underWay !== undefined && !isPartOfRepair(underWay))
-    return { reason: 'ForeignOperation', message, first: toEnd(facts, underWay) };
+  const rotation = underWay === undefined ? await operationUnderWay(store) : undefined;
+  if (rotation !== undefined && rotation.status.phase !== 'Pending') {
+    const refusal: Refusal = { reason: 'ForeignOperation', message, first: toEnd(facts, rotation) };
+    if (rotation.status.stage === 'Pending') return refusal;
+    if (kind === 'repair') return (await outlivedCa(store, rotation)) ? undefined : refusal;
+    // The store keeps one previous bundle, which the rotation still needs.
+    const importing =
+      'Import the cluster into a new directory, and replace the expired CA there. Keep this store for its backups.';
+    return (await store.readState()).previous && { ...refusal, first: [byHand(importing)] };
+  }
   if (underWay === undefined) {
     const stranded = await strandedRecords(facts);
     if (stranded !== undefined) return { ...stranded, message };

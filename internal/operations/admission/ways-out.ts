@@ -1,8 +1,7 @@
 import { adviceFor, adviceText, type NextStep, type Remedies, type Remedy } from '../../../api/v1alpha1/index.ts';
 import { fix, orElse } from '../../rotation/remedies/remedy.ts';
 import { OperationError } from '../error.ts';
-import { operationUnderWay } from '../operations.ts';
-import { draftRepair } from '../recovery/draft-repair.ts';
+import { draftRepair, repairToResume } from '../recovery/draft-repair.ts';
 import { admit } from './admit.ts';
 import { type Asking, type Facts, factsOf } from './facts.ts';
 import type { Move, Refusal, Step } from './move.ts';
@@ -53,7 +52,7 @@ function isSame(a: Remedy, b: Remedy): boolean {
 
 async function isIdle(move: Move, facts: Facts): Promise<boolean> {
   if (move.kind !== 'repair') return false;
-  return draftRepair(await facts.drift(), move.request, await operationUnderWay(facts.store)).next === undefined;
+  return draftRepair(await facts.drift(), move.request, await repairToResume(facts)).next === undefined;
 }
 
 /** Whoever reads this has not seen the refusal, so it gets the cause, and the choices about a node that it names. */

@@ -9,14 +9,10 @@ import type { ClusterStore } from '../../store/index.ts';
 import { readJoinRecord } from '../../store/join-record.ts';
 import { readKeyRecord } from '../../store/key-record.ts';
 import { RETIRED_KEYS_DOCUMENT } from '../../store/retired-keys.ts';
-import { OperationError } from '../error.ts';
-import { operationUnderWay, resumeCommand } from '../operations.ts';
+import { operationUnderWay } from '../operations.ts';
 
-/**
- * Checks that the bundle can go to a tool that generates machine configs from it, and returns the warnings for such an
- * export. Errors: `refused` while a rotation has replaced a secret on the nodes that the bundle still has.
- */
-export async function checkForTool(store: ClusterStore): Promise<string[]> {
+/** The warnings for an export to a tool that generates machine configs from the bundle. */
+export async function warningsForTool(store: ClusterStore): Promise<string[]> {
   return [...(await rotationWarnings(store)), ...(await omissionWarnings(store))];
 }
 
@@ -41,19 +37,9 @@ const IMPORTED =
   'this cluster was imported in the middle of a rotation. Pass every config from this export through ichor operation join-config.';
 
 async function rotationWarnings(store: ClusterStore): Promise<string[]> {
-  const { operation, isUnsaved, hasJoinSecrets } = await pendingRotation(store);
+  const { operation, isUnsaved, isAccepted } = await pendingRotation(store);
   if (operation === undefined && !isUnsaved) return (await store.readState()).lost ? [IMPORTED] : [];
   const name = operation === undefined ? 'a rotation' : `the rotation ${operation.metadata.name}`;
-  const stage = operation?.status.stage;
-  // Join secrets have no overlap. Without an operation, the stage is unknown.
-  const isAccepted = stage === 'Pending' || (stage !== undefined && !isAtLeast(stage, 'Issuing') && !hasJoinSecrets);
-  if (isUnsaved && !isAccepted) {
-    throw new OperationError(
-      'refused',
-      `${name} is in progress, and the bundle still has secrets that the nodes may no longer accept`,
-      `Finish it${operation ? ` with ${resumeCommand(operation)}` : ''}, then export again. For a backup, use the default format.`,
-    );
-  }
   return [
     isAccepted
       ? `${name} is in progress, and this export has the secrets from before it. Apply no config from it, and export again when the rotation has completed.`
@@ -72,24 +58,30 @@ export async function pendingNotes(store: ClusterStore): Promise<string[]> {
   return [`a rotation is in progress${lacks}. Export again after it completes`];
 }
 
-interface PendingRotation {
+/** How far a rotation has moved the nodes away from the bundle. */
+export interface PendingRotation {
   readonly operation: TalosOperation | undefined;
   /** A record holds a new secret that the bundle lacks. */
   readonly isUnsaved: boolean;
-  readonly hasJoinSecrets: boolean;
+  /** Every node still accepts the bundle's secrets. */
+  readonly isAccepted: boolean;
 }
 
-async function pendingRotation(store: ClusterStore): Promise<PendingRotation> {
+/** Reads that from the store alone. */
+export async function pendingRotation(store: ClusterStore): Promise<PendingRotation> {
   const active = await operationUnderWay(store);
   const state = await store.readState();
   const join = await readJoinRecord(store, state.bundle);
   const hasJoinSecrets =
     join !== undefined && Object.values(joinRecordStanding(join, state.bundle)).includes('pending');
   const hasKeys = (await readKeyRecord(store, state.bundle))?.bundleReplaced === false;
+  const operation = active && !isRepair(active.spec) && !keepsKey(active.spec) ? active : undefined;
+  const stage = operation?.status.stage;
   return {
-    operation: active && !isRepair(active.spec) && !keepsKey(active.spec) ? active : undefined,
+    operation,
     isUnsaved: hasJoinSecrets || hasKeys || (state.record !== undefined && !isBundleReplaced(state)),
-    hasJoinSecrets,
+    // Join secrets have no overlap. Without an operation, the stage is unknown.
+    isAccepted: stage === 'Pending' || (stage !== undefined && !isAtLeast(stage, 'Issuing') && !hasJoinSecrets),
   };
 }
 

@@ -7,7 +7,7 @@ import { createClusterView } from '../cluster-view.ts';
 import { OperationError } from '../error.ts';
 import type { CredentialFiles } from '../handoff/credential-files.ts';
 import { finishCredentials, settleLeftovers } from '../handoff/finish.ts';
-import { findOperation, openResponse, operationUnderWay } from '../operations.ts';
+import { findOperation, isStoppedBeforeStart, openResponse, operationUnderWay } from '../operations.ts';
 import { makeWay, runInTurn } from '../recovery/escalate.ts';
 import { type DriveOptions, driveOperation } from '../run.ts';
 import type { FleetCluster } from './fleet.ts';
@@ -32,6 +32,7 @@ export function createDirectoryRunner(options: DirectoryOptions): DirectoryRunne
   const processes = createProcesses();
   let running: Promise<void> | undefined;
   let failure: string | undefined;
+  let yielding = new AbortController();
 
   async function isAttended(): Promise<boolean> {
     if (running !== undefined) return true;
@@ -47,11 +48,13 @@ export function createDirectoryRunner(options: DirectoryOptions): DirectoryRunne
   /** Takes the lock, calls `prepare`, and resolves with its result while the operation goes on. */
   function launch<T>(prepare: () => Promise<T>, nameOf: (prepared: T) => string): Promise<T> {
     failure = undefined;
+    yielding = new AbortController();
+    const signal = AbortSignal.any([options.signal, yielding.signal]);
     const prepared = store.acquireLock({ purpose: 'running an operation for ichor ui' }).then(prepare);
     running = prepared
       // The caller gets the error of `prepared`.
       .then(
-        (value) => runToEnd(options, nameOf(value)),
+        (value) => runToEnd({ ...options, signal }, nameOf(value)),
         () => undefined,
       )
       .catch(onFailure)
@@ -80,6 +83,10 @@ export function createDirectoryRunner(options: DirectoryOptions): DirectoryRunne
   return {
     async start(create) {
       const ahead = await operationUnderWay(store);
+      if (ahead === undefined && (await store.listOperations()).some(isStoppedBeforeStart)) {
+        yielding.abort();
+        await running;
+      }
       if (running !== undefined) return queue(create, ahead);
       const prepare = (): Promise<TalosOperation> =>
         ahead ? create() : settleLeftovers({ store, files }, clock.now()).then(create);

@@ -1,8 +1,11 @@
 import { isRepair, type OperationSpec, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { keepsKey } from '../../../api/v1alpha1/key-source.ts';
+import { expiredCas, outlivedCa } from '../../engine/expired-cas.ts';
 import type { Decision } from '../../rotation/decision.ts';
 import { repairOf } from '../../rotation/repair/model.ts';
 import { firstStep, isUnfinished } from '../../rotation/repair/plan.ts';
+import type { ClusterContext } from '../cluster-view.ts';
+import { operationUnderWay } from '../operations.ts';
 import { type Approval, withApprovals } from './approval.ts';
 import { type DriftReport, REPAIR } from './inspect.ts';
 
@@ -31,9 +34,15 @@ export interface RepairDraft extends DriftReport, Approval {
   readonly movesData: boolean;
 }
 
-/** Whether `ichor config apply` resumes this operation. */
-export function isPartOfRepair({ spec }: TalosOperation): boolean {
-  return isRepair(spec) || keepsKey(spec);
+/** The operation that `ichor config apply` resumes: a repair, or the key rotation that follows one. */
+export async function repairToResume({
+  store,
+  clock,
+}: Pick<ClusterContext, 'store' | 'clock'>): Promise<TalosOperation | undefined> {
+  const operation = await operationUnderWay(store);
+  if (operation === undefined || isRepair(operation.spec)) return operation;
+  if (!keepsKey(operation.spec) || expiredCas(await store.readState(), clock.now()).length > 0) return undefined;
+  return (await outlivedCa(store, operation)) ? undefined : operation;
 }
 
 /** Applies a request to a reading of the nodes. */

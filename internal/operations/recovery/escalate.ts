@@ -3,11 +3,13 @@ import { declareLeak } from '../../engine/leaks/declare.ts';
 import { isLeakResponse } from '../../rotation/queue.ts';
 import type { ClusterStore } from '../../store/index.ts';
 import { abortability } from '../abortability.ts';
+import { isResumedBy } from '../admission/operation.ts';
 import type { ClusterContext, ClusterView } from '../cluster-view.ts';
-import { isUnderWay, openResponse, operationUnderWay } from '../operations.ts';
+import { isStoppedBeforeStart, isUnderWay, openResponse, operationUnderWay } from '../operations.ts';
 import { revisionOf } from '../policy/leak.ts';
 import type { RotationRequest } from '../request.ts';
 import type { RunOutcome } from '../run.ts';
+import { admittedBehind } from './hurry.ts';
 
 // A response to a leak is checked and stored while another operation runs. Whoever runs the cluster's operations then
 // lists the leaked secrets and ends that one by the shortest safe way.
@@ -17,7 +19,10 @@ export async function operationToResume(
   store: ClusterStore,
   request: RotationRequest,
 ): Promise<TalosOperation | undefined> {
-  return request.rotation?.compromised ? openResponse(store) : operationUnderWay(store);
+  const isLeak = request.rotation?.compromised === true;
+  const fits = (each: TalosOperation): boolean =>
+    isStoppedBeforeStart(each) && isResumedBy(each, request) && (!isLeak || isLeakResponse(each));
+  return (await (isLeak ? openResponse(store) : operationUnderWay(store))) ?? (await store.listOperations()).find(fits);
 }
 
 /** How the operation ahead of a response ends. */
@@ -62,7 +67,7 @@ export async function makeWay(
 
 /** The status message of a response that has been admitted. */
 export function waitingText(ahead: TalosOperation, { text }: Ending): string {
-  return `waiting for operation ${ahead.metadata.name}. ${text}`;
+  return admittedBehind(ahead) + text;
 }
 
 async function markWaiting(store: ClusterStore, name: string, message: string): Promise<void> {

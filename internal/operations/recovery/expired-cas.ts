@@ -1,14 +1,19 @@
-import { type CaTarget, type OperationSpec, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
+import {
+  type CaTarget,
+  type OperationSpec,
+  type TalosOperation,
+  targetsOfOperation,
+} from '../../../api/v1alpha1/index.ts';
 import { bundleFingerprint, caOf } from '../../../pkg/bundle/index.ts';
 import { newCa } from '../../engine/act/store.ts';
-import { expiredCas, expiryText } from '../../engine/expired-cas.ts';
+import { EXPIRED_CA, expiredCas, expiryText } from '../../engine/expired-cas.ts';
 import type { Change } from '../../rotation/history/changes.ts';
 import { isLeakResponse } from '../../rotation/queue.ts';
 import { keepChanges } from '../../store/changes.ts';
 import type { Asking } from '../admission/facts.ts';
 import { checkAdmitted } from '../admission/ways-out.ts';
 import { OperationError } from '../error.ts';
-import { draftOperation } from '../operations.ts';
+import { draftOperation, operationUnderWay } from '../operations.ts';
 import { type RotationRequest, specOf } from '../request.ts';
 import type { ApplyRequest } from './draft-repair.ts';
 import type { ConfigPorts } from './inspect.ts';
@@ -22,9 +27,9 @@ export interface Replacement {
   readonly cause: string;
   readonly repair: ApplyRequest;
   readonly previousBundle: OperationSpec['previousBundle'];
+  /** The operation during which the CA expired. It continues afterwards. */
+  readonly interrupts: TalosOperation | undefined;
 }
-
-const OPERATION = 'expired-ca';
 
 /**
  * What a rotate command does if a Kubernetes or etcd CA has expired. `undefined` if none has.
@@ -42,10 +47,12 @@ export async function replacementFor(
   const asked = targetsOfOperation(operation);
   const isSame = asked.length === targets.length && targets.every((target) => asked.includes(target));
   if (!isSame || isLeakResponse(operation) || hasSource) await checkAdmitted({ kind: 'rotate', operation }, cluster);
-  const { excludeNodes, previousBundle } = operation.spec;
+  const underWay = await operationUnderWay(cluster.store);
+  const interrupts = underWay?.status.stage === 'Pending' ? undefined : underWay;
+  const { excludeNodes = interrupts?.spec.excludeNodes, previousBundle } = operation.spec;
   const spec = { ...(excludeNodes && { excludeNodes }), repair: { skipReboots: false } };
   const repair = { trustRetiredCa: false, spec, approved: request.approveNodes };
-  return { targets, cause: expiryText(state, targets), repair, previousBundle };
+  return { targets, cause: expiryText(state, targets), repair, previousBundle, interrupts };
 }
 
 /** Reads the control planes. Changes nothing. Errors: `refused` unless the replacement is admitted. */
@@ -94,7 +101,7 @@ async function replaceInBundle(
   const at = new Date(now).toISOString();
   const changes = fresh.map(([target, { certificate }]): Change => {
     const from = caOf(state.bundle, target).certificate.fingerprint;
-    return { target, from, to: certificate.fingerprint, outcome: 'begun', operation: OPERATION, startedAt: at };
+    return { target, from, to: certificate.fingerprint, outcome: 'begun', operation: EXPIRED_CA, startedAt: at };
   });
   // Recorded first, because a repair replaces only the CAs that are known to be older.
   await keepChanges(store, changes);
@@ -106,7 +113,7 @@ async function replaceInBundle(
   await store.settlePrevious(previousBundle);
   await store.appendAudit({
     time: at,
-    operation: OPERATION,
+    operation: EXPIRED_CA,
     stage: 'Pending',
     effect: 'replace-bundle',
     phase: 'after',

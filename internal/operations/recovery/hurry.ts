@@ -11,17 +11,20 @@ import { revisionOf } from '../policy/leak.ts';
 // The operation ahead of a leak response runs with options that the response implies. They are derived on every read
 // and never stored, because that operation's spec may belong to a GitOps tool, which would undo them.
 
-type Operations = Pick<ClusterStore, 'listOperations' | 'directory'>;
+type Operations = Pick<ClusterStore, 'listOperations'>;
+
+/** How the status message of a response begins once it has been admitted behind this operation. */
+export function admittedBehind(ahead: TalosOperation): string {
+  return `waiting for operation ${ahead.metadata.name}. `;
+}
 
 /** The response to a leak that has been admitted, and waits for this operation to end. */
 export async function hurryingResponse(store: Operations, ahead: TalosOperation): Promise<TalosOperation | undefined> {
   if (isLeakResponse(ahead) || revisionOf(ahead) !== undefined) return undefined;
   return (await store.listOperations()).find((each) => {
     const { metadata, spec, status } = each;
-    // The controller checks a response again after every change.
-    const isChecked = store.directory !== undefined || status.observedGeneration === metadata.generation;
-    const isWaiting = status.stage === 'Pending' && status.reason === 'ForeignOperation';
-    return isLeakResponse(each) && isWaiting && isChecked && !spec.paused && !metadata.deletionTimestamp;
+    const isAdmitted = status.reason === 'ForeignOperation' && status.message.startsWith(admittedBehind(ahead));
+    return isLeakResponse(each) && isAdmitted && !spec.paused && metadata.deletionTimestamp === undefined;
   });
 }
 

@@ -58,7 +58,10 @@ async function reportOf(view: ClusterView, observation: Observation): Promise<Om
     !revoked.some((each) => each.machine === machine && each.target === target);
   const distrusting = observation.machines
     .filter(isKnown)
-    .filter(({ talos }) => talos.value.pki.apidIssuer !== current.talos);
+    .filter(
+      ({ talos }) =>
+        ![current.talos, observation.store.material?.talos?.new.fingerprint].includes(talos.value.pki.apidIssuer),
+    );
   return {
     observation,
     identity: await identityOf(view, observation),

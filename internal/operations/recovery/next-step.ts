@@ -1,7 +1,8 @@
 import { adviceFor, type NextStep, type TalosOperation } from '../../../api/v1alpha1/index.ts';
-import { expiredCas } from '../../engine/expired-cas.ts';
+import { expiredCas, outlivedCa } from '../../engine/expired-cas.ts';
 import { RESET_WORKER } from '../../rotation/membership/exclusions.ts';
 import { someNames } from '../../rotation/names.ts';
+import { isLeakResponse } from '../../rotation/queue.ts';
 import { fix } from '../../rotation/remedies/remedy.ts';
 import { replacingStep } from '../../store/lost-rotation.ts';
 import type { Facts } from '../admission/facts.ts';
@@ -27,7 +28,8 @@ export async function nextStep(facts: Facts, stored: Stored, nodes: Compared): P
   let byHand: NextStep | undefined;
   for (const step of await wanted(facts, stored, nodes)) {
     const found = await followable(step, facts);
-    if (found?.isMove) return found.advice;
+    // Work that may take long, such as an upgrade, must not hide a move. Work on one node is more urgent than the rest.
+    if (found?.isMove || found?.advice.node !== undefined) return found.advice;
     byHand ??= found?.advice;
   }
   return byHand ?? nodeWork(stored, nodes);
@@ -35,11 +37,15 @@ export async function nextStep(facts: Facts, stored: Stored, nodes: Compared): P
 
 /** What the findings call for, most urgent first. Whether it can be done now is for the admission to say. */
 async function wanted(facts: Facts, stored: Stored, nodes: Compared): Promise<Step[]> {
-  const { underWay, stranded, lost, partial, kept } = stored;
+  const { underWay, unstarted = [], stranded, lost, partial, kept } = stored;
   const { exposed, drift, rebootRequired, unconfirmed, unread, leftOut, workers, revived = [] } = nodes;
   const expired = expiredCas(await facts.store.readState(), facts.clock.now());
   if (expired.length > 0) return [toReplaceExpired(expired)];
-  if (underWay !== undefined) return [operationStep(facts, underWay)];
+  if (underWay !== undefined) {
+    const isDown = drift.length > 0 || nodes.incomplete !== undefined;
+    const lacksCa = isDown && (await outlivedCa(facts.store, underWay));
+    return [...(lacksCa ? [toRepair('Bring the new CA to the nodes.')] : []), operationStep(facts, underWay)];
+  }
   if (stranded.length > 0) return [await toResumeRecords(facts, stranded)];
 
   // The owner's earlier choices still hold, and no rotation is a reason to trust a worker.
@@ -62,8 +68,10 @@ async function wanted(facts: Facts, stored: Stored, nodes: Compared): Promise<St
   );
   return [
     isStale && toRepair('Remove the leaked secrets from the nodes.'),
+    ...unstarted.filter(isLeakResponse).map((each) => startStep(facts, each)),
     leaked.length > 0 &&
       toRotate(facts, 'Replace the leaked secrets.', { ...options, targets: leaked, compromised: true }),
+    ...unstarted.filter((each) => !isLeakResponse(each)).map((each) => startStep(facts, each)),
     revived.length > 0 &&
       toRotate(facts, 'Replace those secrets again.', { excludeNodes: options.excludeNodes, targets: revived }),
     partial && toRotate(facts, `Rotate the rest to ${partial.source}.`, { ...options, targets: partial.remaining }),
@@ -79,6 +87,13 @@ function operationStep(facts: Facts, operation: TalosOperation): Step {
   const isBlocked = ['Blocked', 'Refused'].includes(standingOf(operation).state);
   const remedy = status.remedies?.[0] ?? (isBlocked ? fix(adviceFor(status.reason)) : undefined);
   return remedy === undefined ? toFinish(facts, operation) : { advice: { ...remedy, operation: metadata.name } };
+}
+
+/** The remedies in the status of a refused operation date from its last turn. */
+function startStep(facts: Facts, operation: TalosOperation): Step {
+  const isCurrent = facts.store.directory === undefined && operation.status.remedies?.[0]?.args?.[0] !== 'config';
+  const { advice } = isCurrent ? operationStep(facts, operation) : toFinish(facts, operation);
+  return { advice, move: { kind: 'rotate', operation } };
 }
 
 /** What is left when Ichor has nothing to do. */

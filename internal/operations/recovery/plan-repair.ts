@@ -7,9 +7,8 @@ import type { Refusal, Repair, ReplaceExpired } from '../admission/move.ts';
 import { refusalError } from '../admission/ways-out.ts';
 import { createClusterView } from '../cluster-view.ts';
 import type { OperationError } from '../error.ts';
-import { operationUnderWay } from '../operations.ts';
 import { showsRestore } from '../status/drift.ts';
-import { type ApplyRequest, draftRepair, type RepairDraft } from './draft-repair.ts';
+import { type ApplyRequest, draftRepair, type RepairDraft, repairToResume } from './draft-repair.ts';
 import { type ConfigPorts, inspectDrift, REPAIR } from './inspect.ts';
 
 /** The ports of a repair, and how its caller writes commands. */
@@ -40,7 +39,7 @@ export async function planConfigApply(
   const refusal = await admit(move, facts);
   const blocked = refusal && (await refusalError(move, refusal, facts));
   if (refusal && blocked && WITHOUT_PLAN.includes(refusal.reason)) throw blocked;
-  const draft = draftRepair(await facts.drift(), request, await operationUnderWay(ports.store));
+  const draft = draftRepair(await facts.drift(), request, await repairToResume(ports));
   const isMoving = draft.underWay !== undefined && keepsKey(draft.underWay.spec);
   const isOnlyKeys = repairOf(draft).secrets.every(({ target }) => target === 'etcd-encryption');
   return { ...draft, blocked, looksRestored: isMoving || (showsRestore(draft) && isOnlyKeys) };

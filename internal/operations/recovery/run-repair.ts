@@ -1,4 +1,4 @@
-import { isRepair, type Reason, type TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { isRepair, type Reason, ROTATION_FINALIZER, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import type { Clock } from '../../../pkg/clock/index.ts';
 import type { Reconciled } from '../../engine/index.ts';
 import { DEFAULT_SETTINGS } from '../../rotation/context.ts';
@@ -66,7 +66,12 @@ async function repair(
         repair: settings,
         ...(excludeNodes && { excludeNodes }),
       })
-    : startOperation(store, { spec, blocked: undefined }, run.nameOf('repair'), run.annotations));
+    : store.createOperation({
+        name: run.nameOf('repair'),
+        annotations: run.annotations,
+        spec,
+        finalizers: [ROTATION_FINALIZER],
+      }));
   return drive({ ...ports, retired }, operation, run);
 }
 

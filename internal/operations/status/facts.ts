@@ -10,6 +10,8 @@ export interface Stored {
   /** Absent for a TalosCluster. */
   readonly directory?: string | undefined;
   readonly underWay?: TalosOperation | undefined;
+  /** The operations that their own preflight has refused. They block nothing. */
+  readonly unstarted?: readonly TalosOperation[];
   /** The rotation records that no operation is using. */
   readonly stranded: readonly { readonly name: string; readonly targets: readonly Target[] }[];
   readonly lost?: LostRotation | undefined;

@@ -49,7 +49,7 @@ export function standingOf(operation: TalosOperation, stop?: Stop): Standing {
   const stored = { reason, message, remedies, advice: adviceFor(reason) };
   const isAbandoning = metadata.deletionTimestamp !== undefined && operationAbandonable(operation).abandonable;
   if (!isUnderWay(operation)) return { ...stored, state: 'Completed' };
-  if (isRefused(operation)) return { ...stored, state: 'Refused' };
+  if (status.phase === 'Pending' && isRefused(operation)) return { ...stored, state: 'Refused' };
   if (status.phase === 'Pending' && remedies.length > 0) return { ...stored, state: 'Queued' };
   if (spec.paused && !isAbandoning) return { ...stored, state: 'Paused' };
   if (stop !== undefined)

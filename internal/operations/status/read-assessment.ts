@@ -3,12 +3,13 @@ import { type Exposure, readExposure } from '../../engine/leaks/exposure.ts';
 import { type SecretDriftReport, secretDrift } from '../../engine/observe/secret-drift.ts';
 import { isKnown } from '../../rotation/context.ts';
 import type { Observation } from '../../rotation/observation.ts';
+import { isRefused } from '../../rotation/queue.ts';
 import { repairOf } from '../../rotation/repair/model.ts';
 import type { ClusterStore } from '../../store/index.ts';
 import { readKeptOptions, readPartialRotation } from '../../store/source-bundle.ts';
 import { factsOf } from '../admission/facts.ts';
 import type { ClusterView } from '../cluster-view.ts';
-import { draftOperation, operationUnderWay } from '../operations.ts';
+import { draftOperation, isStoppedBeforeStart, operationUnderWay } from '../operations.ts';
 import { type ConfigPorts, inspectDrift, REPAIR } from '../recovery/inspect.ts';
 import { nextStep } from '../recovery/next-step.ts';
 import { readRecords } from '../recovery/records.ts';
@@ -100,6 +101,7 @@ async function readStored(store: ClusterStore): Promise<Stored> {
   return {
     directory: store.directory,
     underWay,
+    unstarted: underWay ? [] : (await store.listOperations()).filter(isStoppedBeforeStart).filter(isRefused),
     stranded: underWay === undefined ? await readRecords(store) : [],
     lost,
     partial: await readPartialRotation(store, bundle),

@@ -7,6 +7,7 @@ import { replacingStep } from '../../store/lost-rotation.ts';
 import type { PartialRotation } from '../../store/source-bundle.ts';
 import type { ClusterView } from '../cluster-view.ts';
 import { trustedBy } from '../completion.ts';
+import { isStoppedBeforeStart } from '../operations.ts';
 import type { ConfigPorts } from '../recovery/inspect.ts';
 import { currentStaleWorkloads, type StaleWorkloads } from '../stale-workloads.ts';
 import type { LeftOut } from './left-out.ts';
@@ -57,6 +58,7 @@ export async function clusterStatus({ view, ...ports }: ConfigPorts & { view: Cl
   const { rebootRequired, exposed, unconfirmed, leftOut } = compared;
   const drift = compared.drift.map(({ line }) => line);
   const { bundle } = await store.readState();
+  const shown = underWay ?? (await store.listOperations()).find(isStoppedBeforeStart);
   const policy = pairPolicy(await store.policies?.());
   return {
     cluster: observation.machines.some((each) => each.talos.known) ? await view.clusterName() : null,
@@ -78,7 +80,7 @@ export async function clusterStatus({ view, ...ports }: ConfigPorts & { view: Cl
         },
       }),
     ...(stranded.length > 0 && { strandedRecords: stranded.map(({ name }) => name) }),
-    operation: underWay === undefined ? null : operationStatus(underWay),
+    operation: shown === undefined ? null : operationStatus(shown),
   };
 }
 

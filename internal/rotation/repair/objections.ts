@@ -38,7 +38,8 @@ export function whyUnrepairable(context: Context): string | undefined {
     const explained = revokedOn(context, machine).map(({ target }) => target);
     const unknown = CA_TARGETS.find((target) => {
       const [issuing = current[target]] = HELD_CAS[target](pki);
-      if (issuing !== current[target] && !revoked.has(issuing)) return true;
+      const isRotated = issuing === context.observation.store.material?.[target]?.new.fingerprint;
+      if (issuing !== current[target] && !isRotated && !revoked.has(issuing)) return true;
       return standing[target].stage === 'Foreign' && !explained.includes(target);
     });
     if (unknown !== undefined) {

@@ -1,6 +1,8 @@
+import { join } from 'node:path';
 import { create } from '@bufbuild/protobuf';
 import { expect, onTestFinished } from 'vitest';
 import { ROTATION_POLICY, TALOS_OPERATION } from '../../../api/v1alpha1/resources/index.ts';
+import { runCli } from '../../../internal/cli/run-cli.ts';
 import { secretsInConfig } from '../../../internal/engine/leaks/held.ts';
 import { createService } from '../../../internal/server/service.ts';
 import { shapeFor } from '../../../internal/simulator/configuration.ts';
@@ -8,7 +10,7 @@ import { objectsOf, registerCluster } from '../../../internal/store/kubernetes/i
 import { readLeaks } from '../../../internal/store/leaked-secrets.ts';
 import { createSilentLogger } from '../../../internal/telemetry/index.ts';
 import { CreateOperationRequestSchema } from '../../../proto/generated/ichor/v1/service_pb.ts';
-import { aFolder } from '../../builders/cli.ts';
+import { aCliEnvironment, aFolder } from '../../builders/cli.ts';
 import { bundleText } from '../../builders/own-bundle.ts';
 import { createCluster } from '../journeys/cluster.ts';
 import { CLUSTER, startManagement } from '../journeys/controller/management.ts';
@@ -43,10 +45,31 @@ export async function aManagedCluster() {
   await register(CLUSTER.name, world.bundle, world.planes()[0].address);
   const operations = objectsOf(client, TALOS_OPERATION, CLUSTER.namespace);
   return {
+    world,
     register,
     management,
     whileStopped: (work) => witness.time.during(management.restart(work)),
     applies: witness.applies,
+    async ichor(line) {
+      const { environment, printed } = aCliEnvironment({
+        directory: home.path,
+        home: home.path,
+        connections: witness.connect(),
+      });
+      const args = [
+        ...line.split(' '),
+        '--kubeconfig',
+        join(home.path, '.kube/config'),
+        '-n',
+        CLUSTER.namespace,
+        '--cluster',
+        CLUSTER.name,
+      ];
+      return {
+        code: await witness.time.during(runCli(args, { ...environment, clock: witness.time.forUser() })),
+        ...printed,
+      };
+    },
     operations,
     leaked: async () => (await readLeaks(store)).map(({ fingerprint }) => fingerprint),
     held: () => heldIn(world),

@@ -1,0 +1,19 @@
+import { pendingRotation } from '../export/completeness.ts';
+import { resumeCommand } from '../operations.ts';
+import type { Facts } from './facts.ts';
+import type { Refusal } from './move.ts';
+import { byHand, toFinish } from './steps.ts';
+
+/** A tool would generate configs from the bundle, so no rotation may have replaced one of its secrets on the nodes. */
+export async function exportRefusal(facts: Facts): Promise<Refusal | undefined> {
+  const { operation, isUnsaved, isAccepted } = await pendingRotation(facts.store);
+  if (!isUnsaved || isAccepted) return undefined;
+  const name = operation === undefined ? 'a rotation' : `the rotation ${operation.metadata.name}`;
+  const advice = `Finish it${operation ? ` with ${resumeCommand(operation)}` : ''}, then export again. For a backup, use the default format.`;
+  return {
+    reason: 'ForeignOperation',
+    message: `${name} is in progress, and the bundle still has secrets that the nodes may no longer accept`,
+    first: [operation ? toFinish(facts, operation) : byHand(advice)],
+    advice,
+  };
+}

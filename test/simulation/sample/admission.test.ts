@@ -1,0 +1,123 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { JOIN_TARGETS } from '../../../api/v1alpha1/index.ts';
+import { powerOff, storeConfiguration } from '../../../internal/simulator/index.ts';
+import { aCaCluster } from './ca-cluster.ts';
+import { CHECK, exited } from './cli-cluster.ts';
+
+const JOIN = `cluster rotate --only ${JOIN_TARGETS.join()} --yes`;
+const nextOf = async (cluster) => JSON.parse(exited(await cluster.run(CHECK), 'check-failed')).next;
+
+/** Runs a rotation, and gives a node the config that it had before. */
+async function withOldConfig(cluster, node, line) {
+  const machine = cluster.world.find(node);
+  const { config } = machine;
+  exited(await cluster.run(line));
+  storeConfiguration(cluster.world, machine, config, { staged: false });
+  await cluster.sleep(60_000);
+}
+
+describe('--if-older-than', () => {
+  it('skips a recent rotation, but not after a leak or while a secret is listed as leaked', async () => {
+    const cluster = await aCaCluster(1);
+    const job = (only) => `cluster rotate --only ${only} --if-older-than 90d --yes`;
+    exited(await cluster.run(JOIN));
+    expect(exited(await cluster.run(job('talos-token')))).toContain('Nothing to do');
+
+    for (const line of [`${job('talos-token')} --compromised`, job('bootstrap-token')]) {
+      const before = cluster.read('secrets.yaml');
+      exited(await cluster.run(line));
+      expect(cluster.read('secrets.yaml'), line).not.toBe(before);
+    }
+  });
+});
+
+describe('an option', () => {
+  it('is refused by every command that sets it', async () => {
+    const cluster = await aCaCluster(1, { workers: 1 });
+    const { address } = cluster.world.find('w1');
+    const start = 'cluster rotate --only talos --compromised --yes --settle 1s';
+    const expectRefused = async (command) => {
+      for (const [name, said] of [
+        ['w9', 'no such Node'],
+        [address, 'that is the address of w1'],
+        ['cp1', 'only workers can be excluded'],
+      ]) {
+        const run = await cluster.run(`${command} --exclude-node ${name}`);
+        exited(run, 'refused');
+        expect(run.stderr, command).toContain(said);
+      }
+    };
+    await expectRefused(start);
+    await expectRefused('config apply --yes');
+    exited(await cluster.run(start), 'handoff');
+    const before = exited(await cluster.run('operation get -o json'));
+
+    await expectRefused('operation resume');
+    await expectRefused('cluster rotate --yes');
+    exited(await cluster.run('operation resume --restart-policy system'), 'usage');
+
+    expect(exited(await cluster.run('operation get -o json'))).toBe(before);
+    exited(await cluster.run('operation resume --exclude-node w1'));
+  });
+});
+
+describe('the next step', () => {
+  it('is work for a person if a repair would refuse to approve a worker on Talos 1.12', async () => {
+    const cluster = await aCaCluster(1, { workers: 1, talosVersion: '1.12.0', shape: 'legacy' });
+    exited(await cluster.run(`${JOIN} --compromised --exclude-node w1`));
+
+    const next = await nextOf(cluster);
+
+    expect(next).toMatchObject({ action: 'fix', description: expect.stringContaining('needs a reboot') });
+    exited(await cluster.run('config apply --approve-node w1 --yes'), 'refused');
+  });
+
+  it('repairs the nodes that it can read, and then names the other one', async () => {
+    const cluster = await aCaCluster(1, { workers: 2 });
+    await withOldConfig(cluster, 'w1', 'cluster rotate --only talos-token --yes');
+    powerOff(cluster.world, cluster.world.find('w2'), undefined);
+
+    const { args } = await nextOf(cluster);
+
+    expect(args.join(' ')).toBe('config apply --exclude-node w2');
+    exited(await cluster.run(`${args.join(' ')} --yes`));
+    expect(await nextOf(cluster)).toMatchObject({ action: 'fix', description: expect.stringContaining('w2') });
+  });
+
+  it('finishes a leak response without a worker that was left out, and waits for one that is only off', async () => {
+    const cluster = await aCaCluster(1, { workers: 2 });
+    exited(await cluster.run('cluster rotate --only talos-token --compromised --exclude-node w1 --yes'));
+    expect((await nextOf(cluster)).args.join(' ')).toBe(
+      'cluster rotate --only bootstrap-token,cluster-identity --compromised --exclude-node w1',
+    );
+
+    powerOff(cluster.world, cluster.world.find('w2'), undefined);
+
+    expect(await nextOf(cluster)).toMatchObject({ action: 'power-on', node: 'w2' });
+  });
+
+  it('is printed by a rotation that drift refuses', async () => {
+    const cluster = await aCaCluster(1, { workers: 1 });
+    await withOldConfig(cluster, 'w1', 'cluster rotate --only talos-token --yes');
+
+    const run = await cluster.run('cluster rotate --only talos --yes');
+
+    exited(run, 'refused');
+    expect(run.stderr).toContain(`Run: ichor config apply --dir ${cluster.path}`);
+    expect(run.stderr).not.toContain('cluster status');
+  });
+});
+
+it('keeps the working talosconfig beside a bundle whose Talos CA has been replaced', async () => {
+  const cluster = await aCaCluster(1);
+  const bundle = cluster.read('secrets.yaml');
+  exited(await cluster.run('cluster rotate --only talos --yes --follow --settle 1s'));
+  const talosconfig = cluster.read('talosconfig');
+  writeFileSync(join(cluster.path, 'secrets.yaml'), bundle);
+
+  exited(await cluster.run('cluster credentials'), 'refused');
+
+  expect(cluster.read('talosconfig')).toBe(talosconfig);
+});

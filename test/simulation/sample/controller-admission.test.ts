@@ -1,0 +1,66 @@
+import { describe, expect, it } from 'vitest';
+import { storeConfiguration } from '../../../internal/simulator/index.ts';
+import { CLUSTER } from '../journeys/controller/management.ts';
+import { aManagedCluster } from './managed-cluster.ts';
+
+describe('an operation that has not started', () => {
+  it('lets the repair that it advises run, and starts afterwards', async () => {
+    const cluster = await aManagedCluster();
+    const { world, management } = cluster;
+    const [plane] = world.planes();
+    const { config } = plane;
+    await cluster.rotate('first', { targets: ['kubernetes-aggregator'] });
+    await cluster.until('first', 'Completed');
+    storeConfiguration(world, plane, config, { staged: false });
+    await management.wait(60_000);
+
+    await cluster.rotate('second', { targets: ['kubernetes-aggregator'] });
+    await cluster.until('second', 'BundleMismatch');
+    await management.wait(150_000);
+
+    const { next, findings } = management.api.all('talosclusters')[0].status;
+    expect(findings.map(({ kind }) => kind)).toContain('Drift');
+    expect(next.commands.join()).toContain('config apply');
+    expect((await cluster.operations.get('second')).status.remedies[0].args).toEqual(['config', 'apply']);
+    const run = await cluster.ichor('config apply --yes');
+    expect(run.code, run.stderr).toBe(0);
+    await cluster.until('second', 'Completed');
+  });
+});
+
+describe('a response to a leak', () => {
+  it('aborts and lists nothing if the bundle is not known to be current', async () => {
+    const cluster = await aManagedCluster();
+    const [plane] = cluster.world.planes();
+    await cluster.rotate('planned', { targets: ['talos'] });
+    await cluster.until('planned', 'AwaitingCredentials');
+    const foreign = plane.config.replace(/(token: )\w{6}\./g, '$1abcdef.');
+    storeConfiguration(cluster.world, plane, foreign, { staged: false });
+    await cluster.management.wait(60_000);
+
+    await cluster.rotate('leak', { targets: ['kubernetes-aggregator'], compromised: true });
+
+    const { message } = await cluster.until('leak', 'BundleMismatch');
+    expect(message).toContain('talos-token');
+    expect((await cluster.operations.get('planned')).metadata.deletionTimestamp).toBeUndefined();
+    expect(await cluster.leaked()).toEqual([]);
+  });
+
+  it('finishes a paused rotation without its wait, and leaves its spec alone', async () => {
+    const cluster = await aManagedCluster();
+    const { operations, management } = cluster;
+    const keyRotation = { targets: ['service-account'], tokenOverlapSeconds: 5 };
+    await operations.create('planned', {
+      spec: { clusterRef: { name: CLUSTER.name }, type: 'key-rotation', keyRotation },
+    });
+    while ((await operations.get('planned')).status?.stage !== 'Issuing') await management.wait(1_000);
+    await operations.patch('planned', { spec: { paused: true, keyRotation: { tokenOverlapSeconds: 86_400 } } });
+    await cluster.until('planned', 'PausedByUser');
+    const { spec } = await operations.get('planned');
+
+    await cluster.rotate('leak', { targets: ['talos-token'], compromised: true });
+
+    await cluster.until('leak', 'Completed');
+    expect(await operations.get('planned')).toMatchObject({ spec, status: { phase: 'Completed' } });
+  });
+});
