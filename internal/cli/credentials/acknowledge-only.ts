@@ -1,3 +1,5 @@
+import { checkAdmitted } from '../../operations/admission/ways-out.ts';
+import { createClusterView } from '../../operations/cluster-view.ts';
 import { acknowledgeHandoff } from '../../operations/handoff/handoff.ts';
 import { findOperation } from '../../operations/operations.ts';
 import { kubectlAcknowledge } from '../../store/kubernetes/index.ts';
@@ -14,11 +16,11 @@ import { commandFor } from '../open-target.ts';
  */
 export async function acknowledgeOnly(invocation: Invocation, cluster: RegisteredCluster): Promise<ExitName> {
   const { environment, options, output } = invocation;
-  const { metadata, status } = await findOperation(cluster.store, undefined);
-  if (status.stage !== 'AwaitingCredentials') {
-    const problem = `the operation ${metadata.name} is in stage ${status.stage}; credentials can only be acknowledged in stage AwaitingCredentials`;
-    throw new CliError('refused', problem);
-  }
+  const operation = await findOperation(cluster.store, undefined);
+  const { metadata, status } = operation;
+  const ports = { store: cluster.store, connections: await environment.connections(), clock: environment.clock };
+  using view = createClusterView(ports);
+  await checkAdmitted({ kind: 'credentials', action: 'acknowledge', operation }, { ...ports, view });
   const problem = `you may not read the Secret ${cluster.resource.spec.bundleSecretRef.name}, so Ichor cannot issue credentials to you`;
   const advice = `An administrator gets them with: ${commandFor(invocation, cluster, 'cluster credentials')}`;
   if (environment.ask === undefined || flag(options, 'merge')) {

@@ -1,5 +1,6 @@
 import {
   adviceFor,
+  isRepair,
   operationAbandonable,
   type Reason,
   type TalosOperation,
@@ -8,7 +9,7 @@ import {
   tracksOf,
 } from '../../../api/v1alpha1/index.ts';
 import { withoutRecords } from '../../rotation/behind.ts';
-import { firstOf } from '../../rotation/context.ts';
+import { firstOf, isKnown } from '../../rotation/context.ts';
 import type { Blocker } from '../../rotation/decision.ts';
 import { gatesOfStart } from '../../rotation/gates/index.ts';
 import { passesByItself } from '../../rotation/hold.ts';
@@ -42,7 +43,12 @@ export async function rotationRefusal(move: Rotate, facts: Facts): Promise<Refus
 
   const seen = move.observation ?? (await observeStart(facts, move));
   const observation = ahead === undefined ? seen : withoutRecords(seen, ahead.status.stage !== 'Pending');
-  const outdated = await storeNotCurrent(facts, observation.machines, observation.operation);
+  // A repair also lists endpoints that it cannot read. They may be on a retired Talos CA, which its status will say.
+  const machines =
+    isRepair(operation.spec) && observation.machinesIncomplete
+      ? observation.machines.filter(isKnown)
+      : observation.machines;
+  const outdated = await storeNotCurrent(facts, machines, observation.operation);
   if (outdated !== undefined) return outdated;
 
   const found = startBlocker(observation, facts.settings);
