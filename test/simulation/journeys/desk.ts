@@ -1,4 +1,4 @@
-import type { NextStep, OperationStatus, TalosOperation } from '../../../api/v1alpha1/index.ts';
+import type { OperationStatus, TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { isRefused } from '../../../internal/rotation/queue.ts';
 import { createOperator, type Hands, type Operator } from '../harness/operator/operator.ts';
 import { amended, commandsIn } from './advice.ts';
@@ -10,6 +10,8 @@ import type { Witness } from './witness.ts';
 const MOST_STEPS = 25;
 const MOST_REPEATS = 3;
 const CIRCLES = 'the advice goes in circles';
+/** A next step that has no command of its own, and two numbered ways. */
+const CHOICE = /^Next: (?!.*Run: ).*\n\s*1\. .*\n\s*2\. /m;
 /** How long the user watches an operation that makes no progress: at first, the second time, and after that. */
 const PATIENCE_MS = [180_000, 420_000, 900_000];
 
@@ -88,12 +90,10 @@ export function createDesk(witness: Witness, terminal: Terminal, machines: Machi
   async function followStatus(): Promise<Verdict | undefined> {
     const { code, output } = await terminal.run('cluster status --check --expiry-days 0');
     if (code === 0) return { complaint: undefined };
-    const step = (await terminal.json<{ next?: NextStep }>('cluster status'))?.next;
-    if (step?.choices !== undefined) return { complaint: complaintIn(code, output), decision: 'choice' };
+    if (CHOICE.test(output)) return { complaint: complaintIn(code, output), decision: 'choice' };
     if (takeOtherCopy(output) || (await machines.followText(output))) return undefined;
-    const commands = await commandsIn(output);
-    const advised = commands.findLast((each) => step?.args && each.startsWith(step.args.slice(0, 2).join(' ')));
-    const next = [advised ?? [], commands].flat().find((each) => !tried.has(each));
+    const [advised] = await commandsIn(/^Next: .*(Run: ichor .*)/m.exec(output)?.[1] ?? '');
+    const next = [advised ?? [], await commandsIn(output)].flat().find((each) => !tried.has(each));
     if (next === undefined) return giveUp(code, output);
     if (followed.filter((each) => each === next).length >= MOST_REPEATS) return { complaint: CIRCLES };
     const { code: outcome } = await attempt(next, { isAdvised: next === advised });
@@ -138,7 +138,7 @@ export function createDesk(witness: Witness, terminal: Terminal, machines: Machi
     await sleep(30_000);
     for (let steps = 0; steps < MOST_STEPS; steps += 1) {
       const explanation = await explainOpen(terminal);
-      if (explanation === undefined) {
+      if (explanation === undefined || blamesStore(explanation)) {
         if (await owner.answerSecondLeak()) continue;
         const end = await followStatus();
         if (end !== undefined) return end;
@@ -164,4 +164,9 @@ export function createDesk(witness: Witness, terminal: Terminal, machines: Machi
 
 function complaintIn(code: number, output: string): string {
   return /^(Check failed|error): .*/m.exec(output)?.[0] ?? `exit code ${code}`;
+}
+
+/** The status then has the way out. */
+function blamesStore({ remedies }: Explanation): boolean {
+  return remedies?.[0]?.description.startsWith('Check the store first') === true;
 }

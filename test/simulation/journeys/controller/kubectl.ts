@@ -101,7 +101,8 @@ export function createKubectl({ time, world }: Witness, { api, client, restart }
   return {
     isBusy: (): boolean => !open().every(isRefused) || api.all('rotationpolicies').length > 0,
     /** A completed operation keeps its finalizer until the controller has removed its records. */
-    isCleaningUp: (): boolean => api.all<OperationResource>('talosoperations').some((each) => isRunning(each) && !isRefused(each)),
+    isCleaningUp: (): boolean =>
+      api.all<OperationResource>('talosoperations').some((each) => isRunning(each) && !isRefused(each)),
     rotate,
     resume: async (watching: Watching) => (active() ? watch(active()?.metadata.name ?? '', watching) : none),
     abort: async (name: string | undefined, watching: Watching) =>
