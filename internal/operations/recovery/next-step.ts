@@ -66,6 +66,10 @@ async function wanted(facts: Facts, stored: Stored, nodes: Compared): Promise<St
   const isStale = exposed.some(
     ({ isCurrent, nodes: names }) => !isCurrent && names.some((name) => !unconfirmed.includes(name)),
   );
+  // No repair may give these workers a replaced secret, so they are repaired after the rotation.
+  const ahead = workers.filter((name) =>
+    drift.some(({ machine, target }) => machine === name && revived.some((each) => each === target)),
+  );
   return [
     isStale && toRepair('Remove the leaked secrets from the nodes.'),
     ...unstarted.filter(isLeakResponse).map((each) => startStep(facts, each)),
@@ -73,7 +77,10 @@ async function wanted(facts: Facts, stored: Stored, nodes: Compared): Promise<St
       toRotate(facts, 'Replace the leaked secrets.', { ...options, targets: leaked, compromised: true }),
     ...unstarted.filter((each) => !isLeakResponse(each)).map((each) => startStep(facts, each)),
     revived.length > 0 &&
-      toRotate(facts, 'Replace those secrets again.', { excludeNodes: options.excludeNodes, targets: revived }),
+      toRotate(facts, 'Replace those secrets again.', {
+        excludeNodes: without([...options.excludeNodes, ...ahead]),
+        targets: revived,
+      }),
     partial && toRotate(facts, `Rotate the rest to ${partial.source}.`, { ...options, targets: partial.remaining }),
     drift.length > 0 && toRepair('Bring the nodes back to the bundle.'),
     rebootRequired.length > 0 && toRepair('Reboot the control planes, so that etcd reloads its CAs.'),
