@@ -32,7 +32,6 @@ export function createKubectl({ time, world }: Witness, { api, client, restart }
     open().find(hasStarted) ?? open().find((each) => !isRefused(each));
   const clock = time.forUser();
   const random = world.random('controller');
-  let created = 0;
 
   /** Half of the changes to a running operation are made while the controller is being replaced. */
   const change = (write: () => Promise<unknown>): Promise<unknown> => (random.chance(0.5) ? restart(write) : write());
@@ -76,8 +75,8 @@ export function createKubectl({ time, world }: Witness, { api, client, restart }
   }
 
   async function rotate(command: Command, source: string | undefined, watching: Watching): Promise<Printed> {
-    created += 1;
-    const name = `rotate-${created}`;
+    // The cluster remembers the names that an earlier management cluster used.
+    const name = `rotate-${Math.round(world.clock.monotonic() / 1_000)}`;
     const rotation = {
       ...(command.targets.length < TARGETS.length && { targets: command.targets }),
       ...(command.isCompromised && { compromised: true }),
