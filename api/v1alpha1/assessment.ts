@@ -31,6 +31,9 @@ export const Finding = z.strictObject({
 });
 export type Finding = z.infer<typeof Finding>;
 
+/** The next step when no controller works on a cluster. */
+export const CHECK_CONTROLLER = 'Check that a controller replica is ready, and read its log.';
+
 /** The options of a rotation that its successor must keep. */
 export const KeptOptions = RotationSpec.pick({ to: true }).extend({ excludeNodes: z.array(z.string()).optional() });
 export type KeptOptions = z.infer<typeof KeptOptions>;

@@ -1,6 +1,7 @@
 export { type Abandonable, rotationAbandonable } from './abandonable.ts';
 export {
   Assessment,
+  CHECK_CONTROLLER,
   FINDING_KINDS,
   Finding,
   KeptOptions,

@@ -36,4 +36,5 @@ export type {
   CredentialName,
   NewOperation,
   OperationChange,
+  RejectedOperation,
 } from './store.ts';

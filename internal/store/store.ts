@@ -2,6 +2,7 @@ import type { OperationSpec, OperationStatus, TalosOperation } from '../../api/v
 import type { AdminExpiry } from '../../api/v1alpha1/resources/admin-credentials.ts';
 import type { BundleDocument, BundleReplacements, RotationRecord, SecretsBundle } from '../../pkg/bundle/index.ts';
 import type { GoverningPolicy } from '../rotation/keys/pair.ts';
+import type { LockOwner } from './directory/lock.ts';
 import type { DocumentStore } from './documents.ts';
 import type { LostRotation } from './lost-rotation.ts';
 
@@ -50,6 +51,13 @@ export interface OperationChange {
   readonly dropHandoff?: boolean;
 }
 
+/** What can be read of an operation that the controller has refused, however invalid its spec is. */
+export interface RejectedOperation {
+  readonly metadata: Pick<TalosOperation['metadata'], 'name' | 'creationTimestamp'>;
+  readonly spec: Pick<OperationSpec, 'rotation'>;
+  readonly status: Pick<OperationStatus, 'reason' | 'message' | 'remedies'>;
+}
+
 /** The credentials of people that a cluster folder holds; `.new` stands beside the old one during the hand-off. */
 export type CredentialName = 'talosconfig' | 'talosconfig.new' | 'kubeconfig' | 'kubeconfig.new';
 
@@ -91,6 +99,12 @@ export interface ClusterStore extends DocumentStore {
   /** Sorted by name. */
   listOperations(): Promise<readonly TalosOperation[]>;
   readOperation(name: string): Promise<TalosOperation | undefined>;
+  /** The operations that `listOperations` leaves out, because they are invalid or will never run. */
+  listRejected?(): Promise<readonly RejectedOperation[]>;
+  /** The process that a directory's lock names, alive or not. */
+  lockOwner?(): Promise<LockOwner | undefined>;
+  /** When the holder of a TalosCluster's Lease last renewed it. */
+  leaseRenewedAt?(): Promise<number | undefined>;
   /** Errors: `exists`. */
   createOperation(operation: NewOperation): Promise<TalosOperation>;
   /**

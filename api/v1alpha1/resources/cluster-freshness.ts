@@ -1,3 +1,4 @@
+import { CHECK_CONTROLLER } from '../assessment.ts';
 import type { TalosCluster, TalosClusterStatus } from './cluster.ts';
 import { type ConditionState, stampConditions } from './common.ts';
 
@@ -39,6 +40,6 @@ export function believedStatus(cluster: TalosCluster, now: number): BelievedStat
     stale,
     conditions: stampConditions(conditions, states, now),
     findings: [stale, ...(findings ?? [])],
-    next: { description: 'Check that a controller replica is ready, and read its log.', commands: [] },
+    next: { description: CHECK_CONTROLLER, commands: [] },
   };
 }

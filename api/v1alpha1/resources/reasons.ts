@@ -20,7 +20,7 @@ export const RESOURCE_REASONS = {
   InSync: 'Every node uses the secrets in the bundle.',
   ConfigurationDrift: "A node's secrets differ from the bundle. See `ichor cluster status`.",
   LeakedSecretInUse:
-    'A node uses or trusts a secret that has leaked. `ichor cluster status` names the command that removes it.',
+    'A node uses or trusts a secret that has leaked, or a leak response is refused. `ichor cluster status` names the next step.',
   NoLeakedSecret: 'No node holds a secret that a `compromised` rotation has listed.',
   Valid: 'No CA expires within 90 days.',
   ExpiresSoon: 'A CA expires within 90 days. Rotate it.',

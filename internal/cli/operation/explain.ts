@@ -2,6 +2,7 @@ import { adviceText } from '../../../api/v1alpha1/index.ts';
 import { createClusterView } from '../../operations/cluster-view.ts';
 import { type Diagnosis, diagnoseOperation } from '../../operations/explain.ts';
 import { findOperation, isUnderWay, type Runner, resumeCommand } from '../../operations/operations.ts';
+import { refusedOperation } from '../../operations/status/idle-operations.ts';
 import type { Explanation } from '../../rotation/ca/explain.ts';
 import { clientLines } from '../clients/text.ts';
 import { flag, type Invocation } from '../command.ts';
@@ -17,7 +18,7 @@ const SHOWN_CHANGES = 15;
 export async function explainOperation(invocation: Invocation): Promise<ExitName> {
   const isStored = flag(invocation.options, 'stored');
   await using cluster = await openTarget(invocation, { names: 'operation', readOnly: true, bundle: !isStored });
-  const operation = await findOperation(cluster.store, invocation.argument);
+  const operation = await findOperation(cluster.store, invocation.argument ?? (await refusedOperation(cluster.store)));
   const holder = (await runnerOf(cluster)) ?? null;
   const { clock, connections } = invocation.environment;
   const isLive = !isStored && (await mayReadKeys(cluster));

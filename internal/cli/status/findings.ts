@@ -1,4 +1,4 @@
-import type { Assessment, Finding, NextStep } from '../../../api/v1alpha1/index.ts';
+import { type Assessment, type Finding, stepText } from '../../../api/v1alpha1/index.ts';
 import { messageOf } from '../../engine/unknown.ts';
 import { createClusterView } from '../../operations/cluster-view.ts';
 import { assessCluster } from '../../operations/status/read-assessment.ts';
@@ -7,16 +7,18 @@ import { remedyCommands, type Target } from '../open-target.ts';
 
 const LABELS: Partial<Record<Finding['kind'], string>> = { Exposed: 'EXPOSED: ', Drift: 'Drift: ' };
 
-/** One line for each finding, and the next step. Nothing for a healthy cluster. */
-export function assessmentLines(invocation: Invocation, cluster: Target, { findings, next }: Assessment): string[] {
-  return [
-    ...findings.map(({ kind, message }) => (LABELS[kind] ?? 'Warning: ') + message),
-    ...(next === undefined ? [] : [`Next: ${stepText(invocation, cluster, next)}`]),
-  ];
+/** The findings that get a notice: one for each cause, or with `--verbose` all of them with their errors. */
+export function shownFindings({ output }: Pick<Invocation, 'output'>, findings: readonly Finding[]): Finding[] {
+  if (!output.verbose) return findings.filter(({ causedBy }) => causedBy === undefined);
+  return findings.map((each) => (each.detail ? { ...each, message: `${each.message} (${each.detail})` } : each));
 }
 
-function stepText(invocation: Invocation, cluster: Target, { description, args }: NextStep): string {
-  return args === undefined ? description : `${description} Run: ${remedyCommands(invocation, cluster)(args)}`;
+/** One line for each cause, and the next step. Nothing for a healthy cluster. */
+export function assessmentLines(invocation: Invocation, cluster: Target, { findings, next }: Assessment): string[] {
+  return [
+    ...shownFindings(invocation, findings).map(({ kind, message }) => (LABELS[kind] ?? 'Warning: ') + message),
+    ...(next === undefined ? [] : [`Next: ${stepText(next, remedyCommands(invocation, cluster))}`]),
+  ];
 }
 
 /** The assessment that closes a command. The command's work is done, so a failure to read the cluster is only a finding. */

@@ -1,4 +1,5 @@
-import type { ResourceCondition } from '../../../api/v1alpha1/resources/index.ts';
+import type { Assessment } from '../../../api/v1alpha1/index.ts';
+import { type BelievedStatus, believedStatus, type ResourceCondition } from '../../../api/v1alpha1/resources/index.ts';
 import { checkClusterName } from '../../operations/cluster-name.ts';
 import { createClusterView } from '../../operations/cluster-view.ts';
 import { isBundleBackupStale } from '../../operations/export/directory.ts';
@@ -11,7 +12,7 @@ import { commandFor, expectedName, locationOf, openTarget } from '../open-target
 import { staleWorkloadLines } from '../workloads-text.ts';
 import { expiryLimit } from './check.ts';
 import { adminCredentials, writeStatusMetrics } from './expiry.ts';
-import { assessmentLines } from './findings.ts';
+import { assessmentLines, shownFindings } from './findings.ts';
 import { conditionTable, nodeTable, secretTable } from './tables.ts';
 
 const EXPORT = 'cluster bundle-export --to FILE';
@@ -28,30 +29,35 @@ export async function showStatus(invocation: Invocation): Promise<ExitName> {
   const live = await clusterStatus({ ...ports, view });
   if (live.cluster !== null)
     checkClusterName(expectedName(cluster, invocation), [{ name: live.cluster, by: 'its control planes' }]);
+  const reported = cluster.kind === 'controller' ? believedStatus(cluster.resource, clock.now()) : undefined;
   const status = {
     ...live,
+    ...(reported && withStaleness(live, reported)),
     directory: cluster.directory,
     ...(cluster.kind === 'directory' && (await isBundleBackupStale(cluster)) && { bundleBackupStale: true }),
     ...(cluster.kind === 'controller' && {
       talosCluster: {
         name: cluster.store.name,
         namespace: cluster.store.namespace,
-        conditions: cluster.resource.status?.conditions ?? [],
+        conditions: reported?.conditions ?? [],
       },
     }),
     credentials: await adminCredentials(cluster, clock.now()),
   };
   await writeStatusMetrics(invocation, cluster, status);
   const failed = expiresBefore === undefined ? undefined : failedChecks(status, expiresBefore);
+  const shown = shownFindings(invocation, status.findings);
+  const checks = expiresBefore === undefined ? [] : failedChecks({ ...status, findings: shown }, expiresBefore);
   // The drift has a section of its own, and with --check each finding is a failed check.
-  const findings = failed ? [] : live.findings.filter(({ kind }) => kind !== 'Drift');
+  const drift = failed ? [] : shown.filter(({ kind }) => kind === 'Drift').map(({ message }) => message);
+  const findings = failed ? [] : status.findings.filter(({ kind }) => kind !== 'Drift');
   const lines = [
-    statusText(status, locationOf(cluster)),
+    statusText(status, { location: locationOf(cluster), drift, verbose: output.verbose }),
     ...(status.bundleBackupStale
       ? [`A rotation changed the bundle. To back it up, run: ${commandFor(invocation, cluster, EXPORT)}`]
       : []),
-    ...(failed ?? []).map((line) => `Check failed: ${line}`),
-    ...assessmentLines(invocation, cluster, { findings, next: live.next }),
+    ...checks.map((line) => `Check failed: ${line}`),
+    ...assessmentLines(invocation, cluster, { findings, next: status.next }),
   ];
   await output.result({ ...status, failedChecks: failed }, lines.join('\n'));
   if (failed?.length) return 'check-failed';
@@ -63,27 +69,53 @@ interface Status extends ClusterStatus {
   readonly credentials: readonly { readonly file: string; readonly standing: string }[];
 }
 
-function statusText(status: Status, location: string): string {
-  const { cluster, pair, machines, incomplete, drift, operation, credentials } = status;
+/** Nobody would be told of the next problem, so a controller that has stopped reading the cluster is a finding too. */
+function withStaleness({ findings, next }: Assessment, { stale, next: step }: BelievedStatus): Partial<Assessment> {
+  if (stale === undefined || step === undefined) return {};
+  return { findings: [...findings, stale], next: next ?? { action: 'fix', description: step.description } };
+}
+
+interface Shown {
+  readonly location: string;
+  /** The drift that no other line reports. */
+  readonly drift: readonly string[];
+  readonly verbose: boolean;
+}
+
+/** The conditions whose messages repeat the findings. */
+const SUMMARIES = ['Ready', 'Healthy', 'Drifted', 'SecretsExposed'];
+
+function statusText(status: Status, { location, drift, verbose }: Shown): string {
+  const { cluster, pair, machines, findings, operation, credentials } = status;
+  const isExplained = !verbose && findings.length > 0;
+  const conditions = status.talosCluster?.conditions.map((each) =>
+    isExplained && SUMMARIES.includes(each.type) ? { ...each, message: '' } : each,
+  );
+  const hasNotice = findings.some(({ kind, operation: name }) => kind === 'Blocked' && name === operation?.name);
+  const hasMore = isExplained && findings.some(({ detail, causedBy }) => detail ?? causedBy);
+  const isDriftElsewhere =
+    drift.length === 0 && findings.some(({ kind }) => kind === 'Drift' || kind === 'StoreOutdated');
   return [
     `cluster ${cluster ?? '(no control plane is reachable)'} in ${location}`,
     ...(pair ? [`pair ${pair.policy}: role ${pair.role}, revision ${pair.revision}`] : []),
-    ...(status.talosCluster === undefined ? [] : ['', conditionTable(status.talosCluster.conditions)]),
+    ...(conditions === undefined ? [] : ['', conditionTable(conditions)]),
     '',
     secretTable(status),
     '',
     nodeTable(machines),
-    ...(incomplete === null ? [] : [`the node list may be incomplete: ${incomplete}`]),
     '',
-    ...driftLines(
-      drift,
-      machines.map(({ name, problem }) => ({ name, isKnown: problem === null })),
-    ),
+    ...(isDriftElsewhere
+      ? []
+      : driftLines(
+          drift,
+          machines.map(({ name, problem }) => ({ name, isKnown: problem === null })),
+        )),
     operation === null
       ? 'no operation is in progress'
-      : `operation ${operation.name}: ${operation.paused ? 'Paused' : operation.phase} in ${operation.stage}, ${operation.reason}: ${operation.message}`,
+      : `operation ${operation.name}: ${operation.paused ? 'Paused' : operation.phase} in ${operation.stage}, ${operation.reason}${hasNotice ? '' : `: ${operation.message}`}`,
     ...(status.leftOut === undefined ? [] : [`operation ${status.leftOut.operation}: ${status.leftOut.message}`]),
     ...staleWorkloadLines(status.staleWorkloads),
     ...credentials.map(({ file, standing }) => `${file}: ${standing}`),
+    ...(hasMore ? ['--verbose shows the errors, and what follows from each finding'] : []),
   ].join('\n');
 }

@@ -1,20 +1,20 @@
 import { expect, it } from 'vitest';
 import { nodeTable } from './tables.ts';
 
-it('names the CAs of a node that are not in sync, and shows problems below the table', () => {
+it('names the CAs of a node that are not in sync, and says below the table why a node that it read is not Ready', () => {
   const worker = { address: '', role: 'worker', version: '1.14.1', node: 'Ready', trusted: {}, problem: null };
 
   const table = nodeTable([
     { ...worker, name: 'w0', standing: { talos: 'Before', kubernetes: 'Before', etcd: 'NotConcerned' } },
-    { ...worker, name: 'w1', standing: { talos: 'Before', kubernetes: 'Foreign' } },
+    { ...worker, name: 'w1', node: 'Kubelet stopped.', standing: { talos: 'Before', kubernetes: 'Foreign' } },
     { ...worker, name: 'w2', standing: {}, version: null, node: 'Kubelet stopped.', problem: 'timeout' },
   ]);
 
   expect(table.split('\n')).toEqual([
     'NODE  ROLE    VERSION  STATUS    CERTIFICATE AUTHORITIES',
     'w0    worker  1.14.1   Ready     in sync',
-    'w1    worker  1.14.1   Ready     DRIFTED: kubernetes',
+    'w1    worker  1.14.1   NotReady  DRIFTED: kubernetes',
     'w2    worker  unknown  NotReady  unknown',
-    'w2: timeout',
+    'w1: Kubelet stopped.',
   ]);
 });

@@ -24,7 +24,7 @@ export function secretTable({ secrets, certificates }: Pick<ClusterStatus, 'secr
   return textTable([['SECRET', 'FINGERPRINT', 'EXPIRES', 'DAYS', 'CREATED'], ...rows]);
 }
 
-/** One row per node, followed by the problems of the nodes that have any. */
+/** One row per node, followed by the reasons of those that are not Ready. A node that cannot be read is a finding. */
 export function nodeTable(machines: readonly MachineStatus[]): string {
   const heading = ['NODE', 'ROLE', 'VERSION', 'STATUS', 'CERTIFICATE AUTHORITIES'];
   const rows = machines.map(({ name, role, version, node, standing, problem }) => [
@@ -35,8 +35,8 @@ export function nodeTable(machines: readonly MachineStatus[]): string {
     problem === null ? caStates(standing) : 'unknown',
   ]);
   const problems = machines
-    .filter(({ node, problem }) => problem !== null || isNotReady(node))
-    .map(({ name, node, problem }) => `${name}: ${problem ?? node}`);
+    .filter(({ node, problem }) => problem === null && isNotReady(node))
+    .map(({ name, node }) => `${name}: ${node}`);
   return [textTable([heading, ...rows]), ...problems].join('\n');
 }
 

@@ -80,9 +80,17 @@ export function statusOf({ metadata, status: before }: TalosCluster, facts: Clus
     interruptedRotations: stranded.length > 0 ? [...stranded] : undefined,
     secretEncryption: { ...encryption, history },
     findings: [...Map.groupBy(findings, ({ kind }) => kind).values()].flatMap((group) =>
-      group.slice(0, MOST_FINDINGS_OF_A_KIND).map(({ kind, message }) => ({ kind, message })),
+      group.slice(0, MOST_FINDINGS_OF_A_KIND).map(({ targets: _targets, nodes: _nodes, ...finding }) => finding),
     ),
-    next: next && { description: next.description, commands: nextStepCommands(metadata, next) },
+    next: next && {
+      description: next.description,
+      commands: nextStepCommands(metadata, next),
+      choices: next.choices?.map(({ label, ...step }) => ({
+        label,
+        description: step.description,
+        commands: nextStepCommands(metadata, step),
+      })),
+    },
     conditions: stampConditions(before?.conditions, conditions, now),
   };
 }

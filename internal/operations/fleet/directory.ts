@@ -23,6 +23,7 @@ interface Survey extends Pick<ClusterOverview, 'checkedAt' | 'drift' | 'findings
 const UNREAD = { drift: [], findings: [], next: undefined };
 
 const OVERVIEW_MAX_AGE_MS = 10_000;
+const BELIEVED_MS = 120_000;
 const NODE_LIST_MAX_AGE_MS = 60_000;
 
 /** A fleet of one cluster, named after its directory. Disposing of it stops a running operation between two steps. */
@@ -53,10 +54,13 @@ export function createDirectoryFleet(options: DirectoryOptions): Fleet & AsyncDi
   async function overview(): Promise<ClusterOverview> {
     const [operations, stop] = await Promise.all([store.listOperations(), runner.stop()]);
     const { nodes: _nodes, pastReturn: _pastReturn, ...found } = latestSurvey(OVERVIEW_MAX_AGE_MS);
+    // Surveys run only while someone watches, so the first page after a pause would vouch for an old one.
+    const isOld = clock.monotonic() - surveyedAt > BELIEVED_MS;
     return {
       namespace: '',
       name,
       ...found,
+      ...(isOld && { checkedAt: undefined }),
       materials: await readMaterials(store),
       activeOperation: activeOperationOf(operations, stop),
       backupStale: await isBundleBackupStale({ store, directory: store.directory }),
@@ -129,7 +133,14 @@ async function takeSurvey({ ports }: DirectoryOptions, previous: Survey, stop: F
     // Nodes restart during a rotation, and the operation reports those that stay down.
     const unready = operation === null ? nodes.filter(({ problem }) => problem !== '').length : 0;
     const problem = incomplete ?? (unready > 0 ? `Nodes not ready: ${unready} of ${nodes.length}.` : '');
-    const next = step && { description: step.description, commands: commandsOf(step, ports.store.directory) };
+    const shown = (each: Remedy) => ({
+      description: each.description,
+      commands: commandsOf(each, ports.store.directory),
+    });
+    const next = step && {
+      ...shown(step),
+      choices: step.choices?.map((each) => ({ label: each.label, ...shown(each) })),
+    };
     const stopped = (await stop()) && (await operationUnderWay(ports.store));
     const pastReturn = stopped && !(await abortability(stopped, view)).abandonable ? stopped.metadata.name : undefined;
     return { checkedAt, drift, findings, next, problem, pastReturn, nodes: nodes.length > 0 ? nodes : lastKnown };

@@ -21,7 +21,7 @@ const EXPECTED: Readonly<Partial<Record<Reason, (node: string) => string>>> = {
 };
 
 /** The errors of the Talos and Kubernetes clients start with their kind. */
-const CONNECTION_ERROR = /[:;] (unreachable|timeout|interrupted|untrusted-\w+|unauthorized|server-error): .*/s;
+export const CONNECTION_ERROR = /[:;] (unreachable|timeout|interrupted|untrusted-\w+|unauthorized|server-error): .*/s;
 
 /** A step without the connection errors and container IDs of an expected wait. A blocked step keeps every detail. */
 export function briefly({ reason, message, nodes, isBlocked }: StepText): string {

@@ -14,8 +14,10 @@ import { type ConfigPorts, inspectDrift, REPAIR } from '../recovery/inspect.ts';
 import { nextStep } from '../recovery/next-step.ts';
 import { readRecords } from '../recovery/records.ts';
 import { assess } from './assess.ts';
+import { withCauses } from './causes.ts';
 import { driftOf } from './drift.ts';
 import type { Compared, Stored } from './facts.ts';
+import { readIdleOperations } from './idle-operations.ts';
 import { approvedSinceRotation, leftOutOf } from './left-out.ts';
 import { observeNodes } from './observe-nodes.ts';
 import { isUntrusted, readOutdated } from './outdated.ts';
@@ -78,10 +80,13 @@ async function assessOnce(ports: ConfigPorts, view: ClusterView): Promise<Assess
   const excludeNodes = stored.kept?.excludeNodes?.filter(
     (name) => seen.machines.some((each) => each.name === name) && !(back.includes(name) && isRead(name)),
   );
-  const findings = assess(stored, compared);
+  const found = assess(stored, compared);
+  const idle = await readIdleOperations({ store, view, clock }, stored.underWay, seen.machines);
+  const findings = withCauses([...idle.findings, ...found], compared, { machines, unread: secrets.unread });
   const facts = factsOf({ store, view, clock }, report && (async () => report));
   const next =
-    findings.length > 0 && (await nextStep(facts, { ...stored, kept: { ...stored.kept, excludeNodes } }, compared));
+    (found.length === 0 && idle.step) ||
+    (findings.length > 0 && (await nextStep(facts, { ...stored, kept: { ...stored.kept, excludeNodes } }, compared)));
   const assessment = { findings, ...(next && { next }) };
   return { assessment, stored, compared, observation, secrets, exposure };
 }

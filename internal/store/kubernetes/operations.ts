@@ -3,6 +3,7 @@ import { ZodError } from 'zod';
 import {
   ACKNOWLEDGED_BY_ANNOTATION,
   HANDOFF_ANNOTATION,
+  type Reason,
   ROTATION_FINALIZER,
   type TalosOperation,
 } from '../../../api/v1alpha1/index.ts';
@@ -20,6 +21,7 @@ import {
 } from '../../../api/v1alpha1/resources/index.ts';
 import { isKubeError, type KubeClient } from '../../../pkg/kube/index.ts';
 import { routeRequest } from '../../rotation/keys/route.ts';
+import { isRefused } from '../../rotation/queue.ts';
 import { StaleOperationError, StoreError } from '../error.ts';
 import type { ClusterStore, OperationChange } from '../store.ts';
 import { statusAdvice } from './advice.ts';
@@ -29,7 +31,7 @@ import { listForCluster, type ObjectName, type Objects, objectsOf } from './obje
 
 type OperationStore = Pick<
   ClusterStore,
-  'listOperations' | 'readOperation' | 'createOperation' | 'updateOperation' | 'deleteOperation'
+  'listOperations' | 'listRejected' | 'readOperation' | 'createOperation' | 'updateOperation' | 'deleteOperation'
 >;
 
 /** The TalosOperations of one cluster. Those of other clusters in the namespace are invisible. */
@@ -51,6 +53,13 @@ export function operationStore(client: KubeClient, cluster: ObjectName): Operati
     readOperation,
     listOperations: async () =>
       (await listForCluster(objects, cluster.name)).flatMap(parseUnlessRejected).filter((each) => !isReleased(each)),
+    listRejected: async () =>
+      (await listForCluster(objects, cluster.name)).flatMap((resource) => {
+        const { metadata, spec, status } = resource;
+        const isRejected =
+          isRefused(resource) && !metadata.deletionTimestamp && parseUnlessRejected(resource).length === 0;
+        return status && isRejected ? { metadata, spec, status: { ...status, reason: status.reason as Reason } } : [];
+      }),
     async createOperation({ name, spec, finalizers, annotations }) {
       const metadata = { finalizers, annotations, labels: { [CLUSTER_LABEL]: cluster.name } };
       try {

@@ -141,6 +141,7 @@ export function openKubernetesStore(
           store: openKubernetesStore({ client: management.client }, each),
         }));
     },
+    leaseRenewedAt: async () => (await readLease(client, clusterLease(options)))?.renewedAt,
     leaseHolder: async () => (await readLease(client, clusterLease(options)))?.holder || undefined,
 
     readArchive: () => openArchive(ageFilesOnly(archive), { ...documents, readBundle: () => secret(readBundleFile) }),

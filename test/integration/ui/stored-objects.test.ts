@@ -294,6 +294,56 @@ describeReal("the controller's web UI on stored objects", { tools: MANAGEMENT_TO
     expect(tab.problems).toEqual([]);
   });
 
+  it('shows one notice for each cause, both choices, and no old status as in sync', async () => {
+    const at = { namespace: await server.newNamespace(), name: 'prod' };
+    const error = 'untrusted-server: cp1 presented a certificate of another CA';
+    const spec = { endpoints: ['127.0.0.1'], bundleSecretRef: { name: 'bundle' } };
+    const findings = [
+      { kind: 'Exposed', message: 'the leak response leak is refused: Secret mine not found', operation: 'leak' },
+      { kind: 'StoreOutdated', message: 'the control planes and the bundle hold different secrets (talos)' },
+      { kind: 'Unreadable', message: 'the list of nodes is incomplete', detail: error, causedBy: 'StoreOutdated' },
+    ];
+    const choices = [
+      {
+        label: 'The cluster was rotated from elsewhere',
+        description: 'Import it.',
+        commands: ['ichor cluster import'],
+      },
+      { label: 'The control planes got an old config', description: 'Apply a current one.', commands: [] },
+    ];
+    const next = { description: 'Find out which of these happened.', commands: [], choices };
+    const conditions = [condition('Ready', 'False', 'Unreachable', error)];
+    const status = { observedAt: inDays(-2 / 1_440), certificates: [], findings, next, conditions };
+    await createWithStatus(server.client, TALOS_CLUSTER, at, { spec, status });
+    const old = { observedAt: inDays(-1), certificates: [], findings: [] };
+    await createWithStatus(server.client, TALOS_CLUSTER, { ...at, name: 'old' }, { spec, status: old });
+    const store = openKubernetesStore(server, at);
+    const response = { ...anOperation().spec, type: 'Rotation', rotation: { compromised: true } };
+    const created = await store.createOperation({ name: 'leak', spec: response });
+    await store.updateOperation(created, { status: { ...created.status, reason: 'SourceRefused' } });
+    const token = await createUser(server.client, { namespace: at.namespace, name: 'viewer' }, VIEWER);
+    await using tab = await openTab(browser, `${ui.url}/clusters/${at.namespace}/prod#token=${token}`);
+    const { page } = tab;
+
+    await page.getByRole('row', { name: /leak.*Refused.*Leak response/ }).waitFor();
+    await tab.see(/Last checked \d+ min ago/);
+    expect(await page.locator('.notice strong').allInnerTexts()).toEqual([
+      'A leak response was refused',
+      'The secrets bundle does not match the cluster',
+      'Next step',
+    ]);
+    expect(await page.locator('.choices .choice').allInnerTexts()).toEqual(choices.map(({ label }) => label));
+    expect(await page.getByText(error).isVisible()).toBe(false);
+    await page.getByText('Details').click();
+    expect(await page.getByText(error).isVisible()).toBe(true);
+    await tab.inspect('causes');
+
+    await page.goto(`${ui.url}/clusters/${at.namespace}/old`);
+    await tab.see('the controller has not checked this cluster since');
+    expect(await page.getByText('In sync').count()).toBe(0);
+    expect(tab.problems).toEqual([]);
+  });
+
   it('shows findings as text, approves a revision and follows a rewrite', async () => {
     const token = await createUser(server.client, { namespace, name: 'approver' }, OPERATOR);
     await using tab = await openTab(browser, `${ui.url}/#token=${token}`);

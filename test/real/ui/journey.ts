@@ -45,6 +45,8 @@ export async function finish(
   expect(await readFile(await tab.download('Download talosconfig'), 'utf8')).toContain('contexts:');
   expect(await page.getByRole('button', { name: 'Continue rotation' }).count()).toBe(0);
   const kubeconfig = await readFile(await tab.download('Download kubeconfig'), 'utf8');
+  // A directory already holds the new keys.
+  expect(await page.getByText('Export the bundle before').count()).toBe(selection.includes('--dir') ? 0 : 1);
   await tab.inspect('handoff');
   await tab.confirm('Continue rotation');
   await page.locator('[aria-current=step]', { hasText: /Issuing|Dropping/ }).waitFor();

@@ -19,7 +19,7 @@ export function Assessment({ cluster, target }: { cluster: Cluster; target: Clus
           <SomeLines lines={messages} />
           {operations.slice(0, MOST_LINES).map((name) => (
             <p key={name}>
-              <Link href={operationPath({ ...target, name })}>View {name}</Link>
+              <Link href={operationPath({ ...target, name })}>View operation {name}</Link>
             </p>
           ))}
           {details.length > 0 && (

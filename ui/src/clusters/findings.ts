@@ -22,7 +22,7 @@ export function isInvalid({ reason }: PolicyProblem): boolean {
 /** The badge and the heading of each kind of finding in the server's assessment. */
 const KINDS: Readonly<Record<string, Finding & { readonly title: string }>> = {
   Exposed: { tone: 'danger', label: 'Secrets exposed', title: 'Leaked secrets are in use' },
-  StoreOutdated: { tone: 'danger', label: 'Bundle outdated', title: 'The secrets bundle is out of date' },
+  StoreOutdated: { tone: 'danger', label: 'Bundle mismatch', title: 'The secrets bundle does not match the cluster' },
   Blocked: { tone: 'danger', label: 'Blocked', title: 'An operation cannot proceed' },
   Unfinished: { tone: 'warning', label: 'Unfinished', title: 'A rotation is unfinished' },
   Drift: { tone: 'warning', label: 'Drift', title: 'Nodes differ from the secrets bundle' },

@@ -1,0 +1,105 @@
+import {
+  adviceFor,
+  CHECK_CONTROLLER,
+  type Finding,
+  type NextStep,
+  type TalosOperation,
+} from '../../../api/v1alpha1/index.ts';
+import { isKnown } from '../../rotation/context.ts';
+import type { MachineObservation } from '../../rotation/observation.ts';
+import { isLeakResponse, isRefused } from '../../rotation/queue.ts';
+import { fix } from '../../rotation/remedies/remedy.ts';
+import { type ClusterStore, createProcesses, type RejectedOperation } from '../../store/index.ts';
+import { CLAIM_MS, isRenewed, readClaim } from '../claim.ts';
+import type { ClusterContext } from '../cluster-view.ts';
+import { isUnderWay, operationUnderWay } from '../operations.ts';
+import { standingOf } from './progress.ts';
+
+/** The operations that make no progress, although they are not blocked in mid-run. */
+export interface IdleOperations {
+  readonly findings: readonly Finding[];
+  /** What a person must do for them, if Ichor has no command for it. */
+  readonly step: NextStep | undefined;
+}
+
+/** Finds the operations that are refused, and whether anybody runs the one in progress. */
+export async function readIdleOperations(
+  cluster: ClusterContext,
+  underWay: TalosOperation | undefined,
+  machines: readonly MachineObservation[],
+): Promise<IdleOperations> {
+  const refused = await readRefused(cluster.store);
+  const findings = refused.map(refusalFinding);
+  // A block is a finding already, and says more.
+  if (!underWay || standingOf(underWay).state === 'Blocked' || !(await isUnattended(cluster, underWay, machines)))
+    return { findings, step: refused[0] && refusalStep(refused[0]) };
+  const { name } = underWay.metadata;
+  const message = `operation ${name} is unfinished in ${underWay.status.stage}, and no process is running it`;
+  return {
+    findings: [...findings, { kind: 'Unfinished', message, operation: name }],
+    step: cluster.store.directory === undefined ? fix(CHECK_CONTROLLER) : undefined,
+  };
+}
+
+/** The name of the refused operation that matters most, unless another operation is in progress. */
+export async function refusedOperation(store: ClusterStore): Promise<string | undefined> {
+  return (await operationUnderWay(store)) ? undefined : (await readRefused(store))[0]?.metadata.name;
+}
+
+/** An operation that cannot start. It is a finding until it starts or is deleted. */
+interface RefusedOperation extends RejectedOperation {
+  /** It responds to a leak, and no response that was created since has started. */
+  readonly leavesLeak: boolean;
+}
+
+/** The refused operations, with those that leave a leak unanswered first. */
+async function readRefused(store: ClusterStore): Promise<RefusedOperation[]> {
+  const operations = await store.listOperations();
+  const started = operations.filter((each) => isLeakResponse(each) && each.status.stage !== 'Pending');
+  const createdAt = ({ metadata }: RejectedOperation): number => Date.parse(metadata.creationTimestamp);
+  return [
+    ...operations.filter((each) => isUnderWay(each) && isRefused(each)),
+    ...((await store.listRejected?.()) ?? []),
+  ]
+    .map((each) => ({
+      ...each,
+      leavesLeak: isLeakResponse(each) && !started.some((later) => createdAt(later) > createdAt(each)),
+    }))
+    .sort((a, b) => Number(b.leavesLeak) - Number(a.leavesLeak));
+}
+
+/** Whoever created a leak response has said that the secrets leaked, so its refusal leaves them exposed. */
+function refusalFinding({ metadata: { name }, status, leavesLeak }: RefusedOperation): Finding {
+  const what = leavesLeak
+    ? `the leak response ${name} is refused and has replaced no secret`
+    : `operation ${name} is refused`;
+  return { kind: leavesLeak ? 'Exposed' : 'Blocked', message: `${what}: ${status.message}`, operation: name };
+}
+
+function refusalStep({ metadata: { name }, status }: RefusedOperation): NextStep {
+  const remedy = status.remedies?.[0] ?? fix(adviceFor(status.reason));
+  const withdraw = /\bdelete\b/i.test(remedy.description) ? '' : ' If it is no longer wanted, delete it instead.';
+  return { ...remedy, description: `For operation ${name}: ${remedy.description}${withdraw}`, operation: name };
+}
+
+/** Whether no process runs an unfinished operation. Where its lock cannot tell, the claim in the rotated cluster does. */
+async function isUnattended(
+  { store, view, clock }: ClusterContext,
+  { metadata }: TalosOperation,
+  machines: readonly MachineObservation[],
+): Promise<boolean> {
+  if (store.lockOwner !== undefined) {
+    const owner = await store.lockOwner();
+    const liveness = owner === undefined ? 'dead' : createProcesses().liveness(owner);
+    if (liveness !== 'unknown') return liveness === 'dead';
+  }
+  // No claim exists before the preflight has passed, and a replica needs a moment to take its Lease.
+  const seenAt = Math.max(Date.parse(metadata.creationTimestamp), (await store.leaseRenewedAt?.()) ?? 0);
+  if (clock.now() - seenAt < CLAIM_MS) return false;
+  const planes = machines.filter(isKnown).filter(({ role }) => role === 'controlplane');
+  return view.session.anyKube(planes, readClaim).then(
+    (claim) => !isRenewed(claim, clock.now()),
+    // A Lease that nobody renews is evidence by itself. A lock from another host is not.
+    () => store.leaseRenewedAt !== undefined,
+  );
+}
