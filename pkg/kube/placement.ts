@@ -77,7 +77,7 @@ async function hasExclusiveVolume(client: KubeClient, namespace: string, { volum
         doing: `read the PersistentVolumeClaim ${namespace}/${name}`,
       })
       .catch((error: unknown) => {
-        if (!isKubeError(error, 'not-found')) throw error;
+        if (!isKubeError(error, 'not-found', 'discovery')) throw error;
       });
     if (!claim?.spec.accessModes?.some((mode) => mode.endsWith('Many'))) return true;
   }
