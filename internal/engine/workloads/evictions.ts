@@ -115,7 +115,7 @@ function nextToEvict(pods: readonly WorkloadPod[]): WorkloadPod | undefined {
 export async function nextStep(
   { client, name, object, now, changedAt }: Subject,
   request: RestartRequest,
-  { hasStalePods, skewMs }: { readonly hasStalePods: boolean; readonly skewMs: number | undefined },
+  skewMs: number | undefined,
 ): Promise<Progress | 'replaced'> {
   const pods = await listWorkloadPods(client, name, object);
   const old = pods.filter(({ uid }) => request.pods.has(uid));
@@ -128,7 +128,8 @@ export async function nextStep(
       ? { heldBy, stalled: 'by-restart' }
       : { restart: { message: `${ready} of ${wanted} pods are ready`, since } };
   }
-  const next = hasStalePods ? nextToEvict(old) : undefined;
+  // Every pod goes, stale or not: the CA and the service-account key share the request, and disagree about that.
+  const next = nextToEvict(old);
   if (next !== undefined) return { evict: { name: next.name, uid: next.uid, why: 'a rollout could not finish' } };
   const young = pods.filter((pod) => !old.includes(pod) && skewMs !== undefined && pod.createdAt < changedAt + skewMs);
   if (request.isMarked || young.length === 0) return 'replaced';

@@ -144,7 +144,7 @@ async function readRollout(
   if (why !== undefined) return { heldBy: why };
   const { now, leavesUnready } = query;
   const subject = { client, placement, name, object, now, leavesUnready, changedAt: query.changedAt(name.namespace) };
-  const progress = await progressOf(subject, query, entry, request);
+  const progress = await progressOf(subject, query, request);
   if (progress === 'replaced' && request === undefined) return progress;
   return withBudgets(progress, await coveringBudgets(client, name.namespace, object), subject, request);
 }
@@ -172,11 +172,10 @@ function withBudgets(
 async function progressOf(
   subject: Subject,
   { excluded, skewMs }: RolloutQuery,
-  { workload }: Entry,
   request: RestartRequest | undefined,
 ): Promise<Rollout> {
   const { client, name, object, now, changedAt } = subject;
-  if (request?.ready !== undefined) return nextStep(subject, request, { hasStalePods: workload.pods > 0, skewMs });
+  if (request?.ready !== undefined) return nextStep(subject, request, skewMs);
   const annotated = restartAskedAt(object);
   const since = isRestartAfter(annotated, changedAt) ? annotated : undefined;
   const isUndone = request !== undefined && since === undefined;

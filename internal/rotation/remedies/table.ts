@@ -85,7 +85,7 @@ export const ADVISERS: Readonly<Partial<Record<Reason, Adviser>>> = {
   }),
   DrainingControlPlane: fixOr(
     'Move the pods that the message names, or change the PodDisruptionBudget that blocks them.',
-    'Reboot without a drain. The pods on the node stop until it is back.',
+    'If the node holds no storage, reboot without a drain. Its pods stop until it is back.',
     { flags: ['--drain', 'never'], field: 'spec.drain', value: 'Never' },
   ),
   EvacuationHookRefused: fixOr(
@@ -122,7 +122,7 @@ export const ADVISERS: Readonly<Partial<Record<Reason, Adviser>>> = {
     rotateWith,
   ),
   RestartingWorkloads: fixOr(
-    'Fix the rollout that the message names, or replace its pods.',
+    'Fix the cause that the message names. Replace pods yourself only if their replacements can start.',
     'Continue without restarting workloads.',
     NO_RESTARTS,
   ),

@@ -27,7 +27,9 @@ export function restartStale(context: Context, round: RestartRound): RestartProg
   const left = round.stale
     .filter((each) => isRestartedBy(context.observation.operation.spec.restartWorkloads, each))
     .map((each) => heldWhenOverdue(context, round, each))
-    .filter(({ pods, restart, stalled }) => pods > 0 || restart !== undefined || stalled === 'by-restart');
+    .filter(
+      ({ pods, restart, evict, stalled }) => pods > 0 || (restart ?? evict) !== undefined || stalled === 'by-restart',
+    );
   const held = left.filter(({ heldBy }) => heldBy !== undefined);
   const rolling = left.filter(({ restart }) => restart !== undefined);
   const next =

@@ -26,6 +26,25 @@ describe('workloads in a combined rotation', () => {
     const restarts = store.audit.filter(({ effect, phase }) => effect === 'restart-workload' && phase === 'before');
     expect(restarts.map((each) => each.stage)).toEqual([...Array(3).fill('Accepting'), ...Array(3).fill(stage)]);
   });
+
+  it('lose every pod with an old token if they are evicted in place of a rollout', async () => {
+    const scenario = rotation('1+1', ['kubernetes', 'service-account'], { restartWorkloads: 'Rolling' });
+    async function beside(world) {
+      const { workloads } = world.kubernetes;
+      Object.assign(
+        workloads.deployments.find(({ name }) => name === 'web'),
+        { hostPort: true },
+      );
+    }
+
+    const result = await run(scenario, { mint, checkers: checkersFor(scenario), beside });
+
+    expect(failuresOf(scenario, result)).toEqual([]);
+    const evictions = result.store.audit.filter(({ phase, message }) => phase === 'before' && /evicts/.test(message));
+    expect(
+      evictions.map(({ stage, message }) => `${stage} ${/old (root CA|service-account key)/.exec(message)?.[1]}`),
+    ).toEqual([...Array(2).fill('Accepting root CA'), ...Array(2).fill('Rewriting service-account key')]);
+  });
 });
 
 describe('a sample of the random search', () => {
