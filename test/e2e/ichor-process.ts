@@ -32,12 +32,15 @@ export interface IchorProcess {
 export interface IchorOptions {
   readonly home: string;
   readonly program?: string | undefined;
+  /** The path of the network namespace to run it in. */
+  readonly network?: string;
 }
 
 /** Starts `ichor` with these arguments; nothing of the caller's terminal or home is used. */
 export function startIchor(args: readonly string[], options: IchorOptions): IchorProcess {
   const before = keysIn(options.home);
-  const child = spawn(process.execPath, [options.program ?? BUILT, ...args], {
+  const enter = options.network === undefined ? [] : [`--net=${options.network}`, process.execPath];
+  const child = spawn(enter.length > 0 ? 'nsenter' : process.execPath, [...enter, options.program ?? BUILT, ...args], {
     stdio: ['ignore', 'pipe', 'pipe'],
     env: { PATH: process.env.PATH, HOME: options.home, NO_COLOR: '1' },
   });

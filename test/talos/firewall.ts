@@ -1,6 +1,6 @@
 import { output } from '../support/run.ts';
 import type { TalosCluster } from './cluster.ts';
-import { gatewayOf, namespaceOf } from './host/network.ts';
+import { addressOf, attachMachine, type ClusterNetwork, gatewayOf, namespaceOf, PORTS } from './host/network.ts';
 import { readRecord } from './record.ts';
 
 /** etcd, kubelet and trustd: Talos's recommended firewall opens them to the cluster only. */
@@ -15,10 +15,33 @@ export type FirewallRules = Readonly<Record<string, readonly number[] | 'all'>>;
  * Drops new connections from this host: by default to every port of the workers, and to `CLUSTER_PORTS` of the control
  * planes. The rules live in the nodes' network namespaces and survive reboots. Dispose of the result to remove them.
  */
-export async function firewall(cluster: TalosCluster, overrides: FirewallRules = {}): Promise<AsyncDisposable> {
-  const record = readRecord(cluster.name);
-  if (record === undefined) throw new Error(`there is no cluster ${cluster.name}`);
-  const network = { cluster: cluster.name, index: record.index };
+export function firewall(cluster: TalosCluster, overrides: FirewallRules = {}): Promise<AsyncDisposable> {
+  return dropFrom(gatewayOf(networkOf(cluster)), cluster, overrides);
+}
+
+/** After the last machine of the largest cluster. */
+const WORKSTATION = 9;
+
+/**
+ * Adds a network namespace that reaches only the load balancer and the Talos API of the control planes, and returns its
+ * path. This host cannot play that part, because the load balancer connects from it. It is removed with the cluster.
+ */
+export async function firewalledWorkstation(cluster: TalosCluster): Promise<string> {
+  const network = networkOf(cluster);
+  await attachMachine(network, 'workstation', WORKSTATION);
+  const rules = cluster.controlPlanes.map(({ name }) => [name, [...CLUSTER_PORTS, PORTS.kubernetes]]);
+  await dropFrom(addressOf(network, WORKSTATION), cluster, Object.fromEntries(rules));
+  return namespaceOf(network, 'workstation');
+}
+
+function networkOf({ name }: TalosCluster): ClusterNetwork {
+  const record = readRecord(name);
+  if (record === undefined) throw new Error(`there is no cluster ${name}`);
+  return { cluster: name, index: record.index };
+}
+
+async function dropFrom(source: string, cluster: TalosCluster, overrides: FirewallRules): Promise<AsyncDisposable> {
+  const network = networkOf(cluster);
   const nft = (node: string, script: string): Promise<string> =>
     output('nsenter', [`--net=${namespaceOf(network, node)}`, 'nft', script]);
   const clear = `add table ${TABLE}; delete table ${TABLE}`;
@@ -30,7 +53,7 @@ export async function firewall(cluster: TalosCluster, overrides: FirewallRules =
       `add table ${TABLE}`,
       `add chain ${TABLE} input { type filter hook input priority -10; }`,
       // Only SYNs: the node still needs replies from the registry and the load balancer on this host.
-      `add rule ${TABLE} input ip saddr ${gatewayOf(network)} ${match} tcp flags & (syn | ack) == syn drop`,
+      `add rule ${TABLE} input ip saddr ${source} ${match} tcp flags & (syn | ack) == syn drop`,
     ];
     await nft(name, commands.join('; '));
   }

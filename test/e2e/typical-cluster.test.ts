@@ -1,0 +1,217 @@
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { parse, stringify } from 'yaml';
+import { CA_TARGETS } from '../../api/v1alpha1/index.ts';
+import { caOf } from '../../pkg/bundle/index.ts';
+import { createCa } from '../../pkg/pki/index.ts';
+import { describeReal } from '../support/real.ts';
+import { output, run } from '../support/run.ts';
+import { succeeded } from '../talos/clients.ts';
+import { type TalosCluster, talosCluster } from '../talos/cluster.ts';
+import { regenerateConfiguration } from '../talos/configuration.ts';
+import { firewalledWorkstation } from '../talos/firewall.ts';
+import { KUBE_PROXY_PATCH } from '../talos/kube-proxy.ts';
+import { clusterDirectory } from '../talos/layout.ts';
+import { csrApprover, runOperator, STORAGE_CRD, STORAGE_NAME, storageOperator } from '../talos/operators.ts';
+import { waitFor } from '../talos/wait.ts';
+import { createSecrets } from '../talos/workloads.ts';
+import { toolPath } from '../tools/tools.ts';
+import { type OperatorDirectory, operatorDirectory } from './cluster-directory.ts';
+import { type Before, bundleIn, expectHealthy, expectOldRefused, takeBefore } from './end-state.ts';
+import { readAudit, startIchor } from './ichor-process.ts';
+
+const NEEDS = {
+  tools: ['machined', 'talosctl', 'kubectl', 'etcdctl', 'kube-proxy'],
+  programs: ['nft'],
+  root: true,
+  linux: true,
+};
+
+const NAME = 'typical';
+const SECRETS = 50;
+const SERVER_TLS_BOOTSTRAP = 'apiVersion: v1alpha1\nkind: KubeletConfig\nconfig:\n  serverTLSBootstrap: true\n';
+
+async function p384Bundle(): Promise<string> {
+  const secrets = parse(await output(toolPath('talosctl'), ['gen', 'secrets', '-o', '-']));
+  const fields = { talos: 'os', kubernetes: 'k8s', etcd: 'etcd', 'kubernetes-aggregator': 'k8saggregator' };
+  for (const target of CA_TARGETS) {
+    const { certificate, key } = await createCa(target, { now: Date.now(), algorithm: 'ecdsa-p384' });
+    secrets.certs[fields[target]] = { crt: btoa(certificate.pem), key: btoa(key.expose()) };
+  }
+  return stringify(secrets, { lineWidth: 0 });
+}
+
+const secretboxOf = (bundle: string): string => parse(bundle).secrets.secretboxencryptionsecret;
+
+/** Names the bundle's key `key1`, as talhelper does. A patch would add to the generated rules, so those go first. */
+function key1Patches(bundle: string): string[] {
+  const document = { apiVersion: 'v1alpha1', kind: 'KubeEtcdEncryptionConfig' };
+  const providers = [{ secretbox: { keys: [{ name: 'key1', secret: secretboxOf(bundle) }] } }];
+  return [
+    { ...document, $patch: 'delete' },
+    { ...document, config: { resources: [{ resources: ['secrets'], providers }] } },
+  ].map((patch) => stringify(patch));
+}
+
+/** With the default strategy, which starts a new pod before it stops an old one. Only the worker takes them. */
+function deployment(app: string, replicas: number, container: object, pod: object = {}): object {
+  const readinessProbe = { httpGet: { path: '/', port: 8080 }, periodSeconds: 1 };
+  const containers = [{ name: 'web', image: 'ichor/web:1', readinessProbe, ...container }];
+  const template = { metadata: { labels: { app } }, spec: { containers, ...pod } };
+  return {
+    ...{ apiVersion: 'apps/v1', kind: 'Deployment', metadata: { name: app, namespace: NAME } },
+    spec: { replicas, selector: { matchLabels: { app } }, template },
+  };
+}
+
+const APART = { labelSelector: { matchLabels: { app: 'crowded' } }, topologyKey: 'kubernetes.io/hostname' };
+const MANIFESTS = [
+  {
+    ...{ apiVersion: 'v1', kind: 'Namespace' },
+    metadata: { name: NAME, labels: { 'pod-security.kubernetes.io/enforce': 'privileged' } },
+  },
+  STORAGE_CRD,
+  deployment('single', 1, { ports: [{ containerPort: 8080, hostPort: 8080 }] }),
+  deployment(
+    'crowded',
+    2,
+    {},
+    { affinity: { podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [APART] } } },
+  ),
+];
+
+describeReal(
+  'a typical 3+1 cluster: a generator, a load balancer, signed kubelets, workloads and storage',
+  NEEDS,
+  () => {
+    const stack = new AsyncDisposableStack();
+    let cluster: TalosCluster;
+    let directory: OperatorDirectory;
+    let before: Before;
+    let oldBundle: string;
+    let code: number;
+    let printed: string;
+    let lifts = 0;
+    const podStatuses: Record<string, number[]> = {};
+
+    const kubectl = async (...args: string[]): Promise<string> => succeeded('kubectl', await cluster.kubectl(args));
+    const pods = async () => JSON.parse(await kubectl('-n', NAME, 'get', 'pods', '-o=json')).items;
+    const phases = async (): Promise<string[]> =>
+      (await pods()).map(({ metadata, status }) => `${metadata.labels.app ?? metadata.name} ${status.phase}`).sort();
+    const PHASES = ['crowded Pending', 'crowded Running', `${STORAGE_NAME} Running`, 'single Running'];
+
+    /** How many static pods Talos has a status for, on each control plane. */
+    function countPodStatuses(): Promise<number[]> {
+      const talosconfig = join(directory.path, 'talosconfig');
+      return Promise.all(
+        cluster.controlPlanes.map(async ({ address }) => {
+          const args = ['--talosconfig', talosconfig, '-e', address, '-n', address, 'get', 'staticpodstatus'];
+          const listed = succeeded('talosctl get', await run(toolPath('talosctl'), args, { timeoutMs: 60_000 }));
+          return listed.match(/kube-system\//g)?.length ?? 0;
+        }),
+      );
+    }
+
+    beforeAll(async () => {
+      oldBundle = await p384Bundle();
+      const kubeconfig = (): string => join(directory?.path ?? clusterDirectory(NAME), 'kubeconfig');
+      // Talos does not call the cluster healthy before the kubelets have their certificates.
+      stack.use(runOperator(kubeconfig, csrApprover));
+      const patches = { all: [SERVER_TLS_BOOTSTRAP], controlPlane: [KUBE_PROXY_PATCH, ...key1Patches(oldBundle)] };
+      cluster = stack.use(
+        await talosCluster({ controlPlanes: 3, workers: 1, name: NAME, secrets: oldBundle, patches }),
+      );
+      directory = stack.use(await operatorDirectory(cluster));
+      before = await takeBefore(cluster);
+
+      const input = JSON.stringify({ apiVersion: 'v1', kind: 'List', items: MANIFESTS });
+      succeeded('apply the workloads', await cluster.kubectl(['apply', '-f', '-'], { input }));
+      stack.use(
+        runOperator(
+          kubeconfig,
+          storageOperator(NAME, 'cp2', () => void lifts++),
+        ),
+      );
+      await createSecrets(cluster, SECRETS);
+      await waitFor('the pods', 300_000, async () => (await phases()).join() === PHASES.join(), 2_000);
+      const newest = Math.max(...(await pods()).map(({ metadata }) => Date.parse(metadata.creationTimestamp)));
+      await waitFor('the Pending pod to count as stuck', 60_000, () => Date.now() > newest + 35_000);
+      podStatuses.before = await countPodStatuses();
+
+      const args = ['cluster', 'rotate', '--dir', directory.path, '--all', '--restart-workloads', '--yes', '--follow'];
+      const ichor = startIchor(args, { home: directory.path, network: await firewalledWorkstation(cluster) });
+      stack.defer(() => ichor.kill9());
+      for (const stream of [ichor.child.stdout, ichor.child.stderr]) stream?.pipe(process.stderr, { end: false });
+      const isPastIssuing = (): boolean => readAudit(directory.path).some(({ stage }) => stage === 'Rewriting');
+      await waitFor('Rewriting', 2_400_000, () => isPastIssuing() || ichor.child.exitCode !== null, 1_000);
+      podStatuses.afterIssuing = await countPodStatuses();
+      code = await ichor.ended;
+      printed = ichor.output().replace(/\s+/g, ' ');
+      await directory.handBack();
+    }, 4_200_000);
+
+    afterAll(() => stack.disposeAsync(), 300_000);
+
+    it('rotates everything with one command, through the load balancer', () => {
+      expect(code, printed.slice(-2_000)).toBe(0);
+      expect(printed).toContain('No direct route to kube-apiserver on cp1, cp2, cp3');
+    });
+
+    it('has no static pod status between Issuing and Dropping', async () => {
+      expect(podStatuses).toEqual({ before: [3, 3, 3], afterIssuing: [0, 0, 0] });
+      await expect.poll(countPodStatuses, { timeout: 60_000, interval: 3_000 }).toEqual([3, 3, 3]);
+    }, 120_000);
+
+    it('replaces each P-384 CA with another', async () => {
+      const bundle = await bundleIn(directory.path);
+
+      expect(CA_TARGETS.map((target) => caOf(bundle, target).certificate.algorithm)).toEqual(
+        Array(4).fill('ecdsa-p384'),
+      );
+      await expectOldRefused(cluster, before, CA_TARGETS);
+    }, 300_000);
+
+    it('announces the downtime, and replaces the pods for the CA and for the key without a rollout', async () => {
+      const evictions = readAudit(directory.path)
+        .filter(({ phase, message }) => phase === 'before' && message.includes('so Ichor evicts'))
+        .map(({ stage, message }) => `${stage} ${/Deployment\/(\w+)/.exec(message)?.[1]}`);
+
+      expect(printed).toMatch(/down for a moment at each restart: \S+crowded, \S+single/);
+      expect(evictions.sort()).toEqual(
+        ['Accepting', 'Rewriting'].flatMap((stage) => ['crowded', 'crowded', 'single'].map((app) => `${stage} ${app}`)),
+      );
+      expect(await kubectl('-n', NAME, 'get', 'deployments', '-o=jsonpath={.items[*].metadata.generation}')).toBe(
+        '1 1',
+      );
+      await expect.poll(phases, { timeout: 60_000, interval: 2_000 }).toEqual(PHASES);
+    }, 120_000);
+
+    it('waits for the operator to lift its budget before each reboot, and points to the hook', () => {
+      expect(printed).toContain(`The drain waits for an operator to lift these PodDisruptionBudgets`);
+      expect(printed).toContain('--evacuation-hook');
+      expect(printed).not.toMatch(/drain cannot finish|--drain never/);
+      expect(lifts).toBe(cluster.machine('cp2').boots() - (before.boots.cp2 ?? 0));
+      expect(lifts).toBeGreaterThanOrEqual(2);
+    });
+
+    it('reads every Secret under a config that is generated from the new bundle, with the key named key1', async () => {
+      const [oldKey, newKey] = [oldBundle, await readFile(cluster.secretsFile, 'utf8')].map(secretboxOf);
+      expect(newKey === oldKey).toBe(false);
+      const withNewKey = (argument: string): string => argument.replace(oldKey ?? '', newKey ?? '');
+      const file = await regenerateConfiguration(cluster.directory, [], 'controlplane', withNewKey);
+      expect((await readFile(file, 'utf8')).match(/name: key\d/g)).toEqual(['name: key1']);
+
+      for (const { address: node } of cluster.controlPlanes)
+        succeeded('apply', await cluster.talosctl(['apply-config', '--mode', 'no-reboot', '--file', file], { node }));
+      // A running API server would answer from its cache, with the keys that it started with.
+      succeeded('reboot', await cluster.talosctl(['reboot', '--wait'], { timeoutMs: 300_000 }));
+      await expectHealthy(cluster);
+
+      const list = ['--server', cluster.apiServers[0] ?? '', 'get', 'secrets', '-A', '-o=json'];
+      const { items } = JSON.parse(await waitFor('the Secrets', 120_000, () => kubectl(...list), 2_000));
+      const isIntact = ({ metadata, data }) => data?.value === btoa(metadata.name.replace('secret-', 'value '));
+      expect(items.filter(isIntact)).toHaveLength(SECRETS);
+    }, 1_200_000);
+  },
+);
