@@ -40,7 +40,9 @@ export async function planConfigApply(
   const blocked = refusal && (await refusalError(move, refusal, facts));
   if (refusal && blocked && WITHOUT_PLAN.includes(refusal.reason)) throw blocked;
   const draft = draftRepair(await facts.drift(), request, await repairToResume(ports));
-  const isMoving = draft.underWay !== undefined && keepsKey(draft.underWay.spec);
+  // A move that only corrects the key's name has nothing to purge.
+  const moving = draft.underWay?.spec;
+  const isMoving = moving !== undefined && keepsKey(moving) && moving.keyRotation?.purgeHistory === true;
   const isOnlyKeys = repairOf(draft).secrets.every(({ target }) => target === 'etcd-encryption');
   return { ...draft, blocked, looksRestored: isMoving || (showsRestore(draft) && isOnlyKeys) };
 }

@@ -157,6 +157,14 @@ describe('decide', () => {
     expect(decided({ ...base, machines: [{ ...cp1, apiServer }, ...others] })).toMatch(expected);
   });
 
+  it('keeps a recorded plan that renames the key, as earlier releases did by default', () => {
+    const before = [{ resources: ['secrets'], ciphers: [createEncryptionKey('secretbox', 'key1')] }];
+    const renaming = planRoute(before, { keyName: 'key2' }, { secret: PLACEHOLDER, readKeys: [] });
+    const keys = [keysAt('Add', {}, renaming), keysAt('Before', {}, renaming)];
+
+    expect(decided(seen('Accepting', keys, {}, {}, renaming))).toMatch(/^act ReadOnlyDeploy: .* on cp2/);
+  });
+
   it('does not change its target to a KMS plugin that a control plane lacks', () => {
     const kms = { name: 'vault', endpoint: 'unix:///@vault' };
     const observation = seen('Accepting', [keysAt('Add'), keysAt('Add')], {}, { kms });

@@ -1,0 +1,31 @@
+import { describe, expect, it } from 'vitest';
+import { createEncryptionKey } from '../../../pkg/pki/index.ts';
+import { generatorNotes, generatorSteps } from './generator-advice.ts';
+
+const layout = (name: string) => [{ resources: ['secrets'], ciphers: [createEncryptionKey('secretbox', name)] }];
+
+function stepsAfter(from: string, to: string): string {
+  const history = [{ from: { provider: 'secretbox', name: from }, to: { provider: 'secretbox', name: to } }];
+  return generatorSteps({ needsPatch: to !== 'key2', history }).join('\n');
+}
+
+describe('advice for generated configs', () => {
+  it('tells an owner who pinned key2 in a patch which value to update', () => {
+    expect(stepsAfter('key2', 'key2')).toMatch(
+      /keep the patch.*secret of secretbox:key2.*secretboxencryptionsecret\.$/,
+    );
+  });
+
+  it('names the new name after a rotation that an earlier release planned to end on key2', () => {
+    expect(stepsAfter('key1', 'key2')).toMatch(
+      /^The key is now secretbox:key2, not secretbox:key1\..*\n.*keep the patch/,
+    );
+  });
+
+  it('calls a new name a risk, and a kept one not', () => {
+    const ranks = (to: string) =>
+      generatorNotes({ before: layout('key1'), final: layout(to), needsPatch: to !== 'key2' }).map(({ rank }) => rank);
+
+    expect([ranks('key2'), ranks('key1')]).toEqual([['risk'], ['check']]);
+  });
+});
