@@ -1,5 +1,6 @@
 import { expect } from 'vitest';
 import { parse } from 'yaml';
+import { IDENTITY } from '../../../internal/simulator/encryption.ts';
 import { hasBootstrapSecret, storeConfiguration, storedObjects } from '../../../internal/simulator/index.ts';
 import { etcdKeyOf, storeUnder, unreadableObjects } from '../../../internal/simulator/kube/at-rest.ts';
 import { SECRETS } from '../../../internal/simulator/kube/config-maps.ts';
@@ -27,12 +28,11 @@ export async function restoredAfter(commands: readonly string[], { controlPlanes
   const patch = cluster.read('restore.db.patch.yaml').split('---\n').at(-1);
   const patched = withPatch ? layoutFrom(parse(patch).config.resources, 'the patch') : oldLayout;
   if (!hasBootstrapSecret(world, bundle.bootstrapToken.expose())) SECRETS.create(world, token);
-  // Only Secrets are encrypted here.
-  for (const object of storedObjects(world).filter((each) => etcdKeyOf(each).startsWith('/registry/secrets/')))
-    storeUnder(
-      world,
-      objects.find((each) => etcdKeyOf(each) === etcdKeyOf(object)) ?? { ...object, key: objects[0].key },
-    );
+  // Only Secrets were encrypted at the time of the backup.
+  for (const object of storedObjects(world)) {
+    const key = object.resource === SECRETS ? objects[0].key : IDENTITY;
+    storeUnder(world, objects.find((each) => etcdKeyOf(each) === etcdKeyOf(object)) ?? { ...object, key });
+  }
   for (const field of ['client', 'requestheader'])
     kubernetes.authentication[field] = [...published[field], ...kubernetes.authentication[field]];
   for (const plane of world.planes())
