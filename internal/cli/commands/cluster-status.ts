@@ -7,6 +7,7 @@ export const clusterStatus: Command = {
   argument: { name: '[NAME]', summary: 'the TalosCluster, or the cluster name that the nodes must report' },
   options: [
     ...TARGET_OPTIONS,
+    { flags: '-v, --verbose', summary: 'also show raw errors, and the findings that follow from another' },
     { flags: '--check', summary: 'exit with code 11 on any finding or a certificate near expiry' },
     { flags: '--expiry-days <days>', summary: 'with --check: how near an expiry must be to fail (default: 30)' },
     {

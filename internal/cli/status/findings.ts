@@ -30,7 +30,10 @@ export async function closingAssessment({ environment }: Invocation, { store }: 
   } catch (error) {
     return {
       findings: [{ kind: 'Unreadable', message: `the cluster could not be checked: ${messageOf(error)}` }],
-      next: { action: 'run', description: 'Check it again.', args: ['cluster', 'status', '--check'] },
+      next: {
+        action: 'fix',
+        description: 'Fix that error. Until then, Ichor cannot tell whether the cluster is healthy.',
+      },
     };
   }
 }

@@ -85,7 +85,7 @@ async function assessOnce(ports: ConfigPorts, view: ClusterView): Promise<Assess
   const findings = withCauses([...idle.findings, ...found], compared, { machines, unread: secrets.unread });
   const facts = factsOf({ store, view, clock }, report && (async () => report));
   const next =
-    (found.length === 0 && idle.step) ||
+    (found.length === 0 && !stored.unstarted?.length && idle.step) ||
     (findings.length > 0 && (await nextStep(facts, { ...stored, kept: { ...stored.kept, excludeNodes } }, compared)));
   const assessment = { findings, ...(next && { next }) };
   return { assessment, stored, compared, observation, secrets, exposure };
