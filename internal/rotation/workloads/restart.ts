@@ -54,7 +54,9 @@ function stepOf({ reason, symptom }: RestartRound, { owner, pods, evict, replace
   if (replacements) return { kind: 'act', effect, reason, message: `${owner}: marking its new pods as restarted` };
   const why = evict?.why ?? 'its rollout was undone or has stalled';
   const action = evict ? `${why}, so Ichor evicts ${evict.name}` : 'restarting it';
-  return { kind: 'act', effect, reason, message: `${owner}: ${counted(pods, 'pod')} ${symptom}; ${action}` };
+  // This round may continue a restart that another change began.
+  const found = pods > 0 ? `${counted(pods, 'pod')} ${symptom}; ` : '';
+  return { kind: 'act', effect, reason, message: `${owner}: ${found}${action}` };
 }
 
 /** A rollout that Ichor did not request may be stuck, for example on a node that is off, so its state is shown. */
