@@ -1,6 +1,6 @@
 import { mkdtempDisposable } from 'node:fs/promises';
 import { join } from 'node:path';
-import { describe, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { startLab } from '../../../internal/lab/lab.ts';
 import { builtIchor } from '../../support/built-ichor.ts';
 import { HAS_PSEUDO_TERMINAL, onPseudoTerminal } from '../../support/pseudo-terminal.ts';
@@ -8,62 +8,58 @@ import { HAS_PSEUDO_TERMINAL, onPseudoTerminal } from '../../support/pseudo-term
 const LAB = { controlPlanes: 1, workers: 1, bootSeconds: 1, talosVersion: '1.14.1' };
 const TIMES = /^rotate-\S+.* so far, about .* left$/;
 
-describe.concurrent.skipIf(!HAS_PSEUDO_TERMINAL).each([80, 120])(
-  'a terminal of %i columns',
-  { timeout: 900_000 },
-  (columns) => {
-    async function aLab(stack) {
-      // A path of an ordinary length, because every printed command contains it.
-      const home = stack.use(await mkdtempDisposable('/tmp/ichor-')).path;
-      const directory = join(home, 'lab');
-      const lab = stack.use(await startLab({ ...LAB, directory }));
-      const program = [process.execPath, await builtIchor()];
-      const ichor = (line) =>
-        stack.use(onPseudoTerminal([...program, ...line.split(' '), '--dir', directory], { columns, home }));
-      return { lab, ichor };
+describe.skipIf(!HAS_PSEUDO_TERMINAL).each([80, 120])('a terminal of %i columns', { timeout: 900_000 }, (columns) => {
+  async function aLab(stack) {
+    // A path of an ordinary length, because every printed command contains it.
+    const home = stack.use(await mkdtempDisposable('/tmp/ichor-')).path;
+    const directory = join(home, 'lab');
+    const lab = stack.use(await startLab({ ...LAB, directory }));
+    const program = [process.execPath, await builtIchor()];
+    const ichor = (line) =>
+      stack.use(onPseudoTerminal([...program, ...line.split(' '), '--dir', directory], { columns, home }));
+    return { lab, ichor };
+  }
+
+  it('shows a leak response from its prompts to a summary that ends with the next steps', async () => {
+    await using stack = new AsyncDisposableStack();
+    const { ichor } = await aLab(stack);
+
+    const rotation = ichor('cluster rotate --all --compromised --settle 1s');
+    await rotation.shows(/\[y\/N]$/);
+    rotation.type('y\r');
+    await rotation.shows(/: Back up etcd first\?[\s\S]*\[y\/N]$/);
+    rotation.type('n\r');
+    const { rows: running } = await rotation.shows(/● Accepting.*Finalizing\n\n.*\ncp1 /);
+    await rotation.shows(/Switch to the new[\s\S]*\[y\/N]$/);
+    rotation.type('y\r');
+
+    expect(await rotation.exitCode).toBe(0);
+    const { rows, splitRows } = rotation.screen();
+    expect(running.filter((row) => TIMES.test(row))).toHaveLength(1);
+    // One display stays above the hand-off, and one above the summary.
+    expect(rows.filter((row) => TIMES.test(row))).toHaveLength(2);
+    expect(rows.join('\n').match(/\[y\/N].*/g)).toEqual(['[y/N] y', '[y/N] n', '[y/N] y']);
+    expect(splitRows).toEqual([]);
+    const summary = rows.slice(rows.findIndex((row) => row.startsWith('rotated: ')));
+    expect(summary.length, summary.join('\n')).toBeLessThanOrEqual(30);
+    expect(summary.join('\n')).toMatch(/Only you can change:[\s\S]*Next steps:[\s\S]*report\.html$/);
+
+    for (const line of ['cluster status', 'operation list']) {
+      const table = ichor(line);
+      expect([await table.exitCode, table.screen().splitRows]).toEqual([0, []]);
+      expect(table.screen().rows.filter((row) => row.startsWith('    '))).toEqual([]);
     }
+  });
 
-    it('shows a leak response from its prompts to a summary that ends with the next steps', async ({ expect }) => {
-      await using stack = new AsyncDisposableStack();
-      const { ichor } = await aLab(stack);
+  it('ends a refused rotation with what to do', async () => {
+    await using stack = new AsyncDisposableStack();
+    const { lab, ichor } = await aLab(stack);
+    lab.break('power-loss', 'w1');
 
-      const rotation = ichor('cluster rotate --all --compromised --settle 1s');
-      await rotation.shows(/\[y\/N]$/);
-      rotation.type('y\r');
-      await rotation.shows(/: Back up etcd first\?[\s\S]*\[y\/N]$/);
-      rotation.type('n\r');
-      const { rows: running } = await rotation.shows(/● Accepting.*Finalizing\n\n.*\ncp1 /);
-      await rotation.shows(/Switch to the new[\s\S]*\[y\/N]$/);
-      rotation.type('y\r');
+    const rotation = ichor('cluster rotate --only talos --yes');
 
-      expect(await rotation.exitCode).toBe(0);
-      const { rows, splitRows } = rotation.screen();
-      expect(running.filter((row) => TIMES.test(row))).toHaveLength(1);
-      // One display stays above the hand-off, and one above the summary.
-      expect(rows.filter((row) => TIMES.test(row))).toHaveLength(2);
-      expect(rows.join('\n').match(/\[y\/N].*/g)).toEqual(['[y/N] y', '[y/N] n', '[y/N] y']);
-      expect(splitRows).toEqual([]);
-      const summary = rows.slice(rows.findIndex((row) => row.startsWith('rotated: ')));
-      expect(summary.length, summary.join('\n')).toBeLessThanOrEqual(30);
-      expect(summary.join('\n')).toMatch(/Only you can change:[\s\S]*Next steps:[\s\S]*report\.html$/);
-
-      for (const line of ['cluster status', 'operation list']) {
-        const table = ichor(line);
-        expect([await table.exitCode, table.screen().splitRows]).toEqual([0, []]);
-        expect(table.screen().rows.filter((row) => row.startsWith('    '))).toEqual([]);
-      }
-    });
-
-    it('ends a refused rotation with what to do', async ({ expect }) => {
-      await using stack = new AsyncDisposableStack();
-      const { lab, ichor } = await aLab(stack);
-      lab.break('power-loss', 'w1');
-
-      const rotation = ichor('cluster rotate --only talos --dry-run');
-
-      expect(await rotation.exitCode).not.toBe(0);
-      expect(rotation.screen().rows.join('\n')).toMatch(/cannot start[\s\S]*--exclude-node w1/);
-      expect(rotation.screen().splitRows).toEqual([]);
-    });
-  },
-);
+    expect(await rotation.exitCode, rotation.screen().rows.join('\n')).toBe(4);
+    expect(rotation.screen().rows.join('\n')).toMatch(/error: [\s\S]*--exclude-node w1/);
+    expect(rotation.screen().splitRows).toEqual([]);
+  });
+});
