@@ -23,6 +23,41 @@ export const FOUND: Readonly<Record<string, Journey>> = {
     ],
     { controlPlanes: 3 },
   ),
+  'a rotation is refused for one of its targets': {
+    seed: 9034,
+    store: 'controller',
+    cluster: { controlPlanes: 1, workers: 0, version: '1.12.4', shape: 'legacy' },
+    steps: [
+      { do: 'backup' },
+      { do: 'rotate', only: ['etcd-encryption', 'cluster-identity'], excludes: true },
+      { do: 'revert-node', node: 'cp1' },
+      { do: 'repeat' },
+    ],
+  },
+  'the only control plane is back on an old token when the cluster is imported': {
+    seed: 31153,
+    store: 'controller',
+    cluster: { controlPlanes: 1, workers: 1, version: '1.14.1', shape: 'typed' },
+    steps: [
+      { do: 'rotate', only: ['bootstrap-token'], excludes: true },
+      { do: 'revert-node', node: 'cp1' },
+      { do: 'lose-store' },
+    ],
+  },
+  'a leak response is repeated after an import, on a control plane that went back': {
+    seed: 90060,
+    store: 'controller',
+    cluster: { controlPlanes: 3, workers: 1, version: '1.14.1', shape: 'typed' },
+    steps: [
+      { do: 'backup' },
+      { do: 'power-off', node: 'w1' },
+      { do: 'leak', only: ['talos-token', 'bootstrap-token', 'cluster-identity'], excludes: true, triesFirst: true },
+      { do: 'export' },
+      { do: 'lose-store', importsExport: true },
+      { do: 'revert-node', node: 'cp1' },
+      { do: 'repeat' },
+    ],
+  },
   'a lost rotation to a bundle': journey([
     { do: 'rotate', only: ['kubernetes'], to: 2, stop: 'hand-off' },
     { do: 'lose-store' },

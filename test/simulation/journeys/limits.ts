@@ -15,9 +15,9 @@ export const LIMITS: Readonly<Record<string, { readonly check: string; readonly 
       isReckless: true,
     },
   },
-  // The abort removes a copy of a source bundle that came back with the Secret, and that no operation needs.
-  'a refused operation is deleted after the bundle Secret was restored': {
-    check: 'refusal-changes-nothing',
+  // The record has the key, but no operation can resume it while the API server is not ready.
+  'the only control plane is back on an old encryption key, and the bundle Secret is from mid-rotation': {
+    check: 'ends-clean',
     journey: {
       seed: 8064,
       store: 'controller',
@@ -34,9 +34,9 @@ export const LIMITS: Readonly<Record<string, { readonly check: string; readonly 
       isFrugal: true,
     },
   },
-  // The user stops the blocked command, so the two stores are lost at different steps and end on different secrets.
-  'a disruption budget blocks a leak response in a directory, but not with the controller': {
-    check: 'stores-end-alike',
+  // The controller copies the source bundle before the preflight refuses it.
+  'a leak response to a bundle is repeated after an import': {
+    check: 'refusal-changes-nothing',
     journey: {
       seed: 8326,
       store: 'controller',
@@ -45,53 +45,6 @@ export const LIMITS: Readonly<Record<string, { readonly check: string; readonly 
         { do: 'power-off', node: 'w1' },
         { do: 'leak', only: ['kubernetes'], to: 1, triesFirst: true, excludes: true },
         { do: 'lose-store' },
-        { do: 'repeat' },
-      ],
-    },
-  },
-  // Only the CLI offers to rotate the other targets, so the stores end on different secrets.
-  'a rotation is refused for one of its targets': {
-    check: 'stores-end-alike',
-    journey: {
-      seed: 9034,
-      store: 'controller',
-      cluster: { controlPlanes: 1, workers: 0, version: '1.12.4', shape: 'legacy' },
-      steps: [
-        { do: 'backup' },
-        { do: 'rotate', only: ['etcd-encryption', 'cluster-identity'], excludes: true },
-        { do: 'revert-node', node: 'cp1' },
-        { do: 'repeat' },
-      ],
-    },
-  },
-  // Nothing in the cluster records the rotation, so the worker looks like the node that went back.
-  'the only control plane is back on an old token when the cluster is imported': {
-    check: 'old-secrets-stay-gone',
-    journey: {
-      seed: 31153,
-      store: 'controller',
-      cluster: { controlPlanes: 1, workers: 1, version: '1.14.1', shape: 'typed' },
-      steps: [
-        { do: 'rotate', only: ['bootstrap-token'], excludes: true },
-        { do: 'revert-node', node: 'cp1' },
-        { do: 'lose-store' },
-      ],
-    },
-  },
-  // The controller updates partial-rotation.yaml although the operation then blocks in Pending.
-  'a leak response is repeated after an import, on a control plane that went back': {
-    check: 'refusal-changes-nothing',
-    journey: {
-      seed: 90060,
-      store: 'controller',
-      cluster: { controlPlanes: 3, workers: 1, version: '1.14.1', shape: 'typed' },
-      steps: [
-        { do: 'backup' },
-        { do: 'power-off', node: 'w1' },
-        { do: 'leak', only: ['talos-token', 'bootstrap-token', 'cluster-identity'], excludes: true, triesFirst: true },
-        { do: 'export' },
-        { do: 'lose-store', importsExport: true },
-        { do: 'revert-node', node: 'cp1' },
         { do: 'repeat' },
       ],
     },
