@@ -3,7 +3,7 @@ import { createManualClock } from '../../test/builders/manual-clock.ts';
 import { createSystemClock } from './index.ts';
 
 describe('the system clock', () => {
-  it('sleeps for as long as it was told', async () => {
+  it('sleeps for at least the requested time', async () => {
     const clock = createSystemClock();
     const startMs = clock.monotonic();
 
@@ -13,7 +13,7 @@ describe('the system clock', () => {
     expect(clock.monotonic() - startMs).toBeGreaterThanOrEqual(29);
   });
 
-  it('wakes with the reason of the signal when it is aborted', async () => {
+  it('rejects a sleep with the reason of the signal that aborts it', async () => {
     const stop = new AbortController();
 
     const sleeping = createSystemClock().sleep(60_000, stop.signal);
@@ -22,13 +22,13 @@ describe('the system clock', () => {
     await expect(sleeping).rejects.toThrow('the operator pressed Ctrl-C');
   });
 
-  it('does not start to sleep when the signal was aborted before', async () => {
+  it('rejects a sleep at once if the signal is already aborted', async () => {
     await expect(createSystemClock().sleep(60_000, AbortSignal.abort(new Error('too late')))).rejects.toThrow(
       'too late',
     );
   });
 
-  it('does not wake at once from a sleep that is longer than a timer can be', async () => {
+  it('does not wake at once from a sleep that exceeds the maximum timer delay', async () => {
     const stop = new AbortController();
     let woke = false;
 
@@ -44,7 +44,7 @@ describe('the system clock', () => {
     expect(woke).toBe(false);
   });
 
-  it('tells the time of day', () => {
+  it('returns the current wall-clock time', () => {
     expect(Math.abs(createSystemClock().now() - Date.now())).toBeLessThan(1_000);
   });
 });
@@ -66,7 +66,7 @@ describe('the manual clock', () => {
     await all;
   });
 
-  it('lets a loop that sleeps again take all its turns within one advance', async () => {
+  it('runs every due iteration of a sleeping loop within one advance', async () => {
     const clock = createManualClock(0);
     let turns = 0;
     const loop = (async () => {

@@ -11,14 +11,14 @@ beforeEach(() => {
 afterEach(() => rmSync(root, { recursive: true }));
 
 describe('making a folder', () => {
-  it('makes those above it too, for its owner alone', async () => {
+  it('also creates missing parents, with mode 0700', async () => {
     await makeFolder(join(root, 'a', 'b'));
 
     expect(statSync(join(root, 'a')).mode & 0o777).toBe(0o700);
     expect(statSync(join(root, 'a', 'b')).mode & 0o777).toBe(0o700);
   });
 
-  it('does nothing where it is there, also for two at once', async () => {
+  it('succeeds if the folder exists or is being created concurrently', async () => {
     const folder = join(root, 'a', 'b');
 
     await Promise.all([makeFolder(folder), makeFolder(folder)]);
@@ -27,14 +27,14 @@ describe('making a folder', () => {
     expect(statSync(folder).isDirectory()).toBe(true);
   });
 
-  it('fails at a file, in its place or above it', async () => {
+  it('fails if the path or one of its parents is a file', async () => {
     writeFileSync(join(root, 'file'), '');
 
     await expect(makeFolder(join(root, 'file'))).rejects.toMatchObject({ code: 'EEXIST' });
     await expect(makeFolder(join(root, 'file', 'a'))).rejects.toMatchObject({ code: 'ENOTDIR' });
   });
 
-  it.runIf(process.platform === 'linux')('ends where no folder can be made, as in /proc', async () => {
+  it.runIf(process.platform === 'linux')('fails instead of hanging under /proc', async () => {
     await expect(makeFolder('/proc/ichor/a')).rejects.toMatchObject({ code: 'ENOENT' });
   });
 });

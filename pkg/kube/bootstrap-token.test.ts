@@ -15,7 +15,7 @@ function aSecret(id, metadata = {}, more = {}) {
   return { metadata: { name: `bootstrap-token-${id}`, ...metadata }, data };
 }
 
-it("tells the tokens of Talos from a user's, and leaves out those that no API server accepts", async () => {
+it('lists bootstrap tokens, marks those that Talos created, and omits invalid or deleted ones', async () => {
   const items = [
     aSecret('talos1', FROM_MANIFEST),
     aSecret('talos2', { managedFields: [{ manager: 'talos' }] }),

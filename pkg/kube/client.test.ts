@@ -23,7 +23,7 @@ async function failureOf(call: Promise<unknown>): Promise<KubeError> {
   );
 }
 
-/** A TCP server on a loopback port that takes connections and says nothing, or what the test wants. */
+/** A loopback TCP server that accepts connections and sends nothing, unless `onConnection` does. */
 async function aSilentServer(onConnection: (socket: import('node:net').Socket) => void = () => undefined) {
   const server = createServer((socket) => {
     socket.on('error', () => undefined);
@@ -36,7 +36,7 @@ async function aSilentServer(onConnection: (socket: import('node:net').Socket) =
 }
 
 describe('a client of one API server', () => {
-  it('sends what it was told with the content type that it was told, and gives back fields that nobody named', async () => {
+  it('sends the given body and content type, and returns the reply with its unknown fields', async () => {
     await using server = await startKubeServer({
       answer: () => ({ json: { metadata: { name: 'x' }, surprise: [1] } }),
     });
@@ -54,7 +54,7 @@ describe('a client of one API server', () => {
     ]);
   });
 
-  it('keeps one connection for calls in a row', async () => {
+  it('reuses one connection for consecutive calls', async () => {
     await using server = await startKubeServer({ answer: () => ({ json: {} }) });
     const client = server.client();
 
@@ -63,7 +63,7 @@ describe('a client of one API server', () => {
     expect(server.connections()).toBe(1);
   });
 
-  it('opens no more connections than it may, and serves every call over them', async () => {
+  it('serves concurrent calls without exceeding maxConnections', async () => {
     await using server = await startKubeServer({ answer: () => ({ json: {} }) });
     const client = server.client({ maxConnections: 3 });
 
@@ -72,7 +72,7 @@ describe('a client of one API server', () => {
     expect([server.seen.length, server.connections()]).toEqual([40, 3]);
   });
 
-  it('makes a new connection for each fresh call and closes it after', async () => {
+  it('opens a new connection for each call with `fresh`, and closes it afterwards', async () => {
     await using server = await startKubeServer({ answer: () => ({ json: {} }) });
     const client = server.client();
     await client.request(READ);
@@ -92,7 +92,7 @@ describe('a client of one API server', () => {
     expect(server.seen[0]?.headers.authorization).toBe('Bearer abc');
   });
 
-  it('asks a plugin for its credentials at each call, because only the plugin knows when they end', async () => {
+  it('asks the credential plugin on every call, because only the plugin knows when credentials expire', async () => {
     await using server = await startKubeServer({ answer: () => ({ json: {} }) });
     let given = 0;
     const client = server.client({
@@ -113,7 +113,7 @@ describe('a client of one API server', () => {
     expect(new Set(tokens).size).toBe(2);
   });
 
-  it('says which plugin gave nothing', async () => {
+  it('names the credential plugin that failed', async () => {
     await using server = await startKubeServer({ answer: () => ({ json: {} }) });
     const resolve = async () => {
       throw new Error('aws: not found');
@@ -149,21 +149,21 @@ describe('a client of one API server', () => {
     },
   );
 
-  it('refuses to be made without a CA to verify the server with', () => {
+  it('cannot be created without a CA to verify the server', () => {
     expect(() =>
       createKubeClient({ server: 'https://10.0.0.1:6443', trust: [], credentials: { kind: 'anonymous' } }),
     ).toThrow('no CA was given to verify https://10.0.0.1:6443 with');
   });
 
-  it('escapes what goes into a path, and refuses a part that would name something else', () => {
+  it('escapes path segments, and rejects an empty or ".." segment', () => {
     expect(pathOf('api', 'v1', 'nodes', 'a/../b?c')).toBe('/api/v1/nodes/a%2F..%2Fb%3Fc');
     expect(() => pathOf('api', 'v1', 'nodes', '')).toThrow('a path cannot have the part ""');
     expect(() => pathOf('api', '..')).toThrow('a path cannot have the part ".."');
   });
 });
 
-describe('a call that fails', () => {
-  it('was not done when nobody listens', async () => {
+describe('a Kubernetes API call', () => {
+  it('fails with outcome not-done if the connection is refused', async () => {
     const nobody = await aSilentServer();
     nobody.close();
     const { certificate } = await aCa('kubernetes');
@@ -175,7 +175,7 @@ describe('a call that fails', () => {
     expect(error.message).toMatch(/^unreachable: could not create the namespace x on https:.*ECONNREFUSED/);
   });
 
-  it('may have been done when the connection breaks after a write was sent, and is not sent again', async () => {
+  it('fails with outcome unknown and is not retried if the connection breaks after a write was sent', async () => {
     await using server = await startKubeServer({ answer: () => (response) => response.destroy() });
 
     const error = await failureOf(server.client().request(WRITE));
@@ -184,7 +184,7 @@ describe('a call that fails', () => {
     expect(server.seen).toHaveLength(1);
   });
 
-  it('changed nothing when it was a read or a dry run, however it ended', async () => {
+  it('fails with outcome not-done if the connection breaks during a read or a dry run', async () => {
     await using server = await startKubeServer({ answer: () => (response) => response.destroy() });
     const client = server.client();
 
@@ -194,7 +194,7 @@ describe('a call that fails', () => {
     expect([read.outcome, dryRun.outcome]).toEqual(['not-done', 'not-done']);
   });
 
-  it('may have been done when the reply breaks off in the middle', async () => {
+  it('fails with outcome unknown if the reply to a write is truncated', async () => {
     await using server = await startKubeServer({
       answer: () => (response) => {
         response.writeHead(201, { 'content-length': '100' });
@@ -205,7 +205,7 @@ describe('a call that fails', () => {
     expect(await failureOf(server.client().request(WRITE))).toMatchObject({ kind: 'unreachable', outcome: 'unknown' });
   });
 
-  it('may have been done when the deadline passes without a reply; the connection is not used again', async () => {
+  it('times out with outcome unknown if a write gets no reply, and its connection is not reused', async () => {
     await using server = await startKubeServer({
       answer: (request) => (request.method === 'POST' ? () => undefined : { json: {} }),
     });
@@ -219,7 +219,7 @@ describe('a call that fails', () => {
     expect(server.seen.map((request) => request.connection)).toEqual([1, 2]);
   });
 
-  it('was not done when the deadline passes while all connections are busy', async () => {
+  it('times out with outcome not-done if all connections stay busy until the deadline', async () => {
     await using server = await startKubeServer({ answer: () => () => undefined });
     const client = server.client({ maxConnections: 1 });
     const first = failureOf(client.request({ ...WRITE, deadlineMs: 300 }));
@@ -231,7 +231,7 @@ describe('a call that fails', () => {
     expect(server.seen).toHaveLength(1);
   });
 
-  it('was not done when TCP is taken and TLS is never answered, as by a frozen process', async () => {
+  it('times out with outcome not-done if the server accepts TCP but never answers the TLS handshake', async () => {
     const frozen = await aSilentServer();
     const { certificate } = await aCa('kubernetes');
     const client = createKubeClient({
@@ -248,7 +248,7 @@ describe('a call that fails', () => {
     expect(error.found).toBe('the TLS handshake did not complete within 50 ms');
   });
 
-  it('was not done when the connection is closed before TLS is there', async () => {
+  it('fails with outcome not-done if the connection closes before the TLS handshake completes', async () => {
     const closing = await aSilentServer((socket) => socket.destroy());
     const { certificate } = await aCa('kubernetes');
     const client = createKubeClient({ server: closing.url, trust: [certificate], credentials: { kind: 'anonymous' } });
@@ -259,7 +259,7 @@ describe('a call that fails', () => {
     expect(error).toMatchObject({ kind: 'unreachable', outcome: 'not-done' });
   });
 
-  it('is told apart from a server that does not speak TLS', async () => {
+  it('fails with unexpected-reply if the server does not speak TLS', async () => {
     const plain = await aSilentServer((socket) => socket.write('HTTP/1.1 400 Bad Request\r\n\r\n'));
     const { certificate } = await aCa('kubernetes');
     const client = createKubeClient({ server: plain.url, trust: [certificate], credentials: { kind: 'anonymous' } });
@@ -270,7 +270,7 @@ describe('a call that fails', () => {
     expect(error).toMatchObject({ kind: 'unexpected-reply', outcome: 'not-done', transient: false });
   });
 
-  it('ends at once when the caller gives up, and takes its connection with it', async () => {
+  it('is cancelled at once and closes its connection when the caller aborts', async () => {
     await using server = await startKubeServer({ answer: () => () => undefined });
     const stop = new AbortController();
 
@@ -282,7 +282,7 @@ describe('a call that fails', () => {
     await expect.poll(() => server.open()).toBe(0);
   });
 
-  it('is not even sent when the caller had given up before', async () => {
+  it('is not sent if its signal is already aborted', async () => {
     await using server = await startKubeServer({ answer: () => ({ json: {} }) });
 
     const error = await failureOf(server.client().request({ ...WRITE, signal: AbortSignal.abort() }));
@@ -291,7 +291,7 @@ describe('a call that fails', () => {
     expect(server.seen).toHaveLength(0);
   });
 
-  it('ends when the client is closed', async () => {
+  it('is cancelled when the client is closed', async () => {
     await using server = await startKubeServer({ answer: () => () => undefined });
     const client = server.client();
 
@@ -303,7 +303,7 @@ describe('a call that fails', () => {
     expect(await failureOf(client.request(READ))).toMatchObject({ kind: 'cancelled' });
   });
 
-  it('is refused when the reply is larger than allowed, without reading it all', async () => {
+  it('fails with too-large if the reply exceeds maxReplyBytes', async () => {
     await using server = await startKubeServer({ answer: () => ({ json: { data: 'x'.repeat(5_000_000) } }) });
 
     const error = await failureOf(server.client().request({ ...READ, maxReplyBytes: 100_000 }));
@@ -312,7 +312,7 @@ describe('a call that fails', () => {
     expect(error.found).toBe('the reply is larger than 100000 bytes');
   });
 
-  it('takes a reply of 8 MB', async () => {
+  it('accepts a reply of 8 MB', async () => {
     await using server = await startKubeServer({ answer: () => ({ json: { data: 'x'.repeat(8_000_000) } }) });
 
     const reply = await server.client().request<{ data: string }>(READ);
@@ -320,7 +320,7 @@ describe('a call that fails', () => {
     expect(reply.data).toHaveLength(8_000_000);
   });
 
-  it('may have been done when the server says so with something that is not JSON', async () => {
+  it('fails with outcome unknown if a write gets status 200 with a body that is not JSON', async () => {
     await using server = await startKubeServer({ answer: () => (response) => response.end('<html>') });
 
     expect(await failureOf(server.client().request(WRITE))).toMatchObject({
@@ -330,7 +330,7 @@ describe('a call that fails', () => {
     });
   });
 
-  it('never carries the token in its text', async () => {
+  it('never includes the bearer token in its error', async () => {
     await using server = await startKubeServer({ answer: () => aStatus(401, 'Unauthorized', 'Unauthorized') });
     const token = Secret.of('bearer-token', 'very-secret-token');
 
@@ -341,7 +341,7 @@ describe('a call that fails', () => {
 });
 
 describe('a client that presents a certificate', () => {
-  it('is let in with one of the CA that the server trusts', async () => {
+  it('is accepted if the server trusts the issuing CA', async () => {
     const clients = await aCa('kubernetes', { now: Date.now() });
     await using server = await startKubeServer({ answer: () => ({ json: {} }), onlyClientsOf: clients });
     const admin = await aLeaf(clients, { now: Date.now() });
@@ -351,7 +351,7 @@ describe('a client that presents a certificate', () => {
     expect(server.seen).toHaveLength(1);
   });
 
-  it('shows what its plugin gives now, not what it gave before', async () => {
+  it('presents the current certificate from its credential plugin on each new connection', async () => {
     const clients = await aCa('kubernetes', { now: Date.now() });
     await using server = await startKubeServer({ answer: () => ({ json: {} }), onlyClientsOf: clients });
     const leaf = await aLeaf(clients, { now: Date.now() });
@@ -367,7 +367,7 @@ describe('a client that presents a certificate', () => {
     expect(seen).toEqual([{}, 'untrusted-client', {}]);
   });
 
-  it('learns that the server wants a certificate, which is no unreachable server, and that nothing was done', async () => {
+  it('fails with untrusted-client and outcome not-done if it has none and the server requires one', async () => {
     const clients = await aCa('kubernetes', { now: Date.now() });
     await using server = await startKubeServer({ answer: () => ({ json: {} }), onlyClientsOf: clients });
 
@@ -377,7 +377,7 @@ describe('a client that presents a certificate', () => {
     expect(error.found).toContain('the server rejected the client certificate');
   });
 
-  it('can use a key under the label that Talos gives Ed25519 keys', async () => {
+  it('can use an Ed25519 key with the PEM label that Talos writes', async () => {
     const clients = await aCa('talos', { now: Date.now() });
     await using server = await startKubeServer({ answer: () => ({ json: {} }), onlyClientsOf: clients });
     const admin = await aLeaf(clients, { now: Date.now() });

@@ -6,7 +6,7 @@ import { cordonNode, uncordonNode } from './index.ts';
 const OURS = { 'ichor.maesh.dev/cordoned-by': 'rotate-1' };
 const REQUEST = { node: 'cp-1', owner: 'rotate-1' };
 
-/** A server with one node; patches answer with `patched`, one after the other, and then succeed. */
+/** A server with one node. Patches get the answers in `patched` in order, and succeed after that. */
 function withNode(node: object, patched: readonly Answer[] = []) {
   const answers = [...patched];
   return ({ method, body }: SeenRequest): Answer =>
@@ -14,7 +14,7 @@ function withNode(node: object, patched: readonly Answer[] = []) {
 }
 
 describe('cordon', () => {
-  it('makes the node unschedulable and notes the owner, against the version that it read', async () => {
+  it('marks the node unschedulable and annotates the owner, with the resourceVersion as precondition', async () => {
     await using server = await startKubeServer({
       answer: withNode(aNode('cp-1', { metadata: { resourceVersion: '42' } })),
     });
@@ -32,7 +32,7 @@ describe('cordon', () => {
     });
   });
 
-  it('leaves a node that somebody else cordoned, and says so', async () => {
+  it('returns cordoned-by-other and writes nothing if someone else cordoned the node', async () => {
     await using server = await startKubeServer({ answer: withNode(aNode('cp-1', { spec: { unschedulable: true } })) });
 
     expect(await cordonNode(server.client(), REQUEST)).toBe('cordoned-by-other');
@@ -40,7 +40,7 @@ describe('cordon', () => {
     expect(server.seen.map(({ method }) => method)).toEqual(['GET']);
   });
 
-  it('knows its own cordon again after a restart and writes nothing', async () => {
+  it('recognizes its own cordon after a restart and writes nothing', async () => {
     const node = aNode('cp-1', { metadata: { annotations: OURS }, spec: { unschedulable: true } });
     await using server = await startKubeServer({ answer: withNode(node) });
 
@@ -49,7 +49,7 @@ describe('cordon', () => {
     expect(server.seen.map(({ method }) => method)).toEqual(['GET']);
   });
 
-  it('decides again when the node changed between reading and writing', async () => {
+  it('reads the node again and retries after a conflict', async () => {
     const conflict = aStatus(409, 'Conflict', 'the object has been modified', { name: 'cp-1' });
     await using server = await startKubeServer({ answer: withNode(aNode('cp-1'), [conflict]) });
 
@@ -58,7 +58,7 @@ describe('cordon', () => {
     expect(server.seen.map(({ method }) => method)).toEqual(['GET', 'PATCH', 'GET', 'PATCH']);
   });
 
-  it('does not try again what may have been done', async () => {
+  it('does not retry a patch whose outcome is unknown', async () => {
     await using server = await startKubeServer({
       answer: withNode(aNode('cp-1'), [aStatus(500, 'InternalError', 'etcdserver: request timed out')]),
     });
@@ -72,7 +72,7 @@ describe('cordon', () => {
 });
 
 describe('uncordon', () => {
-  it('undoes its own cordon, and then takes its note away', async () => {
+  it('makes a node that it cordoned schedulable, and then removes its annotation', async () => {
     const node = aNode('cp-1', {
       metadata: { annotations: OURS, resourceVersion: '43' },
       spec: { unschedulable: true },
@@ -95,7 +95,7 @@ describe('uncordon', () => {
   it.each([
     ['a person', {}],
     ['another operation', { annotations: { 'ichor.maesh.dev/cordoned-by': 'rotate-2' } }],
-  ])('leaves a node that %s cordoned', async (_who, metadata) => {
+  ])('does not change a node that %s cordoned', async (_who, metadata) => {
     const node = aNode('cp-1', { metadata, spec: { unschedulable: true } });
     await using server = await startKubeServer({ answer: withNode(node) });
 
@@ -104,7 +104,7 @@ describe('uncordon', () => {
     expect(server.seen.map(({ method }) => method)).toEqual(['GET']);
   });
 
-  it('keeps its note where admission has kept the node unschedulable', async () => {
+  it('fails and keeps its annotation if admission keeps the node unschedulable', async () => {
     const node = aNode('cp-1', { metadata: { annotations: OURS }, spec: { unschedulable: true } });
     await using server = await startKubeServer({ answer: withNode(node, [{ json: node }]) });
 
@@ -113,7 +113,7 @@ describe('uncordon', () => {
     expect(server.seen).toMatchObject([{ method: 'GET' }, { body: { metadata: { annotations: OURS } } }]);
   });
 
-  it('is content when the node is gone', async () => {
+  it('succeeds if the node no longer exists', async () => {
     await using server = await startKubeServer({
       answer: () => aStatus(404, 'NotFound', 'nodes "cp-1" not found', { name: 'cp-1', kind: 'nodes' }),
     });

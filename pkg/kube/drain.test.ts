@@ -7,7 +7,7 @@ const WEB = { apiVersion: 'apps/v1', kind: 'ReplicaSet', name: 'web-1' };
 const MIRROR = { annotations: { 'kubernetes.io/config.mirror': 'x' } };
 
 describe('the plan of a drain', () => {
-  it('evicts what somebody brings back, and says what nobody brings back and whose data is lost', () => {
+  it('evicts ordinary pods, and flags those that are unmanaged, terminating or have emptyDir data', () => {
     const plan = planDrain([
       aPod('web-1-a', { owner: WEB }),
       aPod('bare', { spec: { volumes: [{ name: 'scratch', emptyDir: {} }] } }),
@@ -25,7 +25,7 @@ describe('the plan of a drain', () => {
     });
   });
 
-  it('leaves mirror pods and those of DaemonSets', () => {
+  it('skips mirror pods and DaemonSet pods', () => {
     const plan = planDrain([
       aPod('kube-apiserver-cp-1', { metadata: MIRROR, owner: { apiVersion: 'v1', kind: 'Node', name: 'cp-1' } }),
       aPod('proxy-a', { owner: { apiVersion: 'apps/v1', kind: 'DaemonSet', name: 'proxy' } }),
@@ -48,7 +48,7 @@ describe('a pod that tolerates the cordon', () => {
   const evicted = (pod: PodObject, options = { since } as { since?: number }) => planDrain([pod], options).evict.length;
   const everything = { operator: 'Exists' };
 
-  it('stays where it came back after the drain began: it would come back for ever', () => {
+  it('is not evicted if it was created after the drain began, because it would keep returning', () => {
     const plan = planDrain([operator([everything], '2026-11-05T12:00:10Z')], { since });
 
     expect(plan).toEqual({
@@ -57,24 +57,28 @@ describe('a pod that tolerates the cordon', () => {
     });
   });
 
-  it('is evicted where it was there before, or where no drain has begun', () => {
+  it('is evicted if it predates the drain, or if no drain has begun', () => {
     expect(evicted(operator([everything], '2026-11-05T12:00:09Z'))).toBe(1);
     expect(evicted(operator([everything], '2026-11-05T12:00:10Z'), {})).toBe(1);
   });
 
   it.each([
-    ['the taint by name', { key: 'node.kubernetes.io/unschedulable', operator: 'Exists', effect: 'NoSchedule' }, 0],
-    ['the taint by its value', { key: 'node.kubernetes.io/unschedulable', operator: 'Equal' }, 0],
-    ['everything that keeps from scheduling', { operator: 'Exists', effect: 'NoSchedule' }, 0],
-    ['everything that evicts', { operator: 'Exists', effect: 'NoExecute' }, 1],
+    [
+      'the unschedulable taint with Exists',
+      { key: 'node.kubernetes.io/unschedulable', operator: 'Exists', effect: 'NoSchedule' },
+      0,
+    ],
+    ['the unschedulable taint with Equal', { key: 'node.kubernetes.io/unschedulable', operator: 'Equal' }, 0],
+    ['every NoSchedule taint', { operator: 'Exists', effect: 'NoSchedule' }, 0],
+    ['every NoExecute taint', { operator: 'Exists', effect: 'NoExecute' }, 1],
     ['another taint', { key: 'node-role.kubernetes.io/control-plane', operator: 'Exists' }, 1],
     ['nothing', { operator: 'Equal' }, 1],
-  ])('is one that tolerates %s', (_what, toleration, count) => {
+  ])('is recognized from its tolerations: %s', (_what, toleration, count) => {
     expect(evicted(operator([toleration], '2026-11-05T12:01:00Z'))).toBe(count);
   });
 });
 
-/** A node of pods; `evict` answers each eviction and may change the pods. */
+/** Serves the pods of one node. `evict` answers each eviction and may change the pods. */
 function aNodeOf(pods: Map<string, PodObject>, evict: (pod: string, request: SeenRequest) => Answer) {
   return (request: SeenRequest): Answer => {
     const pod = /pods\/([^/]+)\/eviction$/.exec(request.path)?.[1];
@@ -97,7 +101,7 @@ function podsNamed(...names: string[]) {
 const LEAVING = { deletionTimestamp: '2026-11-05T12:00:00Z' };
 
 describe('a round of a drain', () => {
-  it('asks once for the eviction of exactly the pods that it saw, and counts them until they are gone', async () => {
+  it('evicts each listed pod once, by UID, and reports it until it is gone', async () => {
     const pods = podsNamed('web-1-b', 'web-1-a');
     const answer = aNodeOf(pods, (pod) => {
       pods.set(pod, aPod(pod, { owner: WEB, metadata: LEAVING }));
@@ -129,7 +133,7 @@ describe('a round of a drain', () => {
     });
   });
 
-  it('names the budget that holds a pod in the words of the server, and asks again in the next round', async () => {
+  it('reports the PodDisruptionBudget that blocks an eviction, and retries in the next round', async () => {
     const pods = podsNamed('web-1-a');
     let asked = 0;
     const answer = aNodeOf(pods, (pod) => {
@@ -154,7 +158,7 @@ describe('a round of a drain', () => {
     expect(await drainRound(client, 'worker-1')).toEqual([]);
   });
 
-  it('names pods that do not end and pods whose eviction is refused, and lets the others go meanwhile', async () => {
+  it('reports terminating pods and refused evictions, and still evicts the other pods', async () => {
     const pods = podsNamed('a', 'b', 'c');
     pods.set('a', aPod('a', { owner: WEB, metadata: LEAVING }));
     const answer = aNodeOf(pods, (pod) => {
@@ -178,7 +182,7 @@ describe('a round of a drain', () => {
     expect(await drainRound(client, 'worker-1')).toMatchObject(stay);
   });
 
-  it('does not take a pod of the same name for the one that it evicted', async () => {
+  it('evicts a pod again in the next round if its UID precondition failed', async () => {
     const pods = new Map([
       ['db-0', aPod('db-0', { owner: { apiVersion: 'apps/v1', kind: 'StatefulSet', name: 'db' } })],
     ]);
@@ -201,8 +205,8 @@ describe('a round of a drain', () => {
 
   it.each([
     ['the pods cannot be listed', 'GET'],
-    ['an eviction is not answered for who asks', 'POST'],
-  ])('throws where %s', async (_what, refused) => {
+    ['an eviction is unauthorized', 'POST'],
+  ])('throws if %s', async (_what, refused) => {
     const answer = aNodeOf(podsNamed('web-1-a'), () => ACCEPTED);
     await using server = await startKubeServer({
       answer: (request) =>

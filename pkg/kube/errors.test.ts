@@ -13,7 +13,7 @@ const WRITE: KubeRequest = {
 const CALLING =
   'Internal error occurred: failed calling webhook "check.example.com": failed to call webhook: Post "https://hook.default.svc:443/?timeout=10s": ';
 
-/** Real answers of kube-apiserver, one row each: status, reason, message, details, and what they mean. */
+/** Real kube-apiserver responses (status, reason, message, details), each with its expected classification. */
 const ANSWERS: readonly [number, string, string, object, KubeErrorKind, 'not-done' | 'unknown', boolean, boolean][] = [
   // status, reason, message, details, kind, outcome, transient, waited for in the hand-off
   [401, 'Unauthorized', 'Unauthorized', {}, 'unauthorized', 'not-done', false, false],
@@ -83,7 +83,7 @@ const ANSWERS: readonly [number, string, string, object, KubeErrorKind, 'not-don
   [500, '', 'admission webhook "x" denied the request: no', {}, 'forbidden', 'not-done', false, false],
 ];
 
-describe('an answer of an API server', () => {
+describe('classifying an API server response', () => {
   it.each(ANSWERS)('%i %s "%s"', async (code, reason, message, details, kind, outcome, transient, inHandoff) => {
     await using server = await startKubeServer({ answer: () => aStatus(code, reason, message, details) });
 
@@ -96,7 +96,7 @@ describe('an answer of an API server', () => {
     expect(isTransientForHandoff(error)).toBe(inHandoff);
   });
 
-  it('that names no resource at all is a type that is not served', async () => {
+  it('treats a 404 that names no resource as a resource type that is not served', async () => {
     await using server = await startKubeServer({
       answer: () => (response) => response.writeHead(404).end('404 page not found\n'),
     });
@@ -112,7 +112,7 @@ describe('an answer of an API server', () => {
     });
   });
 
-  it('tells how long to wait and which causes it had', async () => {
+  it('reports the Retry-After delay and the causes of a 429', async () => {
     await using server = await startKubeServer({
       answer: () => ({
         ...aStatus(429, 'TooManyRequests', 'Cannot evict pod', {
@@ -133,7 +133,7 @@ describe('an answer of an API server', () => {
     });
   });
 
-  it('that sends us elsewhere is not followed', async () => {
+  it('treats a redirect as an unexpected reply and does not follow it', async () => {
     await using server = await startKubeServer({
       answer: () => ({ status: 307, json: {}, headers: { location: 'https://elsewhere.example/' } }),
     });
@@ -147,7 +147,7 @@ describe('an answer of an API server', () => {
   });
 });
 
-describe('the wait of the credential hand-off', () => {
+describe('errors during the credential hand-off', () => {
   const failure = (kind: KubeErrorKind) =>
     new KubeError({ kind, server: 'https://10.0.0.1:6443', doing: 'x', found: 'y', outcome: 'not-done' });
 
@@ -167,11 +167,11 @@ describe('the wait of the credential hand-off', () => {
     ['server-error', false],
     ['cancelled', false],
     ['unexpected-reply', false],
-  ] as const)('%s: %s', (kind, waits) => {
+  ] as const)('kind %s is transient: %s', (kind, waits) => {
     expect(isTransientForHandoff(failure(kind))).toBe(waits);
   });
 
-  it('does not wait for an error that is not an API server’s', () => {
+  it('are not transient unless they are a KubeError', () => {
     expect(isTransientForHandoff(new Error('failed calling webhook'))).toBe(false);
   });
 });

@@ -48,7 +48,7 @@ describe('a kubeconfig', () => {
     'client-key-data': base64(admin.key.expose()),
   });
 
-  it('gives every CA that it holds, the certificate and the key', async () => {
+  it('yields all its CAs, the client certificate and the key', async () => {
     const options = await fromKubeconfig(aKubeconfig({ cluster: caData, user: userWithCertificate() }));
 
     expect(options.server).toBe('https://vip.example:6443');
@@ -59,13 +59,13 @@ describe('a kubeconfig', () => {
     expect(options.credentials).toMatchObject({ kind: 'certificate', certificate: admin.certificate, key: admin.key });
   });
 
-  it('is bound to the machine that it is asked about instead of its own server', async () => {
+  it('has its server replaced by the `server` option', async () => {
     const options = await fromKubeconfig(aKubeconfig({ cluster: caData }), { server: 'https://10.5.0.2:6443' });
 
     expect(options.server).toBe('https://10.5.0.2:6443');
   });
 
-  it('makes a client that works', async () => {
+  it('yields a client that authenticates with its certificate', async () => {
     await using server = await startKubeServer({ answer: () => ({ json: {} }), ca: fresh, onlyClientsOf: fresh });
     const text = aKubeconfig({ cluster: caData, user: userWithCertificate() });
 
@@ -76,13 +76,13 @@ describe('a kubeconfig', () => {
     expect(server.seen).toHaveLength(1);
   });
 
-  it('may name the certificate that the server shows', async () => {
+  it('can set the expected server name with tls-server-name', async () => {
     const options = await fromKubeconfig(aKubeconfig({ cluster: { ...caData, 'tls-server-name': 'api' } }));
 
     expect(options.serverName).toBe('api');
   });
 
-  it('may run a program for its credentials', async () => {
+  it('can get its credentials from an exec plugin', async () => {
     const answer = {
       apiVersion: 'client.authentication.k8s.io/v1',
       kind: 'ExecCredential',
@@ -104,7 +104,7 @@ describe('a kubeconfig', () => {
     expect(server.seen[0]?.headers.authorization).toBe('Bearer from-exec');
   });
 
-  it('says which program failed', async () => {
+  it('reports the user and the stderr of an exec plugin that fails', async () => {
     const exec = {
       apiVersion: 'client.authentication.k8s.io/v1',
       command: process.execPath,
@@ -119,7 +119,7 @@ describe('a kubeconfig', () => {
     client.close();
   });
 
-  it('may name files beside it', async () => {
+  it('can refer to certificate and key files by relative path', async () => {
     await writeFile(join(directory, 'ca.crt'), writeCertificates([fresh.certificate]));
     await writeFile(join(directory, 'admin.crt'), admin.certificate.pem);
     await writeFile(join(directory, 'admin.key'), toPkcs8(admin.key).expose());
@@ -162,24 +162,24 @@ describe('a kubeconfig', () => {
   });
 
   it.each([
-    ['nothing', {}, 'user "admin" has no credentials'],
+    ['no credentials', {}, 'user "admin" has no credentials'],
     ['a certificate without key', { 'client-certificate-data': 'eA==' }, 'user "admin" has no credentials'],
     ['a password', { username: 'a', password: 'b' }, 'user "admin" has a user name and password'],
     ['impersonation', { token: 'abc', as: 'root' }, 'user "admin" impersonates "root"'],
     [
-      'a key file of an unknown folder',
+      'a key file but no base directory',
       { 'client-certificate': 'a.crt', 'client-key': 'a.key' },
       'user "admin" names the file a.crt',
     ],
-  ])('with a user of %s is refused', async (_what, user, message) => {
+  ])('whose user has %s is refused', async (_what, user, message) => {
     await expect(fromKubeconfig(aKubeconfig({ cluster: caData, user }))).rejects.toThrow(message);
   });
 
-  it.each(['', '[]', '42', 'just text', 'contexts: {a: {}}'])('that reads %j is refused', async (text) => {
+  it.each(['', '[]', '42', 'just text', 'contexts: {a: {}}'])('with the content %j is refused', async (text) => {
     await expect(fromKubeconfig(text, { where: 'k.yaml' })).rejects.toThrow('k.yaml: not a kubeconfig');
   });
 
-  it('that is no YAML is refused with the line and without quoting it', async () => {
+  it('with invalid YAML is refused with the line number and without quoting the content', async () => {
     const error: Error = await fromKubeconfig('users:\n- name: a\n  user: {token: very-secret').then(
       () => new Error('accepted'),
       (caught: Error) => caught,

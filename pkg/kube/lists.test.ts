@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { type Answer, aStatus, type SeenRequest, startKubeServer } from '../../test/builders/kube-server.ts';
 import { listAll } from './index.ts';
 
-/** Serves `names` in pages of what is asked, and lets the test break a page by the number of its request. */
+/** Serves `names` in pages of the requested size. `broken` overrides responses by request number. */
 function pagesOf(names: readonly string[], broken: Readonly<Record<number, Answer>> = {}) {
   let requests = 0;
   return (request: SeenRequest): Answer => {
@@ -25,8 +25,8 @@ const NAMES = ['a', 'b', 'c', 'd', 'e'];
 const REQUEST = { path: '/api/v1/nodes', doing: 'list the nodes', pageSize: 2 } as const;
 const EXPIRED = aStatus(410, 'Expired', 'The provided continue parameter is too old');
 
-describe('a complete list', () => {
-  it('has every page', async () => {
+describe('listAll', () => {
+  it('returns the items of every page', async () => {
     await using server = await startKubeServer({ answer: pagesOf(NAMES) });
 
     const list = await listAll<{ metadata: { name: string } }>(server.client(), REQUEST);
@@ -36,7 +36,7 @@ describe('a complete list', () => {
     expect(server.seen.map((request) => request.query.get('limit'))).toEqual(['2', '2', '2']);
   });
 
-  it('starts over when its snapshot is gone, and has nothing twice', async () => {
+  it('starts over without duplicates when the continue token expires', async () => {
     await using server = await startKubeServer({ answer: pagesOf(NAMES, { 2: EXPIRED }) });
 
     const list = await listAll<{ metadata: { name: string } }>(server.client(), REQUEST);
@@ -45,7 +45,7 @@ describe('a complete list', () => {
     expect(server.seen.map((request) => request.query.get('continue'))).toEqual([null, '2', null, '2', '4']);
   });
 
-  it('gives up with the error when the snapshot is gone three times', async () => {
+  it('fails after the continue token has expired three times', async () => {
     const answer = (request: SeenRequest) => (request.query.has('continue') ? EXPIRED : pagesOf(NAMES)(request));
     await using server = await startKubeServer({ answer });
 
@@ -53,7 +53,7 @@ describe('a complete list', () => {
     expect(server.seen).toHaveLength(6);
   });
 
-  it('is never a part: a page that fails fails the list', async () => {
+  it('fails instead of returning a partial list if a page fails', async () => {
     await using server = await startKubeServer({
       answer: pagesOf(NAMES, { 3: aStatus(500, 'InternalError', 'boom') }),
     });
@@ -61,13 +61,13 @@ describe('a complete list', () => {
     await expect(listAll(server.client(), REQUEST)).rejects.toMatchObject({ kind: 'server-error' });
   });
 
-  it('may be empty, in each of the ways in which servers say so', async () => {
+  it('returns an empty list if the server sends null items', async () => {
     await using server = await startKubeServer({ answer: () => ({ json: { metadata: {}, items: null } }) });
 
     expect(await listAll(server.client(), REQUEST)).toEqual({ items: [], resourceVersion: '' });
   });
 
-  it('can leave everything but the metadata on the server', async () => {
+  it('requests PartialObjectMetadata if metadataOnly is set', async () => {
     await using server = await startKubeServer({ answer: pagesOf(NAMES) });
 
     await listAll(server.client(), { ...REQUEST, pageSize: 10, metadataOnly: true });

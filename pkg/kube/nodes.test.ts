@@ -6,7 +6,7 @@ import { listNodes, toNodeView, whyNotReady } from './index.ts';
 const NOON = Date.UTC(2026, 10, 5, 12);
 
 describe('the list of nodes', () => {
-  it('has each node with its boot ID and the time of its Lease, sorted', async () => {
+  it('is sorted by name, and includes the boot ID and Lease renewal time of each node', async () => {
     await using server = await startKubeServer({
       answer: ({ path }) => ({
         json: {
@@ -47,7 +47,7 @@ describe('the list of nodes', () => {
     ]);
   });
 
-  it('shows a node that has never reported as it is', () => {
+  it('shows readiness as Missing for a node that has never reported its status', () => {
     expect(
       toNodeView(aNode('new', { status: { conditions: undefined, nodeInfo: undefined } }), undefined),
     ).toMatchObject({
@@ -58,14 +58,14 @@ describe('the list of nodes', () => {
   });
 });
 
-describe('a node that says Ready', () => {
+describe('a node that reports Ready', () => {
   const ready = (leaseRenewedAt: number | undefined) => toNodeView(aNode('cp-1'), leaseRenewedAt);
 
-  it('is believed when its kubelet renewed its Lease a moment ago', () => {
+  it('counts as ready if its kubelet renewed its Lease recently', () => {
     expect(whyNotReady(ready(NOON - 9_000), { now: NOON })).toBeUndefined();
   });
 
-  it('is not believed when its Lease is old, as right after a power loss', () => {
+  it('does not count as ready if its Lease is stale, as after a power loss', () => {
     expect(whyNotReady(ready(NOON - 31_000), { now: NOON })).toBe(
       'node cp-1 reports Ready, but its kubelet last renewed its Lease 31 s ago by the clock of this host',
     );
@@ -76,30 +76,30 @@ describe('a node that says Ready', () => {
     [40, 25],
     [20, 25],
     [120, 75],
-  ])('is believed for as long as it takes to miss two renewals: a Lease of %i s, %i s', (durationS, untilS) => {
+  ])('with a Lease of %i s counts as ready for %i s, until two renewals are missed', (durationS, untilS) => {
     const node = toNodeView(aNode('cp-1'), NOON - untilS * 1_000, durationS * 1_000);
 
     expect(whyNotReady(node, { now: NOON })).toBeUndefined();
     expect(whyNotReady(node, { now: NOON + 1_000 })).toContain(`renewed its Lease ${untilS + 1} s ago`);
   });
 
-  it('is not believed when it has not spoken since the boot that is waited for', () => {
+  it('does not count as ready if its Lease was last renewed before the awaited boot', () => {
     expect(whyNotReady(ready(NOON - 9_000), { now: NOON, since: NOON - 8_000 })).toBe(
       'node cp-1 says Ready from before 2026-11-05T11:59:52.000Z; its kubelet has not reported since',
     );
   });
 
-  it('is believed when it has spoken since', () => {
+  it('counts as ready if its Lease was renewed after the awaited boot', () => {
     expect(whyNotReady(ready(NOON - 7_999), { now: NOON, since: NOON - 8_000 })).toBeUndefined();
   });
 
-  it('is not believed without a Lease', () => {
+  it('does not count as ready without a Lease', () => {
     expect(whyNotReady(ready(undefined), { now: NOON })).toBe('node cp-1 reports Ready, but its kubelet has no Lease');
   });
 });
 
-describe('a node that does not say Ready', () => {
-  it('is quoted', () => {
+describe('a node that does not report Ready', () => {
+  it('is described with the reason and message of its Ready condition', () => {
     const conditions = [
       { type: 'Ready', status: 'Unknown', reason: 'NodeStatusUnknown', message: 'Kubelet stopped posting' },
     ];
@@ -109,7 +109,7 @@ describe('a node that does not say Ready', () => {
     );
   });
 
-  it('may have said nothing yet', () => {
+  it('is described as not having reported if it has no conditions', () => {
     expect(whyNotReady(toNodeView(aNode('cp-1', { status: { conditions: [] } }), NOON), { now: NOON })).toBe(
       'node cp-1 has not reported whether it is ready',
     );

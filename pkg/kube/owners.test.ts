@@ -27,8 +27,8 @@ async function staleOf(pods: readonly object[], startedBefore = NOON + 1) {
   return { groups: await listStalePods(server.client(), { startedBefore }), seen: server.seen };
 }
 
-describe('pods that started before a moment', () => {
-  it('are none that were made after it, whatever the clock of their node says: they would be restarted for ever', async () => {
+describe('listing pods that may have cached the old root CA', () => {
+  it('omits pods created after the cutoff, even if the node clock dates their containers before it', async () => {
     const started = {
       containerStatuses: [{ name: 'main', state: { running: { startedAt: '2026-11-05T11:50:00Z' } } }],
     };
@@ -38,7 +38,7 @@ describe('pods that started before a moment', () => {
     expect((await staleOf([made('2026-11-05T11:59:59Z')], NOON)).groups).toHaveLength(1);
   });
 
-  it('are those as well whose containers started again soon after: the kubelet takes a while to write the new file', async () => {
+  it('includes containers restarted within two minutes of the cutoff, as the kubelet updates files late', async () => {
     const again = (startedAt: string) =>
       aPod('web', { status: { containerStatuses: [{ name: 'main', state: { running: { startedAt } } }] } });
 
@@ -46,7 +46,7 @@ describe('pods that started before a moment', () => {
     expect((await staleOf([again('2026-11-05T12:02:00Z')], NOON)).groups).toEqual([]);
   });
 
-  it('are grouped by what brings them back', async () => {
+  it('groups pods by their owning workload', async () => {
     const { groups } = await staleOf([
       aPod('web-1-b', { owner: { apiVersion: APPS, kind: 'ReplicaSet', name: 'web-1' } }),
       aPod('web-1-a', { owner: { apiVersion: APPS, kind: 'ReplicaSet', name: 'web-1' } }),
@@ -70,7 +70,7 @@ describe('pods that started before a moment', () => {
     ]);
   });
 
-  it('are judged by their oldest running container, as each reads its files at its own start', async () => {
+  it('dates a pod by its oldest running container, because each container reads the CA at startup', async () => {
     const restarted = (name: string, ...starts: string[]) =>
       aPod(name, {
         status: { containerStatuses: starts.map((startedAt) => ({ name, state: { running: { startedAt } } })) },
@@ -88,7 +88,7 @@ describe('pods that started before a moment', () => {
     expect(groups.map(({ name, oldestStartAt }) => [name, oldestStartAt])).toEqual([['one-old', NOON - 3_600_000]]);
   });
 
-  it('do not count when they have no use for the root CA or are at their end', async () => {
+  it('omits pods that do not mount the CA, and static, finished or terminating pods', async () => {
     const { groups } = await staleOf([
       aPod('no-token', { spec: { volumes: [] } }),
       aPod('static', { metadata: { annotations: { 'kubernetes.io/config.mirror': 'x' } } }),
@@ -99,7 +99,7 @@ describe('pods that started before a moment', () => {
     expect(groups).toEqual([]);
   });
 
-  it('count when they mount the ConfigMap directly', async () => {
+  it('includes pods that mount the kube-root-ca.crt ConfigMap directly', async () => {
     const { groups } = await staleOf([
       aPod('direct', { spec: { volumes: [{ name: 'ca', configMap: { name: 'kube-root-ca.crt' } }] } }),
     ]);
@@ -107,7 +107,7 @@ describe('pods that started before a moment', () => {
     expect(groups).toHaveLength(1);
   });
 
-  it('cost no list of ReplicaSets where none is needed', async () => {
+  it('does not list ReplicaSets if no pod is owned by one', async () => {
     const { seen } = await staleOf([aPod('bare')]);
 
     expect(seen.map(({ path }) => path)).toEqual(['/api/v1/pods']);

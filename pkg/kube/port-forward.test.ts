@@ -31,7 +31,7 @@ function through(front: KubeServer) {
   return { tunnel: (signal: AbortSignal) => front.client().forwardPort?.(POD, signal) ?? expect.unreachable() };
 }
 
-it('carries large replies over one kept tunnel, and closes it with the client', async () => {
+it('a port-forward carries large replies over one reused tunnel, which closes with the client', async () => {
   const json = 'x'.repeat(3_000_000);
   await using target = await startKubeServer({ answer: () => ({ json }) });
   await using front = await forwarderTo(target);
@@ -44,7 +44,7 @@ it('carries large replies over one kept tunnel, and closes it with the client', 
   await expect.poll(() => front.open(), { timeout: 30_000 }).toBe(0);
 });
 
-it('sends nothing if the tunnel leads to another server', async () => {
+it('sends no request if the port-forward leads to a server with another name', async () => {
   await using target = await startKubeServer({ answer: () => ({ json: {} }) });
   await using front = await forwarderTo(target);
   const client = target.client({ ...through(front), serverName: 'cp3' });
@@ -53,7 +53,7 @@ it('sends nothing if the tunnel leads to another server', async () => {
   expect(target.seen).toEqual([]);
 });
 
-it("reports the kubelet's error", async () => {
+it("reports the kubelet's error if the port-forward fails", async () => {
   await using front = await forwarder((socket) => socket.send(Buffer.from('\x01connection refused')));
 
   await expect(front.client(through(front)).request(REQUEST)).rejects.toThrow('connection refused');

@@ -16,7 +16,7 @@ import {
   readTalosAccess,
 } from './index.ts';
 
-/** Answers each path with what it ends in; everything else is an empty list. */
+/** Answers with the entry whose key is a suffix of the path, or else with an empty list. */
 function byPath(answers: Readonly<Record<string, object>>) {
   return ({ path }: { path: string }): Answer => {
     const found = Object.entries(answers).find(([end]) => path.endsWith(end));
@@ -32,7 +32,7 @@ function text(status: number, body: string): Answer {
 }
 
 describe('the health of an API server', () => {
-  it('is ready when it says so', async () => {
+  it('is ready if /readyz passes', async () => {
     await using server = await startKubeServer({
       answer: ({ path }) => text(200, `[+]ping ok\n[+]etcd ok\n${path.slice(1)} check passed\n`),
     });
@@ -40,7 +40,7 @@ describe('the health of an API server', () => {
     expect(await readApiServerHealth(server.client())).toEqual({ ready: true, failing: [] });
   });
 
-  it('names what fails', async () => {
+  it('lists the /readyz checks that fail', async () => {
     await using server = await startKubeServer({
       answer: () =>
         text(
@@ -56,21 +56,21 @@ describe('the health of an API server', () => {
     });
   });
 
-  it('is not taken from something that only answers 200', async () => {
+  it('is not ready if a 200 response is not /readyz output', async () => {
     await using server = await startKubeServer({ answer: () => text(200, '<html>welcome</html>') });
 
     expect(await readApiServerHealth(server.client())).toEqual({ ready: false, failing: [] });
   });
 
-  it('is an error where it may not be asked', async () => {
+  it('cannot be read if /readyz is forbidden', async () => {
     await using server = await startKubeServer({ answer: () => aStatus(403, 'Forbidden', 'forbidden') });
 
     await expect(readApiServerHealth(server.client())).rejects.toMatchObject({ kind: 'forbidden' });
   });
 });
 
-describe('the root CAs of namespaces', () => {
-  it('show what is missing, broken or doubled, and which namespaces are leaving', async () => {
+describe('listing the root CA ConfigMaps', () => {
+  it('reports missing, invalid and two-CA bundles, and terminating namespaces', async () => {
     const old = await aCa('kubernetes');
     const fresh = await aCa('kubernetes');
     const map = (namespace: string, data: object) => ({ metadata: aMeta('kube-root-ca.crt', { namespace }), data });
@@ -109,7 +109,7 @@ describe('the root CAs of namespaces', () => {
     expect(all[1]?.problem).toBeDefined();
   });
 
-  it('are read after the namespaces, so that a new namespace is never one without', async () => {
+  it('reads namespaces first, so that one created in between is not reported as lacking its ConfigMap', async () => {
     await using server = await startKubeServer({ answer: byPath({}) });
 
     await listRootCas(server.client());
@@ -119,8 +119,8 @@ describe('the root CAs of namespaces', () => {
   });
 });
 
-describe('what extension API servers trust', () => {
-  it('may be missing altogether, or a part of it', async () => {
+describe('the extension-apiserver-authentication ConfigMap', () => {
+  it('is read as undefined if it is missing, and with a problem if it lacks a key', async () => {
     const ca = await aCa('kubernetes-aggregator');
     let json: Answer = aStatus(404, 'NotFound', 'not found', { name: 'extension-apiserver-authentication' });
     await using server = await startKubeServer({ answer: () => json });
@@ -149,7 +149,7 @@ describe('what extension API servers trust', () => {
     });
   });
 
-  it('may have been deleted when the reply was lost', async () => {
+  it('has an unknown deletion outcome if the reply is lost', async () => {
     await using server = await startKubeServer({ answer: () => (response) => response.destroy() });
 
     await expect(deleteAggregatorAuth(server.client(), 'u1')).rejects.toMatchObject({ outcome: 'unknown' });
@@ -157,7 +157,7 @@ describe('what extension API servers trust', () => {
 });
 
 describe('signing requests', () => {
-  it('are pending, approved, issued, denied or failed', async () => {
+  it('are classified as pending, approved, issued, denied or failed', async () => {
     const request = (name: string, status?: object) => ({
       metadata: aMeta(name),
       spec: { signerName: 's', username: 'system:node:a' },
@@ -195,7 +195,7 @@ describe('signing requests', () => {
 });
 
 describe('aggregated APIs', () => {
-  it('are told from those that the API server serves itself', async () => {
+  it('are distinguished from APIs that the API server serves itself', async () => {
     const available = {
       type: 'Available',
       status: 'True',
@@ -254,7 +254,7 @@ describe('programs with access to the Talos API', () => {
     expect(server.seen.some(({ path }) => path.includes('secrets'))).toBe(false);
   });
 
-  it('are read with the certificate in their Secret, and without the key beside it', async () => {
+  it('are read with the certificate from their Secret, but without the private key', async () => {
     const { certificate, key } = await issueLeaf(
       await aCa('talos', { now: Date.now() }),
       talosAdminProfile({ now: Date.now() }),
@@ -288,7 +288,7 @@ describe('programs with access to the Talos API', () => {
     expect(JSON.stringify(read)).not.toContain(base64(key.expose()).slice(0, 40));
   });
 
-  it('are not taken for none when they cannot be listed', async () => {
+  it('cause an error, not an empty list, if listing them is forbidden', async () => {
     await using server = await startKubeServer({ answer: () => aStatus(403, 'Forbidden', 'forbidden') });
 
     await expect(listTalosAccess(server.client())).rejects.toMatchObject({ kind: 'forbidden' });
@@ -296,7 +296,7 @@ describe('programs with access to the Talos API', () => {
 });
 
 describe('an event', () => {
-  it('on an object without namespace is kept in the default namespace', async () => {
+  it('about a cluster-scoped object is created in the default namespace', async () => {
     await using server = await startKubeServer({ answer: () => ({ json: {} }) });
 
     await createEvent(server.client(), {
@@ -332,13 +332,13 @@ describe('an eviction', () => {
       ),
       { kind: 'held', budget: undefined },
     ],
-  ])('answered with %j is %j', async (answer, result) => {
+  ])('answered with %j returns %j', async (answer, result) => {
     await using server = await startKubeServer({ answer: () => answer });
 
     expect(await evictPod(server.client(), POD)).toMatchObject(result);
   });
 
-  it('that may have been done is an error', async () => {
+  it('throws with outcome unknown if the connection breaks', async () => {
     await using server = await startKubeServer({ answer: () => (response) => response.destroy() });
 
     await expect(evictPod(server.client(), POD)).rejects.toMatchObject({ kind: 'unreachable', outcome: 'unknown' });

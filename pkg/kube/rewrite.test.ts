@@ -12,7 +12,7 @@ function refusal(code: number, fields: object = {}): Answer {
   return [code, { kind: 'Status', code, message: 'refused', ...fields }];
 }
 
-/** An API server with `count` Secrets, and a clock that jumps over every sleep. */
+/** An API server with `count` Secrets, and a clock whose sleeps advance the time and return at once. */
 function aServer(count: number, intercept: (request: KubeRequest) => Answer | undefined = () => undefined) {
   const stored: string[] = [];
   let time = 0;
@@ -46,7 +46,7 @@ function aServer(count: number, intercept: (request: KubeRequest) => Answer | un
 }
 
 describe('rewriteSlice', () => {
-  it('keeps to its rate and budget, and resumes within a page', async () => {
+  it('respects its rate limit and time budget, and resumes within a page', async () => {
     const { client, stored, options } = aServer(1_100);
     const slow = { ...options, maxPerSecond: 100, budgetMs: 1_000 };
 
@@ -80,7 +80,7 @@ describe('rewriteSlice', () => {
   it.each([
     [404, 0, 0],
     [403, 30, 20],
-  ])('counts status %i as %i failures and names %i', async (status, failed, named) => {
+  ])('with 30 updates that get status %i, counts %i failures and lists %i', async (status, failed, named) => {
     const { client, options } = aServer(30, ({ method }) => (method === 'PUT' ? refusal(status) : undefined));
 
     const progress = await rewriteSlice(client, options);
@@ -109,7 +109,7 @@ describe('rewriteSlice', () => {
     expect(count).toBe(40 * requests);
   });
 
-  it('ends at the first object that comes back changed, and names fields but no values', async () => {
+  it('stops at the first object that an update changes, and names the fields but not their values', async () => {
     const changed = { metadata: { namespace: 'a', name: 's0', uid: 'u0', resourceVersion: '2' }, data: 'hidden' };
     const { client, options } = aServer(40, ({ method }) => (method === 'PUT' ? [200, changed] : undefined));
 
@@ -194,7 +194,7 @@ describe('migrateSlice', () => {
     expect([methods.at(-1), clock.now()]).toEqual(['DELETE', 120_000]);
   });
 
-  it('says so if the cluster has neither API', async () => {
+  it('fails if the cluster serves neither storage migration API', async () => {
     const { client, options } = aServer(1);
 
     await expect(migrateSlice(client, { ...options, id: 'a' })).rejects.toThrow(
@@ -210,6 +210,6 @@ it.each([
   ['*.example.com', false, true],
   ['secrets.example.com', false, true],
   ['*.com', false, false],
-])('%s covers core Secrets: %s, and a custom resource of that name: %s', (pattern, ...expected) => {
+])('the pattern %s covers core Secrets: %s, and secrets.example.com: %s', (pattern, ...expected) => {
   expect(['', 'example.com'].map((group) => coversResource(pattern, { group, plural: 'secrets' }))).toEqual(expected);
 });

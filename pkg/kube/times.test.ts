@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { parseTime, toMicroTime, toTime } from './index.ts';
 
-describe('times of Kubernetes', () => {
+describe('Kubernetes timestamps', () => {
   it('are written with whole seconds or with six decimals', () => {
     const ms = Date.UTC(2026, 10, 5, 12, 0, 0, 250);
 
@@ -15,11 +15,11 @@ describe('times of Kubernetes', () => {
     ['2026-11-05T12:00:00.999999Z', Date.UTC(2026, 10, 5, 12, 0, 0, 999)],
     ['2026-11-05T12:00:00.1Z', Date.UTC(2026, 10, 5, 12, 0, 0, 100)],
     ['2026-11-05T14:30:00+02:30', Date.UTC(2026, 10, 5, 12)],
-  ])('reads %s', (text, ms) => {
+  ])('can be parsed from %s', (text, ms) => {
     expect(parseTime(text)).toBe(ms);
   });
 
-  it('reads a text again as it did before, whatever was read in between', () => {
+  it('parse to the same values when parsed repeatedly', () => {
     const texts = ['2026-11-05T12:00:00Z', '2026-11-05T12:00:01.5Z'];
     const read = () => texts.map(parseTime);
     const before = read();
@@ -28,11 +28,11 @@ describe('times of Kubernetes', () => {
     expect(before).toEqual([Date.UTC(2026, 10, 5, 12), Date.UTC(2026, 10, 5, 12, 0, 1, 500)]);
   });
 
-  it.each([undefined, null, ''])('reads %s as never', (text) => {
+  it.each([undefined, null, ''])('are undefined if the text is %s', (text) => {
     expect(parseTime(text)).toBeUndefined();
   });
 
-  it.each(['yesterday', '2026-11-05', '2026-11-05 12:00:00Z', '2026-13-05T12:00:00Z'])('refuses "%s"', (text) => {
+  it.each(['yesterday', '2026-11-05', '2026-11-05 12:00:00Z', '2026-13-05T12:00:00Z'])('reject "%s"', (text) => {
     expect(() => parseTime(text)).toThrow(`"${text}" is not an RFC 3339 time`);
   });
 });

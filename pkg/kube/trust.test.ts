@@ -20,7 +20,7 @@ async function aServerLeaf(ca: CertificateAndKey, ips: readonly string[] = ['127
   return await issueLeaf(ca, { subject: { cn: 'kube-apiserver' }, usages: ['server'], ips, now });
 }
 
-/** A leaf that names its issuer but not the issuer's key, as some imported PKIs make them. */
+/** A leaf certificate without an authority key identifier, as some imported PKIs issue them. */
 async function aLeafWithoutKeyId(ca: CertificateAndKey): Promise<CertificateAndKey> {
   const { key } = await aServerLeaf(ca);
   const certificate = await signCertificate(
@@ -49,12 +49,12 @@ async function failureOf(call: Promise<unknown>): Promise<KubeError> {
   );
 }
 
-describe('trust in two CAs of one subject', async () => {
+describe('trusting two CAs with the same subject', async () => {
   const old = await aCa('kubernetes', { now });
   const fresh = await aCa('kubernetes', { now });
   const olderFresh = await aCa('kubernetes', { now: now - 3_600_000 });
 
-  it('the two CAs have the same subject', () => {
+  it('uses test CAs that have the same subject', () => {
     expect(fresh.certificate.subject).toBe(old.certificate.subject);
   });
 
@@ -67,8 +67,8 @@ describe('trust in two CAs of one subject', async () => {
     ['the old CA, new first, without key identifier', old, [fresh, old], aLeafWithoutKeyId],
     ['the new CA, old first, without key identifier', fresh, [old, fresh], aLeafWithoutKeyId],
     ['the new CA, new first, without key identifier', fresh, [fresh, old], aLeafWithoutKeyId],
-    ['a CA that ends earlier, without key identifier', olderFresh, [old, olderFresh], aLeafWithoutKeyId],
-  ])('accepts a server of %s', async (_name, issuer, trust, make) => {
+    ['a CA that expires earlier, without key identifier', olderFresh, [old, olderFresh], aLeafWithoutKeyId],
+  ])('accepts a server certificate issued by %s', async (_name, issuer, trust, make) => {
     await using server = await startKubeServer({ answer: () => ({ json: {} }), certificate: await make(issuer) });
 
     await server.client({ trust: trust.map((ca) => ca.certificate) }).request(WRITE);
@@ -81,7 +81,7 @@ describe('trust in two CAs of one subject', async () => {
     ['the new CA alone', old, [fresh], aServerLeaf],
     ['the old CA alone, and a leaf without key identifier', fresh, [old], aLeafWithoutKeyId],
     ['two others, and a leaf without key identifier', olderFresh, [old, fresh], aLeafWithoutKeyId],
-  ])('refuses before it sends anything when it trusts %s', async (_name, issuer, trust, make) => {
+  ])('rejects the server before sending a request if the client trusts %s', async (_name, issuer, trust, make) => {
     const certificate = await make(issuer);
     await using server = await startKubeServer({ answer: () => ({ json: {} }), certificate });
 
@@ -98,8 +98,8 @@ describe('trust in two CAs of one subject', async () => {
   });
 });
 
-describe('trust in a server', () => {
-  it('wants the certificate to be for the address that was asked', async () => {
+describe('verifying the API server certificate', () => {
+  it('rejects a certificate that is not valid for the requested address', async () => {
     const ca = await aCa('kubernetes', { now });
     const certificate = await aServerLeaf(ca, ['10.5.0.2']);
     await using server = await startKubeServer({ answer: () => ({ json: {} }), ca, certificate });
@@ -112,7 +112,7 @@ describe('trust in a server', () => {
     );
   });
 
-  it('takes the name that a kubeconfig gives for it instead', async () => {
+  it('checks the certificate against serverName if that is set', async () => {
     const ca = await aCa('kubernetes', { now });
     const certificate = await issueLeaf(ca, { subject: { cn: 'x' }, usages: ['server'], dns: ['api.example'], now });
     await using server = await startKubeServer({ answer: () => ({ json: {} }), ca, certificate });
@@ -123,7 +123,7 @@ describe('trust in a server', () => {
     expect(error.found).toContain('is not for other.example');
   });
 
-  it('ends with the certificate', async () => {
+  it('rejects an expired certificate', async () => {
     const ca = await aCa('kubernetes', { now: now - 7_200_000 });
     const certificate = await issueLeaf(ca, {
       subject: { cn: 'kube-apiserver' },
@@ -140,7 +140,7 @@ describe('trust in a server', () => {
     expect(error.found).toContain('CERT_HAS_EXPIRED');
   });
 
-  it('is proved anew by a fresh call, while a kept connection never notices that the server changed', async () => {
+  it('detects a replaced certificate on a fresh connection, but not on a reused one', async () => {
     const ca = await aCa('kubernetes', { now });
     await using server = await startKubeServer({ answer: () => ({ json: {} }), ca });
     const client = server.client();
@@ -154,7 +154,7 @@ describe('trust in a server', () => {
     expect(server.seen.map((request) => request.connection)).toEqual([1, 1]);
   });
 
-  it('is proved at every fresh call and never by a resumed session', async () => {
+  it('does a full handshake for every fresh call, without TLS session resumption', async () => {
     await using server = await startKubeServer({ answer: () => ({ json: {} }) });
     const client = server.client();
 

@@ -14,7 +14,7 @@ async function upgradersAmong(lists) {
 
 const upgrade = (phase, annotations = {}) => ({ metadata: { name: 'cluster', annotations }, status: { phase } });
 
-it('finds no upgrade controller where none has a resource', async () => {
+it('finds no upgrade controller if there are no upgrade resources', async () => {
   expect(await upgradersAmong({ talosupgrades: [] })).toEqual([]);
 });
 
@@ -57,11 +57,11 @@ it.each([
     { talosupgrades: [upgrade('Pending', SUSPENDED)], nodes: LABELLED, jobs: [job('w1', 'Complete')] },
     { active: [], jobs: [], isSuspended: true },
   ],
-])('reads tuppr %s', async (_name, lists, expected) => {
+])('reads the state of a tuppr upgrade %s', async (_name, lists, expected) => {
   expect(await upgradersAmong(lists)).toEqual([{ name: 'tuppr', ...expected }]);
 });
 
-it('judges system-upgrade-controller by its Jobs, because a Plan keeps a node that has failed', async () => {
+it('judges system-upgrade-controller by its Jobs, because a Plan still lists a node whose Job failed', async () => {
   const plans = [{ metadata: { namespace: 'upgrades', name: 'talos' }, status: { applying: ['cp1'] } }];
 
   expect(await upgradersAmong({ plans, jobs: [job('cp1', 'Failed')] })).toMatchObject([{ active: [] }]);

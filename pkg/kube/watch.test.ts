@@ -16,12 +16,12 @@ async function collect(events: AsyncIterable<WatchEvent<{ metadata: { name: stri
 }
 
 describe('a watch', () => {
-  it('gives every event, cut wherever the network cut it, and ends when the server ends it', async () => {
+  it('yields every event however the stream is chunked, and ends when the server closes it', async () => {
     const text = event('ADDED', 'süd') + event('BOOKMARK', '') + event('DELETED', 'nord');
     const bytes = Buffer.from(text);
     await using server = await startKubeServer({
       answer: () => (response) => {
-        // Byte by byte, so that lines and even characters come in pieces.
+        // Send one byte at a time, so that lines and multi-byte characters are split.
         for (const byte of bytes) response.write(Buffer.from([byte]));
         response.end();
       },
@@ -45,14 +45,14 @@ describe('a watch', () => {
           `${JSON.stringify({ type: 'ERROR', object: aStatus(410, 'Expired', 'too old resource version').json })}\n`,
         ),
     ],
-    ['at once', () => aStatus(410, 'Expired', 'too old resource version')],
-  ])('says that its resource version is too old when the server says so %s', async (_where, answer) => {
+    ['as the HTTP status', () => aStatus(410, 'Expired', 'too old resource version')],
+  ])('fails as expired if the server sends 410 %s', async (_where, answer) => {
     await using server = await startKubeServer({ answer });
 
     await expect(collect(server.client().watch(REQUEST))).rejects.toMatchObject({ kind: 'expired', status: 410 });
   });
 
-  it('breaks with an error when the connection breaks, and gives what came before', async () => {
+  it('yields the events received so far and then fails if the connection breaks', async () => {
     await using server = await startKubeServer({
       answer: () => (response) => {
         response.write(event('ADDED', 'a'), () => setImmediate(() => response.destroy()));
@@ -64,7 +64,7 @@ describe('a watch', () => {
     expect(seen).toEqual(['ADDED a']);
   });
 
-  it('ends with a timeout when no data from the server for too long, as over a half-open connection', async () => {
+  it('times out if the server sends nothing for too long, as on a half-open connection', async () => {
     const clock = createManualClock();
     await using server = await startKubeServer({ answer: () => (response) => response.write(event('ADDED', 'a')) });
     const seen: string[] = [];
@@ -81,7 +81,7 @@ describe('a watch', () => {
     await expect.poll(() => server.open()).toBe(0);
   });
 
-  it('goes on as long as bookmarks come', async () => {
+  it('does not time out while bookmarks arrive', async () => {
     const clock = createManualClock();
     const responses: ServerResponse[] = [];
     await using server = await startKubeServer({
@@ -103,7 +103,7 @@ describe('a watch', () => {
     expect(await watching).toEqual(['ADDED a', 'BOOKMARK ', 'ADDED b']);
   });
 
-  it('ends quietly when the caller gives up, and closes its connection', async () => {
+  it('ends without an error and closes its connection when the caller aborts', async () => {
     await using server = await startKubeServer({ answer: () => (response) => response.write(event('ADDED', 'a')) });
     const stop = new AbortController();
     const seen: string[] = [];
@@ -124,7 +124,7 @@ describe('a watch', () => {
     await expect.poll(() => server.open()).toBe(0);
   });
 
-  it('does not take a turn away from calls', async () => {
+  it('does not count towards the connection limit for calls', async () => {
     await using server = await startKubeServer({
       answer: ({ query }) => (query.has('watch') ? (response) => response.write(event('ADDED', 'a')) : { json: {} }),
     });

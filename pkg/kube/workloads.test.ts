@@ -17,7 +17,7 @@ it('does not restart a StatefulSet whose rollouts stop at a partition', () => {
 });
 
 describe('a rollout', () => {
-  it('is done when every pod is new and available', () => {
+  it('is done when every pod is updated and available', () => {
     expect(rolloutState('Deployment', aWorkload('web'))).toEqual({ done: true });
   });
 
@@ -26,11 +26,11 @@ describe('a rollout', () => {
     [{ updatedReplicas: 1 }, '1 of 3 pods are new'],
     [{ replicas: 4 }, '1 old pods are still there'],
     [{ availableReplicas: 2 }, '2 of 3 new pods are available'],
-  ])('is not done with %j', (status, message) => {
+  ])('is not done with the status %j', (status, message) => {
     expect(rolloutState('Deployment', aWorkload('web', { status }))).toEqual({ done: false, message });
   });
 
-  it('of a DaemonSet counts the nodes that it should be on', () => {
+  it('of a DaemonSet is measured against desiredNumberScheduled', () => {
     const status = { desiredNumberScheduled: 4, updatedNumberScheduled: 4, numberAvailable: 3 };
 
     expect(rolloutState('DaemonSet', aWorkload('agent', { spec: { replicas: undefined }, status }))).toEqual({
@@ -39,7 +39,7 @@ describe('a rollout', () => {
     });
   });
 
-  it('says when it was asked for, and nothing where another change began it', () => {
+  it('has a restart time only if the restartedAt annotation holds a valid one', () => {
     const annotations = { 'kubectl.kubernetes.io/restartedAt': '2026-11-05T12:00:00Z' };
 
     expect(restartAskedAt(aWorkload('web', { spec: { template: { metadata: { annotations } } } }))).toBe(
@@ -64,7 +64,7 @@ describe('a rollout', () => {
     [{ paused: true }, 'its rollouts are paused'],
     [{ updateStrategy: { type: 'OnDelete' } }, 'its update strategy is OnDelete'],
     [{ updateStrategy: { type: 'RollingUpdate' } }, undefined],
-  ])('would with %j: %s', (spec, message) => {
+  ])('with the spec %j has this obstacle to a restart: %s', (spec, message) => {
     expect(whyNotRestartable(aWorkload('web', { spec }))).toBe(message);
   });
 });
@@ -84,7 +84,7 @@ describe('a label selector', () => {
     [{ matchExpressions: [{ key: 'zone', operator: 'Exists' }] }, false],
     [{ matchExpressions: [{ key: 'zone', operator: 'DoesNotExist' }] }, true],
     [{ matchLabels: { app: 'web' }, matchExpressions: [{ key: 'zone', operator: 'Exists' }] }, false],
-  ] as const)('%j picks a pod of app=web, tier=front: %s', (selector, picked) => {
+  ] as const)('%j matches a pod labelled app=web, tier=front: %s', (selector, picked) => {
     expect(selects(selector, labels)).toBe(picked);
   });
 });
@@ -94,31 +94,28 @@ describe('restarting a workload', () => {
     ['Deployment', 'deployments'],
     ['StatefulSet', 'statefulsets'],
     ['DaemonSet', 'daemonsets'],
-  ] as const)(
-    'patches the template of a %s with the annotation of kubectl and the time that it is given',
-    async (kind, plural) => {
-      await using server = await startKubeServer({
-        answer: ({ body }) => ({ json: { ...aWorkload('web'), ...(body as object) } }),
-      });
+  ] as const)('sets the restartedAt annotation of kubectl on the pod template of a %s', async (kind, plural) => {
+    await using server = await startKubeServer({
+      answer: ({ body }) => ({ json: { ...aWorkload('web'), ...(body as object) } }),
+    });
 
-      await restartWorkload(server.client(), { kind, namespace: 'default', name: 'web' }, Date.UTC(2026, 10, 5, 12));
+    await restartWorkload(server.client(), { kind, namespace: 'default', name: 'web' }, Date.UTC(2026, 10, 5, 12));
 
-      expect(server.seen).toMatchObject([
-        {
-          method: 'PATCH',
-          path: `/apis/apps/v1/namespaces/default/${plural}/web`,
-          headers: { 'content-type': 'application/merge-patch+json' },
-          body: {
-            spec: {
-              template: { metadata: { annotations: { 'kubectl.kubernetes.io/restartedAt': '2026-11-05T12:00:00Z' } } },
-            },
+    expect(server.seen).toMatchObject([
+      {
+        method: 'PATCH',
+        path: `/apis/apps/v1/namespaces/default/${plural}/web`,
+        headers: { 'content-type': 'application/merge-patch+json' },
+        body: {
+          spec: {
+            template: { metadata: { annotations: { 'kubectl.kubernetes.io/restartedAt': '2026-11-05T12:00:00Z' } } },
           },
         },
-      ]);
-    },
-  );
+      },
+    ]);
+  });
 
-  it('that is gone is an error that says so', async () => {
+  it('fails with not-found if the workload does not exist', async () => {
     const gone = aStatus(404, 'NotFound', 'deployments.apps "web" not found', { name: 'web' });
     await using server = await startKubeServer({ answer: () => gone });
     const client = server.client();
@@ -129,7 +126,7 @@ describe('restarting a workload', () => {
   });
 });
 
-/** A budget over the pods of app=web. */
+/** A PodDisruptionBudget that selects the pods labelled app=web. */
 function aBudget(name: string, disruptionsAllowed: number, overrides: { metadata?: object; status?: undefined } = {}) {
   return {
     metadata: aMeta(name, { generation: 1, ...overrides.metadata }),
@@ -145,28 +142,28 @@ async function heldBy(workload: string, budgets: readonly object[]) {
   return { budget, asked: server.seen.map(({ path }) => path) };
 }
 
-describe('the budgets of a namespace', () => {
-  it('do not hold a workload where each allows a disruption', async () => {
+describe('PodDisruptionBudgets', () => {
+  it('do not block a workload if each allows a disruption', async () => {
     expect(await heldBy('web', [aBudget('web-pdb', 1)])).toEqual({
       budget: undefined,
       asked: ['/apis/policy/v1/namespaces/default/poddisruptionbudgets'],
     });
   });
 
-  it('hold it where one of them allows none, which is named with its numbers', async () => {
+  it('block a workload if one allows no disruption, and that one is reported with its pod counts', async () => {
     const { budget } = await heldBy('web', [aBudget('lenient', 1), aBudget('web-pdb', 0)]);
 
     expect(budget).toEqual({ name: 'web-pdb', message: 'it needs 2 healthy pods and has 2' });
   });
 
-  it('hold no workload whose pods they do not cover', async () => {
+  it('do not block a workload whose pods they do not select', async () => {
     expect((await heldBy('api', [aBudget('web-pdb', 0)])).budget).toBeUndefined();
   });
 
   it.each([
-    ['is older than itself', aBudget('web-pdb', 1, { metadata: { generation: 2 } })],
-    ['is not there yet', aBudget('web-pdb', 1, { status: undefined })],
-  ])('are not believed where the status of one %s', async (_what, budget) => {
+    ['is from an older generation', aBudget('web-pdb', 1, { metadata: { generation: 2 } })],
+    ['is missing', aBudget('web-pdb', 1, { status: undefined })],
+  ])('block a workload if the status of one %s', async (_what, budget) => {
     expect((await heldBy('web', [budget])).budget).toEqual({
       name: 'web-pdb',
       message: 'its status is not up to date',

@@ -43,7 +43,7 @@ describe('a proxy URL', () => {
     ['socks5://me:hunter2@', 'did not connect to 127.0.0.1:1'],
     ['ftp://me:hunter2@', 'invalid proxy URL'],
     ['http://me:hunter2%@', 'invalid proxy URL'],
-  ])('%s fails with "%s" and without the password', async (prefix, message) => {
+  ])('%s fails with "%s" and does not reveal the password', async (prefix, message) => {
     using proxy = await forwardProxy('me:other');
     const destination = { host: '127.0.0.1', port: 1, proxy: prefix + proxy.address };
 

@@ -43,7 +43,7 @@ async function errorOf(promise: Promise<unknown>): Promise<TalosError> {
 
 const aConfig = Secret.of('machine-config', 'version: v1alpha1\n');
 
-describe('a client bound to one machine', () => {
+describe('a Talos client for one node', () => {
   it('reads the version', async () => {
     const machine = aMachine(await aServer());
 
@@ -56,7 +56,7 @@ describe('a client bound to one machine', () => {
     });
   });
 
-  it('sends no routing metadata, so that no other machine is ever involved', async () => {
+  it('sends no routing metadata, so that apid does not proxy to another node', async () => {
     const server = await aServer();
 
     await aMachine(server).version();
@@ -68,7 +68,7 @@ describe('a client bound to one machine', () => {
   it.each([
     [2, 3, 'listed'],
     [3, 3, 'not-found'],
-  ])('lists containers again where one was removed meanwhile: %i times in vain', async (inVain, asked, expected) => {
+  ])('tries up to 3 times to list containers if one vanishes: %i failures', async (inVain, asked, expected) => {
     let calls = 0;
     const server = await aServer({
       machine: {
@@ -90,7 +90,7 @@ describe('a client bound to one machine', () => {
     expect([found, calls]).toEqual([expected, asked]);
   });
 
-  it('uses one connection for many calls at once', async () => {
+  it('uses one connection for many concurrent calls', async () => {
     const peers: string[] = [];
     const server = await aServer({
       machine: {
@@ -108,7 +108,7 @@ describe('a client bound to one machine', () => {
     expect(new Set(peers).size).toBe(1);
   });
 
-  it('always says the mode of an apply, and keeps keys out of what it returns', async () => {
+  it('sends the apply mode explicitly, and removes the config diff from the result', async () => {
     const modes: number[] = [];
     const server = await aServer({
       machine: {
@@ -132,7 +132,7 @@ describe('a client bound to one machine', () => {
     });
   });
 
-  it('changes the machine over a connection of its own', async () => {
+  it('opens a separate connection for each mutating call', async () => {
     const peers: string[] = [];
     const server = await aServer({
       machine: {
@@ -159,14 +159,14 @@ describe('a client bound to one machine', () => {
     expect(peers[0]).toBe(peers[3]);
   });
 
-  it('opens a connection for each proof on request', async () => {
+  it('verifies the server again on a new connection if `fresh` is set', async () => {
     const ca = await aTalosCa();
     const server = await aServer({ cas: [ca] });
     const machine = aMachine(server);
     await machine.version();
     await server.swap([await aTalosCa()]);
 
-    // The open connection is never verified again: as a proof it is worthless.
+    // An open connection is never verified again, so it says nothing about the current CA.
     expect((await machine.version()).tag).toBe('v1.14.1');
     expect(await errorOf(machine.version({ fresh: true }))).toMatchObject({
       kind: 'untrusted-server',
@@ -175,7 +175,7 @@ describe('a client bound to one machine', () => {
   });
 });
 
-describe('errors', () => {
+describe('a failed Talos call', () => {
   it.each([
     [status.INVALID_ARGUMENT, 'broken', 'invalid', 'not-done'],
     [status.PERMISSION_DENIED, 'not authorized', 'permission', 'not-done'],
@@ -190,7 +190,7 @@ describe('errors', () => {
     [status.INTERNAL, 'oops', 'refused', 'unknown'],
     [status.UNAVAILABLE, 'shutting down', 'refused', 'unknown'],
     [status.DEADLINE_EXCEEDED, 'context deadline exceeded', 'timeout', 'unknown'],
-  ])('status %i "%s" is %s and %s', async (code, details, kind, outcome) => {
+  ])('with status %i "%s" has kind %s and outcome %s', async (code, details, kind, outcome) => {
     const server = await aServer({ machine: { reboot: (_call, reply) => reply({ code, details }) } });
 
     const error = await errorOf(aMachine(server).reboot('DEFAULT'));
@@ -200,7 +200,7 @@ describe('errors', () => {
     expect(error).toMatchObject({ machine: 'cp1', call: 'Reboot DEFAULT' });
   });
 
-  it('never repeat a call', async () => {
+  it('is not retried', async () => {
     let calls = 0;
     const server = await aServer({
       machine: {
@@ -216,7 +216,7 @@ describe('errors', () => {
     expect(calls).toBe(1);
   });
 
-  it('do not quote the key that a machine found in a configuration', async () => {
+  it('redacts a key that the node quotes from the config', async () => {
     const key = Buffer.from('a private key of thirty-two bytes and more').toString('base64');
     const details = `unknown keys found during decoding:\nmachine:\n  acceptedCAs:\n    - key: ${key}\n`;
     const server = await aServer({
@@ -229,7 +229,7 @@ describe('errors', () => {
     expect(`${error.stack} ${String(error.cause)}`).not.toContain(key);
   });
 
-  it('do not quote the diff of a change that needs a reboot', async () => {
+  it('omits the diff of a config change that needs a reboot', async () => {
     const details = `this config change can't be applied in immediate mode\ndiff:\n+  MachineToken: "abcdef.0123456789abcdef"`;
     const server = await aServer({
       machine: { applyConfiguration: (_call, reply) => reply({ code: status.INVALID_ARGUMENT, details }) },
@@ -241,7 +241,7 @@ describe('errors', () => {
     expect(`${error.stack} ${String(error.cause)}`).not.toContain('abcdef');
   });
 
-  it('take the error that a machine put into its answer', async () => {
+  it('reports an error that the node sent in the reply metadata', async () => {
     const metadata = {
       hostname: '10.0.0.1',
       error: 'rpc error',
@@ -257,17 +257,17 @@ describe('errors', () => {
     });
   });
 
-  it('call an answer of no machine malformed', async () => {
+  it('is reported as malformed if the reply has no messages', async () => {
     const server = await aServer({ machine: { reboot: (_call, reply) => reply(null, { messages: [] }) } });
 
     expect(await errorOf(aMachine(server).reboot('DEFAULT'))).toMatchObject({ kind: 'malformed', outcome: 'unknown' });
   });
 });
 
-describe('the end of a call', () => {
+describe('deadlines and cancellation of a Talos call', () => {
   const silent: TalosServerOptions = { machine: { reboot: () => {} } };
 
-  it('is unknown when the deadline passes after the request left', async () => {
+  it('the outcome is unknown if the deadline passes after the request was sent', async () => {
     const machine = aMachine(await aServer(silent));
 
     const error = await errorOf(machine.reboot('DEFAULT', { deadlineMs: 200 }));
@@ -276,7 +276,7 @@ describe('the end of a call', () => {
     expect(error.message).toBe('timeout: Reboot DEFAULT on cp1: no answer within 200 ms');
   });
 
-  it('tells the machine how long it has', async () => {
+  it('the deadline is sent to the node', async () => {
     const deadlines: number[] = [];
     const server = await aServer({
       machine: {
@@ -293,7 +293,7 @@ describe('the end of a call', () => {
     expect(deadlines[0]).toBeLessThanOrEqual(5_000);
   });
 
-  it('comes for a kubeconfig as soon as for whatever else is read, though it is a stream', async () => {
+  it('the kubeconfig call has the read deadline, although it is a stream', async () => {
     const deadlines: number[] = [];
     const server = await aServer({
       machine: {
@@ -314,7 +314,7 @@ describe('the end of a call', () => {
     expect(deadlines[0]).toBeLessThanOrEqual(400);
   });
 
-  it('reaches the machine when the caller cancels', async () => {
+  it('a cancellation by the caller reaches the node', async () => {
     const arrived = Promise.withResolvers<void>();
     const cancelled = Promise.withResolvers<void>();
     const server = await aServer({
@@ -335,7 +335,7 @@ describe('the end of a call', () => {
     await cancelled.promise;
   });
 
-  it('is not-done when the caller cancelled before anything was sent', async () => {
+  it('the outcome is not-done if the caller cancels before the request is sent', async () => {
     const server = await aServer();
 
     const error = await errorOf(aMachine(server).reboot('DEFAULT', { signal: AbortSignal.abort() }));
@@ -344,7 +344,7 @@ describe('the end of a call', () => {
     expect(server.received).toEqual([]);
   });
 
-  it('is unknown when the connection breaks after the request left', async () => {
+  it('the outcome is unknown if the connection breaks after the request was sent', async () => {
     const server: TalosServer = await aServer({ machine: { reboot: () => server.close() } });
 
     expect(await errorOf(aMachine(server).reboot('DEFAULT'))).toMatchObject({
@@ -353,7 +353,7 @@ describe('the end of a call', () => {
     });
   });
 
-  it('comes at once for calls in flight when the client is closed', async () => {
+  it('closing the client cancels calls in flight at once', async () => {
     const arrived = Promise.withResolvers<void>();
     const server = await aServer({ machine: { reboot: () => arrived.resolve() } });
     const machine = aMachine(server);
@@ -367,8 +367,8 @@ describe('the end of a call', () => {
   });
 });
 
-describe('a machine that comes back', () => {
-  it('is reached by the next call, without a pause and without being told', async () => {
+describe('reconnecting to a node', () => {
+  it('succeeds on the first call after the node is back, without backoff', async () => {
     const ca = await aTalosCa();
     const first = await aServer({ cas: [ca] });
     const machine = aMachine(first);
@@ -382,7 +382,7 @@ describe('a machine that comes back', () => {
     expect((await machine.version()).tag).toBe('v1.14.1');
   });
 
-  it('is reached with other credentials after they were swapped; calls in flight finish', async () => {
+  it('uses the new credentials after a swap, and lets calls in flight finish', async () => {
     const [old, incoming] = [await aTalosCa(), await aTalosCa()];
     const release = Promise.withResolvers<void>();
     const arrived = Promise.withResolvers<void>();

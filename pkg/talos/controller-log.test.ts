@@ -25,7 +25,7 @@ it.each([
   ['an old error', line('ERROR', CONTROLLER, '11:59:00'), undefined],
   ["another controller's error", line('ERROR', 'time.SyncController'), undefined],
   ['a lower level', line('\u001b[34mINFO\u001b[0m'), undefined],
-])('reads %s', async (_name, text, expected) => {
+])('looks for a recent controller error in a log with %s', async (_name, text, expected) => {
   expect(await errorIn('the rest of a line that was cut off', text)).toBe(expected);
 });
 
@@ -33,6 +33,6 @@ it.each([
   ['is empty', []],
   ['has another format', ['{"level":"error","msg":"hello failed"}']],
   ['has another format for this controller', [line('INFO', 'time.SyncController'), line('ERR')]],
-])('fails if the log %s', async (_name, lines) => {
+])('fails if the controller log %s', async (_name, lines) => {
   await expect(errorIn(...lines)).rejects.toMatchObject({ kind: 'malformed' });
 });

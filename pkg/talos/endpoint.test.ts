@@ -12,7 +12,7 @@ describe('the address of an endpoint', () => {
     ['[fd00::1]:50443', '[fd00::1]:50443'],
     ['https://talos.example.org', 'talos.example.org:443'],
     ['10.0.0.1:6443', '10.0.0.1:6443'],
-  ])('%s is %s', (endpoint, address) => {
+  ])('%s is normalized to %s', (endpoint, address) => {
     expect(addressOfEndpoint(endpoint)).toBe(address);
   });
 });

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { publicKeyFingerprint, readAddress, sha256 } from './fields.ts';
 
 describe('publicKeyFingerprint', () => {
-  it('is that of the public half, of each key its own, however often it is asked for', () => {
+  it('returns the hash of the public key for each private key, also on repeated calls', () => {
     const keys = Array.from({ length: 2 }, () => generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey);
     const pem = keys.map((key) => Buffer.from(key.export({ type: 'sec1', format: 'pem' })));
     const expected = keys.map((key) => sha256(createPublicKey(key).export({ type: 'spki', format: 'der' })));
@@ -12,7 +12,7 @@ describe('publicKeyFingerprint', () => {
       expect(pem.map((text) => publicKeyFingerprint(text, 'a field'))).toEqual(expected);
   });
 
-  it('refuses what is no key each time anew, by the name of its field', () => {
+  it('rejects an invalid key on every call, and names the field', () => {
     for (const where of ['spec.key', 'spec.other'])
       expect(() => publicKeyFingerprint(Buffer.from('-----BEGIN PRIVATE KEY-----'), where)).toThrow(where);
   });

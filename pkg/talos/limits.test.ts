@@ -18,7 +18,7 @@ async function aMachine(options: TalosServerOptions = {}): Promise<{ machine: Ta
 }
 
 describe('message sizes', () => {
-  it('a reply of 8 MB is fine', async () => {
+  it('a reply of 8 MB is accepted', async () => {
     const modeDetails = 'x'.repeat(8_000_000);
     const { machine } = await aMachine({
       machine: {
@@ -57,7 +57,7 @@ describe('message sizes', () => {
     expect(server.received).toEqual([]);
   });
 
-  it('a file over the given size is given up, not collected', async () => {
+  it('reading a file stops as soon as it exceeds maxBytes', async () => {
     let sent = 0;
     const { machine } = await aMachine({
       machine: {

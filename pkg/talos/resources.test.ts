@@ -56,7 +56,7 @@ function service(id: string, spec: Partial<ServiceSpec>): Resource {
 const pem = (text: string) => Buffer.from(text);
 
 describe('reading a resource', () => {
-  it('gives its metadata and its spec', async () => {
+  it('returns its metadata and its spec', async () => {
     const spec = NodenameSpec.encode(NodenameSpec.fromPartial({ nodename: 'node-1' })).finish();
     const machine = await aMachine({
       state: { get: (_call, reply) => reply(null, { resource: aResource('nodename', spec) }) },
@@ -80,7 +80,7 @@ describe('reading a resource', () => {
     });
   });
 
-  it('is undefined when there is none', async () => {
+  it('returns undefined if it does not exist', async () => {
     const machine = await aMachine({
       state: { get: (_call, reply) => reply({ code: status.NOT_FOUND, details: 'none' }) },
     });
@@ -88,7 +88,7 @@ describe('reading a resource', () => {
     expect(await machine.get(NODENAME)).toBeUndefined();
   });
 
-  it('fails when the version is no number, naming what it was', async () => {
+  it('fails and quotes the version if that is not a number', async () => {
     const machine = await aMachine({
       state: { get: (_call, reply) => reply(null, { resource: aResource('x', new Uint8Array(), 'latest') }) },
     });
@@ -98,7 +98,7 @@ describe('reading a resource', () => {
     );
   });
 
-  it('of a list gives an empty list when there is none', async () => {
+  it('returns an empty list if a type has no resources', async () => {
     const machine = await aMachine({ state: { list: (call) => call.end() } });
 
     expect(await machine.list(SERVICE)).toEqual([]);
@@ -115,7 +115,7 @@ describe('watching', () => {
     return seen;
   }
 
-  it('a kind gives what is there, then that this was all, then the changes; leaving the loop ends it on the machine', async () => {
+  it('a type yields existing resources, a bootstrap marker and then changes, until the caller stops', async () => {
     const ended = Promise.withResolvers<void>();
     const machine = await aMachine({
       state: {
@@ -155,7 +155,7 @@ describe('watching', () => {
     await ended.promise;
   });
 
-  it('one resource asks for it alone', async () => {
+  it('one resource requests only that ID', async () => {
     const machine = await aMachine({
       state: {
         watch(call) {
@@ -171,9 +171,9 @@ describe('watching', () => {
   });
 
   it.each([
-    ['the machine ends it', EventType.NOOP],
-    ['the machine reports an error', EventType.ERRORED],
-  ])('is interrupted when %s', async (_name, eventType) => {
+    ['the node ends the stream', EventType.NOOP],
+    ['the node reports an error', EventType.ERRORED],
+  ])('fails as interrupted if %s', async (_name, eventType) => {
     const machine = await aMachine({
       state: {
         watch(call) {
@@ -190,8 +190,8 @@ describe('watching', () => {
   });
 });
 
-describe('key material', () => {
-  it('of the Talos CA is dropped; which key it was stays', async () => {
+describe('decoding resources that contain secrets', () => {
+  it('replaces the Talos CA key with its fingerprint, and hides the token', async () => {
     const [ca, accepted] = [await aTalosCa(), await aTalosCa()];
     const spec = OSRootSpec.fromPartial({
       issuingCa: { crt: pem(ca.certificate.pem), key: pem(ca.key.expose()) },
@@ -216,7 +216,7 @@ describe('key material', () => {
     expect(printed).not.toContain('0123456789abcdef');
   });
 
-  it('of Kubernetes is dropped: CA, service account, encryption', async () => {
+  it('drops the Kubernetes CA, service account and encryption keys', async () => {
     const ca = await aTalosCa();
     const [signing, accepted] = [await createServiceAccountKey(), await createServiceAccountKey()];
     const secret = Buffer.alloc(32, 7).toString('base64');
@@ -257,7 +257,7 @@ describe('key material', () => {
       { resources: [{ providers: [{ secretbox: { keys: [{ name: 'a', secret: 12345 }] } }] }] },
       'etcdEncryptionConfig.resources[0].providers[0].secretbox.keys[0].secret is a number, not a string',
     ],
-  ])('of an encryption configuration that kube-apiserver could not read is told by place: %j', (config, message) => {
+  ])('names the invalid field in the encryption config %j', (config, message) => {
     const spec = KubernetesRootSpec.fromPartial({ etcdEncryptionConfig: config });
 
     const read = () => KUBERNETES_ROOT.decode(KubernetesRootSpec.encode(spec).finish());
@@ -265,13 +265,13 @@ describe('key material', () => {
     expect(read).toThrow(new Error(`KubernetesRootSecrets/k8s ${message}`));
   });
 
-  it('of a worker, which has none, is undefined', () => {
+  it('yields no issuing CA for a worker', () => {
     const root = OS_ROOT.decode(OSRootSpec.encode(OSRootSpec.fromPartial({ token: 'x' })).finish());
 
     expect(root.issuing).toBeUndefined();
   });
 
-  it('of kubeconfigs is dropped; whom they trust and what they present stays', async () => {
+  it('drops the client key of a kubeconfig, and keeps its CAs and client certificate', async () => {
     const ca = await aTalosCa();
     const data = Buffer.from(ca.certificate.pem).toString('base64');
     const schedulerKubeconfig = [
@@ -291,7 +291,7 @@ describe('key material', () => {
     expect(JSON.stringify(scheduler)).not.toContain('c2VjcmV0');
   });
 
-  it('is not quoted when a field is broken', async () => {
+  it('does not quote a malformed key in the error', async () => {
     const ca = await aTalosCa();
     const broken = ca.key.expose().replace('-----END', '=====END');
     const spec = OSRootSpec.fromPartial({ issuingCa: { crt: pem(ca.certificate.pem), key: pem(broken) } });
@@ -306,7 +306,7 @@ describe('key material', () => {
     expect(`${(error as Error).stack}${String((error as Error).cause)}`).not.toContain(ca.key.expose().split('\n')[1]);
   });
 
-  it('of the configuration comes as a secret, byte for byte', async () => {
+  it('returns the machine config byte for byte, as a Secret that is redacted in JSON', async () => {
     const text = '\ufeff# comment\r\nmachine: {}\n';
     const spec = MachineConfigSpec.encode({ yamlMarshalled: Buffer.from(text) }).finish();
     const machine = await aMachine({
@@ -329,7 +329,7 @@ describe('key material', () => {
     expect(JSON.stringify({ config })).toBe('{"config":"[machine-config redacted]"}');
   });
 
-  it('of a configuration that is no text is not lost in a replacement character', async () => {
+  it('rejects a machine config that is not valid UTF-8', async () => {
     const spec = MachineConfigSpec.encode({ yamlMarshalled: Buffer.from([0x61, 0xff]) }).finish();
     const machine = await aMachine({
       state: { get: (_call, reply) => reply(null, { resource: aResource('v1alpha1', spec) }) },
@@ -340,7 +340,7 @@ describe('key material', () => {
 });
 
 describe('static pods', () => {
-  it('say whether they are ready and since when their container runs', () => {
+  it('report their readiness and the start time of their container', () => {
     const podStatus = {
       phase: 'Running',
       conditions: [{ type: 'Ready', status: 'True' }],

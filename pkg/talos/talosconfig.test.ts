@@ -39,7 +39,7 @@ async function aContext(overrides: Partial<TalosContext> = {}): Promise<TalosCon
 }
 
 describe('talosconfig', () => {
-  it('keeps everything, also what it does not know, with Talos’s key label', async () => {
+  it('round-trips with unknown fields, and writes the key with the PEM label that Talos uses', async () => {
     const [old, incoming] = [await aTalosCa(), await aTalosCa()];
     const config: Talosconfig = {
       context: 'prod',
@@ -60,7 +60,7 @@ describe('talosconfig', () => {
     expect(key).toMatch(/^-----BEGIN ED25519 PRIVATE KEY-----\n/);
   });
 
-  it('is readable by its owner only, and replaced at once', async () => {
+  it('is written with mode 0600 and replaced without leaving a temporary file', async () => {
     const folder = aFolder();
     const path = join(folder, 'talosconfig');
     const config = { context: 'prod', contexts: { prod: await aContext() } };
@@ -73,7 +73,7 @@ describe('talosconfig', () => {
     expect(await readTalosconfigFile(path)).toEqual(config);
   });
 
-  it('merges under another name when the name is taken by something else, and selects what came', async () => {
+  it('renames a merged context whose name is taken, and selects the incoming current context', async () => {
     const [first, second, third] = [await aContext(), await aContext(), await aContext()];
 
     const merged = mergeTalosconfig(
@@ -84,13 +84,13 @@ describe('talosconfig', () => {
     expect(merged).toEqual({ context: 'prod-1', contexts: { prod: first, 'prod-1': second, 'prod-2': third } });
   });
 
-  it('merges the same context once', async () => {
+  it('does not duplicate an identical context when merging', async () => {
     const config = { context: 'prod', contexts: { prod: await aContext() } };
 
     expect(mergeTalosconfig(config, config)).toEqual(config);
   });
 
-  it('says which contexts there are when the one asked for is not', async () => {
+  it('lists the available contexts if the requested one does not exist', async () => {
     const config = { context: 'prod', contexts: { prod: await aContext(), lab: await aContext() } };
 
     expect(() => selectContext(config, '~/.talos/config', 'stage')).toThrow(
@@ -98,7 +98,7 @@ describe('talosconfig', () => {
     );
   });
 
-  it('says what a context lacks', async () => {
+  it('reports a context that has no client certificate', async () => {
     const config = { context: 'sso', contexts: { sso: await aContext({ credentials: undefined }) } };
 
     expect(() => selectContext(config, 'file')).toThrow(
@@ -111,11 +111,11 @@ describe('talosconfig', () => {
     ['hello', 'talosconfig file: is empty; expected "context" and "contexts"'],
     ['contexts: {a: 1}', 'talosconfig file: context "a" is not a mapping'],
     ['a: [', 'talosconfig file: is not valid YAML (bad indent) at line 1'],
-  ])('refuses %j in one line', (text, message) => {
+  ])('rejects %j with a one-line error', (text, message) => {
     expect(() => parseTalosconfig(text, 'file')).toThrow(message);
   });
 
-  it('never quotes itself in an error', async () => {
+  it('never quotes the key in a parse error', async () => {
     const text = writeTalosconfig({ context: 'p', contexts: { p: await aContext() } });
     const key = /key: (\S+)/.exec(text)?.[1] ?? '';
 
@@ -133,7 +133,7 @@ describe('talosconfig', () => {
     }
   });
 
-  it('is missing in words', async () => {
+  it('reports a missing file by its path', async () => {
     const path = join(aFolder(), 'none');
 
     await expect(readTalosconfigFile(path)).rejects.toThrow(`talosconfig ${path}: does not exist`);

@@ -52,7 +52,7 @@ function listen(server: Server): Promise<number> {
   });
 }
 
-/** Everything that a probe needs but the port. */
+/** Probes a local port with a client certificate from `ca`, trusting only that CA. */
 async function aProbe(port: number, ca: CertificateAndKey, overrides: Partial<TlsProbeOptions> = {}) {
   return await probeTls({
     host: '127.0.0.1',
@@ -64,8 +64,8 @@ async function aProbe(port: number, ca: CertificateAndKey, overrides: Partial<Tl
   });
 }
 
-describe('trust during a rotation, where old and new CA share the subject', () => {
-  it.each(['old first', 'new first'])('in old and new, %s, takes a leaf of either', async (order) => {
+describe('a Talos client during a rotation between CAs with the same subject', () => {
+  it.each(['old first', 'new first'])('accepts a leaf of either CA if it trusts both, %s', async (order) => {
     const [old, incoming] = [await aTalosCa(), await aTalosCa()];
     const trust = order === 'old first' ? [old, incoming] : [incoming, old];
     const onOld = await aMachine({ cas: [old, incoming] });
@@ -82,7 +82,7 @@ describe('trust during a rotation, where old and new CA share the subject', () =
     expect(seen).toEqual(['v1.14.1', 'v1.14.1', 'v1.14.1', 'v1.14.1']);
   });
 
-  it('in one alone refuses a leaf of the other, and names what was served and what was trusted', async () => {
+  it('rejects a leaf of the CA that it does not trust, and names the leaf and the trusted CA', async () => {
     const [old, incoming] = [await aTalosCa(), await aTalosCa()];
     const leaf = await aServerLeaf(incoming);
     const machine = await aMachine({ cas: [incoming, old], served: leaf });
@@ -95,7 +95,7 @@ describe('trust during a rotation, where old and new CA share the subject', () =
     expect(machine.received).toEqual([]);
   });
 
-  it('is the list that is given, whatever the same credentials were used with before', async () => {
+  it('uses the given trust list, even if the same credentials were used with another list before', async () => {
     const [old, incoming] = [await aTalosCa(), await aTalosCa()];
     const machine = await aMachine({ cas: [incoming] });
     const credentials = await aClient(incoming);
@@ -108,19 +108,19 @@ describe('trust during a rotation, where old and new CA share the subject', () =
     expect(seen).toEqual(['v1.14.1', refused, 'v1.14.1', refused]);
   });
 
-  it('is needed on both sides: a machine that does not take our certificate gets no request', async () => {
+  it('sends no request to a node that rejects its certificate', async () => {
     const [old, incoming] = [await aTalosCa(), await aTalosCa()];
     const machine = await aMachine({ cas: [incoming] });
 
     const error = await call(machine, { trust: [incoming], credentials: await aClient(old) });
 
-    // A server on Node hangs up without an alert; that Talos's alert becomes untrusted-client is for the real one to show.
+    // A Node.js server closes without a TLS alert. Only real Talos can show that its alert maps to untrusted-client.
     expect(error).toMatchObject({ kind: 'unreachable', outcome: 'not-done' });
     expect(String(error)).toContain('rejected the client certificate');
     expect(machine.received).toEqual([]);
   });
 
-  it('without any client certificate is told apart, by the alert of the machine', async () => {
+  it('recognizes a missing client certificate from the TLS alert of the node', async () => {
     const ca = await aTalosCa();
     const machine = await aMachine({ cas: [ca] });
 
@@ -130,8 +130,8 @@ describe('trust during a rotation, where old and new CA share the subject', () =
   });
 });
 
-describe('certificates out of their time', () => {
-  it('of the machine are named as expired, with their dates', async () => {
+describe('certificate validity errors', () => {
+  it('an expired server certificate is reported with its expiry date', async () => {
     const ca = await aTalosCa(Date.now() - 3 * DAY_MS);
     const served = await aServerLeaf(ca, { now: Date.now() - 2 * DAY_MS, validityMs: DAY_MS });
 
@@ -142,7 +142,7 @@ describe('certificates out of their time', () => {
     expect(String(error)).toContain(new Date(served.certificate.notAfter).toISOString());
   });
 
-  it('of the machine are named as not yet valid, which is clock trouble and no wrong CA', async () => {
+  it('a server certificate that is not yet valid is reported as a clock error', async () => {
     const ca = await aTalosCa();
     const served = await aServerLeaf(ca, { now: Date.now() + DAY_MS });
 
@@ -153,7 +153,7 @@ describe('certificates out of their time', () => {
     expect(isClockError(error)).toBe(true);
   });
 
-  it('of the client are blamed on the clocks only if they are valid here', async () => {
+  it('a client certificate rejected as expired is a clock error only if it is valid by the local clock', async () => {
     const ca = await aTalosCa();
     const credentials = await aClient(ca);
     const refusal = new TransportFailure('untrusted-client', 'not-done', '', {
@@ -165,7 +165,7 @@ describe('certificates out of their time', () => {
     expect(failureAt(credentials.certificate.notAfter + 1)).toBeUndefined();
   });
 
-  it('for another address are named as such', async () => {
+  it('a server certificate for another address is reported as wrong-name', async () => {
     const ca = await aTalosCa();
     const served = await aServerLeaf(ca, { ips: ['10.9.9.9'] });
 
@@ -177,8 +177,8 @@ describe('certificates out of their time', () => {
   });
 });
 
-describe('what is no matter of trust', () => {
-  it('a machine in maintenance mode is recognised, and nothing is sent to it', async () => {
+describe('connection failures that are unrelated to trust', () => {
+  it('a node in maintenance mode is recognized, and no request is sent to it', async () => {
     const ca = await aTalosCa();
     const machine = await aMachine({ demandsClientCertificate: false });
 
@@ -188,7 +188,7 @@ describe('what is no matter of trust', () => {
     expect(machine.received).toEqual([]);
   });
 
-  it('a closed port is unreachable, as a refused connection', async () => {
+  it('a closed port is reported as unreachable, with "connection refused"', async () => {
     const ca = await aTalosCa();
     const machine = await aMachine();
     machine.close();
@@ -199,7 +199,7 @@ describe('what is no matter of trust', () => {
     expect(String(error)).toContain('connection refused (127.0.0.1:');
   });
 
-  it('what does not speak TLS is said to be that', async () => {
+  it('a server that does not speak TLS is reported as such', async () => {
     const ca = await aTalosCa();
     const port = await listen(createServer((socket) => socket.end('HTTP/1.1 400 Bad Request\r\n\r\n')));
 
@@ -209,7 +209,7 @@ describe('what is no matter of trust', () => {
     expect(String(error)).toContain('does not speak TLS');
   });
 
-  it('what accepts connections and says nothing is unreachable when the deadline passes', async () => {
+  it('a server that accepts connections but never replies is unreachable after the deadline', async () => {
     const ca = await aTalosCa();
     const port = await listen(createServer(() => {}));
 
@@ -218,7 +218,7 @@ describe('what is no matter of trust', () => {
     expect(error).toMatchObject({ kind: 'unreachable', outcome: 'not-done' });
   });
 
-  it('a key that does not belong to its certificate is our fault and named so', async () => {
+  it('a client key that does not match its certificate is reported as invalid', async () => {
     const ca = await aTalosCa();
     const [one, other] = [await aClient(ca), await aClient(ca)];
 
@@ -231,8 +231,8 @@ describe('what is no matter of trust', () => {
   });
 });
 
-describe('a probe', () => {
-  it('accepts and shows the served chain', async () => {
+describe('a TLS probe', () => {
+  it('accepts a trusted server and returns the served chain', async () => {
     const ca = await aTalosCa();
     const served = await aServerLeaf(ca);
     const machine = await aMachine({ cas: [ca], served });
@@ -243,7 +243,7 @@ describe('a probe', () => {
     expect(probe.chain[0]?.fingerprint).toBe(served.certificate.fingerprint);
   });
 
-  it('shows the chain as it was served, without what the trust list would complete', async () => {
+  it('returns the chain as served, without adding CAs from the trust list', async () => {
     const ca = await aTalosCa();
     const served = await aServerLeaf(ca);
     const port = await listen(createTlsServer({ cert: served.certificate.pem, key: toPkcs8(served.key).expose() }));
@@ -256,7 +256,7 @@ describe('a probe', () => {
     expect(blind.chain.map((certificate) => certificate.fingerprint)).toEqual([served.certificate.fingerprint]);
   });
 
-  it('reads, and so sees a refused client certificate that the handshake does not show', async () => {
+  it('reads after the handshake, and so detects a rejected client certificate', async () => {
     const [old, incoming] = [await aTalosCa(), await aTalosCa()];
     const machine = await aMachine({ cas: [incoming] });
 
@@ -266,7 +266,7 @@ describe('a probe', () => {
     expect(probe.chain).not.toEqual([]);
   });
 
-  it('tells a silent port from a closed one', async () => {
+  it('distinguishes a server that never replies from one that closes the connection', async () => {
     const ca = await aTalosCa();
     const silent = await listen(createServer(() => {}));
     const closing = await listen(createServer((socket) => socket.destroy()));
@@ -276,8 +276,8 @@ describe('a probe', () => {
   });
 });
 
-describe('proof that a credential is refused', () => {
-  it('holds when the control is accepted before and after', async () => {
+describe('verifying that a credential is refused', () => {
+  it('succeeds if it is refused while a control credential is accepted before and after', async () => {
     const [old, incoming] = [await aTalosCa(), await aTalosCa()];
     const machine = await aMachine({ cas: [incoming] });
 
@@ -293,7 +293,7 @@ describe('proof that a credential is refused', () => {
     expect(proof.control.map((probe) => probe.verdict)).toEqual(['accepted', 'accepted']);
   });
 
-  it('does not hold while the credential is still accepted', async () => {
+  it('fails while the credential is still accepted', async () => {
     const [old, incoming] = [await aTalosCa(), await aTalosCa()];
     const machine = await aMachine({ cas: [incoming, old] });
 
@@ -308,7 +308,7 @@ describe('proof that a credential is refused', () => {
     expect(proof).toMatchObject({ refused: false, probe: { verdict: 'accepted' } });
   });
 
-  it('does not hold against a server that refuses everybody', async () => {
+  it('fails if the server also refuses the control credential', async () => {
     const ca = await aTalosCa();
     const port = await listen(createServer((socket) => socket.destroy()));
 

@@ -61,7 +61,7 @@ describe('decodeText', () => {
 });
 
 describe('editYaml', () => {
-  it.each(['true', '1.10', 'x: y # z', 'two\nlines', ''])('keeps %j a string', (value) => {
+  it.each(['true', '1.10', 'x: y # z', 'two\nlines', ''])('keeps the value %j as a string', (value) => {
     expect(parseYaml(editYaml('a: old\n', [{ path: ['a'], value }]))).toEqual({ a: value });
   });
 
@@ -71,7 +71,7 @@ describe('editYaml', () => {
     );
   });
 
-  it('does not change a second place through an alias', () => {
+  it('does not change an alias of the edited mapping', () => {
     const edited = editYaml('a: &shared {key: old}\nb: *shared\n', [{ path: ['a', 'key'], value: 'new' }]);
 
     expect(parseYaml(edited)).toEqual({ a: { key: 'new' }, b: { key: 'old' } });

@@ -14,11 +14,11 @@ function padded(entry: Buffer): Buffer {
 }
 
 describe('readTarEntry', () => {
-  it('reads an archive that just stops, as Talos sends it', () => {
+  it('reads an archive without padding or end marker, as Talos sends it', () => {
     expect(readTarEntry(anEntry('kubeconfig', 'apiVersion: v1\n'), 'kubeconfig').toString()).toBe('apiVersion: v1\n');
   });
 
-  it('reads a complete archive and passes over other entries', () => {
+  it('reads a complete archive and skips other entries', () => {
     const archive = Buffer.concat([
       padded(anEntry('a', 'x'.repeat(700))),
       padded(anEntry('b', 'yes')),
@@ -36,7 +36,7 @@ describe('readTarEntry', () => {
       'the content of kubeconfig is truncated',
     ],
     ['an empty archive', Buffer.alloc(0), 'there is no entry kubeconfig'],
-    ['a size that is no number', Buffer.from(`kubeconfig${'\0'.repeat(114)}zzz`.padEnd(600, '\0')), 'is truncated'],
+    ['a size that is not a number', Buffer.from(`kubeconfig${'\0'.repeat(114)}zzz`.padEnd(600, '\0')), 'is truncated'],
   ])('refuses %s', (_name, archive, message) => {
     expect(() => readTarEntry(archive, 'kubeconfig')).toThrow(message);
   });
@@ -46,7 +46,7 @@ describe('streamFirstFile', () => {
   const read = async (archive: Buffer, bytes: number) =>
     (await Array.fromAsync(streamFirstFile(inChunks(archive, bytes)))).join('');
 
-  it.each([1, 100, 512, 5_000])('passes over an extended header in chunks of %i bytes', async (bytes) => {
+  it.each([1, 100, 512, 5_000])('skips an extended header in chunks of %i bytes', async (bytes) => {
     const extended = padded(anEntry('pax', 'y'.repeat(600))).fill('x', 156, 157);
     const archive = Buffer.concat([extended, padded(anEntry('log', 'z'.repeat(700))), Buffer.alloc(1024)]);
 

@@ -10,7 +10,7 @@ afterEach(() => {
   for (const item of opened.splice(0).reverse()) item.close();
 });
 
-/** A machine that answers each request with whatever HTTP/2 allows. */
+/** A client for a raw HTTP/2 server that handles each request with `answer`. */
 async function aMachine(answer: (stream: ServerHttp2Stream) => void): Promise<TalosMachine> {
   const ca = await aTalosCa();
   const leaf = await aServerLeaf(ca);
@@ -63,8 +63,8 @@ function reply(stream: ServerHttp2Stream, bytes: readonly Buffer[], trailers: Re
   stream.end();
 }
 
-describe('a request that the machine says it never looked at', () => {
-  it('is unknown and not retried when its stream was refused', async () => {
+describe('a request that the node reports as unprocessed', () => {
+  it('has outcome unknown and is not retried if its stream was refused', async () => {
     let streams = 0;
     const machine = await aMachine((stream) => {
       streams += 1;
@@ -75,7 +75,7 @@ describe('a request that the machine says it never looked at', () => {
     expect(streams).toBe(1);
   });
 
-  it('is unknown when the connection was given up before it', async () => {
+  it('has outcome unknown if a GOAWAY excludes its stream', async () => {
     let answered = 0;
     const machine = await aMachine((stream) => {
       answered = answered === 0 ? (stream.id ?? 0) : answered;
@@ -88,18 +88,18 @@ describe('a request that the machine says it never looked at', () => {
   });
 });
 
-describe('a request that the machine may have looked at', () => {
+describe('a request that the node may have processed', () => {
   it.each([
     constants.NGHTTP2_INTERNAL_ERROR,
     constants.NGHTTP2_ENHANCE_YOUR_CALM,
     constants.NGHTTP2_INADEQUATE_SECURITY,
-  ])('is unknown when its stream was reset with code %i', async (code) => {
+  ])('has outcome unknown if its stream was reset with code %i', async (code) => {
     const machine = await aMachine((stream) => stream.close(code));
 
     expect(await failureOf(machine)).toMatchObject({ kind: 'interrupted', outcome: 'unknown' });
   });
 
-  it('is unknown when the connection was given up after it', async () => {
+  it('has outcome unknown if it is cancelled after a GOAWAY that includes its stream', async () => {
     const machine = await aMachine((stream) => {
       stream.session?.goaway(constants.NGHTTP2_NO_ERROR, stream.id);
       stream.close(constants.NGHTTP2_CANCEL);
@@ -108,13 +108,13 @@ describe('a request that the machine may have looked at', () => {
     expect(await failureOf(machine)).toMatchObject({ kind: 'interrupted', outcome: 'unknown' });
   });
 
-  it('is unknown when the reply ends without a status', async () => {
+  it('has outcome unknown if the reply ends without a status', async () => {
     const machine = await aMachine((stream) => reply(stream, [framed(aReply)], {}));
 
     expect(await failureOf(machine)).toMatchObject({ kind: 'interrupted', outcome: 'unknown' });
   });
 
-  it('is unknown when the reply ends inside a message', async () => {
+  it('has outcome unknown if the reply ends inside a message', async () => {
     const machine = await aMachine((stream) => reply(stream, [framed(aReply).subarray(0, 7)], { 'grpc-status': '0' }));
 
     expect(await failureOf(machine)).toMatchObject({ kind: 'malformed', outcome: 'unknown' });
@@ -122,7 +122,7 @@ describe('a request that the machine may have looked at', () => {
 });
 
 describe('a reply', () => {
-  it('may come in pieces of any size', async () => {
+  it('is decoded even if it arrives one byte at a time', async () => {
     const machine = await aMachine((stream) => {
       const bytes = framed(aReply);
       reply(
@@ -138,15 +138,15 @@ describe('a reply', () => {
   it.each([
     ['is not what the method returns', [framed(Buffer.from([0xff, 0xff, 0xff]))]],
     ['is compressed', [framed(aReply, 1)]],
-    ['comes twice', [framed(aReply), framed(aReply)]],
-    ['does not come', []],
+    ['has two messages', [framed(aReply), framed(aReply)]],
+    ['has no message', []],
   ])('that %s is malformed', async (_name, bytes) => {
     const machine = await aMachine((stream) => reply(stream, bytes, { 'grpc-status': '0' }));
 
     expect(await failureOf(machine)).toMatchObject({ kind: 'malformed', outcome: 'unknown' });
   });
 
-  it('of a server that is no gRPC server is malformed and says its HTTP status', async () => {
+  it('from a server that does not speak gRPC is reported with its HTTP status', async () => {
     const machine = await aMachine((stream) => {
       stream.respond({ ':status': 404 });
       stream.end('not here');
@@ -155,7 +155,7 @@ describe('a reply', () => {
     expect((await failureOf(machine)).message).toContain('invalid gRPC reply: Received HTTP status code 404');
   });
 
-  it('that is an error has its text decoded', async () => {
+  it('with an error status has its percent-encoded message decoded', async () => {
     const machine = await aMachine((stream) => {
       stream.respond({ ':status': 200, 'grpc-status': '3', 'grpc-message': 'b%C3%A4d' }, { endStream: true });
     });
@@ -164,8 +164,8 @@ describe('a reply', () => {
   });
 });
 
-describe('a call that stays silent', () => {
-  it('is joined by a second request before apid would close the connection for its pings', async () => {
+describe('a call that gets no reply for a long time', () => {
+  it('triggers a second request before apid would close the connection for too many pings', async () => {
     vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
     onTestFinished(() => void vi.useRealTimers());
     const streams: ServerHttp2Stream[] = [];
