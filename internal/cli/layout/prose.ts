@@ -49,7 +49,10 @@ function unitsOf(text: string): string[] {
   const units: string[] = [];
   for (let at = 0; at < words.length; ) {
     const isPair = /^(\(?--[\w-]+ [A-Z]{3,}|\d+ (s|min|h)\b)/.test(words.slice(at, at + 2).join(' '));
-    const length = commandLength(words.slice(at, at + LONGEST_COMMAND)) || (isPair ? 2 : 1);
+    const rest = words.slice(at, at + LONGEST_COMMAND);
+    // "Repeat the command with --exclude-node w1" is copied like a command.
+    const addsOptions = words[at - 1] === 'with' && rest[0]?.startsWith('--') === true;
+    const length = (addsOptions ? commandLength(['ichor', ...rest]) - 1 : commandLength(rest)) || (isPair ? 2 : 1);
     units.push(words.slice(at, at + length).join(' '));
     at += length;
   }

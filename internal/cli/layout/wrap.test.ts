@@ -62,6 +62,12 @@ describe('a command', () => {
     }
   });
 
+  it('keeps the options to add to it together', () => {
+    expect(lines('Continue without w1. Repeat the command with --exclude-node w1', 60).at(-1)).toBe(
+      '  --exclude-node w1',
+    );
+  });
+
   it('gets a line of its own at the end of a wrapped sentence', () => {
     expect(lines('  - If the node is gone for good, continue without it. Run: ichor config apply', 50)).toEqual([
       '  - If the node is gone for good, continue without',
