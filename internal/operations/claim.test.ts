@@ -44,3 +44,16 @@ it.each([
 
   expect(claimRefusal({ holder: `${CONTROLLER} a`, renewedAt, annotations: NOTE }, claimant, 0)).toEqual(expected);
 });
+
+it('takes over a claim that a restore of etcd brought back, if the history shows that its operation has ended', () => {
+  const annotations = annotationsOf({ targets: ['talos'], compromised: false, owners: ['a'], fingerprints: {} });
+  const refusal = (ended) =>
+    claimRefusal(
+      { holder: 'directory a here', renewedAt: 0, annotations },
+      { owner: 'directory', rotation: 'b', copy: 'there', ended },
+      CLAIM_MS,
+    );
+
+  expect(refusal(['c'])).toContain('unfinished rotation');
+  expect(refusal(['a', 'c'])).toBeUndefined();
+});

@@ -18,6 +18,14 @@ describe('the schedule', () => {
     expect([world.step(WEEK - 1), world.step(1)]).toEqual([[], ['create a']]);
   });
 
+  it('counts the first interval from the rotation that the history records, as after a rebuild', () => {
+    const world = new PolicyWorld();
+    const at = new Date(Date.parse(START) - 100 * HOUR).toISOString();
+    world.cluster().status = { ...world.cluster().status, rotated: [{ name: 'etcd-encryption', fingerprint: '', at }] };
+
+    expect([world.step(), world.step(68 * HOUR - 1), world.step(1)]).toEqual([[], [], ['create a']]);
+  });
+
   it('rotates at once if the cluster does not encrypt as declared', () => {
     const world = new PolicyWorld();
     world.cluster().matchesSettings = false;

@@ -1,7 +1,7 @@
 import { RUN_KINDS, type RunKind } from '../../api/v1alpha1/resources/index.ts';
 import type { PolicyObservation, Tracked } from './model.ts';
 import { durationMs } from './time.ts';
-import { lastCompleted } from './track.ts';
+import { KIND_OF, lastCompleted } from './track.ts';
 
 /** The next rotation of one kind. However many runs were missed, one is due. */
 export interface Due {
@@ -35,9 +35,10 @@ export function dueRotations(observation: PolicyObservation, tracked: Tracked): 
 }
 
 /** Counts from the start of the last run, so that a weekly rotation does not drift out of its weekly window. */
-function keyDue({ status }: Tracked, kind: RunKind, interval: string | undefined): number {
+function keyDue({ status, cluster }: Tracked, kind: RunKind, interval: string | undefined): number {
   if (interval === undefined) return Number.POSITIVE_INFINITY;
-  const since = status.lastRuns.find((run) => run.kind === kind)?.startedAt ?? status.adoptedAt;
+  const recorded = cluster.status?.rotated?.find(({ name }) => KIND_OF[name] === kind)?.at;
+  const since = status.lastRuns.find((run) => run.kind === kind)?.startedAt ?? recorded ?? status.adoptedAt;
   return Date.parse(since) + durationMs(interval);
 }
 

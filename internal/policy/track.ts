@@ -86,7 +86,8 @@ export function kindsOf(operation: TalosOperation): RunKind[] {
   return [...new Set(kinds)];
 }
 
-const KIND_OF: Readonly<Record<Target, RunKind>> = {
+/** The kind of run that rotates each secret. */
+export const KIND_OF: Readonly<Record<Target, RunKind>> = {
   talos: 'certificateAuthorities',
   kubernetes: 'certificateAuthorities',
   etcd: 'certificateAuthorities',

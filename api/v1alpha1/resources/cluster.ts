@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { FINDING_KINDS } from '../assessment.ts';
 import { KeyRotationStatus } from '../key-rotation.ts';
+import { TARGETS } from '../rotation.ts';
 import { CA_TARGETS } from '../targets.ts';
 import { Address, Conditions, conditionColumn, type Resource, type ResourceDefinition, Time } from './common.ts';
 
@@ -85,6 +86,16 @@ export const TalosClusterStatus = z.object({
       }),
     )
     .describe('The CAs in the bundle.'),
+  rotated: z
+    .array(
+      z.object({
+        name: z.enum(TARGETS).describe('Which secret this is.'),
+        fingerprint: z.string().describe('SHA-256 of its current value.'),
+        at: Time.describe('When the rotation to that value completed.'),
+      }),
+    )
+    .optional()
+    .describe('The secrets whose current value came from a rotation, according to the history.'),
   nextExpiry: Time.optional().describe('The earliest expiry among the CAs.'),
   machines: z.int().optional().describe('Number of nodes.'),
   activeOperation: z.string().optional().describe('The TalosOperation that is running.'),

@@ -76,7 +76,9 @@ const PolicyClusterStatus = z.object({
   state: z.enum(['UpToDate', 'Waiting', 'Rotating', 'Blocked']).describe('Summary for this cluster.'),
   reason: z.string().describe('Why, as a code.'),
   message: z.string().describe('Why, in words.'),
-  adoptedAt: Time.describe('When the policy first selected it. The first interval counts from here.'),
+  adoptedAt: Time.describe(
+    'When the policy first selected it. The first interval counts from here, unless the history has a rotation.',
+  ),
   revision: z.int().describe('Revision of the encryption key. The adopted key is 0.'),
   settings: z.string().optional().describe('Digest of the encryption settings in effect.'),
   checkValue: z.string().optional().describe('The key check value, if the current key is derived.'),

@@ -528,7 +528,7 @@ spec:
                         description: Why, in words.
                         type: string
                       adoptedAt:
-                        description: When the policy first selected it. The first interval counts from here.
+                        description: When the policy first selected it. The first interval counts from here, unless the history has a rotation.
                         type: string
                         format: date-time
                       revision:

@@ -181,6 +181,36 @@ spec:
                         description: Expiry.
                         type: string
                         format: date-time
+                rotated:
+                  description: The secrets whose current value came from a rotation, according to the history.
+                  type: array
+                  items:
+                    type: object
+                    required:
+                      - name
+                      - fingerprint
+                      - at
+                    properties:
+                      name:
+                        description: Which secret this is.
+                        type: string
+                        enum:
+                          - talos
+                          - kubernetes
+                          - etcd
+                          - kubernetes-aggregator
+                          - etcd-encryption
+                          - service-account
+                          - talos-token
+                          - bootstrap-token
+                          - cluster-identity
+                      fingerprint:
+                        description: SHA-256 of its current value.
+                        type: string
+                      at:
+                        description: When the rotation to that value completed.
+                        type: string
+                        format: date-time
                 nextExpiry:
                   description: The earliest expiry among the CAs.
                   type: string

@@ -1,10 +1,15 @@
-import { EXPORT_RECEIPTS_ANNOTATION, type TalosCluster } from '../../../api/v1alpha1/resources/index.ts';
+import { TARGETS } from '../../../api/v1alpha1/index.ts';
+import {
+  EXPORT_RECEIPTS_ANNOTATION,
+  type TalosCluster,
+  type TalosClusterStatus,
+} from '../../../api/v1alpha1/resources/index.ts';
 import { differingTargets, type SecretsBundle, secretFingerprints } from '../../../pkg/bundle/index.ts';
 import { isKubeError, type KubeClient } from '../../../pkg/kube/index.ts';
 import { isOnRecoveryCopy } from '../../operations/export/registered.ts';
 import { takeBundleSecret, takeInitialBundle } from '../../operations/register.ts';
-import { relation } from '../../rotation/history/order.ts';
-import { keepChanges } from '../../store/changes.ts';
+import { relation, rotatedAt } from '../../rotation/history/order.ts';
+import { keepChanges, readValues } from '../../store/changes.ts';
 import { type ClusterHistory, readHistory } from '../../store/cluster-history.ts';
 import { StoreError } from '../../store/index.ts';
 import { BUNDLE_FILE, isKeyDocument } from '../../store/key-files.ts';
@@ -30,6 +35,7 @@ import { driftVerdict, exportCommand, type Nodes } from './status.ts';
 export interface ClusterKeys extends StoredKeys {
   readonly bundle: SecretsBundle;
   readonly history: ClusterHistory;
+  readonly rotated: TalosClusterStatus['rotated'];
   /** The unexported files that a policy's export does not hold either. A rotation's own files are left out. */
   readonly notBackedUp: readonly string[];
 }
@@ -50,7 +56,13 @@ export async function loadKeys(
     const stored = (await takeBundleSecret(store, cluster, found, before)) ? await store.protectKeys(cluster) : found;
     // What the other files show is recorded once, before a retention limit or a user deletes them.
     const history = before.recalled ? before : { ...before, changes: await keepChanges(store) };
-    return { keys: { ...stored, bundle, history, notBackedUp: await notBackedUp(client, cluster, stored) } };
+    const values = await readValues(store, bundle);
+    const rotated = TARGETS.flatMap((name) => {
+      const fingerprint = values[name] ?? '';
+      const at = rotatedAt(history.changes, name, fingerprint);
+      return at === undefined ? [] : { name, fingerprint, at };
+    });
+    return { keys: { ...stored, bundle, history, rotated, notBackedUp: await notBackedUp(client, cluster, stored) } };
   } catch (error) {
     if (!isBundleProblem(error) && !(error instanceof StoreError) && !isKubeError(error, 'forbidden')) throw error;
     return { problem: verdict('False', 'BundleUnavailable', error.message) };

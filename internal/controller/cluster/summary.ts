@@ -72,6 +72,7 @@ export function statusOf({ metadata, status: before }: TalosCluster, facts: Clus
   ];
   return {
     ...{ certificates, bundleFingerprint },
+    rotated: keys ? keys.rotated : before?.rotated,
     observedGeneration: metadata.generation,
     observedAt: new Date(now).toISOString(),
     nextExpiry: certificates.map(({ notAfter }) => notAfter).sort()[0],

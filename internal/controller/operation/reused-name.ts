@@ -1,17 +1,33 @@
 import { type OperationResource, POLICY_LABEL } from '../../../api/v1alpha1/resources/index.ts';
-import { readCompletion } from '../../store/cluster-history.ts';
-import type { DocumentStore } from '../../store/index.ts';
+import { readPublished } from '../../engine/history/published.ts';
+import type { ClusterContext, ClusterView } from '../../operations/cluster-view.ts';
+import type { History } from '../../rotation/history/changes.ts';
+import { isLeakResponse } from '../../rotation/queue.ts';
+import { completionIn, readCompletion } from '../../store/cluster-history.ts';
 import type { Obstacle } from './order.ts';
 
-/** Refuses a new operation with the name of a completed one, as when a GitOps tool prunes and recreates a manifest. */
-export async function reusedName(store: DocumentStore, { metadata }: OperationResource): Promise<Obstacle | undefined> {
+/**
+ * Refuses a new operation with the name of a completed one, as when a GitOps tool recreates a manifest or rebuilds the
+ * management cluster. The rotated cluster remembers those too, but must not be able to stop a response to a leak.
+ */
+export async function reusedName(
+  { store, view }: Pick<ClusterContext, 'store' | 'view'>,
+  operation: OperationResource,
+): Promise<Obstacle | undefined> {
+  const { name, labels } = operation.metadata;
   // A policy creates an operation only when a rotation is due, and may have lost count of its earlier ones.
-  if (metadata.labels?.[POLICY_LABEL] !== undefined) return undefined;
-  const earlier = await readCompletion(store, metadata.name);
+  if (labels?.[POLICY_LABEL] !== undefined) return undefined;
+  const earlier =
+    (await readCompletion(store, name)) ??
+    (isLeakResponse(operation) ? undefined : completionIn(await published(view).catch(() => []), name));
   return (
     earlier && {
       reason: 'NameReused',
-      message: `an operation named ${metadata.name} completed on this cluster at ${earlier.completedAt}; to rotate again, use another name`,
+      message: `an operation named ${name} completed on this cluster at ${earlier.completedAt}; to rotate again, use another name`,
     }
   );
+}
+
+async function published(view: ClusterView): Promise<History> {
+  return view.session.anyKube(await view.controlPlanes(), readPublished);
 }

@@ -33,7 +33,7 @@ export async function checkStart(
   const shared = sharedSecretProblem(await store.readCluster(), clusters.list());
   if (shared !== undefined) return { obstacle: { reason: 'BundleUnavailable', message: shared } };
   const early =
-    (await reusedName(store, resource)) ??
+    (await reusedName({ store, view }, resource)) ??
     (isPending(resource) ? await leaveKeyToPair({ store, view, clock }, asked) : undefined);
   if (early) return { obstacle: early };
   // One that has had a turn has its copy of the source.

@@ -8,7 +8,6 @@ import {
   type TalosMachine,
 } from '../../../api/v1alpha1/resources/index.ts';
 import type { Clock } from '../../../pkg/clock/index.ts';
-import { changesIn, mergeChanges } from '../../rotation/history/changes.ts';
 import { StoreError } from '../../store/index.ts';
 import {
   clusterSelection,
@@ -21,7 +20,7 @@ import {
 import { OperationError } from '../error.ts';
 import { approveRevision, getPolicy, pendingApproval } from '../policy/approve.ts';
 import { COPIES_ELSEWHERE } from '../stale-copies.ts';
-import { undatedMaterials } from '../status/materials.ts';
+import { materialsIn } from '../status/materials.ts';
 import { activeOperationOf, type ClusterOverview, type Fleet, type FleetCluster, type NodeOverview } from './fleet.ts';
 import { findingsByCluster, type PolicyFindings, policyOverview } from './policies.ts';
 
@@ -174,16 +173,10 @@ function overviewOf(
   } = cluster;
   const { findings = [], next, conditions } = believedStatus(cluster, now);
   const holding = (wanted: string) => conditions.filter((each) => each.type === wanted && each.status === 'True');
-  const cas = (status?.certificates ?? []).map((ca) => ({
-    target: ca.name,
-    fingerprint: ca.fingerprint,
-    createdAt: ca.notBefore,
-    expiresAt: ca.notAfter,
-  }));
   return {
     namespace,
     name,
-    materials: cas.length === 0 ? [] : [...cas, ...undatedMaterials(mergeChanges(operations.flatMap(changesIn)))],
+    materials: materialsIn(status),
     // The status of an earlier release has no assessment, and must not pass for a healthy one.
     checkedAt: status?.findings && status.observedAt,
     findings,

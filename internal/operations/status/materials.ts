@@ -1,6 +1,6 @@
 import { isCaTarget, TARGETS } from '../../../api/v1alpha1/index.ts';
+import type { TalosClusterStatus } from '../../../api/v1alpha1/resources/index.ts';
 import { caOf } from '../../../pkg/bundle/index.ts';
-import type { History } from '../../rotation/history/changes.ts';
 import { rotatedAt } from '../../rotation/history/order.ts';
 import { type HistoryStore, readChanges, readValues } from '../../store/changes.ts';
 
@@ -28,10 +28,15 @@ export async function readMaterials(store: HistoryStore): Promise<Material[]> {
   });
 }
 
-/** The keys and join secrets that these changes last brought into use, for a reader who cannot open the store. */
-export function undatedMaterials(history: History): Material[] {
-  return TARGETS.filter((target) => !isCaTarget(target)).map((target) => {
-    const last = history.findLast((each) => each.target === target && each.completedAt !== undefined);
-    return { target, fingerprint: last?.to ?? '', createdAt: last?.completedAt };
+/** The same from the status of a TalosCluster, for a reader who cannot open the store. Empty until it has been read. */
+export function materialsIn(status: TalosClusterStatus | undefined): Material[] {
+  if (status === undefined || status.certificates.length === 0) return [];
+  return TARGETS.map((target) => {
+    const [ca, rotated] = [
+      status.certificates.find(({ name }) => name === target),
+      status.rotated?.find(({ name }) => name === target),
+    ];
+    const fingerprint = (ca ?? rotated)?.fingerprint ?? '';
+    return { target, fingerprint, createdAt: rotated?.at ?? ca?.notBefore, ...(ca && { expiresAt: ca.notAfter }) };
   });
 }

@@ -23,6 +23,29 @@ describe('the controller', () => {
     expect(cluster.held()).toEqual(secrets);
   });
 
+  it.each([
+    ["the store's history", true],
+    ["the rotated cluster's history", false],
+  ])('does not run a finished operation again if only %s remembers it', async (_where, compromised) => {
+    const cluster = await aManagedCluster();
+    const { api, store, wait } = cluster.management;
+    const rotation = { targets: JOIN_TARGETS, compromised };
+    await cluster.rotate('join', rotation);
+    await cluster.until('join', 'Completed');
+    await wait(10_000);
+    const applies = cluster.applies();
+
+    await cluster.whileStopped(async () => {
+      api.restore('talosoperations', []);
+      await store.removeDocument('evidence-join.yaml');
+      if (!compromised) await store.removeDocument('cluster-history.yaml');
+      await cluster.rotate('join', rotation);
+    });
+
+    await cluster.until('join', 'NameReused');
+    expect(cluster.applies()).toBe(applies);
+  });
+
   it('responds to a leak while another operation waits at its hand-off', async () => {
     const cluster = await aManagedCluster();
     const before = cluster.held();
