@@ -97,9 +97,10 @@ export function selectionOf({ options }: Pick<Invocation, 'options'>, target: Ta
   return [...selection, ...repeated];
 }
 
-/** What a suggested command needs at its end to find the same directory. Empty for a controller. */
-export function directoryOption(target: Target): string {
-  return target.kind === 'directory' ? ` --dir ${shellQuote(target.directory)}` : '';
+/** What the command `words` needs at its end to open the same directory. Empty for a controller. */
+export function directoryOptions(invocation: Suggesting, target: Target, words: string): string {
+  const options = target.kind === 'directory' ? acceptedSelection(invocation, target, words) : [];
+  return options.map((word) => ` ${shellQuote(word)}`).join('');
 }
 
 /** The part of an invocation that a suggested command is built from. */

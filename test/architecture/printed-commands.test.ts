@@ -10,7 +10,7 @@ const VALUE = 'VALUE';
 /** The words after a mention, up to the end of its sentence or string. An interpolation becomes a placeholder. */
 function wordsAt(text) {
   const [line] = text
-    .replaceAll(/\$\{directoryOption\(\w+\)\}/g, ` --dir ${VALUE}`)
+    .replaceAll(/\$\{selection\}/g, ` --dir ${VALUE}`)
     .replaceAll(/(?<=[a-z]{3})\$\{[^{}]*\}/g, '')
     .replaceAll(/\$\{[^{}]*\}|\{[\w.]+\}/g, VALUE)
     .split(/['"`\n;()<|\\]|\$\{|[.,:](?:\s|$|['"`\\])| {2}/);

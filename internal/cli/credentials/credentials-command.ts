@@ -13,7 +13,7 @@ import { flag, type Invocation, list } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
 import {
   commandFor,
-  directoryOption,
+  directoryOptions,
   expectedName,
   mayReadKeys,
   openTarget,
@@ -93,7 +93,8 @@ async function handOver(
   const operation = await acknowledge(cluster.store, cluster.files, acknowledged);
   for (const line of lines) say(line);
   say('The old files are kept as *.old until the rotation completes.');
-  return `acknowledged: ${nextOf(operation, await runnerOf(cluster), directoryOption(cluster))}`;
+  const options = directoryOptions(invocation, cluster, operation.spec.paused ? 'operation resume' : 'cluster rotate');
+  return `acknowledged: ${nextOf(operation, await runnerOf(cluster), options)}`;
 }
 
 async function bringUpToDate({ environment, output }: Invocation, { cluster, view }: Opened): Promise<void> {

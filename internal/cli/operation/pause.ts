@@ -7,7 +7,7 @@ import { isLeakResponse } from '../../rotation/queue.ts';
 import { clientOptionsOf } from '../clients/options.ts';
 import type { Invocation } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
-import { directoryOption, openTarget, remedyCommands, runnerOf, type Target } from '../open-target.ts';
+import { directoryOptions, openTarget, remedyCommands, runnerOf, type Target } from '../open-target.ts';
 import { checkRunOptions } from '../rotate/check-options.ts';
 import { evacuationHookOf, unreachableOf } from '../rotate/request.ts';
 import { workloadOptionsOf } from '../workload-options.ts';
@@ -32,9 +32,10 @@ export async function setPaused(invocation: Invocation, paused: boolean): Promis
   if (warning !== undefined) invocation.output.say(warning);
   if (!paused && isLeakResponse(changed)) invocation.output.say(secondLeakAdvice(changed));
   const { name } = changed.metadata;
-  const next = nextOf(changed, await runnerOf(cluster), directoryOption(cluster));
+  const selection = directoryOptions(invocation, cluster, paused ? 'operation resume' : 'cluster rotate');
+  const next = nextOf(changed, await runnerOf(cluster), selection);
   const text = paused
-    ? `${name} is paused in stage ${changed.status.stage}; resume it with ichor operation resume ${name}${directoryOption(cluster)}`
+    ? `${name} is paused in stage ${changed.status.stage}; resume it with ichor operation resume ${name}${selection}`
     : `${name} resumed; ${next}`;
   await invocation.output.result(changed, text);
   return 'ok';
