@@ -119,6 +119,21 @@ const DIRECTED: readonly Directed[] = [
     ),
     fails: /^leak-starts-alone/,
   },
+  {
+    name: 'the status advises a repair that an outdated store may not run',
+    edits: [
+      edit(
+        'internal/operations/recovery/next-step.ts',
+        'return outdatedStep(nodes.outdated, nodes.unordered, stored.directory)',
+        "return toRepair('Bring the nodes back to the bundle.').advice",
+      ),
+    ],
+    run: journey([
+      { do: 'rotate', only: ['bootstrap-token'] },
+      { do: 'restore-store', back: 1 },
+    ]),
+    fails: /^advice-is-accepted/,
+  },
 ];
 
 describe('a directed bug', () => {
