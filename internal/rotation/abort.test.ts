@@ -10,12 +10,16 @@ it.each([
   ['in Pending ends at once', { stage: 'Pending' }, 'abandon'],
   ['starts with the first control plane', {}, 'revert-config cp1'],
   ['ends with the workers', { ...back, except: { w1: { stands: 'Accepting' } } }, 'revert-config w1'],
-  ['ends when every node is back', back, 'abandon'],
+  ['ends when every node is rolled back', back, 'abandon'],
   ['goes ahead in a paused operation', { paused: true }, 'revert-config cp1'],
-  ['waits for a call that may still land', { status: { inFlight: lost } }, 'wait NotQuiescent'],
+  ['waits for a request that may still take effect', { status: { inFlight: lost } }, 'wait NotQuiescent'],
   ['waits for a healthy etcd', { except: { cp2: { unknown: 'unreachable' } } }, 'wait EtcdNotWhole'],
   ['in Dropping says that it is too late', { stage: 'Dropping' }, 'update-status'],
-  ['and then continues', { stage: 'Dropping', conditions: [aCondition('DeletionHeld', 'True', 1)] }, 'enter-stage'],
+  [
+    'in Dropping then lets the rotation continue',
+    { stage: 'Dropping', conditions: [aCondition('DeletionHeld', 'True', 1)] },
+    'enter-stage',
+  ],
   ['follows the nodes if the status is outdated', { stands: 'Dropping' }, 'enter-stage'],
 ])('an abort %s', (_name, options, expected) => {
   const { kind, effect, reason } = decide(anObservation({ deleted: true, ...options }));

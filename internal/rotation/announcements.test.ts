@@ -3,7 +3,7 @@ import { announcementsOf } from './announcements.ts';
 import type { Decision } from './decision.ts';
 
 describe('announcementsOf', () => {
-  it('tells the Node of a machine what is done to it', () => {
+  it('records an action on a node as an event on its Node', () => {
     const decision: Decision = {
       kind: 'act',
       effect: { kind: 'forfeit-leadership', machine: 'cp1' },
@@ -22,7 +22,7 @@ describe('announcementsOf', () => {
     ]);
   });
 
-  it('tells every worker of a batch', () => {
+  it('records an event for every worker in a batch', () => {
     const decision: Decision = {
       kind: 'act',
       effect: { kind: 'apply-configs', machines: ['w2', 'w3'], stage: 'Issuing' },
@@ -42,7 +42,7 @@ describe('announcementsOf', () => {
     [{ kind: 'abandon', uncordon: [] }, 'Abandon', 'said'],
     [{ kind: 'restart-workload', owner: 'default/Deployment/web' }, 'RestartWorkload', 'said'],
     [{ kind: 'reset-authentication', uid: 'u' }, 'ResetAuthentication', 'said'],
-  ] as const)('tells the cluster: %j', (effect, action, note) => {
+  ] as const)('records a cluster-wide action as an event on kube-system: %j', (effect, action, note) => {
     const decision: Decision = { kind: 'act', effect, reason: 'StageProved', message: 'said' };
 
     expect(announcementsOf(decision, 'Issuing')).toEqual([
@@ -59,7 +59,7 @@ describe('announcementsOf', () => {
   it.each([
     { kind: 'blocked', reason: 'EtcdNotWhole', message: 'said', recheckAfterMs: 30_000 },
     { kind: 'wait', reason: 'CallFailed', message: 'said', recheckAfterMs: 2_000 },
-  ] as const)('warns the cluster of what holds the rotation up: $kind, $reason', (decision) => {
+  ] as const)('records a warning on kube-system when the rotation is held up: $kind, $reason', (decision) => {
     expect(announcementsOf(decision as Decision, 'Accepting')).toEqual([
       {
         regarding: { kind: 'Namespace', name: 'kube-system' },
@@ -77,7 +77,7 @@ describe('announcementsOf', () => {
     { kind: 'act', effect: { kind: 'update-status' }, reason: 'DrainingControlPlane', message: 'said' },
     { kind: 'act', effect: { kind: 'write-record', targets: ['etcd'] }, reason: 'StageProved', message: 'said' },
     { kind: 'act', effect: { kind: 'replace-bundle' }, reason: 'StageProved', message: 'said' },
-  ] as const)('says nothing of what goes on by itself or concerns the store alone: $kind $reason', (decision) => {
+  ] as const)('records no event for a routine wait or a change to the store only: $kind $reason', (decision) => {
     expect(announcementsOf(decision as Decision, 'Accepting')).toEqual([]);
   });
 });

@@ -19,7 +19,7 @@ function noted(fields, { targets = ['kubernetes'], compromised = false } = {}) {
     .join();
 }
 
-it('says that the virtual IP stays only if signed kubelets get a new Kubernetes CA', () => {
+it('notes that the virtual IP stays only if kubelets use serverTLSBootstrap and the Kubernetes CA is rotated', () => {
   const signed = { virtualIp: {}, usesServerTlsBootstrap: true };
 
   expect(noted(signed)).toContain('The address stays');

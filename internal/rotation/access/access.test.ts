@@ -37,12 +37,12 @@ describe('disagreements', () => {
       { configured: new Map([['w1', true]]) },
       ['node w1: 192.0.2.3 has one role in Kubernetes and another in its machine config'],
     ],
-  ])('%j', (change, expected) => {
+  ])('lists the mismatches between Nodes, discovery, etcd and configs given %j', (change, expected) => {
     expect(disagreements({ ...agreed, ...change }).map(itemText)).toEqual(expected);
   });
 });
 
-it('lists a key or CA once, and a CA that the bundle holds for another purpose', () => {
+it('lists each unknown trusted key or CA once, including a CA that the bundle holds for another purpose', () => {
   const ca = (...prints: string[]) => ({
     besideIssuing: [],
     accepted: prints.map((fingerprint) => ({ fingerprint, subject: '' })),

@@ -9,8 +9,8 @@ function deleted(options: ObservationOptions = {}) {
 
 const UNCORDON_NOBODY = { kind: 'abandon', uncordon: [] };
 
-describe('taking the new certificate authorities back from a machine', () => {
-  it('remembers its boot and its kube-apiserver, under the stage to which it goes back', () => {
+describe('rolling back the new CAs on a node', () => {
+  it('records the boot ID and kube-apiserver container under the stage that the node returns to', () => {
     const decision = deleted({ controlPlanes: 1, workers: 0, except: { cp1: { boot: 'boot-7', instance: 'now' } } });
 
     expect(decision).toMatchObject({
@@ -29,7 +29,7 @@ describe('taking the new certificate authorities back from a machine', () => {
     });
   });
 
-  it('goes one stage back where any target is further on', () => {
+  it('rolls back by one stage if any target has passed Accepting', () => {
     const standing = { talos: { stage: 'Issuing' as const } };
 
     expect(deleted({ targets: ['talos', 'kubernetes'], except: { w1: { standing } } })).toMatchObject({
@@ -37,7 +37,7 @@ describe('taking the new certificate authorities back from a machine', () => {
     });
   });
 
-  it('is not kept by one that has gone a stage back and still shows a certificate of the new CA', () => {
+  it('continues past a rolled-back node that still serves a certificate from the new CA', () => {
     const except = { cp1: { stands: 'Accepting', runs: 'Issuing' } } as const;
 
     expect(deleted({ stage: 'Issuing', targets: ['talos'], except })).toMatchObject({
@@ -45,17 +45,17 @@ describe('taking the new certificate authorities back from a machine', () => {
     });
   });
 
-  it('is not kept by a worker that does not answer', () => {
+  it('is not delayed by an unreachable worker', () => {
     expect(deleted({ except: { w1: { unknown: 'unreachable' } } })).toMatchObject({
       effect: { kind: 'revert-config', machine: 'cp1', to: 'Before' },
     });
   });
 });
 
-describe('a machine whose configuration is back', () => {
+describe('an abort, after the configs are rolled back', () => {
   const back = { stands: 'Before' } as const;
 
-  it('holds the new keys while it trusts their CA, and says what is found', () => {
+  it('keeps the new keys while a node trusts their CA, and reports what the node trusts', () => {
     const except = { cp2: { stands: 'Before', runs: 'Accepting' } } as const;
 
     expect(deleted({ targets: ['etcd'], ...back, except })).toMatchObject({
@@ -66,7 +66,7 @@ describe('a machine whose configuration is back', () => {
     });
   });
 
-  it('that is a worker is not asked what only control planes hold', () => {
+  it('does not check a worker for CAs that only control planes hold', () => {
     expect(deleted({ targets: ['etcd'], ...back })).toMatchObject({
       effect: UNCORDON_NOBODY,
       message: 'aborted in Accepting: the old CAs still issue all certificates',
@@ -87,12 +87,12 @@ describe('a machine whose configuration is back', () => {
 
   it.each<[string, NonNullable<ObservationOptions['except']>]>([
     ['does not answer /readyz', { cp1: { instance: 'after', apiServer: 'failing: etcd' } }],
-    ['is the one of before', { cp1: { instance: 'before' } }],
-  ])('is waited for while its kube-apiserver %s', (_how, except) => {
+    ['has not restarted', { cp1: { instance: 'before' } }],
+  ])('waits for a node whose kube-apiserver %s', (_how, except) => {
     expect(deleted({ ...back, except, status: { applied: [told()] } })).toMatchObject(waiting);
   });
 
-  it('is waited for while nobody has asked its kube-apiserver', () => {
+  it('waits for a node whose kube-apiserver has not been checked', () => {
     const observation = anObservation({
       ...back,
       targets: ['kubernetes'],
@@ -108,16 +108,16 @@ describe('a machine whose configuration is back', () => {
 
   it.each<[string, ObservationOptions]>([
     ['has rebooted since', { status: { applied: [told({ bootID: 'boot-0' })] } }],
-    ['was last told something in the rotation itself', { status: { applied: [told({}, 'cp1', 'Accepting')] } }],
-    ['is a worker, which has none', { status: { applied: [told({ bootID: 'boot-1' }, 'w1')] } }],
-    ['was told what restarts none', { targets: ['talos'], status: { applied: [told()] } }],
-  ])('is not waited for with its kube-apiserver where it %s', (_why, options) => {
+    ['got its last config before the abort', { status: { applied: [told({}, 'cp1', 'Accepting')] } }],
+    ['is a worker', { status: { applied: [told({ bootID: 'boot-1' }, 'w1')] } }],
+    ['got a config that needs no restart', { targets: ['talos'], status: { applied: [told()] } }],
+  ])('does not wait for a kube-apiserver restart if the node %s', (_why, options) => {
     const except = { cp1: { instance: 'before' } };
 
     expect(deleted({ ...back, except, ...options })).toMatchObject({ effect: UNCORDON_NOBODY });
   });
 
-  it('is told again where it has refused, and not waited for: its kube-apiserver goes on', () => {
+  it('applies the config again to a node that rejected it, without waiting for a kube-apiserver restart', () => {
     const except = { cp1: { stands: 'Accepting', instance: 'before' } } as const;
 
     expect(deleted({ ...back, except, status: { applied: [told()] } })).toMatchObject({
@@ -125,7 +125,7 @@ describe('a machine whose configuration is back', () => {
     });
   });
 
-  it('is not taken for another one that was told', () => {
+  it('waits for the kube-apiserver only on the node that got the config', () => {
     const except = { cp1: { instance: 'before' }, cp2: { instance: 'before' } };
 
     expect(deleted({ ...back, except, status: { applied: [told({}, 'cp2')] } })).toMatchObject({
@@ -134,10 +134,10 @@ describe('a machine whose configuration is back', () => {
   });
 });
 
-describe('letting a rotation go', () => {
+describe('an abort without the rotation record', () => {
   const gone = { store: { material: undefined } };
 
-  it('uncordons in the order of names whoever it cordoned, was draining or rebooting', () => {
+  it('uncordons, in name order, every node that the rotation cordoned, drained or rebooted', () => {
     const except = { cp2: { node: { cordoned: true, cordonedByUs: true } }, w1: { node: 'none' } } as const;
     const status = { etcdDraining: 'cp3', etcdRebooting: 'cp1' };
 
@@ -146,7 +146,7 @@ describe('letting a rotation go', () => {
     });
   });
 
-  it('names who holds a new CA, and who cannot be asked, where the record is gone', () => {
+  it('names the nodes that hold a new CA or are unreachable', () => {
     expect(deleted({ ...gone, except: { w1: { unknown: 'unreachable' } } })).toMatchObject({
       message:
         'aborted in Accepting: the old CAs still issue all certificates; the record is gone, ' +

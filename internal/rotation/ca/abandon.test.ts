@@ -9,8 +9,8 @@ function deleted(options: ObservationOptions = {}) {
   return decide(anObservation({ targets: ['kubernetes'], deleted: true, ...options }));
 }
 
-describe('taking the new certificate authorities back', () => {
-  it('begins with the first control plane, and remembers what it was like', () => {
+describe('aborting a CA rotation', () => {
+  it('rolls back the first control plane first', () => {
     expect(deleted({ controlPlanes: 3, workers: 1 })).toMatchObject({
       kind: 'act',
       effect: { kind: 'revert-config', machine: 'cp1', to: 'Before' },
@@ -20,7 +20,7 @@ describe('taking the new certificate authorities back', () => {
   });
 
   it.each(['Before', 'Accepting', 'Issuing', 'Dropping'] as const)(
-    'is not for an operation that has not gone on yet with the record of another one: machines stand at %s',
+    'keeps the record and configs of another operation that it has not resumed yet, with nodes at %s',
     (stands) => {
       const store = { material: material(['kubernetes']), adoptedFrom: 'uid-of-before' };
 
@@ -33,7 +33,7 @@ describe('taking the new certificate authorities back', () => {
     },
   );
 
-  it('asks for another kube-apiserver of a control plane exactly where going back restarts it', () => {
+  it('expects a new kube-apiserver container only if the rollback restarts it', () => {
     const back = (targets: readonly CaTarget[]) => {
       const decision = deleted({ targets });
       return decision.kind === 'act' ? decision.mark?.applied?.at(-1)?.apiServerInstance : decision;
@@ -43,7 +43,7 @@ describe('taking the new certificate authorities back', () => {
     expect(back(['talos'])).toBeUndefined();
   });
 
-  describe('while a control plane was asked to reboot', () => {
+  describe('with a control plane reboot pending', () => {
     const asked = (seconds: number, boot = 'boot-1', etcdRebooting = 'cp2', watchedMs = 3_600_000) =>
       deleted({
         watchedMs,
@@ -53,7 +53,7 @@ describe('taking the new certificate authorities back', () => {
         status: { etcdRebooting, etcdRebootBootID: 'boot-1', etcdRestartedAt: ago(seconds) },
       });
 
-    it('waits for it to go down: nobody else restarts a kube-apiserver meanwhile', () => {
+    it('waits for the reboot to start, so that no other kube-apiserver restarts meanwhile', () => {
       expect(asked(0)).toEqual({
         kind: 'wait',
         reason: 'RebootingEtcd',
@@ -63,26 +63,26 @@ describe('taking the new certificate authorities back', () => {
       expect(asked(299).kind).toBe('wait');
     });
 
-    it('waits as long where only the clock of who asked says that it is over', () => {
+    it('waits the full time even if the stored request time suggests that it has passed', () => {
       expect(asked(3_600, 'boot-1', 'cp2', 299_000)).toMatchObject({ kind: 'wait', reason: 'RebootingEtcd' });
     });
 
     it.each([
-      ['it is back in another boot', asked(299, 'boot-2')],
-      ['it has not heard it for five minutes', asked(300)],
-      ['it is not in the list any more', asked(0, 'boot-1', 'cp9')],
-    ])('goes on where %s', (_what, decision) => {
+      ['the node has rebooted', asked(299, 'boot-2')],
+      ['the reboot has not started after five minutes', asked(300)],
+      ['the node is no longer listed', asked(0, 'boot-1', 'cp9')],
+    ])('continues when %s', (_what, decision) => {
       expect(decision).toMatchObject({ effect: { kind: 'revert-config', machine: 'cp1' } });
     });
   });
 
-  it('lets the old CAs issue again everywhere before the new ones are distrusted anywhere', () => {
+  it('restores the old issuing CAs on every node before any node stops trusting the new ones', () => {
     const decision = deleted({ stage: 'Issuing', targets: ['talos'], except: { cp1: { stands: 'Accepting' } } });
 
     expect(decision).toMatchObject({ effect: { kind: 'revert-config', machine: 'cp2', to: 'Accepting' } });
   });
 
-  it('waits for the kube-apiserver of the last control plane before the next is told', () => {
+  it('waits for the kube-apiserver of one control plane to restart before rolling back the next', () => {
     const told = {
       machine: 'cp1',
       stage: 'Pending',
@@ -99,14 +99,14 @@ describe('taking the new certificate authorities back', () => {
     });
   });
 
-  it('waits for it also while the one of before runs beside the new one', () => {
+  it('keeps waiting while the old kube-apiserver runs beside the new one', () => {
     const told = wasTold('cp1', 'Pending', { bootID: 'boot-1', apiServerInstance: 'before', appliedAt: ago(5) });
     const except = { cp1: { stands: 'Before', instance: ['after', 'before'] } } as const;
 
     expect(deleted({ except, status: { applied: [told] } })).toMatchObject({ kind: 'wait', reason: 'ProvingMachine' });
   });
 
-  it('goes on to the next control plane once that has restarted', () => {
+  it('continues with the next control plane once the kube-apiserver has restarted', () => {
     const told = {
       machine: 'cp1',
       stage: 'Pending',
@@ -121,7 +121,7 @@ describe('taking the new certificate authorities back', () => {
     });
   });
 
-  it('does not let a machine distrust the new CA while another still shows a certificate of it', () => {
+  it('keeps the new CA trusted while a node still serves a certificate from it', () => {
     const except = { w1: { stands: 'Accepting', runs: 'Issuing' } } as const;
 
     expect(deleted({ stage: 'Issuing', targets: ['talos'], stands: 'Accepting', except })).toMatchObject({
@@ -132,7 +132,7 @@ describe('taking the new certificate authorities back', () => {
     });
   });
 
-  it('goes on where a worker has the list of a control plane that is back already, and shows nothing new', () => {
+  it('continues when a worker gets its accepted CAs from a rolled-back control plane and serves an old certificate', () => {
     const w1 = { stands: 'Accepting', pki: { talosAccepted: [OLD.talos] } } as const;
     const except = { cp1: { stands: 'Before' }, w1 } as const;
 
@@ -141,7 +141,7 @@ describe('taking the new certificate authorities back', () => {
     });
   });
 
-  it('in Issuing does not let a machine distrust the new CA while one that may show a certificate of it cannot be asked', () => {
+  it('in Issuing, keeps the new CA trusted while an unreachable node may serve a certificate from it', () => {
     const except = { w1: { unknown: 'unreachable' } } as const;
     const at = (stage: 'Accepting' | 'Issuing') =>
       deleted({ stage, targets: ['talos'], stands: 'Accepting', runs: 'Accepting', except });
@@ -150,7 +150,7 @@ describe('taking the new certificate authorities back', () => {
     expect(at('Accepting')).toMatchObject({ effect: { kind: 'revert-config', machine: 'cp1', to: 'Before' } });
   });
 
-  it('does not let the new keys go while a machine still trusts their CA', () => {
+  it('keeps the new keys while a node still trusts their CA', () => {
     const back = { stands: 'Before' } as const;
     const except = { cp1: back, cp2: back, cp3: back, w1: { stands: 'Before', runs: 'Accepting' } } as const;
 
@@ -178,11 +178,11 @@ describe('taking the new certificate authorities back', () => {
     });
   });
 
-  it('sends nothing where the record is gone: nobody knows what was new', () => {
+  it('changes no node if the record is gone, because the new CAs are unknown', () => {
     expect(deleted({ store: { material: undefined } })).toMatchObject({ effect: { kind: 'abandon' } });
   });
 
-  it('names the machines that keep the new CAs then', () => {
+  it('names the nodes that keep the new CAs if the record is gone', () => {
     const certificates = Object.entries(anObservation().store.material ?? {}).map(([name, each]) => ({
       name: name as 'talos',
       old: each.old.fingerprint,
@@ -198,13 +198,13 @@ describe('taking the new certificate authorities back', () => {
     expect(deleted(gone).message).not.toContain('the record is gone');
   });
 
-  it('touches nothing while etcd is not whole', () => {
+  it('changes nothing while etcd is unhealthy', () => {
     const except = { cp2: { talos: { etcdService: { running: true, healthy: false } } } };
 
     expect(deleted({ except })).toMatchObject({ kind: 'wait', reason: 'EtcdNotWhole' });
   });
 
-  it('never changes what somebody else edited', () => {
+  it('never changes a config that was edited outside Ichor', () => {
     const standing = { kubernetes: { stage: 'Foreign', why: 'it accepts a third CA' } } as const;
 
     expect(deleted({ except: { w1: { standing } }, workers: 1 })).toMatchObject({
@@ -214,14 +214,14 @@ describe('taking the new certificate authorities back', () => {
   });
 });
 
-describe('a machine that cannot be asked, or asked yet, while the new CAs are taken back', () => {
+describe('aborting a CA rotation with an unreachable or unhealthy node', () => {
   /** The same look, once nobody is patient any more. */
   function later(options: ObservationOptions) {
     const observation = anObservation({ targets: ['talos'], deleted: true, ...options });
     return decide({ ...observation, now: observation.now + 300_000 });
   }
 
-  it('is waited for by a process that has only begun to look, whatever its clock says of the deletion', () => {
+  it('waits in a newly started process, however old the deletion timestamp is', () => {
     const except = { w1: { unknown: 'unreachable' } } as const;
 
     expect(later({ stands: 'Before', except, watchedMs: -1 })).toMatchObject({
@@ -231,7 +231,7 @@ describe('a machine that cannot be asked, or asked yet, while the new CAs are ta
     expect(later({ stands: 'Before', except, watchedMs: 0 })).toMatchObject({ effect: { kind: 'abandon' } });
   });
 
-  it('is waited for where no machine could be listed: an empty list is no cluster without machines', () => {
+  it('waits if no node could be listed, instead of assuming an empty cluster', () => {
     const unlisted = { machines: [], machinesIncomplete: 'no API server listed the Nodes' } as const;
 
     expect(deleted(unlisted)).toMatchObject({
@@ -245,7 +245,7 @@ describe('a machine that cannot be asked, or asked yet, while the new CAs are ta
     });
   });
 
-  it('is waited for where all the others are back', () => {
+  it('waits for an unreachable node once the others are rolled back, then ends with a warning', () => {
     const except = { w1: { unknown: 'unreachable' } } as const;
 
     expect(deleted({ stands: 'Before', except })).toMatchObject({ kind: 'wait', reason: 'MachineUnknown' });
@@ -257,12 +257,12 @@ describe('a machine that cannot be asked, or asked yet, while the new CAs are ta
 
   it.each<[string, ObservationOptions, string]>([
     [
-      'is in the way of others that stand at Accepting',
+      'blocks the rollback of nodes in Accepting',
       { except: { cp2: { talos: { etcdService: { running: true, healthy: false } } } } },
       'rolling back: etcd on cp2 is running but not healthy; expected healthy; the new keys are kept, because cp1 still trusts their CA',
     ],
     [
-      'was changed by somebody else',
+      'was changed outside Ichor',
       {
         stands: 'Before',
         except: { w1: { standing: { talos: { stage: 'Foreign', why: 'a third CA' } }, runs: 'Accepting' } },
@@ -270,11 +270,11 @@ describe('a machine that cannot be asked, or asked yet, while the new CAs are ta
       'w1: apid accepts',
     ],
     [
-      'does not answer beside one that does and trusts them',
+      'is unreachable',
       { except: { w1: { unknown: 'unreachable' }, cp1: { node: { ready: false } } } },
       'cp1 still trusts their CA',
     ],
-  ])('keeps the new keys for ever while one that answers trusts their CA: where it %s', (_what, options, said) => {
+  ])('keeps the new keys while a reachable node trusts their CA, if a node %s', (_what, options, said) => {
     const decision = later(options);
 
     expect(decision).toMatchObject({ kind: 'blocked', recheckAfterMs: 30_000 });
@@ -284,17 +284,17 @@ describe('a machine that cannot be asked, or asked yet, while the new CAs are ta
 
   it.each<[string, ObservationOptions]>([
     ['no machine could be listed', { machines: [], machinesIncomplete: 'no API server listed the Nodes' }],
-    ['one does not answer', { stands: 'Before', except: { w1: { unknown: 'unreachable' } } }],
-    ['a Node of another one is not Ready', { except: { w1: { stands: 'Before', node: { ready: false } } } }],
-    ['one was told and does not follow', { stands: 'Accepting', except: { w1: { runs: 'Issuing' } } }],
-  ])('keeps the new keys for ever where it may issue with them: in Issuing, where %s', (_what, options) => {
+    ['a node is unreachable', { stands: 'Before', except: { w1: { unknown: 'unreachable' } } }],
+    ['a Node is not Ready', { except: { w1: { stands: 'Before', node: { ready: false } } } }],
+    ['a node has not loaded its rolled-back config', { stands: 'Accepting', except: { w1: { runs: 'Issuing' } } }],
+  ])('keeps the new keys in Issuing, because a node may issue with them, if %s', (_what, options) => {
     const decision = later({ stage: 'Issuing', ...options });
 
     expect(decision).toMatchObject({ kind: 'blocked', recheckAfterMs: 30_000 });
     expect(decision.message).toMatch(/; the new keys are kept, because a node may still issue certificates with them$/);
   });
 
-  it('keeps them whatever the status says where a configuration issues with them', () => {
+  it('keeps the new keys if a config issues with them, whatever the recorded stage', () => {
     const except = { cp1: { stands: 'Issuing', runs: 'Accepting' }, w1: { node: { ready: false } } } as const;
 
     expect(later({ stage: 'Accepting', except })).toMatchObject({
@@ -304,7 +304,7 @@ describe('a machine that cannot be asked, or asked yet, while the new CAs are ta
     });
   });
 
-  it('keeps them whatever the status says where one still shows a certificate of a new CA', () => {
+  it('keeps the new keys if a node serves a certificate from a new CA, whatever the recorded stage', () => {
     expect(later({ stage: 'Accepting', stands: 'Before', except: { cp2: { runs: 'Issuing' } } })).toMatchObject({
       kind: 'blocked',
       reason: 'Reverting',
@@ -314,7 +314,7 @@ describe('a machine that cannot be asked, or asked yet, while the new CAs are ta
     });
   });
 
-  it('says that they are trusted, and not that they may issue, where all of Issuing is seen to be taken back', () => {
+  it('reports the new CAs as trusted, not as issuing, once Issuing is rolled back on every node', () => {
     const except = { w1: { node: { ready: false, readyMessage: 'no heartbeat' } } };
 
     expect(later({ stage: 'Issuing', stands: 'Accepting', except })).toMatchObject({
@@ -324,7 +324,7 @@ describe('a machine that cannot be asked, or asked yet, while the new CAs are ta
     });
   });
 
-  it('is let go in Issuing where all are back, though a kube-apiserver does not come up again', () => {
+  it('ends in Issuing once every node is rolled back, even if a kube-apiserver does not come back', () => {
     const except = { cp1: { instance: [], apiServer: 'connection refused' } };
     const back = (seconds) => {
       const before = { bootID: 'boot-1', apiServerInstance: 'before', appliedAt: ago(seconds) };
@@ -336,7 +336,7 @@ describe('a machine that cannot be asked, or asked yet, while the new CAs are ta
     expect(deleted(back(180))).toMatchObject({ effect: { kind: 'abandon' } });
   });
 
-  it('is waited for until five minutes after the deletion, and named with all others of its kind after them', () => {
+  it('waits for five minutes after the deletion, then ends and names every unreachable node', () => {
     const observation = anObservation({
       targets: ['talos'],
       deleted: true,
@@ -354,7 +354,7 @@ describe('a machine that cannot be asked, or asked yet, while the new CAs are ta
     });
   });
 
-  it('is told only while one kube-apiserver runs on it', () => {
+  it('does not roll back a node while two kube-apiservers run on it', () => {
     const except = { cp1: { instance: ['ending', 'running'] } } as const;
 
     expect(deleted({ except })).toMatchObject({ kind: 'wait', reason: 'ApiServerNotReady' });

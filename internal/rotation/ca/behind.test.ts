@@ -12,25 +12,25 @@ function first(options: ObservationOptions) {
   return { isBehind: isBehind(context, machine), isTwoStagesBehind: isTwoStagesBehind(context, machine) };
 }
 
-describe('a machine', () => {
+describe('isBehind and isTwoStagesBehind', () => {
   it.each([
     ['Issuing', 'Issuing', false, false],
     ['Issuing', 'Dropping', false, false],
     ['Issuing', 'Accepting', true, false],
     ['Issuing', 'Before', true, true],
     ['Dropping', 'Accepting', true, true],
-  ] as const)('in %s that stands at %s is behind: %s, and left behind: %s', (stage, stands, behind, leftBehind) => {
+  ] as const)('in %s, a node at %s is behind: %s, and two stages behind: %s', (stage, stands, behind, leftBehind) => {
     expect(first({ stage, stands })).toEqual({ isBehind: behind, isTwoStagesBehind: leftBehind });
   });
 
-  it('is as far behind as it is in any target', () => {
+  it('judge a node by the target that is furthest behind', () => {
     const standing = { etcd: { stage: 'Before' as const } };
 
     expect(first({ stage: 'Issuing', standing })).toEqual({ isBehind: true, isTwoStagesBehind: true });
   });
 
   it.each([{ stage: 'Foreign' as const, why: 'another CA' }, { stage: 'NotConcerned' as const }])(
-    'is not behind in what is not ours to bring there: %j',
+    'ignore a target that was changed outside Ichor or does not apply to the node: %j',
     (etcd) => {
       expect(first({ stage: 'Dropping', standing: { etcd } })).toEqual({ isBehind: false, isTwoStagesBehind: false });
     },

@@ -19,7 +19,7 @@ describe('the order of the stages', () => {
     [ALL, 'Pending > Accepting > AwaitingCredentials > Issuing > Dropping > Finalizing > Done'],
   ];
 
-  it.each(order)('of %j', (targets, expected) => {
+  it.each(order)('is as expected for the targets %j', (targets, expected) => {
     const seen: CaStage[] = ['Pending'];
     for (let stage = seen.at(-1); stage !== undefined && stage !== 'Done' && seen.length < 10; stage = seen.at(-1)) {
       const store = stage === 'Pending' ? { material: material(targets) } : {};
@@ -31,7 +31,7 @@ describe('the order of the stages', () => {
     expect(seen.join(' > ')).toBe(expected);
   });
 
-  it.each(UNDER_WAY)('%s that is proved says so', (stage) => {
+  it.each(UNDER_WAY)('advances from %s once that stage is verified', (stage) => {
     const decision = decide(anObservation({ stage, targets: ['talos'] }));
 
     const next = {
@@ -51,7 +51,7 @@ describe('the order of the stages', () => {
   });
 });
 
-describe('a stage in a situation', () => {
+describe('the decision of a CA rotation', () => {
   type Expected = readonly [kind: string, reason: string];
   const situations: readonly [string, ObservationOptions, Readonly<Partial<Record<CaStage, Expected>>>, Expected][] = [
     ['a worker does not answer', { except: { w1: { unknown: 'unreachable' } } }, {}, ['blocked', 'MachineUnknown']],
@@ -89,7 +89,7 @@ describe('a stage in a situation', () => {
       ['blocked', 'ForeignConfiguration'],
     ],
     [
-      'a machine runs what the stage before left',
+      'a node has not loaded the CAs of the stage',
       { except: { cp2: { pki: { talosAccepted: [] } } } },
       { Pending: ['act', 'RecordWritten'] },
       ['blocked', 'ProvingMachine'],
@@ -153,7 +153,7 @@ describe('a stage in a situation', () => {
       ['act', 'Reverting'],
     ],
     [
-      'a call may still land',
+      'a request may still take effect',
       { status: { inFlight: [{ machine: 'cp1', call: 'apply', bootID: 'boot-1', deadline: ago(0) }] } },
       {},
       ['wait', 'NotQuiescent'],
@@ -164,13 +164,13 @@ describe('a stage in a situation', () => {
     (['Pending', ...UNDER_WAY] as const).map((stage) => [stage, what, options, special[stage] ?? otherwise] as const),
   );
 
-  it.each(rows)('%s, where %s', (stage, _what, options, [kind, reason]) => {
+  it.each(rows)('has the expected kind and reason in %s when %s', (stage, _what, options, [kind, reason]) => {
     const decision = decide(anObservation({ stage, ...options }));
 
     expect([decision.kind, decision.reason]).toEqual([kind, reason]);
   });
 
-  it.each(situations)('Done, where %s: nothing is done any more', (_what, options) => {
+  it.each(situations)('is to do nothing in Done when %s', (_what, options) => {
     const observation = anObservation({ stage: 'Done', ...options, store: { material: undefined } });
     const metadata = { ...observation.operation.metadata, finalizers: [] };
 
@@ -182,7 +182,7 @@ describe('a stage in a situation', () => {
   });
 });
 
-describe('the end', () => {
+describe('the cleanup after a CA rotation', () => {
   it('is finished after a crash between the last status and the removal of the record', () => {
     expect(decide(anObservation({ stage: 'Done', targets: ['talos'] }))).toEqual({
       kind: 'act',
@@ -198,7 +198,7 @@ describe('the end', () => {
     });
   });
 
-  it('removes a record that is still there though somebody took the finalizer away', () => {
+  it('removes a remaining record even if the finalizer was removed', () => {
     const observation = anObservation({ stage: 'Done', targets: ['talos'] });
     const metadata = { ...observation.operation.metadata, finalizers: [] };
 
@@ -208,8 +208,8 @@ describe('the end', () => {
   });
 });
 
-describe('the end, where somebody put an older secrets.yaml back', () => {
-  it('keeps the record, which alone holds what the machines run with', () => {
+describe('the cleanup after a CA rotation, when an older secrets.yaml was restored', () => {
+  it('keeps the record, which is the only copy of the secrets in use', () => {
     const targets = ['talos', 'etcd'] as const;
 
     expect(decide(anObservation({ stage: 'Done', targets, store: { bundleReplaced: false } }))).toEqual({
@@ -221,7 +221,7 @@ describe('the end, where somebody put an older secrets.yaml back', () => {
     });
   });
 
-  it('lets the operation go where the record is gone already', () => {
+  it('releases the operation if the record is already gone', () => {
     const store = { material: undefined, bundleReplaced: false };
 
     expect(decide(anObservation({ stage: 'Done', store }))).toMatchObject({ effect: { kind: 'complete' } });
@@ -257,7 +257,7 @@ describe('deleting an operation', () => {
   it.each([
     ['kubernetes', 'certificates of the new kubernetes CA are already in use'],
     ['etcd', 'certificates of the new etcd CA are already in use'],
-  ] as const)('is held in Issuing with %s, which is said once', (target, why) => {
+  ] as const)('is refused in Issuing with the target %s, and sets DeletionHeld', (target, why) => {
     const message = `in Issuing it is too late to roll back: ${why}`;
 
     expect(decide(anObservation({ stage: 'Issuing', targets: ['talos', target], deleted: true }))).toEqual({
@@ -269,7 +269,7 @@ describe('deleting an operation', () => {
     });
   });
 
-  it.each(['Dropping', 'Finalizing'] as const)('is held in %s, and the rotation goes on', (stage) => {
+  it.each(['Dropping', 'Finalizing'] as const)('is refused in %s, and the rotation continues', (stage) => {
     const conditions = [aCondition('DeletionHeld', 'True', 60), aCondition('AuthenticationReset', 'True', 1000)];
 
     expect(decide(anObservation({ stage, targets: ['kubernetes'], deleted: true, conditions }))).toMatchObject({
@@ -277,7 +277,7 @@ describe('deleting an operation', () => {
     });
   });
 
-  it('uncordons the control plane that is rebooting, by its name alone', () => {
+  it('uncordons a rebooting control plane by name, even if its Node cannot be read', () => {
     const status = {
       etcdRebooting: 'cp2',
       etcdRebootBootID: 'boot-1',
@@ -322,7 +322,7 @@ describe('deleting an operation', () => {
 });
 
 describe('a pause', () => {
-  it('says that nothing is sent, and looks again soon', () => {
+  it('reports that no node is changed, and rechecks in five seconds', () => {
     expect(decide(anObservation({ paused: true }))).toEqual({
       kind: 'wait',
       reason: 'PausedByUser',
@@ -340,24 +340,24 @@ describe('the targets', () => {
     expect(targetsOf({ operation: operation([]), store })).toEqual(['talos', 'kubernetes']);
   });
 
-  it('are the same two where the spec says nothing of the rotation', () => {
+  it('are talos and kubernetes if the spec has no caRotation', () => {
     const { caRotation: _none, ...spec } = operation([]).spec;
 
     expect(targetsOf({ operation: { ...operation([]), spec }, store })).toEqual(['talos', 'kubernetes']);
   });
 
-  it('are the ones of the spec, in the order of the API, before the record is written', () => {
+  it('come from the spec, in API order, before the record is written', () => {
     expect(targetsOf({ operation: operation(['etcd', 'talos', 'etcd']), store })).toEqual(['talos', 'etcd']);
   });
 
-  it('are the ones of the record from then on, whatever the spec says', () => {
+  it('come from the record once it is written, whatever the spec says', () => {
     const recorded = { ...store, material: material(['kubernetes-aggregator']) };
 
     expect(targetsOf({ operation: operation(['talos']), store: recorded })).toEqual(['kubernetes-aggregator']);
   });
 });
 
-describe('what the next observation must hold', () => {
+describe('needsOf', () => {
   function needs(stage: CaStage, targets: readonly CaTarget[], options: ObservationOptions = {}) {
     const read = needsOf(anObservation({ stage, targets, ...options }));
     return Object.entries(read).flatMap(([name, value]) => (value === true && name !== 'rebootRisks' ? [name] : []));
@@ -366,7 +366,7 @@ describe('what the next observation must hold', () => {
   it.each([
     ['etcd', true],
     ['talos', false],
-  ] as const)('the risks of a reboot, for %s: %s', (target, expected) => {
+  ] as const)('requests the reboot risks for the target %s: %s', (target, expected) => {
     expect(needsOf(anObservation({ stage: 'Pending', targets: [target] })).rebootRisks).toBe(expected);
   });
 
@@ -392,22 +392,22 @@ describe('what the next observation must hold', () => {
       ['authentication', 'rootCaBundle', 'stalePods', 'unlisted', 'controlPlanePods', 'refusals'],
     ],
     ['Finalizing', ['kubernetes-aggregator'], ['authentication', 'controlPlanePods', 'refusals']],
-  ] as const)('%s of %j', (stage, targets, expected) => {
+  ] as const)('lists what to observe in %s for the targets %j', (stage, targets, expected) => {
     expect(needs(stage, targets)).toEqual(expected);
   });
 
-  it('no proofs of refusal before the bundle is replaced', () => {
+  it('does not request refusal checks before the bundle is replaced', () => {
     expect(needs('Finalizing', ['talos'], { store: { bundleReplaced: false } })).toEqual([
       'unlisted',
       'controlPlanePods',
     ]);
   });
 
-  it('nothing at the end, when the bundle has long been replaced', () => {
+  it('requests nothing in Done', () => {
     expect(needs('Done', ['talos'], { store: { bundleReplaced: true } })).toEqual([]);
   });
 
-  it('the pods of the machine that is drained', () => {
+  it('requests the pods of the node that is being drained', () => {
     expect(needsOf(anObservation({ status: { etcdDraining: 'cp2' } })).draining).toBe('cp2');
   });
 });

@@ -9,7 +9,7 @@ function withStatus(operation: TalosOperation, status: Partial<OperationStatus>)
 }
 
 describe('explain', () => {
-  it('says what is in the way, since when, what to do, and what comes after', () => {
+  it('reports the blocker, when it began, the advice and the next stages', () => {
     const observation = anObservation({
       stage: 'Dropping',
       targets: ['etcd'],
@@ -43,7 +43,7 @@ describe('explain', () => {
     });
   });
 
-  it('says what is sent', () => {
+  it('describes the action in progress', () => {
     const observation = anObservation({ stands: 'Before' });
 
     expect(explain(observation.operation, decide(observation))).toMatchObject({
@@ -53,7 +53,7 @@ describe('explain', () => {
     });
   });
 
-  it('says that the hand-off waits for somebody though nothing is wrong', () => {
+  it('reports that the hand-off needs the user although nothing is wrong', () => {
     const annotations = { 'ichor.maesh.dev/credentials-handoff': '' };
     const observation = anObservation({ stage: 'AwaitingCredentials', annotations });
 
@@ -64,7 +64,7 @@ describe('explain', () => {
     });
   });
 
-  it('names AwaitingCredentials among what comes only where something is handed over', () => {
+  it('lists AwaitingCredentials as a next stage only if there are credentials to hand off', () => {
     const names = (targets: ('etcd' | 'talos')[]) =>
       explain(anOperation({ stage: 'Accepting', targets })).next.map(({ stage }) => stage);
 
@@ -77,13 +77,13 @@ describe('explain', () => {
     ['Paused', 'EtcdAlarm', 'blocked', true],
     ['Paused', 'PausedByUser', 'waiting', true],
     ['Completed', 'Completed', 'done', false],
-  ] as const)('takes phase %s with %s out of the status alone for %s', (phase, reason, state, needsSomebody) => {
+  ] as const)('with only the status, reports phase %s and reason %s as %s', (phase, reason, state, needsSomebody) => {
     const operation = withStatus(anOperation(), { phase, reason, message: 'as it was written' });
 
     expect(explain(operation)).toMatchObject({ state, reason, message: 'as it was written', needsSomebody });
   });
 
-  it('says that it is paused before its process has seen it, or where none runs', () => {
+  it('reports a pause that no running process has recorded yet', () => {
     const operation = withStatus(anOperation({ paused: true }), {
       phase: 'InProgress',
       reason: 'ProvingMachine',
@@ -102,28 +102,28 @@ describe('explain', () => {
   it.each([
     ['Paused', 'EtcdAlarm'],
     ['Completed', 'Completed'],
-  ] as const)('lets phase %s with %s stand beside a pause', (phase, reason) => {
+  ] as const)('keeps reporting phase %s and reason %s when the operation is paused', (phase, reason) => {
     const operation = withStatus(anOperation({ paused: true }), { phase, reason, message: 'as it was written' });
 
     expect(explain(operation)).toMatchObject({ reason, message: 'as it was written' });
   });
 
-  it('names AwaitingCredentials where nobody has chosen the targets yet', () => {
+  it('lists AwaitingCredentials if no targets are chosen yet', () => {
     const { next } = explain(anOperation({ stage: 'Pending', targets: [] }));
 
     expect(next.map(({ stage }) => stage)).toContain('AwaitingCredentials');
   });
 
   it.each<[string, ObservationOptions]>([
-    ['while the new CAs are taken back', {}],
-    ['once they are let go', { store: { material: undefined } }],
-  ])('names nothing that comes after an abandon, %s', (_when, options) => {
+    ['during the rollback', {}],
+    ['once the record is gone', { store: { material: undefined } }],
+  ])('lists no next stages for an abort, %s', (_when, options) => {
     const observation = anObservation({ deleted: true, ...options });
 
     expect(explain(observation.operation, decide(observation)).next).toEqual([]);
   });
 
-  it('counts since when from the first entry after the last that said something else or stood elsewhere', () => {
+  it('dates the state from the last change of stage or reason in the history', () => {
     const entry = (seconds: number, stage: 'Issuing' | 'Dropping', reason: 'EtcdNotWhole' | 'NodeNotReady') =>
       ({ time: ago(seconds), stage, reason, message: '' }) as const;
     const since = (...history: OperationStatus['history']) =>
@@ -134,12 +134,12 @@ describe('explain', () => {
     expect(since(entry(90, 'Dropping', 'EtcdNotWhole'), entry(60, 'Dropping', 'EtcdNotWhole'))).toBe(ago(90));
   });
 
-  it('does not say since when where the reason is new', () => {
+  it('gives no start time for a reason that is not in the history', () => {
     expect(explain(anOperation())).not.toHaveProperty('since');
   });
 });
 
-describe('the words for an effect', () => {
+describe('wordsFor', () => {
   it.each([
     [{ kind: 'write-record', targets: ['talos', 'etcd'] }, 'generate new CAs for talos, etcd and store them'],
     [{ kind: 'update-status' }, 'write the status; no node is changed'],
@@ -174,7 +174,7 @@ describe('the words for an effect', () => {
       { kind: 'abandon', uncordon: ['cp2', 'cp3'] },
       'uncordon cp2, cp3, remove the rotation record and release the operation',
     ],
-  ] as const)('%j', (effect, words) => {
+  ] as const)('describes the effect %j', (effect, words) => {
     expect(wordsFor(effect)).toBe(words);
   });
 });

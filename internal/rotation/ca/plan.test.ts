@@ -13,7 +13,7 @@ function plan(targets: readonly CaTarget[], options: ObservationOptions = {}) {
 }
 
 describe('the plan', () => {
-  it('says what an evacuation hook is asked around each reboot, and where', () => {
+  it('lists the evacuation hook calls around each reboot, in the stages that reboot', () => {
     const { stages } = plan(['etcd'], { evacuationHook: '/opt/storage' });
 
     const around = ['/opt/storage evacuate NODE', 'cordon', 'drain', 'reboot', '/opt/storage readmit NODE', 'uncordon'];
@@ -26,7 +26,7 @@ describe('the plan', () => {
     ]);
   });
 
-  it('of etcd alone on three control planes and a worker, whole', () => {
+  it('lists every stage, check and warning for the etcd CA on three control planes and a worker', () => {
     expect(plan(['etcd'])).toEqual({
       targets: [{ name: 'etcd', title: 'etcd CA' }],
       controlPlanes: ['cp1', 'cp2', 'cp3'],
@@ -153,7 +153,7 @@ describe('the plan', () => {
     });
   });
 
-  it('tells control planes one at a time, then the canary, then the other workers five at a time', () => {
+  it('updates control planes one at a time, then the canary, then the other workers five at a time', () => {
     const { stages } = plan(['talos'], { workers: 8 });
 
     expect(stages.find((stage) => stage.name === 'Issuing')?.told).toEqual([
@@ -170,26 +170,26 @@ describe('the plan', () => {
     const dropping = (targets: readonly CaTarget[]) =>
       plan(targets, { workers: 2 }).stages.find(({ name }) => name === 'Dropping');
 
-    it('tells workers of the Kubernetes CA before anybody else, and of the Talos CA at the end', () => {
+    it('removes the old Kubernetes CA from workers first, and the old Talos CA from them last', () => {
       expect(dropping(['talos', 'kubernetes'])).toMatchObject({
         toldFirst: { titles: ['Kubernetes API CA'], machines: [['w1'], ['w2']] },
         told: [['cp1'], ['cp2'], ['cp3'], ['w1'], ['w2']],
       });
     });
 
-    it('tells workers first where the Kubernetes CA is all that they hold', () => {
+    it('updates workers first if the Kubernetes CA is their only target', () => {
       expect(dropping(['kubernetes', 'etcd'])).toMatchObject({ told: [['w1'], ['w2'], ['cp1'], ['cp2'], ['cp3']] });
       expect(dropping(['kubernetes', 'etcd'])).not.toHaveProperty('toldFirst');
     });
 
-    it('tells no worker first where there is none', () => {
+    it('has no workers-first step in a cluster without workers', () => {
       const { stages } = plan(['talos', 'kubernetes'], { workers: 0 });
 
       expect(stages.find(({ name }) => name === 'Dropping')).not.toHaveProperty('toldFirst');
       expect(stages.find(({ name }) => name === 'Dropping')?.told).toEqual([['cp1'], ['cp2'], ['cp3']]);
     });
 
-    it('comes last to whoever signs for kubelets, where they are about to ask for a certificate', () => {
+    it('updates the kube-controller-manager leader last if kubelets will request new certificates', () => {
       const last = ({ stages }: ReturnType<typeof plan>) => stages.flatMap((stage) => [stage.last ?? []].flat());
 
       expect(last(plan(['etcd', 'kubernetes']))).toEqual(['the kube-controller-manager leader']);
@@ -198,7 +198,7 @@ describe('the plan', () => {
       expect(last(plan(['kubernetes'], { controlPlanes: 0, workers: 0 }))).toEqual([]);
     });
 
-    it('tells control planes first where the Kubernetes CA stays', () => {
+    it('updates control planes first if the Kubernetes CA is not rotated', () => {
       expect(dropping(['talos'])).toMatchObject({ told: [['cp1'], ['cp2'], ['cp3'], ['w1'], ['w2']] });
     });
   });
@@ -208,14 +208,14 @@ describe('the plan', () => {
     [['kubernetes', 'kubernetes-aggregator'], { atLeast: 0, atMost: 0 }],
     [['etcd'], { atLeast: 6, atMost: 9 }],
     [ALL, { atLeast: 6, atMost: 9 }],
-  ] as const)('of %j reboots %j', (targets, reboots) => {
+  ] as const)('for %j counts the reboots as %j', (targets, reboots) => {
     expect(plan(targets).reboots).toEqual(reboots);
   });
 
   it.each([
     [['talos', 'kubernetes'], true],
     [['etcd', 'kubernetes-aggregator'], false],
-  ] as const)('of %j has a hand-off: %s', (targets, expected) => {
+  ] as const)('for %j has a hand-off: %s', (targets, expected) => {
     expect(plan(targets).stages.some((stage) => stage.name === 'AwaitingCredentials')).toBe(expected);
   });
 
@@ -226,7 +226,7 @@ describe('the plan', () => {
     expect(handOff).not.toHaveProperty('aboutMs');
   });
 
-  it('names what settles, with the settings of the caller', () => {
+  it('lists the waits of each stage, using the given settle times', () => {
     const settings = { ...DEFAULT_SETTINGS, aggregatorSettleMs: 5_000, authenticationWatchMs: 10_000 };
     const { stages } = planOf(anObservation({ stage: 'Pending', targets: ALL }), settings);
 
@@ -271,28 +271,28 @@ describe('the plan', () => {
     ]);
   });
 
-  it('says what is in the way of the start', () => {
+  it('reports what blocks the start', () => {
     expect(plan(['etcd'], { controlPlanes: 2 }).blocker).toEqual({
       reason: 'ClusterTransitioning',
       message: 'there are 2 control planes; expected an odd number',
     });
   });
 
-  it('has no blocker where nothing is in the way, and no checks of reboots where there are none', () => {
+  it('has no blocker on a healthy cluster, and no reboot checks if nothing reboots', () => {
     const { checks, ...rest } = plan(['talos']);
 
     expect(rest).not.toHaveProperty('blocker');
     expect(checks.reboot).toEqual([]);
   });
 
-  it('says which stages an operation has left', () => {
+  it('marks the stages that are done', () => {
     const { stages, blocker } = planOf(anObservation({ stage: 'Issuing', targets: ['etcd'] }));
 
     expect(stages.filter((stage) => stage.done).map((stage) => stage.name)).toEqual(['Pending', 'Accepting']);
     expect(blocker).toBeUndefined();
   });
 
-  it('has nothing in the way of a start that is over', () => {
+  it('reports no start blocker once the rotation has started', () => {
     const except = { w1: { unknown: 'unreachable' } } as const;
 
     expect(planOf(anObservation({ stage: 'Issuing', targets: ['talos'], except }))).not.toHaveProperty('blocker');
@@ -302,19 +302,19 @@ describe('the plan', () => {
     [['talos'], 'Dropping', 'nodes no longer trust the old CAs'],
     [['kubernetes-aggregator'], 'Dropping', 'nodes no longer trust the old CAs'],
     [['talos', 'kubernetes'], 'Issuing', 'certificates of the new kubernetes CA are already in use'],
-  ] as const)('of %j has its point of no return at %s', (targets, stage, why) => {
+  ] as const)('for %j has its point of no return at %s', (targets, stage, why) => {
     expect(plan(targets).pointOfNoReturn).toEqual({ stage, why });
   });
 
-  it('is data that survives being written and read', () => {
+  it('survives a JSON round trip', () => {
     const whole = plan(ALL, { workers: 3 });
 
     expect(JSON.parse(JSON.stringify(whole))).toEqual(whole);
   });
 });
 
-describe('what will not answer', () => {
-  it('is one kube-apiserver at a time, once a pass and once a reboot', () => {
+describe('the planned downtime', () => {
+  it('is one kube-apiserver at a time, once per config change and once per reboot', () => {
     expect(plan(['kubernetes', 'etcd']).unavailable).toEqual([
       { what: 'one of 3 kube-apiservers, while it restarts', times: 9, aboutMsEach: 5_000 },
       {
@@ -325,7 +325,7 @@ describe('what will not answer', () => {
     ]);
   });
 
-  it('is no longer for the aggregator CA alone, because Ichor restarts the kubelet', () => {
+  it('is no longer for the aggregator CA alone than with the Kubernetes CA, because Ichor restarts the kubelet', () => {
     expect(plan(['kubernetes-aggregator']).unavailable).toEqual([
       { what: 'one of 3 kube-apiservers, while it restarts', times: 9, aboutMsEach: 5_000 },
     ]);
@@ -350,7 +350,7 @@ describe('the warnings', () => {
   const cutOff =
     'A machine without a Node object (machine.kubelet.skipNodeRegistration) is not rotated, and loses access in Dropping.';
 
-  it('say that nobody can tell of machines without a Node where discovery names too few', () => {
+  it('say that machines without a Node cannot be detected if discovery lists too few', () => {
     const unlisted = {
       known: false,
       why: 'failed',
@@ -363,7 +363,7 @@ describe('the warnings', () => {
     expect(plan(['etcd'], { unlisted }).warnings[0]).toBe('Take a snapshot of etcd before you start.');
   });
 
-  it('name who has no Node and does not answer: gone, or switched off', () => {
+  it('name unreachable machines that have no Node', () => {
     const unlisted = {
       known: true,
       value: [
@@ -377,7 +377,7 @@ describe('the warnings', () => {
     );
   });
 
-  it('say first what a single control plane costs', () => {
+  it('start with the downtime of a single control plane', () => {
     const alone = { controlPlanes: 1, workers: 0 };
 
     expect(plan(['etcd'], { ...alone, spec: { drain: 'Always' } }).warnings[0]).toBe(
@@ -393,13 +393,13 @@ describe('the warnings', () => {
     ]);
   });
 
-  it('are said of a cluster whose control planes were not found, too', () => {
+  it('are given even if no control plane was found', () => {
     expect(plan(['etcd'], { controlPlanes: 0, workers: 2 }).warnings[0]).toBe(
       'Take a snapshot of etcd before you start.',
     );
   });
 
-  it('name what each target costs its users', () => {
+  it('describe the impact of each target', () => {
     const all = plan(ALL).warnings.join('\n');
 
     expect(all).toContain('Take a snapshot of etcd before you start.');
@@ -408,7 +408,7 @@ describe('the warnings', () => {
     expect(all).toContain('The Secrets of talos.dev ServiceAccounts hold one CA');
   });
 
-  it('name CAs of the owner that stay accepted', () => {
+  it('name additional CAs that stay trusted', () => {
     const pki = { talosAccepted: [OLD.talos, print('eeee')] };
 
     expect(plan(['talos'], { pki }).warnings.at(-1)).toBe(
@@ -416,7 +416,7 @@ describe('the warnings', () => {
     );
   });
 
-  it('name all of them, whoever of the control planes answers', () => {
+  it('name every additional CA, even if a control plane is unreachable', () => {
     const pki = { talosAccepted: [OLD.talos, print('eeee'), print('dddd')] };
 
     expect(plan(['talos'], { pki, except: { cp1: { unknown: 'unreachable' } } }).warnings.at(-1)).toBe(
@@ -424,7 +424,7 @@ describe('the warnings', () => {
     );
   });
 
-  it('do not take the new CA for one of the owner once the rotation is on', () => {
+  it('do not list the new CA as an additional CA during the rotation', () => {
     const pki = { talosAccepted: [OLD.talos, NEW.talos] };
 
     expect(planOf(anObservation({ stage: 'Accepting', targets: ['talos'], pki })).warnings.join()).not.toContain(
@@ -433,8 +433,8 @@ describe('the warnings', () => {
   });
 });
 
-describe('the words for what settles', () => {
-  it('are there for every step that a target names; another one is a fault in Ichor', () => {
+describe('settleText', () => {
+  it('throws for a wait that has no description', () => {
     const unnamed = () => undefined;
 
     expect(() => settleText(unnamed, DEFAULT_SETTINGS)).toThrow('the settle unnamed has no text');

@@ -243,7 +243,7 @@ function canLand({ operation, machines, now }: Observation): boolean {
   });
 }
 
-describe('whatever is observed', () => {
+describe('for any observation of a CA rotation', () => {
   it('the sample holds every kind of decision and effect that the core can make', () => {
     const kinds = new Set(SEEN.map(({ decision }) => (decision.kind === 'act' ? decision.effect.kind : decision.kind)));
 
@@ -271,7 +271,7 @@ describe('whatever is observed', () => {
     ]);
   });
 
-  it('decide says something, with a reason and a message', () => {
+  it('every decision has a message, and every wait has a recheck interval', () => {
     always(({ decision }) => {
       expect(decision.message).not.toBe('');
       if (decision.kind === 'wait' || decision.kind === 'blocked') expect(decision.recheckAfterMs).toBeGreaterThan(0);
@@ -296,7 +296,7 @@ describe('whatever is observed', () => {
     });
   });
 
-  it('no machine is told anything while a gate is in the way, its own left out where it was left behind', () => {
+  it('no config is applied while a gate fails, except for failures of a node that is two stages behind', () => {
     always(({ decision, context }) => {
       const effect = effectOf(decision);
       if (effect?.kind !== 'apply-config' && effect?.kind !== 'apply-configs') return;
@@ -308,14 +308,14 @@ describe('whatever is observed', () => {
     });
   });
 
-  it('no machine is cordoned, drained or rebooted while a gate is in the way, asked for again or not', () => {
+  it('no node is cordoned, drained or rebooted while a gate fails, even on a retry', () => {
     always(({ decision, context }) => {
       if (!['reboot', 'cordon', 'drain'].includes(effectOf(decision)?.kind ?? '')) return;
       expect(firstOf(BEFORE_REBOOT, context)).toBeUndefined();
     });
   });
 
-  it('a reboot goes to a machine that is in the boot which the marker names', () => {
+  it('a node is rebooted only if its boot ID is the recorded one', () => {
     always(({ each, decision }) => {
       if (decision.kind !== 'act' || decision.effect.kind !== 'reboot') return;
       const { machine: rebooted } = decision.effect;
@@ -325,14 +325,14 @@ describe('whatever is observed', () => {
     });
   });
 
-  it('nothing is sent while a call can still land', () => {
+  it('nothing is sent while an earlier request can still take effect', () => {
     always(({ each, decision }) => {
       if (each.operation.status.stage === 'Done' || !canLand(each)) return;
       expect(['update-status', undefined]).toContain(effectOf(decision)?.kind);
     });
   });
 
-  it('nothing is sent to a machine that is unknown, and no stage is left while there is one', () => {
+  it('nothing is sent to an unreadable node, and no stage ends while there is one', () => {
     always(({ each, decision }) => {
       const effect = effectOf(decision);
       const unknown = each.machines.filter((one) => !one.talos.known).map((one) => one.name);
@@ -341,7 +341,7 @@ describe('whatever is observed', () => {
     });
   });
 
-  it('a stage is left only when every machine stands at it, is proved, and every gate is open', () => {
+  it('a stage ends only when every node has reached it and is verified, and every gate passes', () => {
     always(({ each, decision, context }) => {
       if (effectOf(decision)?.kind !== 'enter-stage' || each.operation.status.stage === 'Pending') return;
       expect(firstOf(STAGE_PROVED, context)).toBeUndefined();
@@ -352,7 +352,7 @@ describe('whatever is observed', () => {
     });
   });
 
-  it('with etcd, Accepting and Dropping are left only when every control plane has started since it was told', () => {
+  it('with etcd, Accepting and Dropping end only when every control plane has rebooted with its new config', () => {
     always(({ decision, context }) => {
       const effect = effectOf(decision);
       const leaves = effect?.kind === 'enter-stage' && ['Accepting', 'Dropping'].includes(context.stage);
@@ -367,7 +367,7 @@ describe('whatever is observed', () => {
     });
   });
 
-  it('Dropping is not told while some machine does not issue with the new CA', () => {
+  it('Dropping does not start until every node issues with the new CA', () => {
     always(({ each, decision, context }) => {
       const effect = effectOf(decision);
       if (effect?.kind !== 'enter-stage' || effect.stage !== 'Dropping') return;
@@ -378,7 +378,7 @@ describe('whatever is observed', () => {
     });
   });
 
-  it('a machine is told the configuration of the stage and of no other', () => {
+  it('a node only gets the config of the current stage', () => {
     always(({ each, decision }) => {
       const effect = effectOf(decision);
       if (effect?.kind !== 'apply-config' && effect?.kind !== 'apply-configs') return;
@@ -386,7 +386,7 @@ describe('whatever is observed', () => {
     });
   });
 
-  it('whoever is told has a record of this boot, written before', () => {
+  it('the boot ID of a node is recorded before its config is applied', () => {
     always(({ each, decision }) => {
       if (decision.kind !== 'act' || decision.effect.kind === 'reboot') return;
       for (const one of disturbed(decision.effect)) {
@@ -408,7 +408,7 @@ describe('whatever is observed', () => {
     });
   });
 
-  it('no machine hears anything while the operation is paused', () => {
+  it('no node is changed while the operation is paused', () => {
     always(({ each, decision }) => {
       if (!each.operation.spec.paused || each.operation.metadata.deletionTimestamp !== undefined) return;
       expect(['update-status', 'uncordon', 'complete', undefined]).toContain(effectOf(decision)?.kind);
@@ -423,7 +423,7 @@ describe('whatever is observed', () => {
   });
 });
 
-describe('standing is monotone', () => {
+describe('the progress of a node is monotonic', () => {
   it('a machine that is not behind a stage is not behind an earlier one', () => {
     fc.assert(
       fc.property(fc.constantFrom(...STANDS), targets, fc.constantFrom('cp1', 'w1'), (stands, names, which) => {
@@ -435,7 +435,7 @@ describe('standing is monotone', () => {
     );
   });
 
-  it('a machine that is proved in a stage is proved in every earlier one', () => {
+  it('a node that is verified for a stage is verified for every earlier one', () => {
     fc.assert(
       fc.property(fc.constantFrom(...STANDS), targets, fc.constantFrom('cp1', 'w1'), (stands, names, which) => {
         for (const stage of ['Accepting', 'Issuing', 'Dropping'] as const) {

@@ -35,7 +35,7 @@ describe('stateOf', () => {
     ['a user without an ID, after the start', { credential: 'unknown', credentialId: '' }, 'unknown'],
     ['a token issued before Issuing', { credential: 'token', credentialId: 'JTI=early', at: 400 }, 'old'],
     ['a token issued while the signer changed', { credential: 'token', credentialId: 'JTI=between' }, 'unknown'],
-    ['a token issued afterwards', { credential: 'token', credentialId: 'JTI=late', at: 400 }, 'switched'],
+    ['a token issued after the signer changed', { credential: 'token', credentialId: 'JTI=late', at: 400 }, 'switched'],
     ['a token of unknown age', { credential: 'token', credentialId: 'JTI=other', at: 400 }, 'unknown'],
     ['a token Secret, after Issuing', { credential: 'token', credentialId: '', lastSeen: 400 }, 'unknown'],
     ['the old bootstrap token', { credential: 'bootstrap-token', credentialId: '', firstSeen: 50 }, 'old'],
@@ -44,9 +44,9 @@ describe('stateOf', () => {
     ['a component', { isOwn: true }, undefined],
     ['a Talos certificate with the new mark', { api: 'talos', credentialId: 'ichor:ca:new' }, 'switched'],
     ['a Talos certificate without a mark', { api: 'talos', credentialId: '' }, 'old'],
-    ['the same after Issuing', { api: 'talos', credentialId: '', lastSeen: 400 }, 'unknown'],
+    ['a Talos certificate without a mark, after Issuing', { api: 'talos', credentialId: '', lastSeen: 400 }, 'unknown'],
     ['a call to Talos before 1.14', { api: 'talos', credentialId: '', user: '(unknown)' }, 'unknown'],
-  ])('%s', (_, use, state) => {
+  ])('classifies %s', (_, use, state) => {
     expect(stateOf(aUse(use), CREDENTIALS, ALL)).toBe(state);
   });
 
@@ -57,7 +57,7 @@ describe('stateOf', () => {
       ['talos', 'etcd'],
       [undefined, undefined, 'old'],
     ],
-  ])('concerns only the clients of %j', (targets, states) => {
+  ])('classifies only the clients affected by the targets %j', (targets, states) => {
     const uses = [aUse(), aUse({ credential: 'token' }), aUse({ api: 'talos' })];
     expect(uses.map((use) => stateOf(use, CREDENTIALS, { ...ALL, targets }))).toEqual(states);
   });

@@ -26,7 +26,7 @@ function waitBefore(next: OperationStage, clients: ClientsStatus | undefined, op
 }
 
 describe('awaitClients', () => {
-  it('waits until the last use of an old credential is as long ago as asked', () => {
+  it('waits until no old credential has been used for the requested time', () => {
     expect(waitBefore('Dropping', aSummary([aClient(599)]))).toBe(
       `waiting for clients that recently used an old credential: ${NAME}; at least 1 s before Dropping`,
     );
@@ -51,7 +51,7 @@ describe('awaitClients', () => {
     expect(waitBefore(next, aSummary([aClient(1)]), options)).toBeUndefined();
   });
 
-  it('never takes a missing, short, stale or overflowing log for a quiet one', () => {
+  it('does not treat a missing, short, stale or overflowing log as free of old clients', () => {
     const limits = ['The apid log of w1 could not be read in full.'];
 
     expect(waitBefore('Issuing', undefined)).toContain('reading the logs');
@@ -117,7 +117,7 @@ describe('summarize', () => {
     expect(stored.list.map(({ name }) => name)).toEqual(uses.slice(1).map(({ user }) => `${user}/a@b`));
   });
 
-  it('reports the use after the start, strangers first, and a gap in the logs', () => {
+  it('reports old credentials used after the start, unfamiliar clients first, and a gap in the logs', () => {
     const list = [
       aClient(10),
       aClient(20, { name: 'stranger', firstSeen: ago(20) }),
@@ -133,7 +133,7 @@ describe('summarize', () => {
   });
 });
 
-it('blocks on an unknown CA until it is kept, and on a config that cannot be read', () => {
+it('blocks on an unknown trusted CA unless keepTrusted lists it, and on a config that cannot be read', () => {
   const items = [
     { kind: 'trusted-ca', name: '0123456789abcdef', detail: 'talos CA, accepted on w1' },
     { kind: 'cluster-admin', name: 'User guest', detail: '' },

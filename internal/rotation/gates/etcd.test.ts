@@ -30,7 +30,7 @@ describe('etcdIsWhole', () => {
       'cp2',
     ],
     [
-      'an etcd that runs and serves nothing, as one that boots with the old trust alone',
+      'an etcd that is running but unhealthy',
       { talos: { etcdService: { running: true, healthy: false } } },
       'etcd on cp2 is running but not healthy; expected healthy',
       'cp2',
@@ -59,7 +59,7 @@ describe('etcdIsWhole', () => {
       'etcd on cp2 lists 0000000000637033 as a learner; expected voters only',
     ],
     [
-      'a member too few',
+      'a missing member',
       { etcd: { members: voters.slice(0, 2) } },
       'etcd on cp2 lists 2 members (cp1, cp2) for 3 control planes; expected one each',
     ],
@@ -74,18 +74,18 @@ describe('etcdIsWhole', () => {
       'etcd on cp1 lists cp2 (0000000000637032), which is on no control plane',
     ],
     [
-      'a stranger whose name is not known yet',
+      'an unknown member that has no name yet',
       { etcd: { members: [...voters.slice(0, 2), { id: '00000000deadbeef', name: '', learner: false }] } },
       'etcd on cp2 lists a member (00000000deadbeef), which is on no control plane',
     ],
     [
-      'a stranger in place of a control plane',
+      'an unknown member in place of a control plane',
       { etcd: { members: [...voters.slice(0, 2), { id: '00000000deadbeef', name: 'cp9', learner: false }] } },
       'etcd on cp2 lists cp9 (00000000deadbeef), which is on no control plane',
     ],
   ];
 
-  it('stops at a control plane that has no etcd, and at one that was not asked how its etcd is', () => {
+  it('fails if a control plane has no etcd service, or its etcd status was not read', () => {
     const machines = aCluster({ targets: ['etcd'], stands: 'Accepting' });
     const [, cp2] = machines;
     if (cp2?.talos.known !== true) throw new Error('cp2 is known');
@@ -100,7 +100,7 @@ describe('etcdIsWhole', () => {
     expect(whole({ machines: instead(notAsked) })?.message).toBe('etcd on cp2 has an unknown status: not asked');
   });
 
-  it.each(sick)('stops at %s', (_what, cp2, message, machine) => {
+  it.each(sick)('fails for %s', (_what, cp2, message, machine) => {
     expect(whole({ except: { cp2 } })).toEqual({
       reason: 'EtcdNotWhole',
       message,
@@ -108,7 +108,7 @@ describe('etcdIsWhole', () => {
     });
   });
 
-  it('stops at a member that its own list does not hold', () => {
+  it('fails for a member that does not list itself', () => {
     const except = { cp1: { etcd: { memberId: '00000000deadbeef' } } };
 
     expect(whole({ except })?.message).toBe('etcd on cp1 does not list itself (00000000deadbeef)');
@@ -127,42 +127,42 @@ describe('etcdIsWhole', () => {
     );
   });
 
-  it('compares members by ID: one whose name is not known yet is not a missing one', () => {
+  it('compares members by ID, so a member without a name yet is not missing', () => {
     const etcd = { members: voters.map((each) => ({ ...each, name: '' })) };
 
     expect(whole({ except: { cp2: { etcd } } })).toBeUndefined();
   });
 
-  it('asks nothing of workers', () => {
+  it('ignores workers', () => {
     expect(whole({ except: { w1: { unknown: 'unreachable' } } })).toBeUndefined();
   });
 });
 
-describe('etcdIsWhole while cp3 is told that was left behind', () => {
+describe('etcdIsWhole while cp3, which fell behind, is being updated', () => {
   function others(options: ObservationOptions) {
     const context = contextOf(anObservation({ targets: ['etcd'], ...options }));
     return etcdIsWhole({ ...context, cutOff: new Set(['cp3']) });
   }
   const sick: MachineOptions = { talos: { etcdService: { running: false, healthy: false } } };
 
-  it('asks nothing of its member', () => {
+  it('ignores the etcd member on cp3', () => {
     expect(others({ except: { cp3: sick } })).toBeUndefined();
   });
 
   it.each([
-    ['no member', voters.slice(0, 2)],
+    ['absent', voters.slice(0, 2)],
     ['a learner', voters.map((each) => ({ ...each, learner: each.name === 'cp3' }))],
-  ])('does not mind when the others list it as %s', (_what, members) => {
+  ])('passes if the other members see cp3 as %s', (_what, members) => {
     expect(others({ except: { cp1: { etcd: { members } }, cp2: { etcd: { members } }, cp3: sick } })).toBeUndefined();
   });
 
-  it('stops at a second member that is not well', () => {
+  it('fails if a second member is unhealthy', () => {
     expect(others({ except: { cp2: sick, cp3: sick } })?.message).toBe(
       'etcd on cp2 is not running; expected Running and healthy',
     );
   });
 
-  it('stops at a member that belongs to no control plane', () => {
+  it('fails for a member that belongs to no control plane', () => {
     const members = [...voters, { id: '00000000deadbeef', name: 'cp9', learner: false }];
 
     expect(others({ except: { cp1: { etcd: { members } }, cp3: sick } })?.message).toBe(
@@ -170,7 +170,7 @@ describe('etcdIsWhole while cp3 is told that was left behind', () => {
     );
   });
 
-  it('stops at strangers in place of control planes that are asked', () => {
+  it('fails for unknown members in place of the other control planes', () => {
     const five = ['cp1', 'cp2', 'cp3', 'cp4', 'cp5'].map((name) => ({ id: memberId(name), name, learner: false }));
     const strangers = ['cp8', 'cp9'].map((name) => ({ id: memberId(name), name, learner: false }));
     const members = [...five.slice(0, 2), ...strangers];
@@ -190,7 +190,7 @@ describe('etcdKeepsQuorum', () => {
     expect(etcdKeepsQuorum(contextOf(anObservation({ controlPlanes })))).toBeUndefined();
   });
 
-  it.each([2, 4])('refuses %i control planes, which tolerate no loss of half of them', (controlPlanes) => {
+  it.each([2, 4])('refuses to reboot an even number of control planes: %i', (controlPlanes) => {
     expect(etcdKeepsQuorum(contextOf(anObservation({ controlPlanes, targets: ['etcd'] })))).toEqual({
       reason: 'ClusterTransitioning',
       message: `there are ${controlPlanes} control planes; expected an odd number`,
@@ -210,9 +210,12 @@ describe('etcdPkiLoaded', () => {
     return etcdPkiLoaded(contextOf(anObservation({ targets: ['etcd'], ...options })));
   }
 
-  it.each(['Accepting', 'Issuing', 'Dropping'] as const)('passes where every control plane took %s', (stage) => {
-    expect(loaded({ stage })).toBeUndefined();
-  });
+  it.each(['Accepting', 'Issuing', 'Dropping'] as const)(
+    'passes if every control plane has loaded the certificates of %s',
+    (stage) => {
+      expect(loaded({ stage })).toBeUndefined();
+    },
+  );
 
   it.each([
     [
@@ -227,7 +230,7 @@ describe('etcdPkiLoaded', () => {
       'Dropping',
       "cp2: etcd's trust file holds cfcfcfcfcfcfcfcf, c01dc01dc01dc01d; expected cfcfcfcfcfcfcfcf in this order",
     ],
-  ] as const)('stops in %s at a machine whose controllers did not take the configuration', (stage, message) => {
+  ] as const)('fails in %s for a node that has not loaded the config', (stage, message) => {
     const runs = ({ Accepting: 'Before', Issuing: 'Accepting', Dropping: 'Issuing' } as const)[stage];
 
     expect(loaded({ stage, except: { cp2: { runs } } })).toEqual({
@@ -237,23 +240,23 @@ describe('etcdPkiLoaded', () => {
     });
   });
 
-  it('stops at a trust file that lost a block, as one without a newline between two does', () => {
+  it('fails for a trust file that lost a certificate, as happens when a newline is missing', () => {
     expect(loaded({ except: { cp3: { pki: { etcdTrusted: [] } } } })?.message).toBe(
       "cp3: etcd's trust file holds nothing; expected c01dc01dc01dc01d, cfcfcfcfcfcfcfcf in this order",
     );
   });
 
-  it('stops at a leaf that another CA signed', () => {
+  it('fails for a leaf certificate signed by another CA', () => {
     expect(loaded({ except: { cp1: { pki: { etcdLeafIssuer: print('eeee') } } } })?.message).toBe(
       "cp1: etcd's certificate is issued by eeeeeeeeeeeeeeee; expected c01dc01dc01dc01d",
     );
   });
 
-  it('leaves a machine that is unknown to the gate that asks for it', () => {
+  it('skips an unreachable node, which another gate reports', () => {
     expect(loaded({ except: { cp1: { unknown: 'unreachable' } } })).toBeUndefined();
   });
 
-  it('asks nothing where etcd is no target', () => {
+  it('passes if the etcd CA is not a target', () => {
     expect(loaded({ targets: ['talos'], except: { cp1: { runs: 'Before' } } })).toBeUndefined();
   });
 });

@@ -43,7 +43,7 @@ function firstReasons(gates: Parameters<typeof firstOf>[0], stage: 'Pending' | '
   });
 }
 
-describe('the gates in their order', () => {
+describe('the gates are checked in a fixed order', () => {
   it('before anything is written', () => {
     const order = [
       'ForeignOperation',
@@ -68,7 +68,7 @@ describe('the gates in their order', () => {
 
   const change = ['MachineUnknown', 'ForeignConfiguration', 'EtcdNotWhole', 'ApiServerNotReady', 'NodeNotReady'];
 
-  it('before a machine is told anything', () => {
+  it('before a config is applied to a node', () => {
     expect(firstReasons(BEFORE_CHANGE, 'Accepting', change)).toEqual(change);
   });
 
@@ -78,13 +78,13 @@ describe('the gates in their order', () => {
     expect(firstReasons(BEFORE_REBOOT, 'Accepting', order)).toEqual(order);
   });
 
-  it('before a control plane is called back, which costs no quorum', () => {
+  it('after a control plane has rebooted, without the quorum check', () => {
     const order = [...change, 'EtcdPkiNotLoaded'];
 
     expect(firstReasons(AFTER_REBOOT, 'Accepting', order)).toEqual(order);
   });
 
-  it('before a stage is left', () => {
+  it('before a stage ends', () => {
     const order = [...change, 'MachineListIncomplete', 'ControlPlanePodNotReady'];
 
     expect(firstReasons(STAGE_PROVED, 'Accepting', order)).toEqual(order);

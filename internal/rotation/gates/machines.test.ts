@@ -24,18 +24,18 @@ describe('everyMachineKnown', () => {
     ['failed', 'MachineUnknown', 'w1 (10.0.0.1): the call failed'],
     ['untrusted', 'MachineUntrusted', 'w1 (10.0.0.1): the certificate it shows is signed by no known CA'],
     ['maintenance', 'MachineInMaintenance', 'w1 (10.0.0.1): it waits for its first configuration'],
-  ] as const)('tells a machine that is %s from the others', (unknown, reason, message) => {
+  ] as const)('gives the matching reason for a node whose state is %s', (unknown, reason, message) => {
     expect(everyMachineKnown(context({ except: { w1: { unknown } } }))).toEqual({ reason, message, machines: ['w1'] });
   });
 
-  it('stops where the list of machines may not be complete', () => {
+  it('fails if the node list may be incomplete', () => {
     expect(everyMachineKnown(context({ machinesIncomplete: 'no API server listed the Nodes' }))).toEqual({
       reason: 'MachineListIncomplete',
       message: 'no API server listed the Nodes',
     });
   });
 
-  it('names the clocks as the reason before a rotation starts, and waits for them later', () => {
+  it('reports differing clocks as ClocksDisagree before the start, and as MachineListIncomplete later', () => {
     const unlisted = context({ machinesIncomplete: 'no API server listed the Nodes' });
     const dated = { ...unlisted, observation: { ...unlisted.observation, clocksDiffer: true as const } };
     const reasonIn = (stage: 'Pending' | 'Issuing') => everyMachineKnown({ ...dated, stage })?.reason;
@@ -43,14 +43,14 @@ describe('everyMachineKnown', () => {
     expect([reasonIn('Pending'), reasonIn('Issuing')]).toEqual(['ClocksDisagree', 'MachineListIncomplete']);
   });
 
-  it('says why the list may not be complete rather than that no control plane is in it', () => {
+  it('reports why the list is incomplete, rather than that it has no control plane', () => {
     expect(everyMachineKnown(context({ controlPlanes: 0, machinesIncomplete: 'no API server answers' }))).toEqual({
       reason: 'MachineListIncomplete',
       message: 'no API server answers',
     });
   });
 
-  it('stops at a list without a control plane: of nothing everything is true', () => {
+  it('fails for a list without a control plane', () => {
     expect(everyMachineKnown(context({ controlPlanes: 0 }))).toEqual({
       reason: 'MachineListIncomplete',
       message: 'no control plane was found',
@@ -61,7 +61,7 @@ describe('everyMachineKnown', () => {
 describe('everyMachineListed', () => {
   const w9 = { name: 'w9', address: '10.0.0.9', answers: true };
 
-  it('stops where a machine without a Node answers, and names each', () => {
+  it('fails if machines without a Node are reachable, and names each', () => {
     const unlisted = { known: true, value: [w9, { ...w9, name: 'w8', address: '10.0.0.8' }] } as const;
 
     expect(everyMachineListed(context({ unlisted }))).toEqual({
@@ -72,7 +72,7 @@ describe('everyMachineListed', () => {
     });
   });
 
-  it('passes where those that have none do not answer: what an autoscaler removed stays in discovery for half an hour', () => {
+  it('passes if machines without a Node are unreachable, as after an autoscaler removed them', () => {
     const unlisted = { known: true, value: [{ ...w9, answers: false }] } as const;
 
     expect(everyMachineListed(context({ unlisted }))).toBeUndefined();
@@ -84,7 +84,7 @@ describe('everyMachineListed', () => {
     expect(everyMachineListed(context({ unlisted }))).toBeUndefined();
   });
 
-  it('stops where discovery could not be asked', () => {
+  it('fails if discovery cannot be queried', () => {
     const unlisted = { known: false, why: 'unreachable', message: 'timeout on cp1' } as const;
 
     expect(everyMachineListed(context({ unlisted }))).toEqual({
@@ -93,13 +93,13 @@ describe('everyMachineListed', () => {
     });
   });
 
-  it('passes where nobody has looked for any', () => {
+  it('passes if discovery was not checked', () => {
     const { unlisted: _none, ...observation } = anObservation();
 
     expect(everyMachineListed(contextOf(observation))).toBeUndefined();
   });
 
-  it('passes where the rotation is about control planes alone', () => {
+  it('passes if the rotation affects only control planes', () => {
     const unlisted = { known: true, value: [w9] } as const;
 
     expect(everyMachineListed(context({ unlisted, targets: ['etcd', 'kubernetes-aggregator'] }))).toBeUndefined();
@@ -107,11 +107,11 @@ describe('everyMachineListed', () => {
 });
 
 describe('apiServersReady', () => {
-  it('passes when each answers on its own machine', () => {
+  it('passes when kube-apiserver is ready on every control plane', () => {
     expect(apiServersReady(context())).toBeUndefined();
   });
 
-  it('names the machine, though the two others are ready', () => {
+  it('names the one control plane whose kube-apiserver is not ready', () => {
     expect(apiServersReady(context({ except: { cp2: { apiServer: 'failing: etcd' } } }))).toEqual({
       reason: 'ApiServerNotReady',
       message: 'kube-apiserver on cp2: failing: etcd; expected /readyz to answer ok',
@@ -119,7 +119,7 @@ describe('apiServersReady', () => {
     });
   });
 
-  it('takes one that cannot be asked for not ready', () => {
+  it('treats an unreachable kube-apiserver as not ready', () => {
     expect(apiServersReady(context({ except: { cp3: { unknown: 'unreachable' } } }))).toEqual({
       reason: 'ApiServerNotReady',
       message: 'kube-apiserver on cp3: connection refused; expected /readyz to answer ok',
@@ -127,7 +127,7 @@ describe('apiServersReady', () => {
     });
   });
 
-  it('takes one that was not asked for not ready', () => {
+  it('treats an unchecked kube-apiserver as not ready', () => {
     const machines = anObservation().machines.map((machine) => {
       const { apiServer, ...rest } = machine;
       return machine.name === 'cp2' || apiServer === undefined ? rest : machine;
@@ -160,26 +160,26 @@ describe('nodesReady', () => {
     expect(nodesReady(context())).toBeUndefined();
   });
 
-  it.each(unready)('stops at a machine that %s', (_what, w1, message) => {
+  it.each(unready)('fails for a machine that %s', (_what, w1, message) => {
     expect(nodesReady(context({ except: { w1 } }))).toEqual({ reason: 'NodeNotReady', message });
   });
 
-  it('stops where no API server says how the Nodes are', () => {
+  it('fails if the Nodes cannot be read', () => {
     expect(nodesReady(context({ except: { cp1: { node: 'unknown' } } }))).toEqual({
       reason: 'KubernetesUnknown',
       message: 'the Node of cp1: no API server answers',
     });
   });
 
-  it('does not mind a Node whose kubelet has not said yet in which boot it is', () => {
+  it('accepts a Node whose kubelet has not reported a boot ID yet', () => {
     expect(nodesReady(context({ except: { w1: { boot: 'boot-2', node: { bootId: '' } } } }))).toBeUndefined();
   });
 
-  it('leaves a machine that is unknown to the gate that asks for it', () => {
+  it('skips an unreachable node, which another gate reports', () => {
     expect(nodesReady(context({ stage: 'Dropping', except: { w1: { unknown: 'unreachable' } } }))).toBeUndefined();
   });
 
-  it('does not mind a Node that somebody cordoned', () => {
+  it('accepts a cordoned Node', () => {
     expect(nodesReady(context({ except: { w1: { node: { cordoned: true } } } }))).toBeUndefined();
   });
 });
@@ -197,14 +197,11 @@ describe('clocksAgree', () => {
     [7_140_000, 'the clock of w1 is 119 minutes ahead of that of this host; expected at most 2 minutes'],
     [7_200_000, 'the clock of w1 is 2 hours ahead of that of this host; expected at most 2 minutes'],
     [86_400_000, 'the clock of w1 is 24 hours ahead of that of this host; expected at most 2 minutes'],
-  ])(
-    'stops where one is %i ms ahead, whose certificates nobody would take yet, or that would take none',
-    (ms, message) => {
-      expect(aheadBy(ms)).toEqual({ reason: 'ClocksDisagree', message });
-    },
-  );
+  ])('fails if a clock is %i ms ahead, because new certificates would not be valid yet', (ms, message) => {
+    expect(aheadBy(ms)).toEqual({ reason: 'ClocksDisagree', message });
+  });
 
-  it('leaves machines without a Node to the gates that ask for it', () => {
+  it('skips a machine whose Node is missing or unreadable, which other gates report', () => {
     expect(clocksAgree(context({ except: { w1: { node: 'none' }, cp1: { node: 'unknown' } } }))).toBeUndefined();
   });
 });
@@ -219,32 +216,32 @@ describe('nobodyCordoned', () => {
     expect(nobodyCordoned(rolled({ controlPlanes: 1, except: cordoned }))).toBeUndefined();
   });
 
-  it('passes where nobody is cordoned, or only machines that rotate without a reboot', () => {
+  it('passes if no node is cordoned, or only nodes that need no reboot', () => {
     expect(nobodyCordoned(rolled())).toBeUndefined();
     expect(nobodyCordoned(rolled({ except: { w1: { node: { cordoned: true } } } }))).toBeUndefined();
   });
 
-  it('does not mind that the one to be rebooted is', () => {
+  it('allows only the control plane that will be rebooted to be cordoned', () => {
     const cordoned = rolled({ except: { cp2: { node: { cordoned: true } } } });
 
     expect(nobodyCordoned({ ...cordoned, rebooted: 'cp2' })).toBeUndefined();
     expect(nobodyCordoned({ ...cordoned, rebooted: 'cp1' })).toMatchObject({ reason: 'ControlPlaneCordoned' });
   });
 
-  it('does not mind who was cordoned by us', () => {
+  it('accepts a node that this rotation cordoned', () => {
     expect(
       nobodyCordoned(rolled({ except: { cp1: { node: { cordoned: true, cordonedByUs: true } } } })),
     ).toBeUndefined();
   });
 
-  it('stops while somebody else has cordoned a control plane', () => {
+  it('fails while a control plane is cordoned outside this rotation', () => {
     expect(nobodyCordoned(rolled({ except: { cp2: { node: { cordoned: true } } } }))).toEqual({
       reason: 'ControlPlaneCordoned',
       message: 'Node cp2 was cordoned outside this rotation and may be under maintenance',
     });
   });
 
-  it('leaves a Node that cannot be read to the gate that asks for it', () => {
+  it('skips an unreadable Node, which another gate reports', () => {
     expect(nobodyCordoned(rolled({ except: { cp1: { node: 'unknown' } } }))).toBeUndefined();
   });
 });
@@ -254,7 +251,7 @@ describe('controlPlanePodsReady', () => {
     expect(controlPlanePodsReady(context())).toBeUndefined();
   });
 
-  it('names the pods that are not', () => {
+  it('names the pods that are not Ready', () => {
     const unreadyControlPlanePods = { known: true as const, value: ['kube-scheduler-cp1', 'kube-apiserver-cp2'] };
 
     expect(controlPlanePodsReady(context({ kubernetes: { unreadyControlPlanePods } }))).toEqual({
@@ -266,7 +263,7 @@ describe('controlPlanePodsReady', () => {
   it.each([
     ['was not read', undefined, 'control plane pods: not read'],
     ['could not be read', { known: false as const, why: 'failed' as const, message: '503' }, 'control plane pods: 503'],
-  ])('stops where the list %s', (_what, reading, message) => {
+  ])('fails if the pod list %s', (_what, reading, message) => {
     const observation = anObservation();
     const { unreadyControlPlanePods: _gone, ...kubernetes } = observation.kubernetes;
     const changed = reading === undefined ? kubernetes : { ...kubernetes, unreadyControlPlanePods: reading };

@@ -16,13 +16,13 @@ function context(options: ObservationOptions = {}) {
 }
 
 describe('nothingStaged', () => {
-  it('passes where the next boot starts with what runs, or a machine does not show with what', () => {
+  it('passes if the saved config matches the running one, or cannot be read', () => {
     const except = { w1: { talos: { keptDigest: 'digest-Before' } }, cp2: { unknown: 'unreachable' } } as const;
 
     expect(nothingStaged(context({ stage: 'Pending', except }))).toBeUndefined();
   });
 
-  it('stops where somebody staged another configuration: it would be met in mid-stage', () => {
+  it('fails if a node has a staged config, which would take effect in the middle of a stage', () => {
     const except = { w1: { talos: { keptDigest: 'staged' } } };
 
     expect(nothingStaged(context({ stage: 'Pending', except }))).toEqual({
@@ -33,12 +33,12 @@ describe('nothingStaged', () => {
 });
 
 describe('configurationsFit', () => {
-  it('passes where every configuration can be changed, and leaves machines that are unknown to the gate that asks for them', () => {
+  it('passes if every config can be rotated, and skips unreachable nodes', () => {
     expect(configurationsFit(context())).toBeUndefined();
     expect(configurationsFit(context({ except: { w1: { unknown: 'unreachable' } } }))).toBeUndefined();
   });
 
-  it('names the machine, the line and the field before anything is begun', () => {
+  it('names the node, line and field of a config that cannot be rotated', () => {
     const except = { w1: { talos: { unfit: 'line 7: machine.acceptedCAs: stands twice' } } } as const;
 
     expect(configurationsFit(context({ except }))).toEqual({
@@ -53,7 +53,7 @@ describe('bundleIsThisClusters', () => {
     expect(bundleIsThisClusters(context({ stage: 'Pending' }))).toBeUndefined();
   });
 
-  it('stops at a machine of another cluster', () => {
+  it('fails for a node of another cluster', () => {
     const standing = {
       talos: { stage: 'Foreign' as const, why: 'the configuration holds eeee; the bundle holds a01d' },
     };
@@ -64,7 +64,7 @@ describe('bundleIsThisClusters', () => {
     });
   });
 
-  it('stops at a machine that an earlier rotation left half-way', () => {
+  it('fails for a node that an earlier rotation left half-way', () => {
     const standing = { kubernetes: { stage: 'Accepting' as const } };
 
     expect(bundleIsThisClusters(context({ stage: 'Pending', except: { w1: { standing } } }))).toEqual({
@@ -73,13 +73,13 @@ describe('bundleIsThisClusters', () => {
     });
   });
 
-  it('does not mind a target that is not rotated', () => {
+  it('ignores a target that is not rotated', () => {
     const standing = { etcd: { stage: 'Foreign' as const, why: 'another CA' } };
 
     expect(bundleIsThisClusters(context({ stage: 'Pending', except: { cp1: { standing } } }))).toBeUndefined();
   });
 
-  it('leaves a machine that is unknown to the gate that asks for it', () => {
+  it('skips an unreachable node, which another gate reports', () => {
     const except = { cp1: { unknown: 'unreachable' as const } };
 
     expect(bundleIsThisClusters(context({ stage: 'Pending', except }))).toBeUndefined();
@@ -87,7 +87,7 @@ describe('bundleIsThisClusters', () => {
 });
 
 describe('certificatesPass', () => {
-  it('says every problem in one message', () => {
+  it('reports every problem in one message', () => {
     const problems = ['talos: the key does not fit the certificate', 'etcd: it expired on 2026-01-01'];
 
     expect(certificatesPass(context({ store: { problems } }))).toEqual({
@@ -102,24 +102,24 @@ describe('noForeignConfiguration', () => {
     kubernetes: { stage: 'Foreign' as const, why: 'it accepts eeeeeeeeeeeeeeee, which is neither CA' },
   };
 
-  it('shows what somebody else changed', () => {
+  it('reports a config that was changed outside Ichor', () => {
     expect(noForeignConfiguration(context({ except: { w1: { standing } } }))).toEqual({
       reason: 'ForeignConfiguration',
       message: 'w1, kubernetes: it accepts eeeeeeeeeeeeeeee, which is neither CA',
     });
   });
 
-  it('does not mind a target that is not rotated', () => {
+  it('ignores a target that is not rotated', () => {
     expect(noForeignConfiguration(context({ targets: ['talos'], except: { w1: { standing } } }))).toBeUndefined();
   });
 
-  it('leaves a machine that is unknown to the gate that asks for it', () => {
+  it('skips an unreachable node, which another gate reports', () => {
     expect(noForeignConfiguration(context({ except: { w1: { unknown: 'unreachable' } } }))).toBeUndefined();
   });
 });
 
 describe('noOtherOperation', () => {
-  it('names the others', () => {
+  it('names the other operations in progress', () => {
     expect(noOtherOperation(context({ store: { otherOperations: ['rotate-0', 'upgrade-3'] } }))).toEqual({
       reason: 'ForeignOperation',
       message: 'rotate-0, upgrade-3 is already in progress on this cluster',
@@ -129,7 +129,7 @@ describe('noOtherOperation', () => {
 
 describe('recordIsKept', () => {
   it.each(['Accepting', 'AwaitingCredentials', 'Issuing', 'Dropping', 'Finalizing'] as const)(
-    'stops in %s where the record is gone',
+    'fails in %s if the record is gone',
     (stage) => {
       expect(recordIsKept(context({ stage, store: { material: undefined } }))).toEqual({
         reason: 'RecordLost',
@@ -138,7 +138,7 @@ describe('recordIsKept', () => {
     },
   );
 
-  it('stops at a record with another CA than the rotation began with', () => {
+  it('fails if the record holds a different CA from the one that the rotation began with', () => {
     const changed = { ...material(['talos', 'kubernetes']) };
     changed.kubernetes = { old: aCertificate(print('b01d')), new: aCertificate(print('eeee')) };
 
@@ -149,32 +149,32 @@ describe('recordIsKept', () => {
     });
   });
 
-  it('stops at a record that lost a target', () => {
+  it('fails if the record lacks a target', () => {
     expect(recordIsKept(context({ store: { material: material(['kubernetes']) } }))).toEqual({
       reason: 'RecordLost',
       message: 'the rotation record holds nothing for talos; expected afafafafafafafaf, which this rotation began with',
     });
   });
 
-  it('asks for no record before one is written', () => {
+  it('needs no record in Pending', () => {
     expect(recordIsKept(context({ stage: 'Pending' }))).toBeUndefined();
   });
 });
 
 describe('versionsSupported', () => {
-  it('takes the aggregator CA before Talos 1.14', () => {
+  it('accepts the aggregator CA as a target before Talos 1.14', () => {
     const except = { cp2: { talos: { version: '1.13.4' } } };
 
     expect(versionsSupported(context({ targets: ['talos', 'kubernetes-aggregator'], except }))).toBeUndefined();
   });
 
-  it('does not mind an old worker, which holds no aggregator CA', () => {
+  it('ignores an old worker, which holds no aggregator CA', () => {
     const except = { w1: { talos: { version: '1.8.4' } } };
 
     expect(versionsSupported(context({ targets: ['kubernetes-aggregator'], except }))).toBeUndefined();
   });
 
-  it('leaves a machine that is unknown to the gate that asks for it', () => {
+  it('skips an unreachable node, which another gate reports', () => {
     expect(versionsSupported(context({ except: { w1: { unknown: 'unreachable' } } }))).toBeUndefined();
   });
 
@@ -185,7 +185,7 @@ describe('versionsSupported', () => {
     });
   });
 
-  it.each(['1.9.0', 'v1.14.1', '1.15.0-alpha.0', '2.0.0', '10.1.0'])('takes Talos %s', (version) => {
+  it.each(['1.9.0', 'v1.14.1', '1.15.0-alpha.0', '2.0.0', '10.1.0'])('accepts Talos %s', (version) => {
     expect(versionsSupported(context({ targets: ['talos'], except: { w1: { talos: { version } } } }))).toBeUndefined();
   });
 });

@@ -11,23 +11,23 @@ function ready(options: ObservationOptions) {
 }
 
 describe('nodesReady while the old Kubernetes CA is dropped', () => {
-  it('does not wait for a worker that is still to be told: no API server takes its kubelet any more', () => {
+  it('does not wait for a worker that is not updated yet, because the API servers already reject its kubelet', () => {
     const w1: MachineOptions = { ...UNREADY, standing: { kubernetes: { stage: 'Issuing' } } };
 
     expect(ready({ except: { w1 } })).toBeUndefined();
   });
 
-  it('does not wait for a control plane that is still to be told either', () => {
+  it('does not wait for a control plane that is not updated yet', () => {
     const cp3: MachineOptions = { ...UNREADY, standing: { kubernetes: { stage: 'Issuing' } } };
 
     expect(ready({ except: { cp3 } })).toBeUndefined();
   });
 
-  it('waits for a worker that was told', () => {
+  it('waits for a worker that is already updated', () => {
     expect(ready({ except: { w1: UNREADY } })?.reason).toBe('NodeNotReady');
   });
 
-  it('waits for a worker that no API server has shut out yet', () => {
+  it('waits for a worker that no API server rejects yet', () => {
     const standing = { kubernetes: { stage: 'Issuing' } } as const;
     const plane: MachineOptions = { standing };
 
@@ -36,7 +36,7 @@ describe('nodesReady while the old Kubernetes CA is dropped', () => {
     );
   });
 
-  it('waits for a worker whose kubelet does not run: telling it would not bring it back', () => {
+  it('waits for a worker whose kubelet is not running, because the new config would not fix it', () => {
     const w1: MachineOptions = {
       ...UNREADY,
       standing: { kubernetes: { stage: 'Issuing' } },
@@ -52,20 +52,20 @@ describe('nodesReady while the old Kubernetes CA is dropped', () => {
     expect(ready({ stage: 'Issuing', except: { w1 } })?.reason).toBe('NodeNotReady');
   });
 
-  it('waits in Issuing, though a control plane stands further on', () => {
+  it('waits in Issuing, even if a control plane is already at Dropping', () => {
     const cp1: MachineOptions = { standing: { kubernetes: { stage: 'Dropping' } } };
 
     expect(ready({ stage: 'Issuing', except: { cp1, w1: UNREADY } })?.reason).toBe('NodeNotReady');
   });
 
-  it('needs one control plane that dropped it, whatever is unknown of the others', () => {
+  it('skips the wait once one control plane has dropped the CA, even if another is unreachable', () => {
     const w1: MachineOptions = { ...UNREADY, standing: { kubernetes: { stage: 'Issuing' } } };
 
     expect(ready({ except: { cp1: { unknown: 'unreachable' }, w1 } })).toBeUndefined();
   });
 
   it.each(['talos', 'etcd', 'kubernetes-aggregator'] as const)(
-    'waits for a machine that is to be told of the CA of %s, which no kubelet is known by',
+    'waits for a node that is not updated yet if the target is %s, which kubelets do not use',
     (target) => {
       const cp3: MachineOptions = { ...UNREADY, standing: { [target]: { stage: 'Issuing' } } };
 

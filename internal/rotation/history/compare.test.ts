@@ -49,7 +49,7 @@ it.each([
 
   ['the bundle and all nodes were set back', { own: 's>n', planes: 'sss' }, 'revived'],
   ['an import took a replaced value', { copy: 's>n', planes: 'sss' }, 'revived'],
-])('when %s', (_situation, given, expected) => {
+])('judges whether the store is current when %s', (_situation, given, expected) => {
   expect(verdict(given)).toBe(expected);
 });
 

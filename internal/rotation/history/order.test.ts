@@ -20,7 +20,7 @@ describe('relation', () => {
     ['a value has returned, and the store has the interim one', 'a>b b>a', 'b', 'a', 'store-is-behind'],
     ['the return of a value was abandoned', 'a>b b>a:abandoned', 'b', 'a', 'node-is-behind'],
     ['a returned value was replaced again', 'a>b b>a a>c', 'c', 'b', 'node-is-behind'],
-  ])('when %s', (_situation, changes, stored, onNode, expected) => {
+  ])('determines whether the node or the store is behind when %s', (_situation, changes, stored, onNode, expected) => {
     expect(relation(historyOf(changes), 'talos', stored, onNode)).toBe(expected);
   });
 
@@ -43,12 +43,12 @@ describe('replacementOf', () => {
     ['a>a', false],
     ['a>b b>a:begun', false],
     ['a>b b>a a>c', true],
-  ])('after %s, says that a is replaced: %s', (changes, expected) => {
+  ])('after the changes %s, reports the value a as replaced: %s', (changes, expected) => {
     expect(replacementOf(historyOf(changes), 'talos', 'a') !== undefined).toBe(expected);
   });
 });
 
-it('counts the value of an abandoned change as used once another change has brought it', () => {
+it('counts the value of an abandoned change as used once another change has switched to it', () => {
   expect(usedValues(historyOf('a>b:abandoned'))).toEqual(new Set());
   expect(abandonedValues(historyOf('a>b:abandoned'))).toEqual(new Set(['b']));
   expect(usedValues(historyOf('a>b:abandoned a>b'))).toEqual(new Set(['a', 'b']));

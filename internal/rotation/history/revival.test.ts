@@ -13,9 +13,12 @@ it.each([
   ['a rotation returns to the value of its source', 'a>b b>a:begun', 'b>a:begun', 'b', 'a', false],
   ['a repair removes an abandoned value', 'a>b:abandoned', '', 'b', 'a', undefined],
   ['nothing is recorded', '', '', 'b', 'a', undefined],
-])('when %s', (_situation, history, running, from, to, expected) => {
-  expect(isRevival(historyOf(history), historyOf(running), { target: 'talos', from, to })).toBe(expected);
-});
+])(
+  'decides whether a config would bring back a replaced secret when %s',
+  (_situation, history, running, from, to, expected) => {
+    expect(isRevival(historyOf(history), historyOf(running), { target: 'talos', from, to })).toBe(expected);
+  },
+);
 
 it('counts the CA that issues and the key that writes, and not those that are only accepted', () => {
   const ca = (name) => ({ target: 'talos', fingerprint: `key-${name}`, certificate: name }) as const;

@@ -23,7 +23,7 @@ describe('Finalizing', () => {
     });
   });
 
-  it('tries the old credentials', () => {
+  it('checks that the old credentials are rejected', () => {
     expect(decide(finalizing({ refusals: undefined }))).toEqual({
       kind: 'wait',
       reason: 'ProvingRefusal',
@@ -32,7 +32,7 @@ describe('Finalizing', () => {
     });
   });
 
-  it('does not take an empty list of trials for a proof', () => {
+  it('does not treat an empty list of refusal checks as verified', () => {
     expect(decide(finalizing({ refusals: [] }))).toMatchObject({ kind: 'wait', reason: 'ProvingRefusal' });
   });
 
@@ -45,7 +45,7 @@ describe('Finalizing', () => {
     });
   });
 
-  it('tries again where a trial proved nothing, and says so where it goes on proving nothing', () => {
+  it('retries an inconclusive refusal check, and blocks after three minutes', () => {
     const refusals = [apid, { ...etcd, outcome: 'unknown', message: 'timeout' }] as const;
     const expected = { reason: 'ProvingRefusal', message: 'etcd client certificate at 10.0.0.2:2379: timeout' };
 
@@ -61,7 +61,7 @@ describe('Finalizing', () => {
     });
   });
 
-  it('holds for an endpoint that cannot be reached, and lets go of it only where that was asked for and nothing of ours restarts', () => {
+  it('blocks on an unreachable endpoint, unless the policy is Report and three minutes have passed', () => {
     const refusals = [apid, { ...etcd, outcome: 'unreachable', message: 'connect ETIMEDOUT' }] as const;
     const waiting = { status: { stageStartedAt: ago(179) } };
     const settled = { status: { stageStartedAt: ago(180) } };
@@ -83,7 +83,7 @@ describe('Finalizing', () => {
     });
   });
 
-  it('names every endpoint that was not tried', () => {
+  it('names every unreachable endpoint when it completes', () => {
     const unreachable = { outcome: 'unreachable', message: 'connect ETIMEDOUT' } as const;
     const refusals = [
       { ...apid, ...unreachable },
@@ -98,7 +98,7 @@ describe('Finalizing', () => {
     });
   });
 
-  it('never lets go of an answer that is neither yes nor no, nor of one that is yes', () => {
+  it('blocks on an inconclusive check or an accepted old credential, even if the policy is Report', () => {
     const silent = { ...etcd, outcome: 'unreachable', message: 'connect ETIMEDOUT' } as const;
     const options = { status: { stageStartedAt: ago(999) }, unreachableEndpoints: 'Report' } as const;
 
@@ -115,7 +115,7 @@ describe('Finalizing', () => {
     });
   });
 
-  it('leaves nothing cordoned that it cordoned', () => {
+  it('uncordons a node that the rotation cordoned', () => {
     const except = { cp2: { node: { cordoned: true, cordonedByUs: true } }, w1: { node: { cordoned: true } } };
 
     expect(decide(finalizing({ except }))).toEqual({
@@ -126,7 +126,7 @@ describe('Finalizing', () => {
     });
   });
 
-  it('then writes Done', () => {
+  it('enters Done once everything is verified', () => {
     expect(decide(finalizing())).toEqual({
       kind: 'act',
       effect: { kind: 'enter-stage', stage: 'Done' },
@@ -135,7 +135,7 @@ describe('Finalizing', () => {
     });
   });
 
-  it('takes up a machine that joined with the old configuration, which reopens the stage', () => {
+  it('applies the Dropping config to a node that joined with an older one', () => {
     expect(decide(finalizing({ except: { cp3: { stands: 'Issuing' } } }))).toMatchObject({
       effect: { kind: 'apply-config', machine: 'cp3', stage: 'Dropping' },
     });

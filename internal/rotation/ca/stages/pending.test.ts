@@ -4,7 +4,7 @@ import { material } from '../../../../test/builders/rotation-material.ts';
 import { decide } from '../../decide.ts';
 
 describe('Pending', () => {
-  it('writes the record once everything is checked, before any machine is told', () => {
+  it('writes the record after the checks pass and before any node is changed', () => {
     expect(decide(anObservation({ stage: 'Pending', targets: ['etcd', 'talos'] }))).toEqual({
       kind: 'act',
       effect: { kind: 'write-record', targets: ['talos', 'etcd'] },
@@ -24,7 +24,7 @@ describe('Pending', () => {
     });
   });
 
-  it('enters it whatever is in the way by now, and at once: Accepting asks for itself, and nobody was told before', () => {
+  it('enters Accepting at once if the record exists, even with an unreachable node', () => {
     const observation = anObservation({
       stage: 'Pending',
       targets: ['talos'],
@@ -37,7 +37,7 @@ describe('Pending', () => {
   });
 
   it.each([
-    ['where it began', {}, 'Accepting'],
+    ['no change yet', {}, 'Accepting'],
     ['that one machine issues with the new CA', { except: { cp1: { stands: 'Issuing' } } }, 'Issuing'],
     [
       'that one worker has dropped the old one',
@@ -45,24 +45,21 @@ describe('Pending', () => {
       'Dropping',
     ],
     ['that the bundle is replaced', { stands: 'Dropping', store: { bundleReplaced: true } }, 'Finalizing'],
-  ] as const)(
-    'goes on with the record of an operation that is gone, where the machines show %s',
-    (_what, options, stage) => {
-      const store = {
-        material: material(['talos']),
-        adoptedFrom: 'uid-of-before',
-        ...('store' in options ? options.store : {}),
-      };
+  ] as const)('resumes from the record of a deleted operation when the cluster shows %s', (_what, options, stage) => {
+    const store = {
+      material: material(['talos']),
+      adoptedFrom: 'uid-of-before',
+      ...('store' in options ? options.store : {}),
+    };
 
-      expect(
-        decide(anObservation({ stands: 'Before', ...options, stage: 'Pending', targets: ['talos'], store })),
-      ).toMatchObject({
-        effect: { kind: 'enter-stage', stage },
-      });
-    },
-  );
+    expect(
+      decide(anObservation({ stands: 'Before', ...options, stage: 'Pending', targets: ['talos'], store })),
+    ).toMatchObject({
+      effect: { kind: 'enter-stage', stage },
+    });
+  });
 
-  it("sends nothing with another one's record until nothing of that one can still land", () => {
+  it("sends nothing with another operation's record while that operation's requests can still take effect", () => {
     const store = { material: material(['talos']), adoptedFrom: 'uid-of-before' };
     const young = (seconds: number, watchedMs = 100_000) => {
       const observation = anObservation({ stage: 'Pending', targets: ['talos'], store, watchedMs });
@@ -86,9 +83,9 @@ describe('Pending', () => {
   });
 
   it.each([
-    ['while that one is under way', { store: { otherOperations: ['rotate-0'] } }, 'ForeignOperation'],
-    ['while nobody knows how far one machine came', { except: { w1: { unknown: 'unreachable' } } }, 'MachineUnknown'],
-  ] as const)('does not go on with a record %s', (_what, options, reason) => {
+    ['while its operation is still running', { store: { otherOperations: ['rotate-0'] } }, 'ForeignOperation'],
+    ['while the progress of a node is unknown', { except: { w1: { unknown: 'unreachable' } } }, 'MachineUnknown'],
+  ] as const)('does not resume from a record %s', (_what, options, reason) => {
     const store = {
       material: material(['talos']),
       adoptedFrom: 'uid-of-before',
@@ -101,7 +98,7 @@ describe('Pending', () => {
     });
   });
 
-  it('enters nothing with a record that was read back damaged', () => {
+  it('blocks if the record is damaged when read back', () => {
     const store = { material: material(['talos']), problems: ['talos: the key does not fit the certificate'] };
 
     expect(decide(anObservation({ stage: 'Pending', targets: ['talos'], store }))).toEqual({
@@ -126,7 +123,7 @@ describe('Pending', () => {
       'cp1 runs Talos 1.8.2; the Kubernetes aggregator CA needs 1.9 or later',
     ],
     [
-      'an etcd that is not whole',
+      'an unhealthy etcd',
       { targets: ['etcd'], except: { cp3: { etcd: { leaderId: undefined } } } },
       'EtcdNotWhole',
       'etcd on cp3 sees no leader',
@@ -160,7 +157,7 @@ describe('Pending', () => {
     });
   });
 
-  it('takes a single control plane', () => {
+  it('accepts a single control plane', () => {
     expect(decide(anObservation({ stage: 'Pending', controlPlanes: 1, workers: 0 }))).toMatchObject({
       effect: { kind: 'write-record' },
     });

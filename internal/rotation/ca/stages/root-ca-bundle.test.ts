@@ -31,7 +31,7 @@ function observed(
 }
 
 describe('the root CA bundle', () => {
-  it('is published before the first node changes, and marked first', () => {
+  it('is recorded as Publishing and published before the first node changes', () => {
     expect(decide(observed(NONE, { stands: 'Before' }))).toMatchObject({
       effect: { kind: 'publish-root-ca-bundle' },
       mark: { rootCaBundle: { state: 'Publishing' } },
@@ -58,7 +58,7 @@ describe('the root CA bundle', () => {
     expect(decide(waited(86_400))).toMatchObject({ mark: { rootCaBundle: { projectingSince: ago(0) } } });
   });
 
-  it('delays Issuing from the end of a write that landed late', () => {
+  it('delays Issuing from the end of a write that took effect late', () => {
     const rootCaBundle = { state: 'Published', changedAt: ago(60), projectingSince: ago(10) } as const;
 
     expect(decide(observed({}, { stage: 'AwaitingCredentials', status: { rootCaBundle } })).message).toContain(
@@ -66,7 +66,7 @@ describe('the root CA bundle', () => {
     );
   });
 
-  it('is named with a cleanup command if the API stays down during an abandon', () => {
+  it('is reported with a cleanup command if the API stays down during an abort', () => {
     const rootCaBundle = { known: false, why: 'unreachable', message: 'refused' } as const;
     const at = (now: number): Observation =>
       observed({}, { now, deleted: true, stands: 'Before', kubernetes: { rootCaBundle } });
@@ -79,11 +79,11 @@ describe('the root CA bundle', () => {
 describe('before Kubernetes 1.30', () => {
   const old = { ...NONE, policy: 'unsupported' } as const;
 
-  it('the plan says what pods lose', () => {
+  it('the plan warns that pods lose API access', () => {
     expect(planOf(observed(old, { stage: 'Pending' })).warnings.join()).toContain('every pod loses API access');
   });
 
-  it('restarts follow the control planes of Issuing, ahead of the workers', () => {
+  it('system workloads restart in Issuing after the control planes are updated and before the workers', () => {
     const options = { restartWorkloads: 'System', except: { w1: { stands: 'Accepting' } } } as const;
 
     expect(decide(observed(old, options, [PROXY]))).toMatchObject({ effect: { kind: 'enter-stage' } });
@@ -94,7 +94,7 @@ describe('before Kubernetes 1.30', () => {
 });
 
 describe('nodes and workloads', () => {
-  it('no application restarts while the network does', () => {
+  it('no application restarts while a network workload is restarting', () => {
     const restarting = { ...PROXY, restart: { message: '1 of 4 pods are new', since: NOW } };
 
     expect(decide(observed({}, { restartWorkloads: 'Rolling' }, [restarting, WEB]))).toMatchObject({ kind: 'wait' });
@@ -111,7 +111,7 @@ describe('nodes and workloads', () => {
   it.each([
     ['names its CSR', NOW, '; CSR csr-7 is pending'],
     ['does not name the CSR of its previous kubelet', NOW - 8_000, ''],
-  ])('no node follows a canary without a serving certificate, and the message %s', (_what, createdAt, found) => {
+  ])('a canary without a serving certificate blocks the rotation, and the message %s', (_what, createdAt, found) => {
     const kubelet = { running: true, healthy: true, startedAt: NOW };
     const observation = anObservation({
       stage: 'Dropping',

@@ -37,7 +37,7 @@ describe.each(['Accepting', 'AwaitingCredentials'] as const)('before the aggrega
     });
   });
 
-  it('writes down since when it holds the new CA', () => {
+  it('records when the ConfigMap first holds the new CA', () => {
     const message = 'extension-apiserver-authentication holds the new aggregator CA dfdfdfdfdfdfdfdf';
 
     expect(decide(settling({ kubernetes: both }))).toEqual({
@@ -49,7 +49,7 @@ describe.each(['Accepting', 'AwaitingCredentials'] as const)('before the aggrega
     });
   });
 
-  it('gives extension API servers two minutes from then', () => {
+  it('gives extension API servers two minutes to read the new CA', () => {
     const conditions = [aCondition('AggregatorAccepted', 'True', 75)];
 
     expect(decide(settling({ kubernetes: both, conditions }))).toEqual({
@@ -61,13 +61,13 @@ describe.each(['Accepting', 'AwaitingCredentials'] as const)('before the aggrega
     });
   });
 
-  it('looks again at their end, not after it', () => {
+  it('rechecks exactly when the two minutes end', () => {
     const conditions = [aCondition('AggregatorAccepted', 'True', 117)];
 
     expect(decide(settling({ kubernetes: both, conditions }))).toMatchObject({ kind: 'wait', recheckAfterMs: 3000 });
   });
 
-  it('goes on after them, by the time of the condition, which a restart does not lose', () => {
+  it('continues two minutes after the time in the condition, which survives a restart', () => {
     const conditions = [aCondition('AggregatorAccepted', 'True', 120)];
 
     expect(decide(settling({ kubernetes: both, conditions }))).toMatchObject({ effect: { kind: 'enter-stage' } });
@@ -76,7 +76,7 @@ describe.each(['Accepting', 'AwaitingCredentials'] as const)('before the aggrega
   it.each([
     ['holds the old CA alone', holding([OLD[AGGREGATOR]])],
     ['is not there', reading({ present: false })],
-  ])('waits while it %s, and says so where that stays', (_what, kubernetes) => {
+  ])('waits while the ConfigMap %s, and blocks if that lasts', (_what, kubernetes) => {
     const expected = {
       reason: 'SettlingAggregator',
       message: 'extension-apiserver-authentication does not hold the new aggregator CA dfdfdfdfdfdfdfdf yet',
@@ -99,7 +99,7 @@ describe.each(['Accepting', 'AwaitingCredentials'] as const)('before the aggrega
     });
   });
 
-  it('blocks where no API server shows it', () => {
+  it('blocks if the ConfigMap cannot be read', () => {
     const kubernetes = { authentication: { known: false, why: 'failed', message: '403 Forbidden' } } as const;
 
     expect(decide(settling({ kubernetes }))).toMatchObject({
@@ -124,14 +124,14 @@ describe('the hand-off', () => {
     });
   });
 
-  it('goes on with the token of this rotation', () => {
+  it('continues when acknowledged with the token of this rotation', () => {
     expect(decide(anObservation({ stage: 'AwaitingCredentials', ...handoff(token) }))).toMatchObject({
       effect: { kind: 'enter-stage', stage: 'Issuing' },
     });
   });
 
   it.each(['talos=a01da01da01da01d,kubernetes=b01db01db01db01d', 'talos=afafafafafafafaf', 'yes'])(
-    'does not take %s for it',
+    'does not accept %s as the token',
     (value) => {
       expect(decide(anObservation({ stage: 'AwaitingCredentials', ...handoff(value) })).reason).toBe(
         'AwaitingCredentials',
@@ -139,7 +139,7 @@ describe('the hand-off', () => {
     },
   );
 
-  it('takes no empty token, whatever the status lost', () => {
+  it('does not accept an empty token, even if the status lists no certificates', () => {
     const status = { certificates: [] };
 
     expect(decide(anObservation({ stage: 'AwaitingCredentials', status, ...handoff('') })).reason).toBe(
@@ -156,7 +156,7 @@ describe('the hand-off', () => {
     });
   });
 
-  it('asks the proofs again after it: a machine may have joined meanwhile', () => {
+  it('verifies the nodes again after the acknowledgement, because one may have joined', () => {
     const except = { w1: { stands: 'Before' } } as const;
 
     expect(decide(anObservation({ stage: 'AwaitingCredentials', except, ...handoff(token) }))).toMatchObject({
@@ -182,7 +182,7 @@ describe('before the old Kubernetes CA is dropped', () => {
     expect(decide(issuing({ rootCa }, { conditions: [] }))).toMatchObject({ ...expected, kind: 'blocked' });
   });
 
-  it('writes down the moment at which they are', () => {
+  it('records when every kube-root-ca.crt is the new CA', () => {
     const rootCa = { known: true, value: { total: 9, stale: [] } } as const;
     const message = 'kube-root-ca.crt is the new CA in all 9 namespaces';
 
@@ -195,13 +195,13 @@ describe('before the old Kubernetes CA is dropped', () => {
     });
   });
 
-  it('keeps that moment when a namespace is made, and waits for it', () => {
+  it('waits for a new namespace without resetting RootCaPublished', () => {
     const rootCa = { known: true, value: { total: 10, stale: ['ci-17'] } } as const;
 
     expect(decide(issuing({ rootCa }))).toMatchObject({ kind: 'wait', reason: 'PublishingRootCA' });
   });
 
-  it('forgets that moment when the old CA is published again', () => {
+  it('resets RootCaPublished when the old CA is published again', () => {
     const rootCa = { known: true, value: { total: 9, stale: ['default', 'kube-system'] } } as const;
 
     expect(decide(issuing({ rootCa }))).toMatchObject({
@@ -210,7 +210,7 @@ describe('before the old Kubernetes CA is dropped', () => {
     });
   });
 
-  it('names five namespaces, and no more that are none', () => {
+  it('names exactly five outdated namespaces without adding "and 0 more"', () => {
     const rootCa = { known: true, value: { total: 9, stale: ['a', 'b', 'c', 'd', 'e'] } } as const;
 
     expect(decide(issuing({ rootCa })).message).toBe(
@@ -218,7 +218,7 @@ describe('before the old Kubernetes CA is dropped', () => {
     );
   });
 
-  it('has no moment to forget before there was one', () => {
+  it('does not reset RootCaPublished if it was never set', () => {
     const rootCa = { known: true, value: { total: 9, stale: ['kube-system'] } } as const;
 
     expect(decide(issuing({ rootCa }, { conditions: [] }))).toMatchObject({
@@ -227,7 +227,7 @@ describe('before the old Kubernetes CA is dropped', () => {
     });
   });
 
-  it('waits until they are read, and blocks where they cannot be', () => {
+  it('waits until kube-root-ca.crt is read, and blocks if it cannot be', () => {
     expect(decide(without(issuing({}), 'rootCa'))).toMatchObject({
       kind: 'wait',
       reason: 'PublishingRootCA',
@@ -246,13 +246,13 @@ describe('before the old Kubernetes CA is dropped', () => {
   const listed = ({ owner }: StaleWorkload) => ({ status: { staleWorkloads: { total: 1, owners: [owner] } } });
   const stale = (...value: StaleWorkload[]) => ({ stalePods: { known: true as const, value } });
 
-  it('workloads of before are left alone unless asked for', () => {
+  it('workloads that started with the old CA are not restarted by default', () => {
     expect(decide(issuing(stale(web), listed(web)))).toMatchObject({
       effect: { kind: 'enter-stage', stage: 'Dropping' },
     });
   });
 
-  it('workloads of before are restarted one after the other when asked for', () => {
+  it('workloads that started with the old CA are restarted in turn with the Rolling policy', () => {
     expect(decide(issuing(stale(web, db), { restartWorkloads: 'Rolling' }))).toEqual({
       kind: 'act',
       effect: { kind: 'restart-workload', owner: 'default/Deployment/web' },
@@ -261,7 +261,7 @@ describe('before the old Kubernetes CA is dropped', () => {
     });
   });
 
-  it('a second one may be restarted beside the first, a third may not', () => {
+  it('at most two workloads restart at a time', () => {
     const cron = { ...db, owner: 'default/DaemonSet/log' };
     const going = { ...web, restart: { message: '1 of 3 pods are new', since: NOW } };
 
@@ -285,7 +285,7 @@ describe('before the old Kubernetes CA is dropped', () => {
   const paused = { ...web, owner: 'default/Deployment/app', heldBy: 'its rollouts are paused' };
   const onDelete = { ...db, owner: 'default/DaemonSet/cni', heldBy: 'it replaces a pod only when somebody deletes it' };
 
-  it('a workload that no rollout restarts does not keep the others', () => {
+  it('a workload that a rollout cannot restart does not delay the others', () => {
     expect(decide(issuing(stale(paused, onDelete, db), { restartWorkloads: 'Rolling' }))).toMatchObject({
       effect: { kind: 'restart-workload', owner: 'default/StatefulSet/db' },
     });
@@ -332,7 +332,7 @@ describe('before the old Kubernetes CA is dropped', () => {
     expect(decide(issuing(stale(stuck, foreign), publishedFor(1199)))).toMatchObject({ kind: 'wait' });
   });
 
-  it('pods that nobody can restart do not hold the rotation', () => {
+  it('pods that cannot be restarted do not block the rotation', () => {
     expect(decide(issuing(stale(bare), { ...listed(bare), restartWorkloads: 'Rolling' }))).toMatchObject({
       effect: { kind: 'enter-stage', stage: 'Dropping' },
     });
@@ -361,7 +361,7 @@ describe('the reset of extension-apiserver-authentication in Finalizing', () => 
   }
   const right = holding([NEW[AGGREGATOR]]);
 
-  it('deletes one that holds the old CA beside the new one, by its UID', () => {
+  it('deletes the ConfigMap by UID if it holds the old CA beside the new one', () => {
     expect(decide(finalizing(holding([OLD[AGGREGATOR], NEW[AGGREGATOR]])))).toEqual({
       kind: 'act',
       effect: { kind: 'reset-authentication', uid: 'uid-authentication' },
@@ -371,7 +371,7 @@ describe('the reset of extension-apiserver-authentication in Finalizing', () => 
     });
   });
 
-  it('does not take a missing one for a right one', () => {
+  it('waits for a missing ConfigMap, then blocks', () => {
     const expected = {
       reason: 'ResettingAuthentication',
       message: 'extension-apiserver-authentication does not exist',
@@ -386,7 +386,7 @@ describe('the reset of extension-apiserver-authentication in Finalizing', () => 
     expect(decide(finalizing(missing))).toMatchObject({ ...expected, kind: 'blocked' });
   });
 
-  it('writes down since when it is right', () => {
+  it('records when the ConfigMap first holds only the new CAs', () => {
     const message = 'extension-apiserver-authentication holds only the new CAs';
 
     expect(decide(finalizing(right))).toEqual({
@@ -398,7 +398,7 @@ describe('the reset of extension-apiserver-authentication in Finalizing', () => 
     });
   });
 
-  it('watches it for two minutes from then', () => {
+  it('watches the corrected ConfigMap for two minutes', () => {
     expect(decide(finalizing(right, { conditions: [aCondition('AuthenticationReset', 'True', 100)] }))).toEqual({
       kind: 'wait',
       reason: 'ResettingAuthentication',
@@ -419,7 +419,7 @@ describe('the reset of extension-apiserver-authentication in Finalizing', () => 
     });
   });
 
-  it('is not begun before every API server is proved to run on the new files', () => {
+  it('does not start until every API server is verified to use the new CA', () => {
     const except = { cp3: { runs: 'Issuing' } } as const;
 
     expect(decide(finalizing(holding([OLD[AGGREGATOR], NEW[AGGREGATOR]]), { except }))).toMatchObject({
@@ -429,7 +429,7 @@ describe('the reset of extension-apiserver-authentication in Finalizing', () => 
     });
   });
 
-  it('leaves CAs in it that the owner accepts besides: resetting for them would never end', () => {
+  it('leaves additional CAs that the config accepts, because a reset would never remove them', () => {
     const owners = print('eeee');
     const pki = { aggregatorAccepted: [NEW[AGGREGATOR], owners] };
     const conditions = [aCondition('AuthenticationReset', 'True', 120)];
@@ -439,7 +439,7 @@ describe('the reset of extension-apiserver-authentication in Finalizing', () => 
     });
   });
 
-  it('names them beside the new CA where something else must go', () => {
+  it('names the additional CAs as expected when the old CA must be removed', () => {
     const owners = print('eeee');
     const pki = { aggregatorAccepted: [NEW[AGGREGATOR], owners] };
 
@@ -448,7 +448,7 @@ describe('the reset of extension-apiserver-authentication in Finalizing', () => 
     );
   });
 
-  it('does not take one without any CA for a right one', () => {
+  it('deletes a ConfigMap that holds no CA', () => {
     expect(decide(finalizing(holding([])))).toMatchObject({
       effect: { kind: 'reset-authentication' },
       message:
@@ -456,7 +456,7 @@ describe('the reset of extension-apiserver-authentication in Finalizing', () => 
     });
   });
 
-  it('asks nothing of it for targets that are not published in it', () => {
+  it('ignores targets whose CA is not published in the ConfigMap', () => {
     const conditions = [aCondition('AuthenticationReset', 'True', 120)];
 
     expect(decide(finalizing(right, { targets: ['talos', AGGREGATOR], conditions }))).toMatchObject({
@@ -464,13 +464,13 @@ describe('the reset of extension-apiserver-authentication in Finalizing', () => 
     });
   });
 
-  it('removes what an earlier rotation left in it', () => {
+  it('removes a CA that an earlier rotation left in the ConfigMap', () => {
     expect(decide(finalizing(holding([print('eeee'), NEW[AGGREGATOR]])))).toMatchObject({
       effect: { kind: 'reset-authentication' },
     });
   });
 
-  it('looks after the client CA where the Kubernetes CA is replaced', () => {
+  it('checks client-ca-file when the Kubernetes CA is rotated', () => {
     const client = holding([OLD[AGGREGATOR]], [OLD.kubernetes, NEW.kubernetes]);
 
     expect(decide(finalizing(client, { targets: ['kubernetes'] }))).toMatchObject({
@@ -480,13 +480,13 @@ describe('the reset of extension-apiserver-authentication in Finalizing', () => 
     });
   });
 
-  it('is not asked for where neither is', () => {
+  it('is skipped if neither the Kubernetes CA nor the aggregator CA is rotated', () => {
     expect(decide(finalizing(reading({ present: false }), { targets: ['talos', 'etcd'] }))).toMatchObject({
       effect: { kind: 'enter-stage', stage: 'Done' },
     });
   });
 
-  it('waits until it is read, and blocks where it cannot be', () => {
+  it('waits until the ConfigMap is read, and blocks if it cannot be', () => {
     expect(decide(without(finalizing({}), 'authentication'))).toMatchObject({
       kind: 'wait',
       reason: 'ResettingAuthentication',

@@ -20,7 +20,7 @@ describe('before the old Talos CA is dropped', () => {
     );
   }
 
-  it('goes on where every talos.dev Secret is by the new CA, and where there is none', () => {
+  it('continues if every talos.dev Secret is issued by the new CA, or there is none', () => {
     for (const access of [
       [],
       [{ name: 'default/backup', issuer: NEW.talos, pods: ['a'] }],
@@ -32,7 +32,7 @@ describe('before the old Talos CA is dropped', () => {
     }
   });
 
-  it('waits for one of the old CA, naming it and its pods', () => {
+  it('waits for a talos.dev Secret from the old CA, and names it and its pods', () => {
     const decision = decided([{ name: 'default/backup', issuer: OLD.talos, pods: ['a', 'b', 'c', 'd'] }], ago(1));
 
     assert.deepEqual(decision, {
@@ -45,7 +45,7 @@ describe('before the old Talos CA is dropped', () => {
     });
   });
 
-  it('names every such Secret, and no more pods than there are', () => {
+  it('names every Secret from the old CA, with all its pods if there are at most three', () => {
     const { message } = decided([
       { name: 'default/backup', issuer: OLD.talos, pods: ['a', 'b', 'c'] },
       { name: 'ops/exporter', issuer: OLD.talos, pods: ['d'] },
@@ -57,7 +57,7 @@ describe('before the old Talos CA is dropped', () => {
     );
   });
 
-  it('waits until they are read', () => {
+  it('waits until the talos.dev Secrets are read', () => {
     const observation = anObservation({ stage: 'Issuing', targets: ['talos'] });
     const { talosAccess: _unread, ...kubernetes } = observation.kubernetes;
 
@@ -69,14 +69,14 @@ describe('before the old Talos CA is dropped', () => {
     });
   });
 
-  it('takes a Secret by nobody known for none of the old CA, whatever the record lost', () => {
+  it('does not count a Secret with an unknown issuer as old, even if the record lacks the CA', () => {
     const talosAccess = { known: true, value: [{ name: 'x/y', pods: [] }] } as const;
     const context = contextOf(anObservation({ stage: 'Issuing', targets: ['talos'], kubernetes: { talosAccess } }));
 
     assert.equal(talosAccessRenewed({ ...context, material: {} }), undefined);
   });
 
-  it('asks somebody to look when Talos does not renew it', () => {
+  it('blocks if Talos does not renew a Secret', () => {
     const decision = decided([{ name: 'default/backup', issuer: OLD.talos, pods: [] }], ago(3_600));
 
     assert.deepEqual(decision, {
@@ -87,7 +87,7 @@ describe('before the old Talos CA is dropped', () => {
     });
   });
 
-  it('takes Secrets that could not be read for unknown', () => {
+  it('reports KubernetesUnknown if the Secrets cannot be read', () => {
     const talosAccess = { known: false, why: 'failed', message: 'forbidden' } as const;
     const observation = anObservation({ stage: 'Issuing', targets: ['talos'], kubernetes: { talosAccess } });
 

@@ -31,15 +31,15 @@ describe("etcd's trust file", () => {
     ['Issuing', [OLD.etcd, NEW.etcd]],
     ['Dropping', [other]],
     ['Dropping', []],
-  ] as const)('is not proved in %s with anything but what belongs there, in its order: %j', (stage, etcdTrusted) => {
+  ] as const)('fails verification in %s with the wrong CAs or the wrong order: %j', (stage, etcdTrusted) => {
     expect(prove('etcd', stage, { etcdTrusted })).toMatch(/^etcd's trust file holds .*; expected .* in this order$/);
   });
 
-  it.each(['Accepting', 'Issuing', 'Dropping'] as const)('is proved in %s with what belongs there', (stage) => {
+  it.each(['Accepting', 'Issuing', 'Dropping'] as const)('passes verification in %s with the expected CAs', (stage) => {
     expect(prove('etcd', stage, {})).toBeUndefined();
   });
 
-  it('is said to hold nothing where it does', () => {
+  it('is reported as holding nothing when it is empty', () => {
     expect(prove('etcd', 'Dropping', { etcdTrusted: [] })).toBe(
       "etcd's trust file holds nothing; expected cfcfcfcfcfcfcfcf in this order",
     );
@@ -58,7 +58,7 @@ describe('a target', () => {
       [NEW['kubernetes-aggregator']],
       NEW['kubernetes-aggregator'],
     ],
-  ] as const)('%s reads its own CAs and nobody else’s', (target, accepted, shown, issuing) => {
+  ] as const)('%s reads only its own CAs', (target, accepted, shown, issuing) => {
     const pki = pkiAt('Issuing', [target]);
 
     expect(TARGETS[target].accepted(pki)).toEqual(accepted);
@@ -74,25 +74,25 @@ describe('a target', () => {
       'kubernetes-aggregator',
       { restartsApiServer: true, restartsKubelet: false, rolled: false, workersDropFirst: false },
     ],
-  ] as const)('%s costs what Talos does for it: %j', (target, cost) => {
+  ] as const)('%s declares the restarts and reboots that it causes: %j', (target, cost) => {
     expect(TARGETS[target]).toMatchObject(cost);
   });
 
-  it('kubernetes says which credentials end', () => {
+  it('kubernetes warns that old kubeconfigs stop working', () => {
     expect(TARGETS.kubernetes.notes.map(({ text }) => text)).toContain(
       'Every kubeconfig signed by the old CA stops working in Dropping. Ichor issues a new one first.',
     );
   });
 
-  it('is said to accept nothing where a machine does', () => {
+  it('reports "accepts nothing" for a node with no accepted CA', () => {
     expect(prove('talos', 'Issuing', { talosAccepted: [] })).toBe(
       'apid accepts nothing; expected a01da01da01da01d and afafafafafafafaf',
     );
   });
 });
 
-describe('a CA that issues', () => {
-  it('is said to be none where a machine names none', () => {
+describe('verifying the issuing CA', () => {
+  it('reports "issued by nothing" for a node that has none', () => {
     const { kubernetesIssuing: _gone, ...pki } = pkiAt('Issuing', ['kubernetes']);
     const of = material(['kubernetes']).kubernetes;
     if (of === undefined) throw new Error('kubernetes has material');
@@ -103,7 +103,7 @@ describe('a CA that issues', () => {
   });
 });
 
-describe('a machine with a Talos that is too old', () => {
+describe('the Talos version check', () => {
   it.each([
     ['talos', '1.8.4', 'VersionUnsupported', 'cp1 runs Talos 1.8.4; the Talos API CA needs 1.9 or later'],
     ['kubernetes', '1.8.4', 'VersionUnsupported', 'cp1 runs Talos 1.8.4; the Kubernetes API CA needs 1.9 or later'],
@@ -114,13 +114,13 @@ describe('a machine with a Talos that is too old', () => {
       'VersionUnsupported',
       'cp1 runs Talos 1.8.4; the Kubernetes aggregator CA needs 1.9 or later',
     ],
-  ] as const)('is refused for %s at %s', (target, version, reason, message) => {
+  ] as const)('refuses the target %s on Talos %s', (target, version, reason, message) => {
     const context = contextOf(anObservation({ stage: 'Pending', targets: [target], talos: { version } }));
 
     expect(versionsSupported(context)).toEqual({ reason, message });
   });
 
-  it.each(CA_TARGETS)('is not found for %s at 1.14.1', (target) => {
+  it.each(CA_TARGETS)('accepts the target %s on Talos 1.14.1', (target) => {
     expect(versionsSupported(contextOf(anObservation({ stage: 'Pending', targets: [target] })))).toBeUndefined();
   });
 });
