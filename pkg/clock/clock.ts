@@ -1,6 +1,6 @@
 /**
- * Where time comes from. Every part that waits or compares times takes a Clock
- * as a parameter, so that tests and the simulated world decide what time it is.
+ * The source of time. Code that waits or compares times takes a Clock as a parameter, so that tests and the simulator
+ * control the time.
  */
 export interface Clock {
   /** Wall-clock time in milliseconds since the Unix epoch. May jump, in both directions. */
@@ -8,16 +8,16 @@ export interface Clock {
   /** Milliseconds since an arbitrary start. Never goes back: use it for durations and deadlines. */
   monotonic(): number;
   /**
-   * Resolves after `ms` milliseconds of monotonic time; zero and less resolve in a later turn.
-   * Rejects with `signal.reason` as soon as the signal aborts, and leaves no timer behind.
+   * Resolves after `ms` milliseconds of monotonic time. A delay of zero or less still resolves asynchronously. Rejects
+   * with `signal.reason` as soon as the signal aborts, and clears its timer.
    */
   sleep(ms: number, signal?: AbortSignal): Promise<void>;
 }
 
-/** The longest delay that a Node timer takes; a longer one would fire at once. */
+/** The longest delay that a Node.js timer accepts. A longer one would fire at once. */
 const LONGEST_TIMER_MS = 2 ** 31 - 1;
 
-/** The clock of the machine that we run on. */
+/** The host's real clock. */
 export function createSystemClock(): Clock {
   return {
     now: () => Date.now(),

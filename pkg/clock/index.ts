@@ -1,2 +1,2 @@
-// Public.
+// The public API of this package.
 export { type Clock, createSystemClock } from './clock.ts';

@@ -14,7 +14,7 @@ export interface StoredKey {
 export interface Storage extends StoredKey {
   /** For KMS v2, the ID of the plugin's key. */
   readonly kmsKeyId?: string;
-  /** The one of the census's `keys` that decrypts it. Its name may differ from `keyName`. */
+  /** The entry of `CensusOptions.keys` that decrypts the value. Its name may differ from `keyName`. */
   readonly openedBy?: EncryptionKey;
 }
 
@@ -42,7 +42,7 @@ export interface Census {
 
 /** The ways to read etcd. */
 export interface CensusOptions {
-  /** Over the client port. Tried first. */
+  /** Reads etcd over its client port. Tried before `snapshot`. */
   readonly direct?: (() => AsyncIterable<EtcdEntry>) | undefined;
   readonly snapshot: () => AsyncIterable<Uint8Array>;
   readonly watch?: readonly string[] | undefined;
@@ -70,7 +70,7 @@ export async function takeCensus(options: CensusOptions): Promise<Census> {
   return { source: 'snapshot', ...(await countEntries(readSnapshot(snapshot()), options)) };
 }
 
-/** Counts any entries as a census does. */
+/** Counts the given entries by resource directory and encryption key. */
 export async function countEntries(
   entries: AsyncIterable<EtcdEntry>,
   { watch = [], keys = [], prefix = REGISTRY }: Omit<CensusOptions, 'direct' | 'snapshot'>,
@@ -106,7 +106,9 @@ export function storedKeyOf(value: Buffer): StoredKey & { readonly kmsKeyId?: st
   return { ...stored, kmsKeyId: kmsKeyIdOf(value.subarray(end + 1)) };
 }
 
-/** Field 2 of KMS v2's EncryptedObject. A damaged value has no ID, so it never counts as rewritten. */
+/**
+ * Reads the key ID (field 2) of a KMS v2 EncryptedObject. A damaged value has none, so it never counts as rewritten.
+ */
 function kmsKeyIdOf(message: Buffer): string {
   try {
     return bytesField(message, 2).toString();
@@ -115,7 +117,10 @@ function kmsKeyIdOf(message: Buffer): string {
   }
 }
 
-/** Keys outside the registry share the empty directory. They still count towards their encryption key. */
+/**
+ * The resource directory of an etcd key. It is empty for keys outside the registry, which still count towards their
+ * encryption key.
+ */
 export function directoryOf(key: string, prefix: string): string {
   if (!key.startsWith(prefix)) return '';
   const [first = '', second] = key.slice(prefix.length).split('/', 2);
@@ -137,7 +142,7 @@ export function directoriesOf({ group, plural }: GroupResource): string[] {
   return [...(mayBeBuiltIn ? [DIRECTORIES.get(plural) ?? plural] : []), `${group}/${plural}`];
 }
 
-/** The objects of any resource that need `key`. */
+/** Counts the objects of any resource that are encrypted with `key`. */
 export function objectsUnder({ groups }: Census, key: StoredKey): ObjectCount {
   return sum(groups.filter((group) => isUnder(group, key)));
 }
@@ -148,7 +153,10 @@ export function objectsNotUnder({ groups }: Census, key: StoredKey, resources: r
   return sum(groups.filter((group) => directories.has(group.directory) && !isUnder(group, key)));
 }
 
-/** A name may contain a colon, and the stored prefix does not show where it ends. Only its first part is compared. */
+/**
+ * Whether a stored value names `key`. A key name may contain a colon, and the stored prefix does not show where the
+ * name ends, so only the part before the first colon is compared.
+ */
 export function isUnder(stored: StoredKey, key: StoredKey): boolean {
   return stored.provider === key.provider && stored.keyName === key.keyName.split(':')[0];
 }

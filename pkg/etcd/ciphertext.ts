@@ -17,7 +17,7 @@ interface Format {
 }
 
 const FORMATS: Readonly<Record<EncryptionProvider, Format>> = {
-  // Nonce, tag, ciphertext.
+  // Layout: nonce, tag, ciphertext.
   secretbox: {
     decrypt: (key, body) =>
       xsalsa20poly1305(key, body.subarray(0, SECRETBOX_NONCE_BYTES)).decrypt(body.subarray(SECRETBOX_NONCE_BYTES)),
@@ -31,7 +31,7 @@ const FORMATS: Readonly<Record<EncryptionProvider, Format>> = {
       return xsalsa20(key, body.subarray(0, SECRETBOX_NONCE_BYTES), padded).subarray(POLY1305_KEY_BYTES);
     },
   },
-  // Nonce, ciphertext, tag. The etcd key is authenticated too.
+  // Layout: nonce, ciphertext, tag. The etcd key is authenticated as additional data.
   aesgcm: {
     decrypt(key, body, etcdKey) {
       const decipher = createDecipheriv(gcmOf(key), key, body.subarray(0, GCM_NONCE_BYTES), {
@@ -52,7 +52,7 @@ const FORMATS: Readonly<Record<EncryptionProvider, Format>> = {
         body.subarray(GCM_NONCE_BYTES, GCM_NONCE_BYTES + BLOCK_BYTES),
       ),
   },
-  // IV, padded ciphertext. Nothing is authenticated, so the plaintext must also start like an object.
+  // Layout: IV, padded ciphertext. CBC is not authenticated, so check that the plaintext starts like an object.
   aescbc: {
     decrypt(key, body) {
       const decipher = createDecipheriv(`aes-${key.length * 8}-cbc`, key, body.subarray(0, BLOCK_BYTES));
@@ -84,8 +84,8 @@ export function startsLikeObject(bytes: Uint8Array): boolean {
 }
 
 /**
- * The key that decrypts a stored value. Names prove nothing, because two keys can share one, so every key of the
- * value's provider is tried, those with the value's name first. An unencrypted or KMS value has no such key.
+ * The key that decrypts a stored value. Two keys can share a name, so every key of the value's provider is tried,
+ * starting with those that the value names. Returns `undefined` for an unencrypted or KMS value.
  */
 export function keyThatOpens<Key extends EncryptionKey>(keys: readonly Key[], entry: EtcdEntry): Key | undefined {
   return decrypt(keys, entry)?.key;

@@ -5,7 +5,7 @@ import { type EtcdEntry, EtcdError } from './entry.ts';
 
 /** How to reach one member. */
 export interface EtcdOptions extends EtcdEndpoint {
-  /** This client cannot use a proxy, and never goes around one: if it is set, etcd is unavailable. */
+  /** This client supports no proxy and must not bypass one. If this is set, etcd counts as unavailable. */
   readonly proxy?: string | undefined;
 }
 

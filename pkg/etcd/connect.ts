@@ -16,10 +16,10 @@ export interface EtcdEndpoint {
   readonly credentials: CertificateAndKey;
 }
 
-/** The largest reply. */
+/** The maximum size of a reply. */
 export const MAX_MESSAGE_BYTES = 32 * 1024 * 1024;
 
-/** `host:port` */
+/** Formats the endpoint as `host:port`. */
 export function addressOf({ host, port = 2379 }: EtcdEndpoint): string {
   return `${isIP(host) === 6 ? `[${host}]` : host}:${port}`;
 }
@@ -29,7 +29,7 @@ async function loadGrpc(): Promise<typeof import('@grpc/grpc-js')> {
   return (await import('@grpc/grpc-js')).default;
 }
 
-/** The caller closes the client. */
+/** Creates a gRPC client for one etcd member. The caller must close it. */
 export async function connect(endpoint: EtcdEndpoint): Promise<KVClient> {
   const { host, verifyName = host, trust, credentials } = endpoint;
   const { ChannelCredentials } = await loadGrpc();

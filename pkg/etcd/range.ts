@@ -24,7 +24,7 @@ const RESOURCE_EXHAUSTED = 8;
 export async function* readEtcd(options: ReadEtcdOptions): AsyncGenerator<EtcdEntry> {
   const { prefix = '', signal } = options;
   const client = await connect(options);
-  // No UTF-8 text contains the byte 0xff.
+  // UTF-8 never contains the byte 0xff, so this range covers every key with the prefix.
   const rangeEnd = Buffer.concat([Buffer.from(prefix), Buffer.of(0xff)]);
   let request: RangeRequest = {
     key: Buffer.from(prefix || '\0'),

@@ -23,14 +23,14 @@ export interface Remnants extends ObjectCount {
 }
 
 const EXAMPLES = 10;
-/** The tag of field 1 of etcd's KeyValue message, and the number of its value. */
+/** In etcd's KeyValue message: the tag of the key field, and the number of the value field. */
 const KEY_TAG = 0x0a;
 const VALUE_FIELD = 5;
-/** A tag, and a length of up to two bytes. */
+/** The bytes before an etcd key: a protobuf tag, and a length of up to two bytes. */
 const HEAD_BYTES = 3;
 /** Enough for the longest etcd key, the revisions, the prefix and the first block of a value. */
 const RECORD_BYTES = 2_048;
-/** Talos sends a snapshot in very small chunks. */
+/** Talos sends a snapshot in very small chunks, so they are joined into windows of this size. */
 const WINDOW_BYTES = 1024 * 1024;
 
 /**
@@ -56,7 +56,7 @@ function isRemnant({ key, value }: EtcdEntry, { prefix, keys, providers, encrypt
   return providers.some((provider) => isUnder(stored, provider)) || keyThatOpensStart(keys, value) !== undefined;
 }
 
-/** Records with the start of their values. Windows overlap, so that none is cut. */
+/** Yields each record with the start of its value. Windows overlap, so that no record is split between two. */
 async function* recordsIn(chunks: AsyncIterable<Uint8Array>, prefix: string): AsyncGenerator<EtcdEntry> {
   let pending: Uint8Array[] = [Buffer.alloc(HEAD_BYTES)];
   let size = 0;
@@ -82,7 +82,7 @@ function* recordsBefore(window: Buffer, end: number, prefix: string): Generator<
   }
 }
 
-/** Between the key and the value there are only revision numbers. A deletion has no value. */
+/** Parses a KeyValue message. Only revision numbers may lie between key and value. A deletion has no value. */
 function recordIn(bytes: Buffer): EtcdEntry | undefined {
   const reader = new BinaryReader(bytes.subarray(1));
   try {

@@ -8,9 +8,9 @@ import { Spool } from './spool.ts';
 const CHECKSUM_BYTES = 32;
 /** Field numbers of etcd's KeyValue message. */
 const KEY_VALUE = { key: 1, value: 5 };
-/** A record's key is its revision. That of a deletion has one more byte. */
+/** The length of a bbolt record key, which is a revision. The key of a deletion has one more byte. */
 const REVISION_BYTES = 17;
-/** Timers and the garbage collector get a turn after this many bytes. */
+/** Yield to timers and the garbage collector after this many bytes. */
 const TURN_BYTES = 1024 * 1024;
 
 /** Passes a snapshot through, and throws at its end unless the SHA-256 that etcd appends matches. */

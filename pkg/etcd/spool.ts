@@ -34,7 +34,7 @@ export class Spool {
     }
   }
 
-  /** @throws {RangeError} beyond the end. */
+  /** Reads a range of the appended bytes. @throws {RangeError} if it extends beyond the end. */
   read(offset: number, length: number): Buffer {
     if (offset + length > this.size) throw new RangeError(`byte ${offset + length} is beyond the end`);
     if (this.#file === undefined) return this.#buffer.subarray(offset, offset + length);

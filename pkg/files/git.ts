@@ -17,8 +17,8 @@ interface WorkTree {
 
 /**
  * Makes git ignore `patterns` in `directory`, if it is inside a work tree. The rules go into `.git/info/exclude`, so no
- * file under version control changes. Those name the directory's path. With `isMovable`, a directory without a
- * `.gitignore` also gets one that ignores itself. Does not need the git program.
+ * tracked file changes. Those rules contain the directory's path and stop matching if it moves. With `isMovable`, a
+ * directory without a `.gitignore` therefore also gets one, which ignores itself. Does not need the git program.
  */
 export async function excludeFromGit(
   directory: string,
@@ -48,7 +48,7 @@ export async function stopExcludingFromGit(directory: string, pattern: string): 
   }
 }
 
-/** The files that Ichor keeps the rules for a directory in. A `.gitignore` of the user's is never one of them. */
+/** The files in which Ichor keeps a directory's ignore rules. Never includes a `.gitignore` that the user wrote. */
 async function ruleFiles(
   directory: string,
   create: boolean,

@@ -2,9 +2,9 @@ import { mkdir, stat } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 
 /**
- * Makes a folder that only its owner may open, and those above it that are missing; nothing happens where it is there.
- * Node's own recursive `mkdir` (24.22) never ends where the file system answers ENOENT to a folder whose parent is
- * there, as `/proc` does; here that is an error like any other. Errors: those of Node, with their `code`.
+ * Creates a folder and its missing parents with mode 0700. Does nothing if it exists. The recursive `mkdir` of Node.js
+ * 24.22 hangs if the file system returns ENOENT although the parent exists, as `/proc` does. This function throws
+ * instead. Errors are those of Node.js, with their `code`.
  */
 export async function makeFolder(path: string): Promise<void> {
   const folder = resolve(path);
@@ -14,7 +14,7 @@ export async function makeFolder(path: string): Promise<void> {
   try {
     await mkdir(folder, { mode: 0o700 });
   } catch (error) {
-    // Somebody else may have made it at the same moment.
+    // Another caller may have created it concurrently.
     if (!isCode(error, 'EEXIST') || !(await isFolder(folder))) throw error;
   }
 }

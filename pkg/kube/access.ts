@@ -1,6 +1,6 @@
 import { type CallOptions, type KubeClient, pathOf } from './client.ts';
 
-/** One thing that somebody may or may not do. */
+/** An action to check permission for. */
 export interface AccessQuestion {
   readonly verb: string;
   /** API group; empty for the core group. */
@@ -8,12 +8,12 @@ export interface AccessQuestion {
   /** Plural, lower case; `*` for all. */
   readonly resource: string;
   readonly subresource?: string | undefined;
-  /** Empty or absent: in all namespaces, or a resource of no namespace. */
+  /** Empty or absent means all namespaces, or a cluster-scoped resource. */
   readonly namespace?: string | undefined;
   readonly name?: string | undefined;
 }
 
-/** What the API server says about it. */
+/** The API server's authorization decision. */
 export interface AccessAnswer {
   readonly allowed: boolean;
   /** The authoriser's reason, often empty. */
@@ -41,7 +41,7 @@ export async function mayI(
   return { allowed: review.status?.allowed === true, reason: review.status?.reason ?? '' };
 }
 
-/** Who the API server takes us for (SelfSubjectReview); proves credentials without touching anything. */
+/** The user that the API server authenticates the client as (SelfSubjectReview). Changes nothing. */
 export async function whoAmI(
   client: KubeClient,
   options: CallOptions = {},

@@ -4,8 +4,8 @@ import { isKubeError } from './errors.ts';
 import type { ConfigMapObject } from './objects.ts';
 
 /**
- * `kube-system/extension-apiserver-authentication`: what extension API servers trust. Every API server merges its own CAs
- * into it and none ever removes one, so an old CA leaves only when the whole ConfigMap is deleted.
+ * The ConfigMap `kube-system/extension-apiserver-authentication`, which lists the CAs that extension API servers trust.
+ * API servers merge their own CAs into it and never remove one, so an old CA stays until the ConfigMap is deleted.
  */
 export interface AggregatorAuth {
   readonly uid: string;
@@ -21,7 +21,7 @@ export interface AggregatorAuth {
 const NAME = 'extension-apiserver-authentication';
 const PATH = pathOf('api', 'v1', 'namespaces', 'kube-system', 'configmaps', NAME);
 
-/** The ConfigMap, or `undefined` while there is none. */
+/** Reads the ConfigMap. Returns `undefined` if it does not exist. */
 export async function readAggregatorAuth(
   client: KubeClient,
   options: CallOptions = {},
@@ -49,8 +49,8 @@ export async function readAggregatorAuth(
 }
 
 /**
- * Deletes the ConfigMap that has this UID; API servers write it anew within a second, each with its own CAs.
- * `already-gone`: it is missing, or another one has taken its place, which is left alone.
+ * Deletes the ConfigMap if it has this UID. API servers recreate it within a second, each adding its own CAs. Returns
+ * `already-gone` if it is missing or has been replaced. A replacement is not deleted.
  */
 export async function deleteAggregatorAuth(
   client: KubeClient,

@@ -5,7 +5,7 @@ import { parseTime } from './times.ts';
 
 /** One API group version, served by the API server itself or by an extension API server behind it. */
 export interface ApiService {
-  /** `v1beta1.metrics.k8s.io` */
+  /** For example `v1beta1.metrics.k8s.io`. */
   readonly name: string;
   /** `namespace/name` of the Service of an extension API server; `undefined` for what the API server serves itself. */
   readonly extension: string | undefined;
@@ -13,7 +13,7 @@ export interface ApiService {
   /** Reason and message of the Available condition. */
   readonly reason: string;
   readonly message: string;
-  /** Since when it is as it is, ms since the epoch. */
+  /** When the Available condition last changed, in ms since the epoch. */
   readonly since: number | undefined;
 }
 
@@ -23,8 +23,8 @@ interface ApiServiceObject extends KubeObject {
 }
 
 /**
- * Every APIService as this API server sees it, sorted by name. Each API server probes extension API servers by itself with
- * its own front-proxy certificate, and all of them write to the same object: the condition is that of whoever wrote last.
+ * Lists every APIService, sorted by name. Each API server probes extension API servers with its own front-proxy
+ * certificate, and all of them update the same object, so the condition comes from whichever wrote last.
  */
 export async function listApiServices(client: KubeClient, options: CallOptions = {}): Promise<readonly ApiService[]> {
   const { items } = await listAll<ApiServiceObject>(client, {

@@ -9,14 +9,17 @@ const TYPE = 'bootstrap.kubernetes.io/token';
 
 const NODE_GROUP = 'system:bootstrappers:nodes';
 
-/** From 1.13, Talos marks the objects that it creates from its manifests. Every version is their field manager. */
+/**
+ * From 1.13, Talos annotates the objects that it creates from its manifests. In every version it is their field
+ * manager.
+ */
 const INVENTORY = { annotation: 'config.k8s.io/owning-inventory', name: 'talos-bootstrap-manifests-inventory' };
 const FIELD_MANAGER = 'talos';
 
 /** How long kube-apiserver keeps accepting a token whose Secret was deleted. */
 export const TOKEN_CACHE_MS = 10_000;
 
-/** The name of a bootstrap token's Secret in kube-system. It holds only the public half. */
+/** The name of a bootstrap token's Secret in kube-system. The name contains only the public token ID. */
 export function bootstrapSecretName(token: Secret<'token'>): string {
   return `bootstrap-token-${bootstrapTokenId(token)}`;
 }
@@ -139,7 +142,7 @@ export async function probeCredentials(client: KubeClient, options?: CallOptions
   } catch (error) {
     if (!isKubeError(error)) throw error;
     if (error.status === 401) return { outcome: 'refused', message: 'HTTP 401' };
-    // Authorization comes after authentication.
+    // A 403 means that authentication succeeded, because authorization runs after it.
     if (error.status === 403) return { outcome: 'accepted', message: 'HTTP 403' };
     const isUnreachable = error.status === undefined && isKubeError(error, 'unreachable', 'timeout');
     return { outcome: isUnreachable ? 'unreachable' : 'unknown', message: error.message };

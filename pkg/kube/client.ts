@@ -9,56 +9,60 @@ import { readReply } from './reply.ts';
 import { createTurns } from './turns.ts';
 import { watchOver } from './watch.ts';
 
-/** How a client proves who it is. */
+/** How a client authenticates. */
 export type Credentials =
   | {
       readonly kind: 'certificate';
       readonly certificate: Certificate;
-      /** Sent after the certificate, when it was not signed by a CA that the server knows itself. */
+      /** Sent after the certificate, if the server does not trust its issuer directly. */
       readonly intermediates?: readonly Certificate[] | undefined;
       readonly key: PrivateKeyPem;
     }
   | { readonly kind: 'token'; readonly token: Secret<'bearer-token'> }
   | {
-      /** Credentials that another program or file gives out, asked for before each new use and cached by its source. */
+      /**
+       * Credentials from another program or a file. They are requested before each use, and their source caches them.
+       */
       readonly kind: 'plugin';
       readonly name: string;
       resolve(): Promise<ResolvedCredentials>;
     }
   | { readonly kind: 'anonymous' };
 
-/** What a plugin answers: a certificate, a token, or both. */
+/** What a credential plugin returns: a certificate, a token, or both. */
 export interface ResolvedCredentials {
   readonly certificatePem?: string | undefined;
   readonly key?: PrivateKeyPem | undefined;
   readonly token?: Secret<'bearer-token'> | undefined;
 }
 
-/** Everything that a client is bound to for its whole life. */
+/** The settings of a client. They are fixed for its lifetime. */
 export interface KubeClientOptions {
-  /** One API server, `https://host:port`. Evidence is taken off each machine, so this is a machine's own address. */
+  /** One API server, as `https://host:port`. Ichor checks each node separately, so this is a node's own address. */
   readonly server: string;
   /** The CAs that may have signed the server's certificate. During a rotation: the old one and the new one. */
   readonly trust: readonly Certificate[];
   readonly credentials: Credentials;
-  /** The name that the server's certificate must be for, when it is not the host of `server`. */
+  /** The name to verify the server's certificate against, if it differs from the host of `server`. */
   readonly serverName?: string | undefined;
   /** URL of an HTTP, HTTPS or SOCKS5 proxy. */
   readonly proxy?: string | undefined;
   /** Opens each connection in place of TCP and the proxy. The server is verified inside it as usual. */
   readonly tunnel?: Binding['tunnel'];
-  /** Longest time for one call, connection and whole reply included, in ms; 30,000 when absent. */
+  /** Timeout for one call in ms, including connecting and reading the reply. Default 30,000. */
   readonly deadlineMs?: number | undefined;
-  /** Longest time to a finished TLS handshake, in ms; 5,000 when absent. */
+  /** Timeout for connecting and completing the TLS handshake, in ms. Default 5,000. */
   readonly connectDeadlineMs?: number | undefined;
-  /** Largest reply in bytes; 32 MiB when absent. */
+  /** Maximum reply size in bytes. Default 32 MiB. */
   readonly maxReplyBytes?: number | undefined;
-  /** Most connections that are kept; 16 when absent, as more did not make an API server faster. */
+  /** Maximum number of pooled connections. Default 16, because more did not increase throughput. */
   readonly maxConnections?: number | undefined;
   readonly clock?: Clock | undefined;
 }
 
-/** How a body is meant. Always stated: an API server treats the same bytes differently under each of these. */
+/**
+ * The content type of a body. It is always explicit, because an API server treats the same bytes differently for each.
+ */
 export type ContentType =
   | 'application/json'
   | 'application/merge-patch+json'
@@ -69,7 +73,7 @@ export type ContentType =
 /** A value of one query parameter; `undefined` leaves it out. */
 export type QueryValue = string | number | boolean | undefined;
 
-/** One call. */
+/** One request to the API server. */
 export interface KubeRequest {
   readonly method: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
   /** Absolute path without query, its parts already escaped; see `pathOf`. */
@@ -79,20 +83,20 @@ export interface KubeRequest {
   readonly body?: unknown;
   /** Required with a body; a patch has no default type. */
   readonly contentType?: ContentType | undefined;
-  /** `text` gives the body as it is (health checks); `metadata` (lists) and `object-metadata` leave out spec and data. */
+  /** `text` returns the raw body (health checks). `metadata` (lists) and `object-metadata` omit spec and data. */
   readonly reply?: 'json' | 'text' | 'metadata' | 'object-metadata' | undefined;
-  /** Statuses besides 2xx whose body is an answer and no failure (500 of a health check). */
+  /** Statuses besides 2xx whose body is returned instead of thrown, such as the 500 of a health check. */
   readonly alsoAccept?: readonly number[] | undefined;
-  /** What is being done, in words that follow "could not": `list the nodes`. */
+  /** The action for error messages, worded to follow "could not": `list the nodes`. */
   readonly doing: string;
-  /** A new TCP and TLS connection for this call alone: an open one is never verified again, so it proves nothing. */
+  /** Use a new TLS connection for this call. An open connection is never verified again, so trust checks need this. */
   readonly fresh?: boolean | undefined;
   readonly deadlineMs?: number | undefined;
   readonly maxReplyBytes?: number | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 
-/** What every helper takes last. */
+/** The options that the helpers in this package take as their last argument. */
 export interface CallOptions {
   readonly signal?: AbortSignal | undefined;
   readonly fresh?: boolean | undefined;
@@ -103,10 +107,10 @@ export interface CallOptions {
 export interface WatchRequest {
   readonly path: string;
   readonly query?: Readonly<Record<string, QueryValue>> | undefined;
-  /** The resource version of the list that the caller has; events after it are given. */
+  /** The resource version of the caller's list. The watch yields the events after it. */
   readonly resourceVersion: string;
   readonly doing: string;
-  /** Ends the watch with `timeout` when the server has said nothing for so long, in ms; 90,000 when absent. */
+  /** The watch fails with `timeout` if the server sends nothing for this many ms. Default 90,000. */
   readonly idleMs?: number | undefined;
   readonly signal?: AbortSignal | undefined;
 }
@@ -118,13 +122,13 @@ export interface WatchEvent<T> {
 }
 
 /**
- * A client of exactly one API server: JSON over kept TLS connections, a deadline on every call, no retry of any kind.
- * Each failure is a KubeError that says whether something may have been done.
+ * A client for exactly one API server. It sends JSON over pooled TLS connections, sets a deadline on every call and
+ * never retries. Each failure is a KubeError that says whether the request may have taken effect.
  */
 export interface KubeClient {
-  /** `https://host:port` */
+  /** The API server's URL, as `https://host:port`. */
   readonly server: string;
-  /** Makes one call. `T` is what the caller expects; fields that it does not name are kept as they came. */
+  /** Sends one request. `T` is the expected reply type. Fields that it does not declare are preserved. */
   request<T = unknown>(request: KubeRequest): Promise<T>;
   /** Events until the server ends the watch, the signal aborts or an error is thrown (`expired`: list again). */
   watch<T>(request: WatchRequest): AsyncIterable<WatchEvent<T>>;
@@ -194,8 +198,8 @@ function bind(options: KubeClientOptions): Binding {
 }
 
 /**
- * A path from parts, each escaped: `pathOf('api', 'v1', 'nodes', name)`.
- * Empty parts are a mistake of the caller (they would name a whole list) and throw a TypeError.
+ * Joins and escapes path segments: `pathOf('api', 'v1', 'nodes', name)`. Throws a TypeError for an empty segment, which
+ * would address a whole list, and for `.` and `..`.
  */
 export function pathOf(...parts: readonly string[]): string {
   for (const part of parts) {

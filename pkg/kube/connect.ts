@@ -26,27 +26,27 @@ export interface Binding {
   readonly closing: AbortController;
 }
 
-/** A kept connection that nobody used for so long is closed by us, before the server (90 s) can close it under a request. */
+/** Close idle connections before the server does (after 90 s), so that it cannot close one as a request is sent. */
 const IDLE_MS = 30_000;
 
-/** Agent that opens connections of one binding; `keep: false` closes each after its first call. */
+/** An HTTPS agent for one binding. With `keep: false`, each connection closes after its first call. */
 export function createAgent(binding: Binding, options: { keep: boolean }): Agent {
   return new PinnedAgent(binding, options);
 }
 
-/** node:https does pooling; verification happens here, before a byte of a request is handed to a socket. */
+/** node:https pools the connections. This class verifies the server before any request is written to a socket. */
 class PinnedAgent extends Agent {
   readonly #binding: Binding;
 
   constructor(binding: Binding, options: { keep: boolean }) {
-    // No TLS session is kept: a resumed session is not verified again. Node's own limit of sockets does not count
-    // connections that are still being made, so the limit is in `turns.ts`.
+    // TLS sessions are not cached, because a resumed session is not verified again. The socket limit of Node.js does
+    // not count connections that are still opening, so `turns.ts` enforces the limit instead.
     super({ keepAlive: options.keep, maxCachedSessions: 0, timeout: IDLE_MS });
     this.#binding = binding;
   }
 
   override createConnection(_options: unknown, callback?: (error: Error | null, stream: Duplex) => void): undefined {
-    // On an error Node looks at the first argument alone.
+    // On an error, Node.js reads only the callback's first argument.
     openVerified(this.#binding).then(
       (socket) => callback?.(null, socket),
       (error: Error) => callback?.(error, undefined as unknown as Duplex),
@@ -56,10 +56,11 @@ class PinnedAgent extends Agent {
 }
 
 /**
- * A TLS connection whose server is proved to be this address by one of the trusted CAs. Rejects with a ConnectFailure.
+ * Opens a TLS connection and verifies that a trusted CA issued the server's certificate for this address. Rejects with
+ * a ConnectFailure.
  *
- * OpenSSL looks for an issuer by name and key identifier, and takes one. Old and new CA share their name, so for a leaf
- * without an authority key identifier it may take the wrong one and give up: then each CA is tried alone.
+ * OpenSSL picks one issuer by name and key identifier. The old and new CA have the same name, so for a leaf without an
+ * authority key identifier it may pick the wrong one and fail. In that case each CA is tried separately.
  */
 export async function openVerified(binding: Binding): Promise<TLSSocket> {
   const identity = await identityFor(binding.credentials, binding.server);
@@ -120,7 +121,7 @@ async function handshake(
     ...(isIP(expectedName) === 0 && { servername: expectedName }),
     secureContext,
     ALPNProtocols: ['http/1.1'],
-    // We refuse by ourselves below: Node would drop the connection without letting us say which certificate it saw.
+    // An untrusted server is rejected below. Node.js would drop the connection before we could report its certificate.
     rejectUnauthorized: false,
     checkServerIdentity: (_host, certificate) => {
       wrongName = checkServerIdentity(expectedName, certificate);
@@ -135,7 +136,7 @@ async function handshake(
   throw Object.assign(new Error('the server certificate is not trusted'), facts);
 }
 
-/** Trust and client certificate in OpenSSL's form, made once for each list of CAs while the certificate stays. */
+/** The TLS context for a CA list and a client certificate. It is cached per list until the certificate changes. */
 function contextOf(identity: ClientIdentity, trust: readonly Certificate[]): SecureContext {
   const known = contexts.get(trust);
   const { certificatePem, key } = identity;
@@ -146,12 +147,12 @@ function contextOf(identity: ClientIdentity, trust: readonly Certificate[]): Sec
     allowPartialTrustChain: true,
     minVersion: 'TLSv1.2',
     ...(certificatePem === undefined ? {} : { cert: certificatePem }),
-    // OpenSSL does not know Talos's label for Ed25519 keys; PKCS#8 suits every algorithm.
+    // OpenSSL does not know Talos's PEM label for Ed25519 keys. PKCS#8 works for every algorithm.
     ...(key === undefined ? {} : { key: toPkcs8(key).expose() }),
   });
   contexts.set(trust, { certificatePem, key, context });
   return context;
 }
 
-/** The last context of each list: it holds no session, so every connection made with it is verified by itself. */
+/** The latest TLS context for each CA list. A context holds no sessions, so every connection is still verified. */
 const contexts = new WeakMap<readonly Certificate[], ClientIdentity & { readonly context: SecureContext }>();

@@ -3,33 +3,35 @@ import { isKubeError, KubeError, takenBack } from './errors.ts';
 import { CORDONED_BY, readNode } from './nodes.ts';
 import type { NodeObject } from './objects.ts';
 
-/** Which node, and in whose name: an operation's name or UID, the same at every call of one operation. */
+/** The node, and the owner of the cordon: an operation's name or UID, which must be the same in all its calls. */
 export interface CordonRequest {
   readonly node: string;
   readonly owner: string;
 }
 
 /**
- * - `cordoned`: unschedulable, and it is ours to undo (now or from an earlier call by the same owner).
- * - `cordoned-by-other`: somebody else had cordoned it; nothing was changed, and it must not be undone by us.
+ * - `cordoned`: the node is unschedulable, by this or an earlier call of the same owner, who may uncordon it.
+ * - `cordoned-by-other`: someone else had cordoned it. Nothing was changed, and Ichor must not uncordon it.
  */
 export type CordonResult = 'cordoned' | 'cordoned-by-other';
 
 /**
- * - `uncordoned`: schedulable again.
- * - `not-ours`: it is as it was; another owner cordoned it, or a person did.
- * - `gone`: there is no such Node.
+ * - `uncordoned`: the node is schedulable again.
+ * - `not-ours`: the node was left as it is, because another owner or a person cordoned it.
+ * - `gone`: the Node does not exist.
  */
 export type UncordonResult = 'uncordoned' | 'not-ours' | 'gone';
 
-/** So often is a Node read again that changed between read and write (its kubelet writes to it as well). */
+/** How many attempts to make if the Node changes between read and write. Its kubelet updates it too. */
 const TRIES = 5;
 
-/** Makes a node unschedulable and notes who did, in one write against the version read. KubeError otherwise. */
+/**
+ * Cordons a node and annotates it with the owner, in one write conditional on the resource version. Throws a KubeError.
+ */
 export async function cordonNode(
   client: KubeClient,
   request: CordonRequest & {
-    /** The boot that it is cordoned for: a Node that reports another one is a `conflict`, and is left alone. */
+    /** The expected boot ID. If the Node reports another one, it is not cordoned and the call fails with `conflict`. */
     readonly bootId?: string | undefined;
   },
   options: CallOptions = {},
@@ -43,7 +45,7 @@ export async function cordonNode(
   });
 }
 
-/** Makes a node schedulable again if this owner had cordoned it. May be called again at any time. */
+/** Uncordons a node if this owner cordoned it. Idempotent. */
 export async function uncordonNode(
   client: KubeClient,
   request: CordonRequest,
@@ -53,10 +55,10 @@ export async function uncordonNode(
   try {
     return await onLatest(client, request.node, options, async (node) => {
       if (node.metadata.annotations?.[CORDONED_BY] !== request.owner) return 'not-ours';
-      // Cordoned again since the first write, as by a process that has taken the operation over.
+      // The node was cordoned again after our first write, for example by a process that took over the operation.
       if (wasOpen && node.spec.unschedulable === true) return 'not-ours';
       const to = { doing: 'uncordon', unschedulable: null };
-      // The note goes last: admission may keep the cordon, and one without a note is somebody else's for ever.
+      // Remove the annotation last. Admission may keep the cordon, and Ichor never lifts one without its annotation.
       const open =
         node.spec.unschedulable === true
           ? await patchNode(client, node, { ...to, annotation: request.owner }, options)
@@ -94,7 +96,7 @@ async function onLatest<T>(
     try {
       return await act(await readNode(client, name, options));
     } catch (error) {
-      // A conflict means that nothing was written; what to write must be decided again.
+      // A conflict means that nothing was written, so read the Node and decide again.
       if (!isKubeError(error, 'conflict') || attempt === TRIES) throw error;
     }
   }
@@ -112,7 +114,7 @@ async function patchNode(
   const stored = await client.request<NodeObject>({
     method: 'PATCH',
     path: pathOf('api', 'v1', 'nodes', name),
-    // A resource version is never given out twice, so it also excludes a new node of the same name.
+    // Resource versions are never reused, so this precondition also excludes a new Node of the same name.
     body: {
       metadata: { resourceVersion, annotations: { [CORDONED_BY]: to.annotation } },
       spec: { unschedulable: to.unschedulable },

@@ -8,10 +8,10 @@ export interface SigningRequest {
   readonly name: string;
   /** Such as `kubernetes.io/kube-apiserver-client-kubelet`. */
   readonly signer: string;
-  /** Who asked: `system:node:NAME` or `system:bootstrap:ID`. */
+  /** The requesting user: `system:node:NAME` or `system:bootstrap:ID`. */
   readonly requester: string;
   readonly createdAt: number | undefined;
-  /** `approved` is approved and not signed yet: its signer does not run or refuses. */
+  /** `approved` means approved but not yet signed: the signer is not running or refuses to sign. */
   readonly state: 'pending' | 'approved' | 'issued' | 'denied' | 'failed';
   /** Why it was denied or failed. */
   readonly message: string;
@@ -22,7 +22,7 @@ interface SigningRequestObject extends KubeObject {
   readonly status?: { readonly certificate?: string; readonly conditions?: readonly Condition[] };
 }
 
-/** Every CSR that the cluster keeps, oldest first. A kubelet asks for a new certificate when its old CA is dropped. */
+/** Lists every CSR, oldest first. A kubelet requests a new certificate when its old CA is removed. */
 export async function listSigningRequests(
   client: KubeClient,
   options: CallOptions = {},

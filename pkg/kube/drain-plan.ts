@@ -7,11 +7,11 @@ export interface EvictedPod {
   readonly namespace: string;
   readonly name: string;
   readonly uid: string;
-  /** No controller: nobody brings it back. It is evicted all the same, and the plan must say so. */
+  /** The pod has no controller, so nothing recreates it. It is still evicted, and the plan must say so. */
   readonly unmanaged: boolean;
-  /** Has an emptyDir volume: its contents are lost with it. */
+  /** The pod has an emptyDir volume, whose contents are lost on eviction. */
   readonly losesData: boolean;
-  /** Already being deleted: it is only waited for. */
+  /** The pod is already terminating, so the drain only waits for it. */
   readonly leaving: boolean;
 }
 
@@ -20,8 +20,10 @@ export interface StayingPod {
   readonly namespace: string;
   readonly name: string;
   /**
-   * A DaemonSet would put it back at once; the kubelet runs mirror pods from files; `returned`: the cordon does not stop it,
-   * and was made here after the drain began, as it would be again after every eviction.
+   * - `daemon-set`: its DaemonSet would recreate it at once.
+   * - `mirror`: it is a static pod, which the kubelet runs from a file.
+   * - `returned`: it bypasses the cordon and was created after the drain began, so it would return after every
+   *   eviction.
    */
   readonly why: 'daemon-set' | 'mirror' | 'returned';
 }
@@ -32,16 +34,16 @@ export interface DrainPlan {
   readonly stay: readonly StayingPod[];
 }
 
-/** When the drain began, ms since the epoch; without it every pod is evicted that is there. */
+/** `since` is when the drain began, in ms since the epoch. Without it, no pod counts as `returned`. */
 export interface DrainOptions {
   readonly since?: number | undefined;
 }
 
 /**
- * Sorts the pods of one node as `kubectl drain --ignore-daemonsets --delete-emptydir-data --force` does. Pods without a
- * controller are evicted too: the machine reboots either way, and an orderly end within their grace period is better for
- * them than the cut. Like kubectl, it waits for nobody who came after it began: cilium-operator, which tolerates
- * everything, comes back at once to the only control plane that there is.
+ * Classifies the pods of one node as `kubectl drain --ignore-daemonsets --delete-emptydir-data --force` does. Pods
+ * without a controller are evicted too: the node reboots either way, and a graceful termination is better than being
+ * killed. Like kubectl, it does not wait for pods that arrived after the drain began. For example, cilium-operator
+ * tolerates every taint and returns at once if this is the only control plane.
  */
 export function planDrain(pods: readonly PodObject[], { since }: DrainOptions = {}): DrainPlan {
   const evict: EvictedPod[] = [];
@@ -67,7 +69,7 @@ export function planDrain(pods: readonly PodObject[], { since }: DrainOptions = 
 /** How far the clock of an API server may be ahead of the one that timed the drain. */
 const CLOCK_SKEW_MS = 120_000;
 
-/** A pod that certainly arrived after the cordon has bypassed it, even if nothing in the pod says how. */
+/** Whether the pod bypassed the cordon. If its spec does not show how, it must be newer by more than the clock skew. */
 function hasReturned(pod: PodObject, since = Number.POSITIVE_INFINITY): boolean {
   return isMadeAfter(pod, toleratesCordon(pod) || isPinned(pod) ? since : since + CLOCK_SKEW_MS);
 }
@@ -82,7 +84,7 @@ function isPinned({ metadata }: PodObject): boolean {
   return managedFields.some(({ fieldsV1 }) => 'f:nodeName' in (fieldsV1?.['f:spec'] ?? {}));
 }
 
-/** The taint of a Node that is cordoned; the scheduler looks at it in place of the field. */
+/** The taint of a cordoned Node. Pods that tolerate it are scheduled despite `spec.unschedulable`. */
 const CORDONED = 'node.kubernetes.io/unschedulable';
 
 function toleratesCordon({ spec }: PodObject): boolean {
@@ -92,7 +94,10 @@ function toleratesCordon({ spec }: PodObject): boolean {
   );
 }
 
-/** By the clock of the API servers, in whole seconds: of the second in which it began, it is asked to go once more. */
+/**
+ * Creation times are whole seconds by the API server's clock, so a pod from the drain's first second is evicted once
+ * more.
+ */
 function isMadeAfter({ metadata }: PodObject, since: number): boolean {
   const madeAt = parseTime(metadata.creationTimestamp);
   return madeAt !== undefined && madeAt >= since;

@@ -55,7 +55,10 @@ export async function readDrainRisks(
 
 const BUILT_IN = /^(v1$|apps\/|batch\/)/;
 
-/** An operator owns the budget, as CloudNativePG does, or the pod, as Longhorn does. Zalando's Postgres operator owns neither. */
+/**
+ * Whether an operator manages the budget. It may own the budget (CloudNativePG) or the pod (Longhorn). Zalando's
+ * Postgres operator owns neither, so its pods are recognized by a label.
+ */
 function isOperated(budget: DisruptionBudgetObject, pod: PodObject): boolean {
   const owners = [...(budget.metadata.ownerReferences ?? []), controllerOf(pod)];
   return (

@@ -8,20 +8,24 @@ import { podsOnNode } from './pods.ts';
 export interface HeldPod {
   readonly namespace: string;
   readonly name: string;
-  /** `budget`: its PodDisruptionBudget allows no eviction. `leaving`: evicted, and still in its grace period. `refused`: see `detail`. */
+  /**
+   * - `budget`: its PodDisruptionBudget allows no eviction.
+   * - `leaving`: it was evicted and is still in its grace period.
+   * - `refused`: the eviction failed for the reason in `detail`.
+   */
   readonly why: 'budget' | 'leaving' | 'refused';
   /** Name of the budget, where the server named it. */
   readonly budget: string | undefined;
   readonly detail: string;
 }
 
-/** Evictions in flight at once. */
+/** The maximum number of concurrent evictions. */
 const AT_ONCE = 8;
 
 /**
- * One round of a drain: reads the pods of the node and asks once for each eviction that is still due. What is still there
- * after it, by namespace and name; nothing when a drain has nothing more to evict. A round waits for nobody: the caller
- * asks for the next one, until one is empty. KubeError when a call fails, except for an eviction that is refused.
+ * Runs one round of a drain: lists the node's pods and requests each outstanding eviction once. Returns the remaining
+ * pods, sorted by namespace and name. It does not wait, so the caller repeats it until the result is empty. Throws a
+ * KubeError if a call fails, except for a refused eviction.
  */
 export async function drainRound(
   client: KubeClient,
@@ -45,11 +49,11 @@ async function askToLeave(client: KubeClient, pod: EvictedPod): Promise<HeldPod>
   if (pod.leaving) return leaving;
   try {
     const result = await evictPod(client, pod);
-    // Even `gone` is believed only when the next round does not see the pod any more.
+    // Even after `gone`, the pod counts as leaving until the next round no longer lists it.
     if (result.kind !== 'held') return leaving;
     return { namespace, name, why: 'budget', budget: result.budget, detail: result.why };
   } catch (error) {
-    // The rest of the node can go meanwhile; this one is reported with what the server or its webhook said.
+    // Report this pod with the message from the server or its webhook, and keep evicting the others.
     if (!isKubeError(error, 'forbidden', 'invalid', 'webhook', 'server-error')) throw error;
     return { namespace, name, why: 'refused', budget: undefined, detail: error.found };
   }

@@ -1,8 +1,9 @@
 import type { KubeClient } from './client.ts';
 
 /**
- * The same client for which every change is a server-side dry run (`dryRun=All`): the server authorizes, admits and
- * validates it, asks PodDisruptionBudgets of an eviction, answers as it would, and stores nothing. Reads are reads.
+ * Wraps a client so that every write is a server-side dry run (`dryRun=All`). The server runs authorization, admission
+ * and validation, checks PodDisruptionBudgets for an eviction and responds as usual, but stores nothing. Reads are
+ * unaffected.
  */
 export function withDryRun(client: KubeClient): KubeClient {
   return {

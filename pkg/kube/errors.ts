@@ -1,18 +1,25 @@
 /**
- * What went wrong, in the words that the callers decide on.
+ * The categories of failure that callers branch on.
  *
- * - `unreachable`: no TCP connection, or it broke (refused, reset, no route, name not found).
- * - `untrusted-server`: a TLS server answered, and its certificate is not by a CA that we trust or not for this
- *   address. Evidence in a CA rotation; never a machine that is booting.
- * - `untrusted-client`: the server refused our certificate in the handshake.
- * - `unauthorized` (401), `forbidden` (403, also a webhook that said no or took a change back), `not-found` (404, the object),
- *   `conflict` (409, resource version, UID or state), `already-exists` (409), `invalid` (400, 405, 406, 413, 415, 422),
- *   `expired` (410: resource version or continue token too old), `too-many-requests` (429).
+ * - `unreachable`: the TCP connection failed or broke (refused, reset, no route, name not found).
+ * - `untrusted-server`: the server's certificate is not from a trusted CA or not valid for this address. During a CA
+ *   rotation this is evidence about the CA. It never means that the node is booting.
+ * - `untrusted-client`: the server rejected our certificate in the handshake.
+ * - `unauthorized`: 401.
+ * - `forbidden`: 403, or a webhook denied or reverted the change.
+ * - `not-found`: 404 for an object.
+ * - `conflict`: 409 for a resource version, UID or state.
+ * - `already-exists`: 409 for a name that is taken.
+ * - `invalid`: 400, 405, 406, 413, 415 or 422.
+ * - `expired`: 410, because the resource version or continue token is too old.
+ * - `too-many-requests`: 429.
  * - `webhook`: the API server could not call an admission webhook. Nothing was stored.
- * - `discovery`: the server does not serve this resource type, or not yet (it is starting, or the definition is missing).
- * - `timeout`: our deadline passed, or the server gave up (504).
- * - `server-error`: any other 5xx. `too-large`: the reply passed the size limit. `unexpected-reply`: not what an API
- *   server answers. `cancelled`: the caller's signal.
+ * - `discovery`: the server does not serve this resource type, because it is starting or the definition is missing.
+ * - `timeout`: our deadline passed, or the server timed out (504).
+ * - `server-error`: any other 5xx.
+ * - `too-large`: the reply exceeded the size limit.
+ * - `unexpected-reply`: the reply is not one that an API server sends.
+ * - `cancelled`: the caller's signal aborted.
  */
 export type KubeErrorKind =
   | 'unreachable'
@@ -41,18 +48,18 @@ export interface StatusCause {
   readonly field: string;
 }
 
-/** Everything of a KubeError except its text. */
+/** The fields from which a KubeError and its message are built. */
 export interface KubeErrorFacts {
   readonly kind: KubeErrorKind;
-  /** The API server asked, `https://host:port`. */
+  /** The API server that was called, as `https://host:port`. */
   readonly server: string;
-  /** What was being done, in words that follow "could not": `list the nodes`. */
+  /** The action that failed, worded to follow "could not": `list the nodes`. */
   readonly doing: string;
-  /** What was found, as one clause. */
+  /** What went wrong, as one clause. */
   readonly found: string;
   /**
-   * `not-done`: the request changed nothing for certain (a read, never sent, or refused by the server).
-   * `unknown`: it may have been done; read before doing it again.
+   * - `not-done`: the request certainly changed nothing, because it was a read, was never sent or was rejected.
+   * - `unknown`: it may have taken effect. Read the current state before retrying.
    */
   readonly outcome: 'not-done' | 'unknown';
   /** The HTTP status, when the server answered. */
@@ -67,7 +74,7 @@ export interface KubeErrorFacts {
   readonly cause?: unknown;
 }
 
-/** Kinds that can pass by themselves, without anybody changing a certificate, a permission or an object. */
+/** Kinds that can clear without anyone changing a certificate, a permission or an object. */
 const TRANSIENT: ReadonlySet<KubeErrorKind> = new Set([
   'unreachable',
   'too-many-requests',
@@ -77,7 +84,7 @@ const TRANSIENT: ReadonlySet<KubeErrorKind> = new Set([
   'server-error',
 ]);
 
-/** A write was accepted, and the object that came back does not have it. `found` says what it has instead. */
+/** The error for an accepted write whose change is missing from the returned object. `found` describes that object. */
 export function takenBack(facts: Pick<KubeErrorFacts, 'server' | 'doing' | 'found'>): KubeError {
   const found = `the write was accepted, but ${facts.found}; look for a mutating admission webhook or policy`;
   return new KubeError({ ...facts, kind: 'forbidden', found, outcome: 'not-done' });
@@ -95,7 +102,7 @@ export class KubeError extends Error {
   readonly causes: readonly StatusCause[];
   readonly retryAfterMs: number | undefined;
   readonly presented: string | undefined;
-  /** True when the same call may well succeed later with nothing changed by anybody. */
+  /** Whether the same call may succeed later without intervention. */
   readonly transient: boolean;
 
   constructor(facts: KubeErrorFacts) {
@@ -120,7 +127,7 @@ export function isKubeError(error: unknown, ...kinds: readonly KubeErrorKind[]):
   return error instanceof KubeError && (kinds.length === 0 || kinds.includes(error.kind));
 }
 
-/** Kinds in which an API server that is restarting shows itself to a client. */
+/** The kinds of error that a client sees while an API server restarts. */
 const WAITED_FOR_IN_HANDOFF: ReadonlySet<KubeErrorKind> = new Set([
   'unreachable',
   'timeout',
@@ -130,13 +137,12 @@ const WAITED_FOR_IN_HANDOFF: ReadonlySet<KubeErrorKind> = new Set([
 ]);
 
 /**
- * Whether the credential hand-off waits for this error to pass (for up to ten minutes) or stops at once.
+ * Whether the credential hand-off retries after this error (for up to ten minutes) instead of stopping at once.
  *
- * Waited for: no connection in whatever form a restart of the API server gives it (refused, broken, timed out, asked to
- * come back later), `failed calling webhook` unless the webhook itself answered Forbidden or Invalid, and a resource
- * type that is not served yet. Everything else is final: a certificate that does not authenticate, Forbidden, NotFound,
- * Invalid, a webhook's refusal, and errors that are not ours.
- * Source: the amendments to the CA rotation decision (points 4 of the first, 1 of the second, and the third).
+ * It retries on any connection failure that an API server restart causes (refused, broken, timed out, told to retry
+ * later), on `failed calling webhook` unless the reason is Forbidden or Invalid, and on a resource type that is not
+ * served yet. Everything else is final: a certificate that does not authenticate, Forbidden, NotFound, Invalid, a
+ * webhook's denial, and any error that is not a KubeError.
  */
 export function isTransientForHandoff(error: unknown): boolean {
   if (!(error instanceof KubeError)) return false;

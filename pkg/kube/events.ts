@@ -8,7 +8,7 @@ export interface KubeEvent {
     readonly apiVersion: string;
     readonly kind: string;
     readonly name: string;
-    /** Empty for an object of no namespace; its events are kept in `default`. */
+    /** Empty for a cluster-scoped object, whose events go in the `default` namespace. */
     readonly namespace: string;
     readonly uid?: string | undefined;
   };
@@ -19,17 +19,19 @@ export interface KubeEvent {
   readonly reason: string;
   /** What was done or tried, one word in CamelCase. */
   readonly action: string;
-  /** For people; cut at 1,024 bytes, which is all that an API server takes. */
+  /** A human-readable message. It is truncated to 1,024 bytes, the API server's limit. */
   readonly note: string;
-  /** When, ms since the epoch. */
+  /** When the event occurred, in ms since the epoch. */
   readonly at: number;
-  /** Which replica says so, such as its pod's name. */
+  /** The replica that reports the event, such as its pod's name. */
   readonly instance: string;
 }
 
 const NOTE_BYTES = 1_024;
 
-/** Creates the event (events.k8s.io/v1). Events are for people: the caller decides whether a failure matters. */
+/**
+ * Creates the event (events.k8s.io/v1). Events are only informational, so the caller decides whether a failure matters.
+ */
 export async function createEvent(client: KubeClient, event: KubeEvent, options: CallOptions = {}): Promise<void> {
   const { regarding } = event;
   const namespace = regarding.namespace === '' ? 'default' : regarding.namespace;
@@ -58,7 +60,7 @@ export async function createEvent(client: KubeClient, event: KubeEvent, options:
   });
 }
 
-/** Cuts at a character, not inside one, and shows that it did. */
+/** Truncates at a character boundary and appends an ellipsis. */
 function cut(text: string, bytes: number): string {
   if (Buffer.byteLength(text) <= bytes) return text;
   const whole = Buffer.from(text)

@@ -1,7 +1,7 @@
 import { type CallOptions, type KubeClient, pathOf } from './client.ts';
 import { isKubeError, type KubeError } from './errors.ts';
 
-/** Which pod; the UID keeps a successor of the same name (of a StatefulSet) from being evicted instead. */
+/** Identifies a pod. The UID prevents evicting a replacement with the same name, as a StatefulSet creates. */
 export interface PodName {
   readonly namespace: string;
   readonly name: string;
@@ -9,9 +9,9 @@ export interface PodName {
 }
 
 /**
- * - `accepted`: it is being deleted now.
- * - `gone`: that very pod does not exist any more.
- * - `held`: a PodDisruptionBudget forbids it for now.
+ * - `accepted`: the pod is being deleted.
+ * - `gone`: the pod with this UID no longer exists.
+ * - `held`: a PodDisruptionBudget currently blocks the eviction.
  */
 export type EvictionResult =
   | { readonly kind: 'accepted' }
@@ -20,11 +20,11 @@ export type EvictionResult =
       readonly kind: 'held';
       /** Name of the budget; `undefined` when the server did not name it. */
       readonly budget: string | undefined;
-      /** The server's own words. */
+      /** The API server's message. */
       readonly why: string;
     };
 
-/** Asks once for one eviction (policy/v1), within the pod's own grace period. KubeError when neither of the above is it. */
+/** Requests one eviction (policy/v1) with the pod's own grace period. Throws a KubeError for any other result. */
 export async function evictPod(client: KubeClient, pod: PodName, options: CallOptions = {}): Promise<EvictionResult> {
   try {
     await client.request({
@@ -42,7 +42,7 @@ export async function evictPod(client: KubeClient, pod: PodName, options: CallOp
     });
     return { kind: 'accepted' };
   } catch (error) {
-    // A pod of the same name with another UID is a conflict: the one that we meant is gone.
+    // A conflict means that the name now belongs to a pod with another UID, so the original is gone.
     if (isKubeError(error, 'not-found', 'conflict')) return { kind: 'gone' };
     const held = isKubeError(error) ? heldBy(error) : undefined;
     if (held === undefined) throw error;
@@ -50,7 +50,7 @@ export async function evictPod(client: KubeClient, pod: PodName, options: CallOp
   }
 }
 
-/** Deletes that very pod within its grace period, without asking any budget. Idempotent. */
+/** Deletes the pod with this UID, using its grace period and bypassing PodDisruptionBudgets. Idempotent. */
 export async function deletePod(client: KubeClient, pod: PodName): Promise<void> {
   try {
     await client.request({
@@ -65,7 +65,10 @@ export async function deletePod(client: KubeClient, pod: PodName): Promise<void>
   }
 }
 
-/** A refusal by a budget is a 429 with the cause DisruptionBudget; two budgets for one pod are a 500 that waits for people. */
+/**
+ * A budget blocks an eviction with a 429 whose cause is DisruptionBudget. A pod with two budgets gets a 500 until
+ * someone removes one.
+ */
 function heldBy(error: KubeError): EvictionResult | undefined {
   const cause = error.causes.find(({ reason }) => reason === 'DisruptionBudget');
   if (cause !== undefined) {

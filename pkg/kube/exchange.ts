@@ -7,31 +7,31 @@ import { ConnectFailure, socketFailure } from './failure.ts';
 import { identityFor } from './identity.ts';
 import type { Turns } from './turns.ts';
 
-/** An HTTP reply, whole. */
+/** A complete HTTP reply. */
 export interface Reply {
   readonly status: number;
   readonly headers: IncomingHttpHeaders;
   readonly body: Buffer;
 }
 
-/** The connections that a client keeps, and whose turn it is to use one. */
+/** A client's connection pool, and the semaphore that limits its use. */
 export interface Kept {
   readonly agent: Agent;
   readonly turns: Turns;
 }
 
-/** One call under way. `phase` says how far it got, which decides what a failure means. */
+/** A call in flight. `phase` records how far it got, which determines the outcome of a failure. */
 export interface Call {
   readonly binding: Binding;
   readonly request: Omit<KubeRequest, 'signal' | 'deadlineMs' | 'fresh'>;
-  /** Ends the call; the reason is a KubeError. */
+  /** Aborts the call, with a KubeError as the reason. */
   readonly stop: AbortController;
   phase: 'connecting' | 'waiting for the reply' | 'reading the reply';
 }
 
 /**
- * One request and its whole reply over `kept`, or over a connection of its own when it is to be fresh.
- * Never tries twice. Throws a KubeError.
+ * Sends one request and reads its whole reply. Uses the pool `kept`, or a new connection if the request is `fresh`.
+ * Never retries. Throws a KubeError.
  */
 export async function exchange(
   binding: Binding,
@@ -54,7 +54,7 @@ export async function exchange(
   );
   let release: (() => void) | undefined;
   try {
-    // A fresh call waits for nobody: it has a connection of its own.
+    // A fresh call has its own connection, so it does not wait for the pool.
     release = request.fresh ? undefined : await kept.turns.take(call.stop.signal);
     const message = await send(call, agent);
     return { status: message.statusCode ?? 0, headers: message.headers, body: await readBody(message, limits) };
@@ -68,10 +68,12 @@ export async function exchange(
   }
 }
 
-/** Sends one request; resolves with the reply as soon as its head is there. Rejects with what Node or `stop` gave. */
+/**
+ * Sends one request, and resolves once the response headers arrive. Rejects with Node's error or the reason of `stop`.
+ */
 export async function send(call: Call, agent: Agent): Promise<IncomingMessage> {
   const { binding, request, stop } = call;
-  // A plugin that waits for somebody to log in must not outlast the call.
+  // A plugin may wait for an interactive login, so stop waiting for it when the call is aborted.
   const { token } = await unlessStopped(identityFor(binding.credentials, binding.server), stop.signal);
   const body = request.body === undefined ? undefined : Buffer.from(JSON.stringify(request.body));
   return await new Promise((resolve, reject) => {
@@ -94,7 +96,7 @@ export async function send(call: Call, agent: Agent): Promise<IncomingMessage> {
     });
     const onStop = (): void => {
       outgoing.destroy(stop.signal.reason);
-      // A call that still waits for its connection says nothing when it is destroyed.
+      // A request that is still waiting for its connection emits no error when it is destroyed.
       reject(stop.signal.reason);
     };
     stop.signal.addEventListener('abort', onStop, { once: true });
@@ -152,7 +154,7 @@ async function readBody(message: IncomingMessage, limits: { readonly maxReplyByt
   return Buffer.concat(chunks);
 }
 
-/** Turns what ended a call into a KubeError; a stop that we asked for wins over what the socket said because of it. */
+/** Converts a failure to a KubeError. If we aborted the call, that reason takes precedence over the socket's error. */
 export function explain(error: unknown, call: Call): KubeError {
   if (call.stop.signal.reason instanceof KubeError) return call.stop.signal.reason;
   if (error instanceof KubeError) return error;
@@ -163,7 +165,7 @@ export function explain(error: unknown, call: Call): KubeError {
 
 /** The KubeError of a call that got no usable reply. */
 export function failed(call: Call, kind: KubeErrorKind, found: string, failure?: ConnectFailure): KubeError {
-  // A refused client certificate shows only at the first read; the server never got to the request.
+  // A rejected client certificate shows only at the first read, but the server never processed the request.
   const neverSent = call.phase === 'connecting' || kind === 'untrusted-client';
   return new KubeError({
     kind,
@@ -181,7 +183,7 @@ export function changesNothing(request: Pick<KubeRequest, 'method' | 'query'>): 
   return request.method === 'GET' || request.query?.dryRun === 'All';
 }
 
-/** After a silence the other kept connections lead to the same dead machine: the next call opens a new one. */
+/** After a timeout, the other idle connections probably lead to the same dead node, so make the next call reconnect. */
 function closeIdle(agent: Agent): void {
   for (const sockets of Object.values(agent.freeSockets)) {
     for (const socket of sockets ?? []) socket.destroy();

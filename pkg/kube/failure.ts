@@ -2,11 +2,11 @@ import type { X509Certificate } from 'node:crypto';
 import type { Certificate } from '../pki/index.ts';
 import type { KubeErrorKind } from './errors.ts';
 
-/** Why no connection came about, before it is known which call wanted it. */
+/** A failure to connect that is not yet tied to a particular call. */
 export class ConnectFailure extends Error {
   readonly kind: KubeErrorKind;
   readonly presented: string | undefined;
-  /** OpenSSL found an issuer by name whose key did not fit; another one of the same name might. */
+  /** OpenSSL picked an issuer by name whose key did not match. Another CA with the same name might match. */
   readonly issuerAmbiguous: boolean;
 
   constructor(
@@ -37,14 +37,14 @@ interface Unverified {
   readonly expectedName: string;
 }
 
-/** OpenSSL's answers when the key of the issuer that it picked does not fit. */
+/** OpenSSL's error codes for an issuer whose key does not match the certificate. */
 const WRONG_ISSUER = new Set(['CERT_SIGNATURE_FAILURE', 'UNABLE_TO_VERIFY_LEAF_SIGNATURE', 'AKID_SKID_MISMATCH']);
 
 /** TLS alerts with which a server refuses a client's certificate (RFC 8446, 6.2), as OpenSSL names them. */
 const REFUSED_CLIENT =
   /ALERT_(?:BAD_CERTIFICATE|UNSUPPORTED_CERTIFICATE|CERTIFICATE_[A-Z]+|UNKNOWN_CA|ACCESS_DENIED|DECRYPT_ERROR|NO_CERTIFICATE)/;
 
-/** Sorts whatever ended a connection attempt into a kind, with words for people. */
+/** Classifies the error of a connection attempt, and gives it a readable message. */
 export function connectFailure(error: unknown, state: ConnectState): Error {
   if (error === 'deadline') {
     const within = `within ${state.connectDeadlineMs} ms`;
@@ -56,7 +56,7 @@ export function connectFailure(error: unknown, state: ConnectState): Error {
   return socketFailure(error);
 }
 
-/** The same for a connection that breaks later; never `untrusted-server`, as that is settled before. */
+/** Classifies a socket error. Never returns `untrusted-server`, because the server is verified while connecting. */
 export function socketFailure(error: unknown): ConnectFailure {
   const { code, message } = codeOf(error);
   if (REFUSED_CLIENT.test(code)) {
@@ -93,7 +93,7 @@ function isUnverified(error: unknown): error is Unverified {
 
 function codeOf(error: unknown): { code: string; message: string } {
   if (!(error instanceof Error)) return { code: '', message: String(error) };
-  // A name with several addresses fails with one error for each, and no message of its own.
+  // A host name with several addresses fails with an AggregateError, which has no message of its own.
   const first: unknown = error instanceof AggregateError ? error.errors[0] : error;
   const named = first instanceof Error ? first : error;
   return { code: 'code' in named ? String(named.code) : '', message: named.message };

@@ -1,12 +1,12 @@
 import type { Credentials, ResolvedCredentials } from './client.ts';
 import { KubeError } from './errors.ts';
 
-/** The client's side of one connection; its token goes into each request instead. */
+/** The client's credentials. The certificate is presented per connection, and the token is sent with each request. */
 export type ClientIdentity = ResolvedCredentials;
 
 /**
- * What to present right now. A plugin is asked each time and keeps its own cache, because it alone knows when what it
- * gave runs out. Throws a KubeError of kind `unauthorized` when it gives nothing.
+ * The credentials to present now. A plugin is asked every time and keeps its own cache, because only it knows when its
+ * credentials expire. Throws a KubeError of kind `unauthorized` if the plugin fails.
  */
 export async function identityFor(credentials: Credentials, server: string): Promise<ClientIdentity> {
   switch (credentials.kind) {

@@ -1,4 +1,4 @@
-// Public: what other parts of Ichor build on.
+// The public API of this package.
 
 export { type AccessAnswer, type AccessQuestion, mayI, whoAmI } from './access.ts';
 export { type AggregatorAuth, deleteAggregatorAuth, readAggregatorAuth } from './aggregator-auth.ts';
@@ -57,7 +57,7 @@ export {
   updateLease,
 } from './leases.ts';
 export { type CompleteList, type ListRequest, listAll } from './lists.ts';
-// Internal: for the simulated worlds and for tests, which must answer as an API server does.
+// Internal exports for the simulators and tests, which must respond as an API server does.
 export {
   CORDONED_BY,
   listNodes,

@@ -5,7 +5,7 @@ import { isMapping, listAt, mapYamlError, parseYaml } from '../yaml/index.ts';
 import type { Credentials, KubeClientOptions } from './client.ts';
 import { pluginCredentials } from './plugin.ts';
 
-/** A kubeconfig that cannot be used, with the field and what to do. */
+/** An unusable kubeconfig. The message names the field and the fix. */
 export class KubeconfigError extends Error {
   readonly where: string;
 
@@ -18,13 +18,13 @@ export class KubeconfigError extends Error {
 
 /** How a kubeconfig is read. */
 export interface KubeconfigOptions {
-  /** The API server to bind to instead of the one in the file: a machine's own address, `https://ip:6443`. */
+  /** Overrides the server in the file with a node's own address, `https://ip:6443`. */
   readonly server?: string | undefined;
   /** The context to use instead of `current-context`. */
   readonly context?: string | undefined;
   /** Name of the file, for messages; "the kubeconfig" when absent. */
   readonly where?: string | undefined;
-  /** Folder that relative paths in the file start from. A file that names other files is refused without it. */
+  /** The base directory for relative paths. Without it, a kubeconfig that refers to other files is rejected. */
   readonly directory?: string | undefined;
 }
 
@@ -63,10 +63,10 @@ interface Kubeconfig {
 }
 
 /**
- * What a kubeconfig says, ready for `createKubeClient`. `certificate-authority-data` may hold several CAs: the kubeconfig
- * that a Talos machine issues during a rotation holds the old and the new one, and every one of them is trusted.
+ * Converts a kubeconfig to options for `createKubeClient`. Every CA in `certificate-authority-data` is trusted: during
+ * a rotation, a Talos node issues a kubeconfig with both the old and the new CA.
  *
- * Refused, each with its reason: no CA, `insecure-skip-tls-verify`, user name with password, and impersonation. Throws a KubeconfigError.
+ * Throws a KubeconfigError for a missing CA, `insecure-skip-tls-verify`, basic authentication or impersonation.
  */
 export async function fromKubeconfig(text: string, options: KubeconfigOptions = {}): Promise<KubeClientOptions> {
   const where = options.where ?? 'the kubeconfig';
@@ -89,7 +89,7 @@ export async function fromKubeconfig(text: string, options: KubeconfigOptions = 
 }
 
 /**
- * Where a kubeconfig reaches the cluster that has one of these CA fingerprints, preferring the current context.
+ * The server of the kubeconfig's cluster entry that has one of these CA fingerprints, preferring the current context.
  * Reads no credentials. Throws a KubeconfigError.
  */
 export async function serverOfKubeconfig(

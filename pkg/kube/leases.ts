@@ -10,17 +10,17 @@ export interface Lease {
   readonly name: string;
   readonly uid: string;
   readonly resourceVersion: string;
-  /** Empty text when nobody holds it. */
+  /** Empty if the Lease has no holder. */
   readonly holder: string;
   readonly durationMs: number | undefined;
   readonly acquiredAt: number | undefined;
   readonly renewedAt: number | undefined;
-  /** How often it went from one holder to another. */
+  /** How many times the holder has changed. */
   readonly transitions: number;
   readonly annotations?: Readonly<Record<string, string>>;
 }
 
-/** What is written; the rest of an existing Lease stays. */
+/** The fields to write. Other fields of an existing Lease are preserved. */
 export interface LeaseSpec {
   readonly holder: string;
   readonly durationMs: number;
@@ -30,7 +30,7 @@ export interface LeaseSpec {
   readonly annotations?: Readonly<Record<string, string>>;
 }
 
-/** Which Lease. */
+/** Identifies a Lease. */
 export interface LeaseName {
   readonly namespace: string;
   readonly name: string;
@@ -58,7 +58,7 @@ export async function readLease(
   }
 }
 
-/** Creates the Lease. KubeError `already-exists` when somebody was first. */
+/** Creates the Lease. Throws a KubeError `already-exists` if someone else created it first. */
 export async function createLease(
   client: KubeClient,
   of: LeaseName,
@@ -77,8 +77,8 @@ export async function createLease(
 }
 
 /**
- * Writes `spec` over exactly the version in `current`: KubeError `conflict` when anybody changed, removed or recreated it
- * since it was read. Labels and annotations of others stay.
+ * Updates the Lease if it still has the resource version of `current`. Throws a KubeError if it was changed or
+ * recreated (`conflict`) or deleted since it was read. Preserves other labels and annotations.
  */
 export async function updateLease(
   client: KubeClient,
@@ -97,7 +97,7 @@ export async function updateLease(
   return toLease(object);
 }
 
-/** Deletes exactly the version in `current`; one that is gone already is fine. */
+/** Deletes the Lease if it still has the UID and resource version of `current`. Succeeds if it is already gone. */
 export async function deleteLease(client: KubeClient, current: Lease, options: CallOptions = {}): Promise<void> {
   try {
     await client.request({
@@ -117,9 +117,9 @@ export async function deleteLease(client: KubeClient, current: Lease, options: C
   }
 }
 
-/** What the Lease of a node says. */
+/** A node's heartbeat, read from its Lease. */
 export interface NodeHeartbeat {
-  /** When its kubelet renewed it last: every 10 s by default, in general each time a quarter of its duration is over. */
+  /** When the kubelet last renewed the Lease. It renews after a quarter of the duration, by default every 10 s. */
   readonly renewedAt: number | undefined;
   readonly durationMs: number | undefined;
 }

@@ -1,14 +1,14 @@
 import type { CallOptions, KubeClient, KubeRequest, QueryValue } from './client.ts';
 import { isKubeError } from './errors.ts';
 
-/** What is listed and how. */
+/** The resource to list, and the options for listing it. */
 export interface ListRequest extends CallOptions {
   readonly path: string;
   readonly query?: Readonly<Record<string, QueryValue>> | undefined;
-  /** Only metadata of each object: what is not read cannot leak, and costs nothing. */
+  /** Request only each object's metadata. This is cheaper, and data that is never read cannot leak. */
   readonly metadataOnly?: boolean | undefined;
   readonly doing: string;
-  /** Objects in one page; 500 when absent. */
+  /** Objects per page. Default 500. */
   readonly pageSize?: number | undefined;
 }
 
@@ -25,12 +25,12 @@ interface ListPage<T> {
 
 const PAGE_SIZE = 500;
 
-/** So often is a list begun again whose snapshot ran out under it; each page must then be slower than minutes. */
+/** How many times to start a list whose continue token expires. That happens only if paging takes minutes. */
 const STARTS = 3;
 
 /**
- * Every object of a list, page by page from one snapshot, and never a part of it: when the server has given up the
- * snapshot (410 on a continue token) the list starts over. Throws the KubeError of the page that failed.
+ * Lists every object, page by page from one consistent snapshot. Never returns a partial list: if the continue token
+ * expires (410), the list starts over. Throws the KubeError of the page that failed.
  */
 export async function listAll<T>(client: KubeClient, request: ListRequest): Promise<CompleteList<T>> {
   return await listSome<T, T>(client, request, (item) => item);

@@ -4,7 +4,10 @@ import { listAll } from './lists.ts';
 import type { NodeObject } from './objects.ts';
 import { parseTime } from './times.ts';
 
-/** A Node, with what says whether its "Ready" can be believed. Times in ms since the epoch, by the node's own clock. */
+/**
+ * A Node, with the data needed to check that its Ready condition is current. Times are in ms since the epoch, by the
+ * node's clock.
+ */
 export interface NodeView {
   readonly name: string;
   readonly uid: string;
@@ -15,27 +18,27 @@ export interface NodeView {
   readonly ready: 'True' | 'False' | 'Unknown' | 'Missing';
   readonly readyReason: string;
   readonly readyMessage: string;
-  /** When the kubelet wrote its status last (every 5 minutes when nothing changes, and at its start). */
+  /** When the kubelet last wrote its status. It does so at startup, and every 5 minutes if nothing changes. */
   readonly heartbeatAt: number | undefined;
   /** When the kubelet renewed its Lease last (every 10 s). */
   readonly leaseRenewedAt: number | undefined;
-  /** How long that Lease lasts: 40 s, unless the kubelet was told otherwise (`nodeLeaseDurationSeconds`). */
+  /** The Lease's duration: 40 s, unless the kubelet's `nodeLeaseDurationSeconds` is set. */
   readonly leaseDurationMs: number | undefined;
   readonly unschedulable: boolean;
-  /** Who of us cordoned it (`CORDONED_BY`), if one of us did. */
+  /** The owner in the `CORDONED_BY` annotation, if Ichor cordoned the node. */
   readonly cordonedBy: string | undefined;
   readonly isControlPlane: boolean;
   readonly internalIps: readonly string[];
-  /** Absent if it has none. */
+  /** Absent if the node has no external IP. */
   readonly externalIps?: readonly string[];
   readonly kubeletVersion: string;
   readonly osImage: string;
   readonly createdAt: number | undefined;
-  /** It is being deleted. */
+  /** Whether the Node is being deleted. */
   readonly leaving: boolean;
 }
 
-/** Annotation on a Node that one of us cordoned; its value is the owner that `cordonNode` was given. */
+/** The annotation on a Node that Ichor cordoned. Its value is the owner that was passed to `cordonNode`. */
 export const CORDONED_BY = 'ichor.maesh.dev/cordoned-by';
 
 const NODES = pathOf('api', 'v1', 'nodes');
@@ -54,7 +57,7 @@ export async function listNodes(client: KubeClient, options: CallOptions = {}): 
     .sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-/** Reads one Node object as it is. KubeError `not-found` when there is none. */
+/** Reads one raw Node object. Throws a KubeError `not-found` if it does not exist. */
 export async function readNode(client: KubeClient, name: string, options: CallOptions = {}): Promise<NodeObject> {
   return await client.request<NodeObject>({
     method: 'GET',
@@ -64,24 +67,24 @@ export async function readNode(client: KubeClient, name: string, options: CallOp
   });
 }
 
-/** What counts as believable. */
+/** How recent a node's heartbeat must be for its Ready condition to count. */
 export interface ReadinessBounds {
   /** The time now, ms since the epoch. */
   readonly now: number;
-  /** Signs of life before this count for nothing: the time of the boot, the loss or the restart that is waited out. */
+  /** Heartbeats before this time are ignored. Set it to the time of the boot, outage or restart being waited for. */
   readonly since?: number | undefined;
   /**
-   * A Lease older than this is no sign of life. When absent, five eighths of its duration, 25,000 ms at least: two renewals
-   * missed, well before the 40 s grace.
+   * A Lease older than this is stale. The default is five eighths of its duration and at least 25,000 ms, which is two
+   * missed renewals and well within the 40 s grace period.
    */
   readonly staleAfterMs?: number | undefined;
 }
 
 /**
- * Whether a Node is ready now, or the sentence that says why that is not believed.
+ * Why a Node does not count as ready, or `undefined` if it does.
  *
- * The Ready condition stays True for 40 s after a node is lost, because nobody writes it meanwhile (measured: after a power
- * loss it stays so until the lease runs out). So a Lease renewed lately, and after `since`, is asked for as well.
+ * The Ready condition stays True for 40 s after a node is lost, because nothing updates it (measured: after a power
+ * loss it stays True until the Lease expires). So the Lease must also have been renewed recently, and after `since`.
  */
 export function whyNotReady(node: NodeView, bounds: ReadinessBounds): string | undefined {
   const { name } = node;
@@ -104,7 +107,7 @@ export function whyNotReady(node: NodeView, bounds: ReadinessBounds): string | u
 
 const STALE_AFTER_MS = 25_000;
 
-/** A kubelet renews each time a quarter of the duration is over: half of it is two renewals, and some time for the second. */
+/** A kubelet renews after each quarter of the Lease's duration. This allows two renewal periods plus a margin. */
 const STALE_PART = 0.625;
 
 /** The view of one Node, with the renewal time and the duration of its Lease. */

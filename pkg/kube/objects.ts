@@ -1,6 +1,6 @@
 /**
- * The parts of Kubernetes objects that Ichor reads, as they come: everything optional that an API server may leave out.
- * Fields that are not named here are kept by the client and ignored.
+ * The fields of Kubernetes objects that Ichor reads, in their wire format. A field is optional if an API server may
+ * omit it. The client preserves undeclared fields, and Ichor ignores them.
  */
 
 export interface OwnerReference {
@@ -77,7 +77,7 @@ export interface Volume {
   };
 }
 
-/** What a pod puts up with. Without a key, `Exists` is everything; without an effect, every effect. */
+/** A pod's toleration. `Exists` without a key matches every taint, and a missing effect matches every effect. */
 export interface Toleration {
   readonly key?: string;
   readonly operator?: string;

@@ -6,36 +6,39 @@ import { type SystemRole, systemRoleOf } from './system-role.ts';
 import { parseTime } from './times.ts';
 import { restartTimeIn } from './workloads.ts';
 
-/** What keeps a group of pods alive. `Pod` is a pod without owner; `Other` any owner that we do not know how to restart. */
+/** The kind of a pod's owner. `Pod` means that it has none, and `Other` is an owner that Ichor cannot restart. */
 export type OwnerKind = 'Deployment' | 'StatefulSet' | 'DaemonSet' | 'ReplicaSet' | 'Job' | 'Pod' | 'Other';
 
-/** Pods with one owner that have not been restarted since a moment. */
+/** Pods of one owner that have not been restarted since a given time. */
 export interface StalePods {
   readonly owner: OwnerKind;
   readonly namespace: string;
-  /** Name of the owner; of an `Other` one with its kind, as in `Rollout/web`. */
+  /** The owner's name. For `Other` it includes the kind, as in `Rollout/web`. */
   readonly name: string;
   /** Names of its stale pods, sorted. */
   readonly pods: readonly string[];
   /** The oldest start among them, ms since the epoch, by the clock of its node. */
   readonly oldestStartAt: number;
-  /** `restartWorkload` can bring new pods: a Deployment, StatefulSet or DaemonSet. The others are their owner's to restart. */
+  /**
+   * True for a Deployment, StatefulSet or DaemonSet, which `restartWorkload` can restart. Users must restart the rest.
+   */
   readonly restartable: boolean;
   /** Set for networking, DNS and CSR approvers. */
   readonly system?: SystemRole;
 }
 
-/** Which pods count. */
+/** Selects the pods that count as stale. */
 export interface StaleQuery extends CallOptions {
-  /** Pods that were made before this, ms since the epoch, with a container that started before it or soon after. */
+  /** Match pods created before this time (ms since the epoch) with a container that started before it or soon after. */
   readonly startedBefore: number;
   readonly namespace?: string | undefined;
 }
 
 /**
- * Pods that mount `kube-root-ca.crt` and have a container that started before a moment, grouped by owner and sorted by
- * namespace, owner kind and name. A program that read the CA at its start still has the one of that time; one that reads
- * the file again has the new one a minute or so after it changed, and is listed all the same because nobody can tell.
+ * Lists the pods that mount `kube-root-ca.crt` and have a container that started before `startedBefore`. They are
+ * grouped by owner and sorted by namespace, owner kind and name. A program that reads the CA only at startup still has
+ * the old one. A program that reloads the file has the new one after about a minute, but is listed too, because the two
+ * cannot be told apart.
  */
 export async function listStalePods(client: KubeClient, query: StaleQuery): Promise<readonly StalePods[]> {
   const { startedBefore, ...rest } = query;
@@ -51,7 +54,7 @@ export async function listPodOwners(
   return await groupPodOwners(client, query, (pod) => isStale(pod) && mountsRootCa(pod));
 }
 
-/** The same for all running pods that match, whatever they mount. Static pods are left out. */
+/** Groups all running pods that match by owner, whatever they mount. Omits static pods. */
 export async function groupPodOwners(
   client: KubeClient,
   query: Omit<StaleQuery, 'startedBefore'>,
@@ -97,12 +100,15 @@ function summaryOf(pod: PodObject): PodSummary {
 }
 
 /**
- * In a pod that is there already, the kubelet writes a changed ConfigMap anew within its sync period and the age of its
- * cache: a container that starts again meanwhile reads the old file. It also covers a node whose clock is that much ahead.
+ * The kubelet updates a mounted ConfigMap within its sync period plus its cache age. A container that restarts in that
+ * time still reads the old file. This margin also covers a node whose clock is up to that far ahead.
  */
 const REWRITTEN_WITHIN_MS = 120_000;
 
-/** By the clock of the API servers. A pod that is made after the change has the new file, whatever the clock of its node says. */
+/**
+ * The creation time by the API server's clock. A pod created after a change has the new file, whatever its node's clock
+ * says.
+ */
 function madeAt(pod: PodObject): number {
   return parseTime(pod.metadata.creationTimestamp) ?? Number.NEGATIVE_INFINITY;
 }
@@ -111,7 +117,9 @@ function isLiveWorkload(pod: PodObject): boolean {
   return !isMirrorPod(pod) && !isFinished(pod) && pod.metadata.deletionTimestamp === undefined;
 }
 
-/** The oldest running container counts: each reads its files at its own start. A pod that has none yet starts later. */
+/**
+ * When the oldest running container started, because each reads its files at startup. Infinity if none is running yet.
+ */
 function startOf(pod: PodObject): number {
   const starts = (pod.status?.containerStatuses ?? [])
     .map((container) => parseTime(container.state?.running?.startedAt))
@@ -178,7 +186,7 @@ function ownerOf(pod: PodSummary, replicaSets: ReadonlyMap<string, string>): { o
   return { owner: 'Other', name: `${owner.kind}/${owner.name}` };
 }
 
-/** Other projects have kinds of the same names that a restart of ours would not reach. */
+/** Other API groups have kinds with the same names, which Ichor cannot restart. */
 function isApps(apiVersion: string): boolean {
   return apiVersion.startsWith('apps/');
 }

@@ -7,7 +7,10 @@ import { type WorkloadName, wantedPods } from './workloads.ts';
 
 /** Answers where the pods of a workload can run. It ignores resources and the pods of other workloads. */
 export interface Placement {
-  /** What a new pod needs from an old one, if the rollout would wait for the new pod first. It would never finish. */
+  /**
+   * The resource that an old pod holds and a new pod needs, if the rollout starts the new pod first. Such a rollout
+   * would never finish.
+   */
   contendedBy(name: WorkloadName, workload: WorkloadObject): Promise<string | undefined>;
   /** Whether a new pod of the workload may be scheduled to this node. */
   takes(node: string, workload: WorkloadObject): Promise<boolean>;
@@ -67,7 +70,10 @@ function usesHostPort({ hostNetwork, containers = [] }: PodSpec): boolean {
   return containers.some(({ ports = [] }) => ports.some(({ hostPort = 0 }) => hostNetwork === true || hostPort > 0));
 }
 
-/** On the same node, two pods could mount it, but few programs can share their data directory. */
+/**
+ * Whether the pod mounts a claim that only one node can attach. Two pods on the same node could both mount it, but few
+ * programs can share their data directory.
+ */
 async function hasExclusiveVolume(client: KubeClient, namespace: string, { volumes = [] }: PodSpec): Promise<boolean> {
   for (const name of volumes.flatMap(({ persistentVolumeClaim }) => persistentVolumeClaim?.claimName ?? [])) {
     const claim = await client

@@ -4,12 +4,13 @@ import type { Credentials, ResolvedCredentials } from './client.ts';
 import { restoreTokenFiles } from './token-files.ts';
 
 /**
- * Credentials that a kubeconfig only refers to: an exec plugin (cloud logins), an auth provider, a token file, key files.
+ * Credentials that a kubeconfig refers to but does not contain: an exec plugin (cloud logins), an auth provider, a
+ * token file or key files.
  *
- * This is the one place where @kubernetes/client-node is used: it knows these kinds, their caches and their expiry, and it
- * is loaded only when such a kubeconfig is met. It is used for nothing else, for measured reasons: its informer stays dead
- * after a failed reconnect, it opens a TLS connection for each call, its typed API drops fields that it does not know, it
- * chooses content types by itself, and it cannot say whether a failed call may have been done.
+ * They are resolved by @kubernetes/client-node, which handles their caching and expiry and is loaded only for such a
+ * kubeconfig. This package uses it for nothing else, for measured reasons: its informer does not recover from a failed
+ * reconnect, it opens a TLS connection for each call, its typed API drops unknown fields, it chooses content types
+ * itself, and it cannot say whether a failed call may have taken effect.
  */
 export function pluginCredentials(
   kubeconfig: string,

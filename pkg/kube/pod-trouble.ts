@@ -4,20 +4,20 @@ import { parseTime } from './times.ts';
 
 /** Why a pod is not ready. */
 export interface PodTrouble {
-  /** `failing`: a container cannot start or keeps exiting. `unready`: nothing names a cause, so it may only be slow. */
+  /** `failing`: a container cannot start or keeps exiting. `unready`: no cause is reported, so it may only be slow. */
   readonly kind: 'terminating' | 'unschedulable' | 'failing' | 'unready';
-  /** In ms since the epoch. For a terminating pod, the end of its grace period. */
+  /** When the problem began, in ms since the epoch. For a terminating pod, the end of its grace period. */
   readonly since: number;
-  /** Completes "the pod ...". */
+  /** A description, worded to follow "the pod". */
   readonly text: string;
 }
 
 const FAILURES = /BackOff$|Error$|^Err|^Invalid/;
 
-/** The scheduler adds why preemption does not help. */
+/** Matches the note about preemption that the scheduler appends to its message. */
 const PREEMPTION = /\.?\s*(no new claims to deallocate, )?preemption:.*/s;
 
-/** `undefined` for a pod that is ready. */
+/** Why a pod is not ready, or `undefined` if it is ready. */
 export function troubleOf(pod: PodObject): PodTrouble | undefined {
   const { metadata, status: { conditions = [], initContainerStatuses = [], containerStatuses = [] } = {} } = pod;
   const deletedAt = parseTime(metadata.deletionTimestamp);

@@ -20,14 +20,14 @@ export async function podsOnNode(
   return items;
 }
 
-/** Which pods are listed; those of the whole cluster unless said. */
+/** Selects the pods to list. The default is every pod in the cluster. */
 export interface PodQuery extends CallOptions {
   readonly namespace?: string | undefined;
-  /** As kubectl writes it: `app in (web, db)`. */
+  /** In kubectl's syntax: `app in (web, db)`. */
   readonly labelSelector?: string | undefined;
 }
 
-/** Every pod of the cluster, or some. */
+/** Lists the pods that match the query. */
 export async function listPods(client: KubeClient, options: PodQuery = {}): Promise<readonly PodObject[]> {
   return await scanPods(client, options, (pod) => pod);
 }
@@ -58,17 +58,17 @@ export async function scanPods<Kept>(
   return items;
 }
 
-/** The owner that keeps a pod alive, if any does. */
+/** The object's controlling owner, if it has one. */
 export function controllerOf(pod: { readonly metadata: PodObject['metadata'] }): OwnerReference | undefined {
   return pod.metadata.ownerReferences?.find((owner) => owner.controller === true);
 }
 
-/** A static pod of the kubelet, which the API server only shows: it cannot be evicted and does not use the API. */
+/** Whether this is the mirror of a static pod. Such a pod cannot be evicted and does not use the API. */
 export function isMirrorPod(pod: PodObject): boolean {
   return pod.metadata.annotations?.['kubernetes.io/config.mirror'] !== undefined;
 }
 
-/** It has run to its end; nothing of it is running. */
+/** Whether the pod has succeeded or failed, so that none of its containers is running. */
 export function isFinished(pod: PodObject): boolean {
   return pod.status?.phase === 'Succeeded' || pod.status?.phase === 'Failed';
 }
@@ -80,7 +80,7 @@ export function unreadySince({ metadata, status }: PodObject): number | undefine
   return ready.status === 'True' ? undefined : parseTime(ready.lastTransitionTime);
 }
 
-/** Whether the pod mounts the ConfigMap `kube-root-ca.crt`, by itself or in a projected volume (every token mount does). */
+/** Whether the pod mounts `kube-root-ca.crt`, directly or in a projected volume, as every token mount does. */
 export function mountsRootCa(pod: PodObject): boolean {
   return (pod.spec.volumes ?? []).some(
     (volume) =>

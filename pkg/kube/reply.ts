@@ -2,7 +2,7 @@ import type { KubeRequest } from './client.ts';
 import { KubeError, type KubeErrorKind, type StatusCause } from './errors.ts';
 import { changesNothing, type Reply } from './exchange.ts';
 
-/** A Kubernetes `Status`, as far as it is there. */
+/** A Kubernetes `Status` object. Any field may be missing. */
 export interface StatusBody {
   readonly kind?: string;
   readonly message?: string;
@@ -17,7 +17,9 @@ export interface StatusBody {
   };
 }
 
-/** The value of a reply: parsed JSON, or the text where text was asked for. Throws a KubeError for all but 2xx. */
+/**
+ * Returns the reply as parsed JSON, or as text if requested. Throws a KubeError unless it is 2xx or in `alsoAccept`.
+ */
 export function readReply(server: string, request: KubeRequest, reply: Reply): unknown {
   const text = reply.body.toString('utf8');
   const success = reply.status >= 200 && reply.status <= 299;
@@ -30,7 +32,7 @@ export function readReply(server: string, request: KubeRequest, reply: Reply): u
       server,
       doing: request.doing,
       found: `status ${reply.status} with a body of ${reply.body.length} bytes that is not JSON`,
-      // The server said that it did it.
+      // The status reported success, so a write may have taken effect.
       outcome: changesNothing(request) ? 'not-done' : 'unknown',
       status: reply.status,
     });
@@ -57,7 +59,7 @@ function refusal(server: string, request: KubeRequest, reply: Reply, text: strin
   });
 }
 
-/** The kind of an answer that is no success, from its HTTP status and its Kubernetes Status. */
+/** Classifies an error response by its HTTP status and its Kubernetes Status. */
 export function kindOf(code: number, status: StatusBody | undefined, message: string): KubeErrorKind {
   const webhook = webhookKind(status?.reason, message);
   if (webhook !== undefined) return webhook;
@@ -80,7 +82,7 @@ const BY_STATUS: Readonly<Record<number, KubeErrorKind>> = {
   504: 'timeout',
 };
 
-/** A webhook that could not be called is not a webhook that said no, whatever status either comes with. */
+/** Distinguishes a webhook that could not be called from one that denied the request, whatever the HTTP status. */
 function webhookKind(reason: string | undefined, message: string): KubeErrorKind | undefined {
   if (/admission webhook .* denied the request/.test(message)) return reason === 'Invalid' ? 'invalid' : 'forbidden';
   if (!message.includes('failed calling webhook')) return undefined;
@@ -89,15 +91,15 @@ function webhookKind(reason: string | undefined, message: string): KubeErrorKind
 }
 
 /**
- * A path that the server does not serve: a 404 that names no object, or 503 while it still installs its paths.
- * An object that is missing is a 404 whose details carry a name.
+ * Whether the server does not serve the path: a 404 that names no object, or a 503 while it is still installing its
+ * paths. A 404 for a missing object has the name in its details.
  */
 function isDiscoveryFailure(code: number, status: StatusBody | undefined, message: string): boolean {
   if (code === 404) return (status?.details?.name ?? '') === '';
   return code === 503 && message.includes('before all known HTTP paths have been installed');
 }
 
-/** A 4xx is said before anything is stored, and so is a failed webhook: admission comes before storage. */
+/** Whether the request was rejected before anything was stored, as with a 4xx or a failed admission webhook. */
 function refusedFirst(code: number, kind: KubeErrorKind): boolean {
   return (
     (code >= 300 && code < 500 && code !== 408) || kind === 'webhook' || kind === 'discovery' || kind === 'forbidden'
@@ -121,7 +123,7 @@ function parse(text: string): unknown {
   }
 }
 
-/** The error that a watch sends as its last event: a Status inside a reply that began with 200. */
+/** Converts a watch's final ERROR event, a Status inside a 200 response, to a KubeError. */
 export function watchRefusal(server: string, doing: string, status: StatusBody): KubeError {
   const code = status.code ?? 500;
   const message = status.message ?? '(no message)';

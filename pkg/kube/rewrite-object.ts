@@ -6,12 +6,12 @@ import type { RewriteFailure } from './rewrite-progress.ts';
 import { mayChange, type RewriteTarget } from './rewrite-target.ts';
 import { resourcePath, type StoredResource } from './stored-resources.ts';
 
-/** Sends a request within the rate limit, and retries what may pass. */
+/** Sends a request within the rate limit, and retries transient failures. */
 export type Send = <T>(request: KubeRequest) => Promise<T>;
 
 type Cause = Pick<RewriteFailure, 'kind' | 'message'>;
 
-/** Set by the API server for every write, or absent from the items of a list. */
+/** Fields that the comparison ignores: the API server sets them on every write, or omits them from list items. */
 const BOOKKEEPING = ['apiVersion', 'kind', 'metadata.resourceVersion', 'metadata.managedFields'];
 const NAMED_FIELDS = 3;
 
@@ -66,8 +66,9 @@ function suspects({ mutators }: RewriteTarget): string {
 }
 
 /**
- * An empty patch, because a PUT could round a 64-bit integer. Secrets hold none, and a PUT costs the API server less.
- * The resource version makes either fail if someone else wrote in between, so that their change is not taken for ours.
+ * Updates the object with an empty patch, because a PUT could round a 64-bit integer. Secrets have no such integers, so
+ * they use a PUT, which is cheaper for the API server. The resource version makes either request fail after a
+ * concurrent write, so that another writer's change is not mistaken for ours.
  */
 function update(send: Send, resource: StoredResource, object: KubeObject, dryRun: boolean): Promise<KubeObject> {
   const { metadata } = object;
@@ -116,7 +117,7 @@ async function causeOf(
   };
 }
 
-/** Tells a refusal of this object from an API server or etcd that is unavailable. */
+/** Distinguishes a rejection of this object from an outage of the API server or etcd. */
 function isAboutObject({ kind, status, found }: KubeError): boolean {
   if (kind === 'server-error') return status === 500 && !/etcdserver: (?!request is too large)/.test(found);
   return ['forbidden', 'invalid', 'webhook'].includes(kind);

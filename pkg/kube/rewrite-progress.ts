@@ -7,12 +7,14 @@ export interface RewriteFailure {
   readonly resource: string;
   readonly namespace?: string | undefined;
   readonly name?: string | undefined;
-  /** `Unreadable`: the API server cannot return it. `Changed`: the rewrite changed it. Otherwise it is as it was. */
+  /**
+   * `Unreadable`: the API server cannot return the object. `Changed`: the rewrite altered it. Absent: it is unchanged.
+   */
   readonly kind?: 'Unreadable' | 'Changed' | undefined;
   readonly message: string;
 }
 
-/** How far a rewrite is. Plain JSON: store it, and pass it to the next slice. */
+/** The progress of a rewrite, as plain JSON. Store it and pass it to the next slice. */
 export interface RewriteProgress {
   /** Every resource was visited. Only etcd can confirm that no object is left under an old key. */
   readonly done: boolean;
@@ -35,7 +37,7 @@ export interface RewriteProgress {
 const NAMED_FAILURES = 20;
 const MESSAGE_LENGTH = 400;
 
-/** Adds the results of some objects. */
+/** Adds `count` rewritten objects and these failures to the progress. */
 export function tally(progress: RewriteProgress, count: number, failures: readonly RewriteFailure[]): RewriteProgress {
   const rewritten = progress.rewritten + count;
   const failed = progress.failed + failures.length;
@@ -49,7 +51,7 @@ export function tally(progress: RewriteProgress, count: number, failures: readon
   };
 }
 
-/** The failures to name. Changed and unreadable objects come first, so that refusals cannot crowd them out. */
+/** The failures to report. Changed and unreadable objects come first, so that rejections cannot crowd them out. */
 export function mostSerious<T extends Pick<RewriteFailure, 'kind'>>(failures: readonly T[]): T[] {
   const rank = ({ kind }: T): number => ['Changed', 'Unreadable', undefined].indexOf(kind);
   return failures.toSorted((a, b) => rank(a) - rank(b)).slice(0, NAMED_FAILURES);

@@ -15,7 +15,7 @@ import {
 import { mayChange, type RewriteTarget, rewriteTargetOf } from './rewrite-target.ts';
 import { resolveResources, resourcePath, type StoredResource } from './stored-resources.ts';
 
-/** One slice of a rewrite. */
+/** Options for one slice, which is a time-limited part of a rewrite. */
 export interface RewriteOptions {
   /** Entries of an EncryptionConfiguration, wildcards included. */
   readonly resources: readonly string[];
@@ -28,7 +28,7 @@ export interface RewriteOptions {
   readonly budgetBytes?: number | undefined;
   /** Requests in flight. Default 16. */
   readonly concurrency?: number | undefined;
-  /** Default 1,000. */
+  /** The request rate limit. Default 1,000. */
   readonly maxPerSecond?: number | undefined;
   /** Stores nothing, and reports the failures that a rewrite would have. */
   readonly dryRun?: boolean | undefined;
@@ -38,7 +38,7 @@ export interface RewriteOptions {
 interface Slice extends RewriteOptions {
   readonly client: KubeClient;
   readonly endsAt: number;
-  /** Read only for a dry run. */
+  /** The validating admission rules. They are loaded only for a dry run. */
   readonly validators: Admitters | undefined;
   /** When the rate limit allows the next request. */
   nextRequestAt: number;
@@ -60,7 +60,7 @@ const PAGE_BYTES = 4 * 1024 * 1024;
 const ATTEMPTS = 5;
 const FIRST_BACKOFF_MS = 100;
 const LONGEST_BACKOFF_MS = 8_000;
-/** What etcd stores beside a value, and the prefix and nonce of its encryption. */
+/** The approximate overhead per object: etcd's metadata, and the encryption prefix and nonce. */
 const RECORD_BYTES = 512;
 
 /**
@@ -108,7 +108,10 @@ function hasBudget({ clock, nextRequestAt, endsAt, bytes, budgetBytes = Number.P
   return Math.max(clock.monotonic(), nextRequestAt) < endsAt && bytes < budgetBytes;
 }
 
-/** A position is the token of a page and, after a space, the UID of the last object done in it. None means finished. */
+/**
+ * Rewrites one page. `progress.continue` holds the page's continue token and, after a space, the UID of the last object
+ * rewritten in it. It is `undefined` in the result once the resource is finished.
+ */
 async function rewritePage(slice: Slice, target: RewriteTarget, progress: RewriteProgress): Promise<RewriteProgress> {
   const [token = '', lastUid] = (progress.continue ?? '').split(' ');
   const skip = (failures: RewriteFailure[]): RewriteProgress => ({
@@ -199,7 +202,7 @@ async function rewriteObjects(
   async function work(): Promise<void> {
     while (count < objects.length && errors.length === 0 && !hasChanged(failures) && hasBudget(slice)) await next();
   }
-  // The first goes alone: a webhook that hides from dry runs then changes one object, not one for each worker.
+  // Rewrite the first object alone. A webhook that skips dry runs then changes one object instead of one per worker.
   await next();
   // Every worker is awaited, so that no request is in flight after the slice has ended.
   await Promise.all(Array.from({ length: slice.concurrency ?? 16 }, () => work().catch((error) => errors.push(error))));
@@ -218,7 +221,7 @@ async function send<T>(slice: Slice, request: KubeRequest): Promise<T> {
       return await client.request<T>({ ...request, signal });
     } catch (error) {
       if (!isKubeError(error, 'too-many-requests', 'conflict', 'server-error') || attempt === ATTEMPTS) throw error;
-      // A newer resource version stays newer.
+      // Retrying cannot resolve a resource version conflict.
       if (error.reason === 'Conflict') throw error;
       const backoffMs = Math.min(error.retryAfterMs ?? FIRST_BACKOFF_MS * 2 ** (attempt - 1), LONGEST_BACKOFF_MS);
       if (error.status === 429) slice.nextRequestAt = Math.max(slice.nextRequestAt, clock.monotonic() + backoffMs);

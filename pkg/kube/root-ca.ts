@@ -5,10 +5,10 @@ import { listAll } from './lists.ts';
 import type { ConfigMapObject, KubeObject } from './objects.ts';
 import { ROOT_CA_BUNDLE_ANNOTATION } from './root-ca-policy.ts';
 
-/** `kube-root-ca.crt` of one namespace: what its pods trust API servers by. */
+/** The `kube-root-ca.crt` ConfigMap of one namespace, with which its pods verify API servers. */
 export interface NamespaceRootCa {
   readonly namespace: string;
-  /** The namespace is being deleted: its ConfigMap may be gone for good. */
+  /** The namespace is terminating, so its ConfigMap may never be recreated. */
   readonly leaving: boolean;
   /** SHA-256 of each certificate in it, in order; empty when the ConfigMap or its key is missing. */
   readonly fingerprints: readonly Fingerprint[];
@@ -19,8 +19,8 @@ export interface NamespaceRootCa {
 }
 
 /**
- * Every namespace with its `kube-root-ca.crt`, sorted; namespaces that have none are in the list too. The namespaces are
- * read before the ConfigMaps, so a namespace made in between shows up next time and never as one without.
+ * Lists every namespace with its `kube-root-ca.crt`, sorted, including namespaces that have none. Namespaces are read
+ * before ConfigMaps, so one created in between appears in the next call and is not reported as lacking its ConfigMap.
  */
 export async function listRootCas(client: KubeClient, options: CallOptions = {}): Promise<readonly NamespaceRootCa[]> {
   const namespaces = await listAll<KubeObject>(client, {

@@ -1,8 +1,8 @@
 import type { LabelSelector } from './objects.ts';
 
 /**
- * Whether a label selector picks an object with these labels. An empty selector picks everything; an absent one nothing,
- * as in policy/v1.
+ * Whether a label selector matches these labels. As in policy/v1, an empty selector matches everything and an absent
+ * one matches nothing.
  */
 export function selects(selector: LabelSelector | null | undefined, labels: Readonly<Record<string, string>>): boolean {
   if (selector === undefined || selector === null) return false;

@@ -4,7 +4,7 @@ import type { KubeClient } from './client.ts';
 export interface ServerMetrics {
   /** For example `v1.37.2`. Empty if it is not reported. */
   readonly version: string;
-  /** Seconds since the epoch. */
+  /** When the process started, in seconds since the epoch. */
   readonly startedAt: number | undefined;
   /** SHA-256 of the encryption config that it loaded. Reported since Kubernetes 1.34. */
   readonly configHash: string | undefined;

@@ -28,7 +28,7 @@ const API_VERSIONS = [
 const POLL_MS = 1_000;
 /** How long a controller may take to start a migration. */
 const START_MS = 120_000;
-/** How long it may then take for each object: ten times what the controller manager needs. */
+/** How long a started migration may take per object: ten times what the controller manager needs. */
 const OBJECT_MS = 100;
 
 /** The API version in which the cluster serves StorageVersionMigration, if any. */
@@ -94,7 +94,7 @@ export async function migrateSlice(client: KubeClient, options: MigrateOptions):
     : moveTo(counted, resources[index + 1]);
 }
 
-/** A migration's conditions at its end, or at the end of the slice. */
+/** Polls a migration until it ends or the slice runs out of time, and returns its conditions. */
 async function follow(client: KubeClient, path: string, options: MigrateOptions): Promise<readonly Condition[]> {
   const { clock, signal } = options;
   const endsAt = clock.monotonic() + (options.budgetMs ?? 10_000);

@@ -7,9 +7,9 @@ import type { KubeObject } from './objects.ts';
 import { mountedSecrets, scanPods } from './pods.ts';
 
 /**
- * Programs in the cluster that call the Talos API: a `talos.dev` ServiceAccount, the Secret of the same name that Talos
- * fills for it, and the pods that mount it. The Secret holds one CA only and changes during the switch, so its
- * clients have no overlap and are listed in the plan.
+ * In-cluster access to the Talos API: a `talos.dev` ServiceAccount, the Secret of the same name that Talos generates
+ * for it, and the pods that mount it. The Secret holds only one CA and changes during the switch, so its clients never
+ * trust both CAs at once. The plan therefore lists them.
  */
 export interface TalosAccess {
   readonly namespace: string;
@@ -25,10 +25,7 @@ export interface TalosAccessQuery extends CallOptions {
   readonly withoutPods?: boolean;
 }
 
-/**
- * Every Talos access of the cluster, sorted; empty where Talos's own ServiceAccount type is not installed. Names alone are
- * read, never a Secret.
- */
+/** Lists every Talos ServiceAccount with its pods, sorted. Empty if that CRD is not installed. Never reads a Secret. */
 export async function listTalosAccess(
   client: KubeClient,
   { withoutPods, ...options }: TalosAccessQuery = {},
@@ -51,15 +48,18 @@ export async function listTalosAccess(
     .sort((a, b) => (`${a.namespace}/${a.name}` < `${b.namespace}/${b.name}` ? -1 : 1));
 }
 
-/** What the Secret of one access holds. */
+/** A Talos ServiceAccount with the client certificate from its Secret. */
 export interface TalosAccessSecret extends TalosAccess {
-  /** The client certificate in it; `undefined` where there is no Secret, or nothing in it that could be read. */
+  /** `undefined` if the Secret is missing or has no readable client certificate. */
   readonly certificate: Certificate | undefined;
-  /** Why there is none, in one clause. */
+  /** Why the certificate is missing, in one clause. */
   readonly problem?: string;
 }
 
-/** As {@link listTalosAccess}, with the client certificate out of each Secret. The key beside it is not looked at and not kept. */
+/**
+ * Like {@link listTalosAccess}, with the client certificate from each Secret. The private key is neither decoded nor
+ * kept.
+ */
 export async function readTalosAccess(
   client: KubeClient,
   options: TalosAccessQuery = {},
@@ -90,7 +90,10 @@ async function readCertificate(
   }
 }
 
-/** Talos puts a talosconfig under the key `config`. A message of YAML or PEM could quote a key, so none is passed on. */
+/**
+ * Talos stores a talosconfig under the key `config`. YAML and PEM errors could quote a private key, so they are
+ * discarded.
+ */
 function certificateIn(config: string | undefined, where: string): Pick<TalosAccessSecret, 'certificate' | 'problem'> {
   if (config === undefined) return { certificate: undefined, problem: 'it has no key config' };
   try {

@@ -1,24 +1,24 @@
 /**
- * Kubernetes writes times as text in two forms: `Time` with whole seconds and `MicroTime` with six decimals (Leases,
- * event times). A `Date` is refused for the latter with 400, so both ways are text here and milliseconds elsewhere.
+ * Kubernetes has two timestamp formats: `Time` with whole seconds, and `MicroTime` with six decimals (Leases and event
+ * times). It rejects a serialized `Date` as a `MicroTime` with a 400. This module converts both formats to and from the
+ * milliseconds that Ichor uses elsewhere.
  */
 
 const TIME = /^(\d{4}-\d{2}-\d{2}T\d{2}:\d{2}:\d{2})(?:\.(\d{1,9}))?(Z|[+-]\d{2}:\d{2})$/;
 
-/** `2026-11-05T12:00:00Z`; milliseconds are cut off, as Kubernetes does. */
+/** Formats a `Time`, such as `2026-11-05T12:00:00Z`. Milliseconds are truncated, as in Kubernetes. */
 export function toTime(ms: number): string {
   return `${new Date(ms).toISOString().slice(0, 19)}Z`;
 }
 
-/** `2026-11-05T12:00:00.250000Z`. */
+/** Formats a `MicroTime`, such as `2026-11-05T12:00:00.250000Z`. */
 export function toMicroTime(ms: number): string {
   return `${new Date(ms).toISOString().slice(0, 23)}000Z`;
 }
 
 /**
- * Milliseconds since the epoch of either form, digits below a millisecond cut off.
- * `undefined` for `null`, `undefined` and the empty text, which Kubernetes uses for "never".
- * Throws a RangeError for anything that is not an RFC 3339 time.
+ * Parses either format to ms since the epoch, truncating smaller digits. Returns `undefined` for `null`, `undefined`
+ * and the empty string, which Kubernetes uses for "never". Throws a RangeError for anything else that is not RFC 3339.
  */
 export function parseTime(text: string | null | undefined): number | undefined {
   if (text === undefined || text === null || text === '') return undefined;
@@ -32,7 +32,9 @@ export function parseTime(text: string | null | undefined): number | undefined {
   return ms;
 }
 
-/** So many texts are remembered, then all are forgotten: whoever watches a cluster reads nearly the same ones at every look. */
+/**
+ * The cache is cleared at this size. It helps because each observation of a cluster parses mostly the same timestamps.
+ */
 const REMEMBERED = 5_000;
 const parsed = new Map<string, number>();
 

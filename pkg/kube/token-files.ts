@@ -6,7 +6,7 @@ interface Users {
   readonly users?: readonly ({ readonly name?: unknown; readonly user?: { readonly tokenFile?: unknown } } | null)[];
 }
 
-/** The library drops a user's `tokenFile` when it loads `text`. This restores it in the form that the library rereads. */
+/** The client library drops `tokenFile` when it loads `text`. This restores it as an auth provider that rereads it. */
 export function restoreTokenFiles(config: KubeConfig, text: string, directory: string): void {
   if (!text.includes('tokenFile')) return;
   const { users } = parse(text, { logLevel: 'silent' }) as Users;

@@ -1,10 +1,10 @@
-/** Lets a limited number of calls go at once; the others wait in the order in which they came. */
+/** A semaphore that limits concurrent calls. Waiting calls proceed in order of arrival. */
 export interface Turns {
-  /** Resolves with the function that gives the turn back. Rejects with the signal's reason when it aborts first. */
+  /** Acquires a slot and resolves with its release function. Rejects with the signal's reason if that aborts first. */
   take(signal?: AbortSignal): Promise<() => void>;
 }
 
-/** `count` turns. */
+/** Creates a semaphore with `count` slots. */
 export function createTurns(count: number): Turns {
   let free = count;
   const waiting = new Set<() => void>();

@@ -8,9 +8,9 @@ export interface Upgrader {
   readonly name: 'tuppr' | 'system-upgrade-controller';
   /** What it is working on now, such as `Job upgrades/talos-w1`, `TalosUpgrade cluster` or `Node w1`. */
   readonly active: readonly string[];
-  /** The unfinished Jobs among those. Only a Job changes a node. */
+  /** The unfinished Jobs in `active`. Only a Job changes a node. */
   readonly jobs: readonly string[];
-  /** Whether it starts nothing new. */
+  /** Whether it is suspended, and so starts no new upgrades. */
   readonly isSuspended: boolean;
 }
 
@@ -24,7 +24,7 @@ interface Job extends KubeObject {
 
 const TUPPR = 'tuppr.home-operations.com';
 
-/** tuppr adds phases from release to release, so every other one counts as active. */
+/** tuppr adds phases from release to release, so any phase that is not listed here counts as active. */
 const IDLE_PHASES = ['', 'Pending', 'MaintenanceWindow', 'Completed', 'Failed'];
 
 /** The upgrade controllers that have resources in the cluster. */
@@ -63,7 +63,7 @@ async function upgradingNodes(client: KubeClient): Promise<string[]> {
   return nodes.items.map(({ metadata }) => `Node ${metadata.name}`);
 }
 
-/** A Plan's `status.applying` also keeps the nodes whose Job has failed, so it says nothing. */
+/** A Plan's `status.applying` still lists nodes whose Job has failed, so only the Jobs show what is active. */
 async function readSystemUpgrade(client: KubeClient): Promise<Upgrader | undefined> {
   if ((await listIfServed(client, 'upgrade.cattle.io', 'v1', 'plans')).length === 0) return undefined;
   const jobs = await unfinishedJobs(client, 'upgrade.cattle.io/plan');

@@ -7,13 +7,13 @@ import { readReply, type StatusBody, watchRefusal } from './reply.ts';
 /** An API server sends a bookmark about once a minute; a longer silence is a dead connection. */
 const IDLE_MS = 90_000;
 
-/** One event may not be larger than this; etcd itself refuses objects above 1.5 MiB. */
+/** The maximum size of one event. etcd itself rejects objects above 1.5 MiB. */
 const MAX_EVENT_BYTES = 8 * 1024 * 1024;
 
 /**
- * One watch over a connection of its own, so that it never waits behind calls and its end breaks nothing else.
- * Ends without an error when the server ends it (it does so after some minutes: go on from the last resource version)
- * and when the signal aborts. Throws a KubeError otherwise; `expired` means that the list must be read again.
+ * Runs one watch on its own connection, so that it neither waits behind other calls nor affects them when it ends. It
+ * ends without an error when the signal aborts or the server closes it. The server does so after some minutes, and the
+ * caller resumes from the last resource version. Otherwise it throws a KubeError. After `expired`, list again.
  */
 export async function* watchOver<T>(binding: Binding, request: WatchRequest): AsyncGenerator<WatchEvent<T>> {
   const idleMs = request.idleMs ?? IDLE_MS;
@@ -45,7 +45,7 @@ export async function* watchOver<T>(binding: Binding, request: WatchRequest): As
       const event = JSON.parse(line) as { type: string; object: unknown };
       if (event.type === 'ERROR') throw watchRefusal(binding.server, request.doing, event.object as StatusBody);
       yield event as WatchEvent<T>;
-      // The caller may take its time with an event; only the server's silence counts.
+      // Time that the caller spends on an event does not count towards the idle timeout.
       silence.reset();
     }
   } catch (error) {

@@ -15,19 +15,19 @@ export interface WorkloadName {
   readonly name: string;
 }
 
-/** How far a rollout is. */
+/** The progress of a rollout. */
 export type RolloutState =
   | { readonly done: true }
   | {
       readonly done: false;
-      /** What is missing, with numbers. */
+      /** What the rollout is waiting for, with pod counts. */
       readonly message: string;
     };
 
 const RESTARTED_AT = 'kubectl.kubernetes.io/restartedAt';
 const PLURAL = { Deployment: 'deployments', StatefulSet: 'statefulsets', DaemonSet: 'daemonsets' } as const;
 
-/** Reads a workload. KubeError `not-found` when it is gone. */
+/** Reads a workload. Throws a KubeError `not-found` if it does not exist. */
 export async function readWorkload(
   client: KubeClient,
   of: WorkloadName,
@@ -42,8 +42,8 @@ export async function readWorkload(
 }
 
 /**
- * Starts a rollout that replaces every pod, as `kubectl rollout restart` does and with the same annotation, which GitOps
- * tools know to leave alone. `at` (ms since the epoch) is what is written: the same `at` twice starts one rollout.
+ * Starts a rollout that replaces every pod. It sets the same annotation as `kubectl rollout restart`, which GitOps
+ * tools leave alone. The annotation's value is `at` (ms since the epoch), so repeating a call starts no second rollout.
  */
 export async function restartWorkload(
   client: KubeClient,
@@ -81,14 +81,14 @@ export async function markRestarted(
 }
 
 /**
- * When a rollout was last asked for, by us or by kubectl, in ms since the epoch, whole seconds; `undefined` where it never was,
- * or where somebody has written there what is no time.
+ * When Ichor or kubectl last requested a restart, in ms since the epoch and truncated to seconds. `undefined` if the
+ * annotation is missing or is not a valid time.
  */
 export function restartAskedAt({ spec }: WorkloadObject): number | undefined {
   return restartTimeIn(spec.template.metadata?.annotations);
 }
 
-/** The same for the annotations of a template, or of a pod created from it. */
+/** The restart time in the annotations of a pod template, or of a pod created from it. */
 export function restartTimeIn(annotations: Readonly<Record<string, string>> | undefined): number | undefined {
   const text = annotations?.[RESTARTED_AT];
   try {
@@ -128,16 +128,16 @@ export function rolloutState(kind: WorkloadName['kind'], workload: WorkloadObjec
   return { done: true };
 }
 
-/** A budget that forbids a disruption of a workload's pods for now. */
+/** A PodDisruptionBudget that currently allows no disruption of a workload's pods. */
 export interface ExhaustedBudget {
   readonly name: string;
-  /** Numbers as the budget's status has them. */
+  /** Why it allows none, with the pod counts from its status. */
   readonly message: string;
 }
 
 /**
- * The first budget of the workload's namespace that covers its pods and allows no disruption, or whose status is not up to
- * date. A rollout does not ask budgets by itself (only evictions do), so whoever starts one asks here first.
+ * The first PodDisruptionBudget that covers the workload's pods and allows no disruption or has an outdated status.
+ * Only evictions respect budgets and rollouts do not, so call this before starting a rollout.
  */
 export async function exhaustedBudget(
   client: KubeClient,
@@ -216,7 +216,7 @@ export interface WorkloadPod {
   readonly isReady: boolean;
   readonly system: SystemRole | undefined;
   readonly createdAt: number;
-  /** Set unless it is ready. */
+  /** Why the pod is not ready, or `undefined` if it is. */
   readonly trouble: PodTrouble | undefined;
 }
 

@@ -1,8 +1,8 @@
 import type { CallOptions, TalosMachine } from './machine.ts';
 
 /**
- * Names the running apid process: the name changes when apid restarts or the node reboots. Undefined if the start has
- * dropped out of the service's events, which cannot be true of a process that just started.
+ * An identifier of the running apid process, which changes when apid restarts or the node reboots. Undefined if the
+ * start event has dropped out of the service's history, which cannot happen to a process that just started.
  */
 export async function readApidProcess(
   machine: Pick<TalosMachine, 'services'>,

@@ -19,9 +19,11 @@ import { verifyNode } from './verify-node.ts';
 const DEADLINES: Deadlines = { readMs: 10_000, changeMs: 30_000, streamMs: 120_000, watchMs: 600_000 };
 
 export interface TalosMachineOptions {
-  /** For messages: what people call this machine. */
+  /** The node's name, as shown in messages. */
   readonly name: string;
-  /** IP address or host name, with an optional port; must be in the served certificate, unless `servername` says another name. */
+  /**
+   * IP address or host name, with an optional port. The served certificate must list it, unless `servername` is set.
+   */
   readonly address: string;
   /** Default 50000. */
   readonly port?: number;
@@ -32,7 +34,7 @@ export interface TalosMachineOptions {
   readonly verifyName?: boolean | undefined;
   /** URL of an HTTP, HTTPS or SOCKS5 proxy. */
   readonly proxy?: string | undefined;
-  /** CAs that may have signed what the machine serves; during a rotation the old and the new one. */
+  /** The CAs trusted to sign the node's certificate. During a rotation, both the old and the new CA. */
   readonly trust: readonly Certificate[];
   /** Our client certificate; its Organization holds the roles. */
   readonly credentials: CertificateAndKey;
@@ -41,10 +43,7 @@ export interface TalosMachineOptions {
   readonly now?: () => number;
 }
 
-/**
- * A client for the Talos API of one machine. Nothing is connected until the first
- * call. Close it when done.
- */
+/** Creates a Talos API client for one node. It connects on the first call. The caller must close it. */
 export function createTalosMachine(options: TalosMachineOptions): TalosMachine {
   const { name, node, proxy, servername } = options;
   const { host, port } = splitAddress(options.address, options.port ?? APID_PORT);

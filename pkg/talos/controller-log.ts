@@ -6,7 +6,7 @@ import type { TalosMachine } from './machine.ts';
 /** The log of Talos's controllers. */
 export const CONTROLLER_LOG = 'controller-runtime';
 
-/** A busy node logs a few lines a second. */
+/** How many log lines to read. A busy node logs a few lines a second. */
 const TAIL_LINES = 2_000;
 
 const LINE = /(\d{4}-\d\d-\d\dT\S+) (DEBUG|INFO|WARN|ERROR) (.*?) \{"/;
@@ -34,7 +34,7 @@ export async function recentControllerError(
     client.time(),
     collect(client.logs.service(CONTROLLER_LOG, { tail: TAIL_LINES })),
   ]);
-  // Up to Talos 1.13, the level is coloured.
+  // Up to Talos 1.13, the log level has ANSI colour codes.
   const lines = stripVTControlCharacters(Buffer.concat(chunks).toString('utf8')).split('\n');
   const own = lines.filter((line) => line.includes(`"${controller}"`));
   const entries = (own.length > 0 ? own : lines).map((line) => LINE.exec(line));

@@ -1,25 +1,23 @@
 /**
- * Why a call to a machine failed, decided once, here, for the whole product.
+ * Why a Talos API call failed. The whole product uses this one classification.
  *
- * - `unreachable`: no TCP or TLS connection came about.
- * - `untrusted-server`: we refused the certificate that the machine served.
- * - `untrusted-client`: the machine refused our certificate.
- * - `maintenance`: the machine serves the maintenance API (it has no
- *   configuration, or lost it): a self-signed certificate, no client certificate
- *   asked for. Never send secrets there by yourself.
- * - `permission`: our role may not do this.
- * - `unsupported`: this version or kind of machine does not have the call, the
- *   mode or the resource.
- * - `invalid`: the machine understood the request and found it wrong.
- * - `not-found`: what was named does not exist.
+ * - `unreachable`: no TCP or TLS connection could be established.
+ * - `untrusted-server`: we rejected the node's certificate.
+ * - `untrusted-client`: the node rejected our certificate.
+ * - `maintenance`: the node has no configuration and serves the maintenance API, with a self-signed certificate and
+ *   without client authentication. Never send secrets to it automatically.
+ * - `permission`: our role does not allow the call.
+ * - `unsupported`: this Talos version or node type lacks the call, the mode or the resource.
+ * - `invalid`: the node rejected the request as invalid.
+ * - `not-found`: the named object does not exist.
  * - `conflict`: the state that the request was based on has changed.
- * - `locked`: another operation of the same kind is running; later it may work.
- * - `refused`: the machine said no for another reason, in its own words.
+ * - `locked`: another operation of the same kind is running. A later attempt may succeed.
+ * - `refused`: the node rejected the request for another reason, which its message gives.
  * - `timeout`: the deadline passed.
- * - `cancelled`: the caller's signal fired.
- * - `interrupted`: the connection broke after the request may have left.
- * - `too-large`: the message is over the size limit.
- * - `malformed`: the machine answered something that we cannot read.
+ * - `cancelled`: the caller's signal aborted.
+ * - `interrupted`: the connection broke, and the request may have been sent.
+ * - `too-large`: the message exceeds the size limit.
+ * - `malformed`: the node's reply cannot be parsed.
  */
 export type TalosErrorKind =
   | 'unreachable'
@@ -40,15 +38,15 @@ export type TalosErrorKind =
   | 'malformed';
 
 /**
- * What is certain after a failed call. `not-done`: the machine did nothing and
- * will do nothing for this request. `unknown`: it may have done it, or may still.
+ * Whether a failed call took effect. `not-done`: it did not and never will. `unknown`: the node may have executed it,
+ * or may still do so.
  */
 export type CallOutcome = 'not-done' | 'unknown';
 
-/** A failed call to one machine. Carries no key bytes: neither request nor reply is part of it. */
+/** A failed call to one node. It includes neither the request nor the reply, so it holds no key material. */
 export class TalosError extends Error {
   readonly kind: TalosErrorKind;
-  /** Name of the machine, as given at construction of the client. */
+  /** The node name that the client was created with. */
   readonly machine: string;
   /** The call, for example `ApplyConfiguration` or `Get OSRootSecrets/os`. */
   readonly call: string;
@@ -79,7 +77,7 @@ export function isTalosError(error: unknown, ...kinds: readonly TalosErrorKind[]
   return error instanceof TalosError && (kinds.length === 0 || kinds.includes(error.kind));
 }
 
-/** The code of a refusal of a client certificate's dates, although they are valid on this host. */
+/** The error code for a node that rejects the dates of a client certificate that is valid by this host's clock. */
 export const CLOCKS_DIFFER_CODE = 'ERR_CLOCKS_DIFFER';
 
 /** True if the node's certificate is from a trusted CA, but does not list the address that was dialed. */

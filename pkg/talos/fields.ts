@@ -14,18 +14,17 @@ import {
 } from '../pki/index.ts';
 
 /**
- * A certificate (or a bundle) whose private key the machine holds. The key itself
- * is dropped when the resource is read; its public half is enough to say which
- * key it is.
+ * A certificate or bundle whose private key is on the node. The key is dropped when the resource is read, and only the
+ * fingerprint of its public key is kept to identify it.
  */
 export interface CertificatesOfKey {
-  /** In the order of the field; Talos signs with the first. */
+  /** In the order of the resource's field. Talos signs with the first. */
   readonly certificates: readonly Certificate[];
-  /** SHA-256 of the public half (SPKI); `undefined` where the machine has no key. Compare with `publicKeyFingerprint`. */
+  /** SHA-256 of the public key (SPKI), comparable with `publicKeyFingerprint`. `undefined` if the node has no key. */
   readonly keyFingerprint: Fingerprint | undefined;
 }
 
-/** Reads a pair; `undefined` when the field is unset or empty, as on workers. */
+/** Reads a certificate and key pair. Returns `undefined` if the field is unset or empty, as on workers. */
 export function readPair(pair: PEMEncodedCertificateAndKey | undefined, where: string): CertificatesOfKey | undefined {
   if (pair === undefined || (pair.crt.length === 0 && pair.key.length === 0)) return undefined;
   return {
@@ -34,7 +33,7 @@ export function readPair(pair: PEMEncodedCertificateAndKey | undefined, where: s
   };
 }
 
-/** Reads a certificate field that may hold several blocks; nothing when it is empty. */
+/** Reads a field of zero or more PEM certificates. */
 export function readBundle(pem: Uint8Array | string, where: string): readonly Certificate[] {
   const text = typeof pem === 'string' ? pem : Buffer.from(pem).toString('utf8');
   return text.trim() === '' ? [] : parseCertificates(text, where);
@@ -67,10 +66,10 @@ export function publicKeyFingerprint(pem: Uint8Array, where: string): Fingerprin
   return fingerprint;
 }
 
-/** Keys that were decoded before, by the digest of their text: a machine shows the same ones at every look. */
+/** Cached fingerprints, by the digest of the key's PEM. A node returns the same keys at every observation. */
 const keys = new Map<Fingerprint, Fingerprint>();
 
-/** As many as some hundred clusters have; the oldest is forgotten. */
+/** Enough for a few hundred clusters. The oldest entry is evicted first. */
 const MOST_KEYS = 10_000;
 
 function decodedFingerprint(pem: Uint8Array, where: string): Fingerprint {
@@ -86,7 +85,7 @@ export function sha256(bytes: Uint8Array): Fingerprint {
   return createHash('sha256').update(bytes).digest('hex') as Fingerprint;
 }
 
-/** Text of an address as Go's netip writes it to the wire: 4 or 16 bytes, the latter perhaps with a zone. */
+/** Formats an IP address from the binary form of Go's netip: 4 bytes, or 16 bytes and an optional zone. */
 export function readAddress(ip: Uint8Array): string {
   if (ip.length === 4) return ip.join('.');
   if (ip.length < 16) return '';

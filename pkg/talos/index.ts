@@ -1,4 +1,4 @@
-// Public: what other parts of Ichor build on.
+// The public API of this package.
 
 export { readApidProcess } from './apid.ts';
 export { gunzipped, type NodeFile, type TalosLogs } from './calls/logs.ts';

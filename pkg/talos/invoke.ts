@@ -11,14 +11,14 @@ export interface CallKind {
   readonly call: string;
   readonly deadlineMs: number;
   /**
-   * The call changes the machine: it goes over a connection of its own. Its opening
-   * proves that the machine is there and takes us, so what fails before is `not-done`;
-   * and it is torn down at once when the outcome is unknown, with what was not sent.
+   * The call changes the node, so it uses its own connection. Opening that connection verifies that the node is
+   * reachable and accepts our certificate, so a failure up to then is `not-done`. If the outcome is unknown, the
+   * connection is destroyed at once, together with any unsent data.
    */
   readonly change?: boolean;
 }
 
-/** Makes calls to one machine. */
+/** Makes calls to one node. */
 export interface Invoker {
   /** One request, one reply. */
   unary<Request, Reply>(
@@ -34,11 +34,11 @@ export interface Invoker {
     kind: CallKind,
     options?: CallOptions,
   ): AsyncGenerator<Reply, void, undefined>;
-  /** The error of this machine for a reply that came but cannot be used. */
+  /** Builds the TalosError for a reply from this node that cannot be used. */
   failure(kind: CallKind, failure: TransportFailure): TalosError;
 }
 
-/** Binds calls to one machine and its channel. `ended` cancels every call when the client is closed. */
+/** Binds calls to one node and its channel. `ended` cancels every call when the client is closed. */
 export function createInvoker(
   machine: { readonly name: string; readonly where: string; readonly node: string | undefined },
   channel: Channel,
@@ -94,14 +94,14 @@ export function createInvoker(
   };
 }
 
-/** All replies of a stream that ends. */
+/** Collects all replies of a finite stream. */
 export async function collect<Reply>(replies: AsyncIterable<Reply>): Promise<Reply[]> {
   const collected: Reply[] = [];
   for await (const reply of replies) collected.push(reply);
   return collected;
 }
 
-/** Nothing has left: whatever happened, the machine did not do it. */
+/** Classifies a failure before the request was sent. Its outcome is always `not-done`. */
 function beforeSending(error: unknown): TransportFailure {
   if (!(error instanceof TransportFailure)) return new TransportFailure('invalid', 'not-done', errorText(error), error);
   if (error.kind === 'timeout') {

@@ -2,38 +2,38 @@ import type { Certificate, CertificateAndKey, Secret } from '../pki/index.ts';
 import type { TalosLogs } from './calls/logs.ts';
 import type { Resource, ResourceEvent, ResourceKind } from './resource.ts';
 
-/** How one call is made. */
+/** Options for one call. */
 export interface CallOptions {
-  /** Really cancels: the stream is reset and the promise rejects with kind `cancelled`. */
+  /** Aborting resets the stream, so the node sees the cancellation. The call rejects with kind `cancelled`. */
   readonly signal?: AbortSignal;
-  /** Time for the whole call, connecting included. Default: the machine's deadline for this kind of call. */
+  /** Timeout for the whole call, including connecting. Default: the client's deadline for this kind of call. */
   readonly deadlineMs?: number;
   /**
-   * Use a connection of its own, opened for this call and closed after it. A live
-   * connection is never verified again, so every proof about trust needs this.
+   * Open a new connection for this call and close it afterwards. An open connection is never verified again, so every
+   * check of trust needs this.
    */
   readonly fresh?: boolean;
 }
 
 /** Default deadlines in milliseconds. */
 export interface Deadlines {
-  /** Calls that read one thing, a kubeconfig as well. Default 10,000. */
+  /** Calls that read one item, including a kubeconfig. Default 10,000. */
   readonly readMs: number;
-  /** Calls that change the machine (apply, reboot, forfeit, restart). Default 30,000. */
+  /** Calls that change the node (apply, reboot, forfeit leadership, restart). Default 30,000. */
   readonly changeMs: number;
-  /** Streams with an end (snapshot, files, lists). Default 120,000. */
+  /** Finite streams (snapshot, files, lists). Default 120,000. */
   readonly streamMs: number;
   /** Watches and events: how long one may last before it must be opened again. Default 600,000. */
   readonly watchMs: number;
 }
 
-/** Whom we trust and who we are. During a rotation `trust` holds the old and the new CA. */
+/** The CAs that a client trusts, and its certificate. During a rotation `trust` holds the old and the new CA. */
 export interface Identity {
   readonly trust: readonly Certificate[];
   readonly credentials: CertificateAndKey;
 }
 
-/** What the machine runs. `tag` is `v1.14.1`; `mode` is `metal`, `cloud`, `container` or `metal-agent`. */
+/** The node's Talos version. `tag` is like `v1.14.1`. `mode` is `metal`, `cloud`, `container` or `metal-agent`. */
 export interface TalosVersion {
   readonly tag: string;
   readonly arch: string;
@@ -43,51 +43,50 @@ export interface TalosVersion {
 }
 
 /**
- * `active` is what runs, `persistent` what the next boot starts with; they differ
- * after STAGED and TRY. After a boot from disk there is no `persistent` one
- * (`not-found`) until something is applied: the disk then holds what was active at
- * the start (seen on Talos 1.14.1).
+ * `active` is the running config, and `persistent` is the one for the next boot. They differ after a STAGED or TRY
+ * apply. After a boot from disk, `persistent` is `not-found` until a config is applied. Until then, the disk holds the
+ * config that was active at boot (seen on Talos 1.14.1).
  */
 export type ConfigurationKind = 'active' | 'persistent';
 
-/** The exact text that was applied last, comments included. It holds keys, hence the Secret. */
+/** The exact text of the last applied config, including comments. It is a Secret because it holds keys. */
 export interface MachineConfiguration {
   readonly config: Secret<'machine-config'>;
-  /** COSI version: moves on every apply, starts again at 1 with every boot. */
+  /** The COSI resource version. It increases with every apply, and restarts at 1 on every boot. */
   readonly version: bigint;
 }
 
 /**
- * Modes of ApplyConfiguration; there is no default, because an unset mode on the
- * wire means REBOOT. 1.14 answers `unsupported` to REBOOT and treats AUTO as NO_REBOOT.
+ * The modes of ApplyConfiguration. There is no default, because an unset mode means REBOOT on the wire. Talos 1.14
+ * rejects REBOOT as `unsupported`, and treats AUTO as NO_REBOOT.
  */
 export type ApplyMode = 'REBOOT' | 'AUTO' | 'NO_REBOOT' | 'STAGED' | 'TRY';
 
 export interface ApplyRequest {
   readonly config: Secret<'machine-config'>;
   readonly mode: ApplyMode;
-  /** Validates and reports, changes nothing; a pending TRY goes on (seen on Talos 1.14.1). */
+  /** Validates and reports without changing anything. Does not end a pending TRY (seen on Talos 1.14.1). */
   readonly dryRun?: boolean;
-  /** With TRY: when the machine goes back by itself. */
+  /** With TRY: the time after which the node rolls back automatically. */
   readonly tryTimeoutMs?: number;
 }
 
 export interface ApplyResult {
-  /** The mode that the machine used. */
+  /** The mode that the node used. */
   readonly mode: ApplyMode;
   readonly warnings: readonly string[];
-  /** What the machine says it did; of a dry run without the difference, which holds keys. */
+  /** The node's description of what it did. For a dry run the diff is removed, because it holds keys. */
   readonly details: string;
-  /** Only of a dry run: whether the machine found a difference. */
+  /** For a dry run only: whether the config differs from the node's. */
   readonly changes?: boolean;
 }
 
-/** One service of machined. `lastChange` is in ms since the epoch. */
+/** One service of machined. Event times are in ms since the epoch. */
 export interface ServiceStatus {
   readonly id: string;
   /** `Running`, `Waiting`, `Preparing`, `Stopping`, `Finished`, `Failed`, `Skipped`, … */
   readonly state: string;
-  /** `undefined` while the machine has not checked yet, or does not check this service. */
+  /** `undefined` if the node has not run a health check yet, or has none for this service. */
   readonly healthy: boolean | undefined;
   readonly healthMessage: string;
   /** Newest last, at most 64. */
@@ -106,10 +105,10 @@ export interface EtcdMember {
   readonly learner: boolean;
 }
 
-/** What the etcd of this machine says about itself. */
+/** The status that this node's etcd member reports. */
 export interface EtcdStatus {
   readonly memberId: EtcdMemberId;
-  /** `undefined` while it knows no leader. */
+  /** `undefined` if the member knows of no leader. */
   readonly leader: EtcdMemberId | undefined;
   readonly learner: boolean;
   readonly raftTerm: bigint;
@@ -126,15 +125,17 @@ export interface EtcdAlarm {
   readonly alarm: 'NOSPACE' | 'CORRUPT' | 'UNRECOGNIZED';
 }
 
-/** The calls that only a control plane answers; a worker answers `unsupported`. */
+/** The etcd calls, which only a control plane serves. On a worker they fail as `unsupported`. */
 export interface TalosEtcd {
-  /** Members as the etcd of this machine sees them. */
+  /** The member list according to this node's etcd member. */
   members(options?: CallOptions): Promise<readonly EtcdMember[]>;
   /** Local status; needs no quorum. */
   status(options?: CallOptions): Promise<EtcdStatus>;
   /** Empty in a healthy cluster. */
   alarms(options?: CallOptions): Promise<readonly EtcdAlarm[]>;
-  /** Moves the leadership away; name of the new leader, `undefined` when this machine was not the leader. */
+  /**
+   * Hands etcd leadership to another member and returns its name. Returns `undefined` if this node was not the leader.
+   */
   forfeitLeadership(options?: CallOptions): Promise<string | undefined>;
   /** Removes another member that is lost. etcd refuses if the rest would have no quorum. */
   removeMember(id: EtcdMemberId, options?: CallOptions): Promise<void>;
@@ -144,7 +145,7 @@ export interface TalosEtcd {
   snapshot(options?: CallOptions): AsyncIterable<Uint8Array>;
 }
 
-/** `POWERCYCLE` skips kexec, `FORCE` skips the orderly stop. */
+/** `POWERCYCLE` skips kexec, and `FORCE` skips the graceful shutdown. */
 export type RebootMode = 'DEFAULT' | 'POWERCYCLE' | 'FORCE';
 
 /** One container of the CRI. `id` is `<ns>/<pod>` for a sandbox, `<ns>/<pod>:<container>:<short id>` otherwise. */
@@ -160,14 +161,14 @@ export interface ContainerStatus {
   readonly podUid?: string;
 }
 
-/** Clock of the machine: `remote` in ms since the epoch, as the machine had it between `sentAt` and `receivedAt` of ours. */
+/** The node's time (`remote`), read between `sentAt` and `receivedAt` by our clock. All are in ms since the epoch. */
 export interface MachineTime {
   readonly remote: number;
   readonly sentAt: number;
   readonly receivedAt: number;
 }
 
-/** An event of the machine, decoded; types that the client does not know come as `other`. */
+/** A decoded event from the node. Types that the client does not know are reported as `other`. */
 export type MachineEvent = { readonly id: string; readonly actorId: string } & (
   | {
       readonly type: 'sequence';
@@ -187,18 +188,16 @@ export type MachineEvent = { readonly id: string; readonly actorId: string } & (
   | { readonly type: 'other'; readonly typeUrl: string }
 );
 
-/** A client certificate that the machine issued on request. */
+/** A client certificate that the node issued on request. */
 export interface IssuedIdentity {
   readonly credentials: CertificateAndKey;
-  /** The CAs to trust, as the machine gave them. */
+  /** The CAs to trust, as the node returned them. */
   readonly trust: readonly Certificate[];
 }
 
 /**
- * The Talos API of one machine. Whatever is called here is done by the machine
- * that was named at construction, directly or through another node's apid.
- * Every call has a deadline and none is
- * repeated. Failures are {@link TalosError}s.
+ * The Talos API of one node. Every call runs on the node that the client was created for, directly or through another
+ * node's apid. Every call has a deadline, and none is retried. Failures are {@link TalosError}s.
  */
 export interface TalosMachine {
   readonly name: string;
@@ -214,7 +213,7 @@ export interface TalosMachine {
   /** Needs os:admin. There is no compare-and-set: read back and compare. */
   apply(request: ApplyRequest, options?: CallOptions): Promise<ApplyResult>;
   services(options?: CallOptions): Promise<readonly ServiceStatus[]>;
-  /** Talos allows this for `kubelet` and `ext-*` only; the others answer `refused`. */
+  /** Talos allows this only for `kubelet` and `ext-*`. For other services it fails as `refused`. */
   restartService(id: string, options?: CallOptions): Promise<void>;
   /** Sends SIGTERM to apid, which closes every connection within 10 s. Talos starts it again 5 s after it exits. */
   restartApid(options?: CallOptions): Promise<void>;
@@ -223,9 +222,9 @@ export interface TalosMachine {
   /** The command line of every process. Those of pods may hold secrets. */
   commandLines(options?: CallOptions): Promise<readonly string[]>;
   readonly etcd: TalosEtcd;
-  /** Returns as soon as the machine accepted; the actor ID marks the events of this reboot. */
+  /** Returns as soon as the node accepts the request. The actor ID identifies the events of this reboot. */
   reboot(mode: RebootMode, options?: CallOptions): Promise<{ readonly actorId: string }>;
-  /** From COSI, else (before 1.14, or in a container) from /proc of the machine, which needs os:admin. */
+  /** Reads the boot ID from COSI. Before 1.14 or in a container it reads the node's /proc, which needs os:admin. */
   bootId(options?: CallOptions): Promise<string>;
   /** Containers of the CRI namespace `k8s.io`. */
   containers(options?: CallOptions): Promise<readonly ContainerStatus[]>;
@@ -236,7 +235,10 @@ export interface TalosMachine {
     options?: CallOptions & { readonly id?: string },
   ): Promise<Resource<Spec> | undefined>;
   list<Spec>(kind: ResourceKind<Spec>, options?: CallOptions): Promise<readonly Resource<Spec>[]>;
-  /** The present state first, then every change, until `signal` fires, the deadline passes or the connection breaks. */
+  /**
+   * Yields the current state and then every change, until `signal` aborts, the deadline passes or the connection
+   * breaks.
+   */
   watch<Spec>(
     kind: ResourceKind<Spec>,
     options?: CallOptions & { readonly id?: string },
@@ -253,13 +255,13 @@ export interface TalosMachine {
   readFile(path: string, options?: CallOptions & { readonly maxBytes?: number }): Promise<Buffer>;
   /** Absent on a client that cannot stream, such as a simulated one. */
   readonly logs?: TalosLogs;
-  /** Events: only new ones, or with `tail` that many (negative: all that are kept) before them. */
+  /** Streams new events, preceded by the last `tail` past ones. A negative `tail` includes all retained events. */
   events(options?: CallOptions & { readonly tail?: number }): AsyncIterable<MachineEvent>;
 
-  /** Swaps whom we trust and who we are: the connection is closed, the next call opens another. Calls in flight finish. */
+  /** Replaces the trusted CAs and the client certificate. The next call reconnects, and calls in flight finish. */
   use(identity: Identity): void;
-  /** Closes the connection; the next call opens another. For after a reboot. */
+  /** Closes the connection, so that the next call opens a new one. Use it after a reboot. */
   reconnect(): void;
-  /** Ends the client: calls in flight are cancelled, later ones are an error. */
+  /** Closes the client. Calls in flight are cancelled, and later calls fail. */
   close(): void;
 }

@@ -3,12 +3,12 @@ import type { Certificate, CertificateAndKey } from '../pki/index.ts';
 import { openSocket, refusalOf, type SecureSocket, secureContext, servedChain } from './transport/socket.ts';
 import { alertText, clientRefusal, connectionTrouble, serverRefusal, type TrustReason } from './transport/trust.ts';
 
-/** What HTTP/2 servers wait for before they speak: the preface and an empty SETTINGS frame. */
+/** What an HTTP/2 server waits for before it sends anything: the client preface and an empty SETTINGS frame. */
 const HTTP2_PREFACE = Buffer.concat([
   Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n', 'latin1'),
   Buffer.from([0, 0, 0, 4, 0, 0, 0, 0, 0]),
 ]);
-/** Makes any HTTP/1.1 server answer; nothing is asked for. */
+/** A request for no resource, to which any HTTP/1.1 server responds. */
 const HTTP1_REQUEST = 'OPTIONS * HTTP/1.1\r\nHost: probe\r\nConnection: close\r\n\r\n';
 
 export interface TlsProbeOptions {
@@ -20,45 +20,47 @@ export interface TlsProbeOptions {
   readonly proxy?: string | undefined;
   /** CAs to accept. An empty list accepts nothing. */
   readonly trust: readonly Certificate[];
-  /** The client certificate to show. Without one, a server that demands it answers `untrusted-client`. */
+  /** The client certificate to present. Without one, a server that requires it gives the verdict `untrusted-client`. */
   readonly credentials?: CertificateAndKey;
-  /** Default `['h2']`. Servers of etcd, Talos, the kubelet and Kubernetes all speak it; without it HTTP/1.1 is tried. */
+  /**
+   * Default `['h2']`, which etcd, Talos, the kubelet and Kubernetes all support. Otherwise the probe tries HTTP/1.1.
+   */
   readonly alpn?: readonly string[];
-  /** For connecting, the handshake and the first read together. Default 5,000. */
+  /** Timeout in ms for connecting, the handshake and the first read together. Default 5,000. */
   readonly timeoutMs?: number;
   readonly signal?: AbortSignal;
 }
 
 /**
- * - `accepted`: both sides accepted each other and the server has spoken.
- * - `untrusted-server`: its certificate is not by `trust`, not for this name or out of its time. Nothing was sent.
- * - `untrusted-client`: it refused the client certificate, or demanded one.
- * - `closed`: the handshake succeeded, then it hung up without a word. A server that is going down does that, and
- *   so does one built on Node that refuses the client certificate; Talos, etcd and Kubernetes give the reason.
- *   {@link proveRefused} tells the two apart.
- * - `unreachable`: no TCP connection, or no TLS.
- * - `timeout`: connected, but silent.
+ * - `accepted`: both sides accepted each other, and the server sent data.
+ * - `untrusted-server`: its certificate is not issued by `trust`, not valid for this name, or outside its validity
+ *   period. Nothing was sent.
+ * - `untrusted-client`: the server rejected the client certificate, or required one.
+ * - `closed`: the handshake succeeded, and then the server closed the connection without a TLS alert. A server that is
+ *   shutting down does that, and so does a Node.js server that rejects the client certificate. Talos, etcd and
+ *   Kubernetes send an alert. {@link proveRefused} distinguishes the two cases.
+ * - `unreachable`: the TCP connection or the TLS handshake failed.
+ * - `timeout`: the server did not respond in time.
  */
 export type TlsVerdict = 'accepted' | 'untrusted-server' | 'untrusted-client' | 'closed' | 'unreachable' | 'timeout';
 
 export interface TlsProbe {
   readonly verdict: TlsVerdict;
-  /** Why, for the two `untrusted` verdicts. */
+  /** The reason for either `untrusted` verdict. */
   readonly reason?: TrustReason;
-  /** In words, with the code of the TLS library. */
+  /** A readable description, with the TLS library's error code. */
   readonly detail: string;
-  /** What was served, leaf first. Empty without a handshake. */
+  /** The served certificates, leaf first. Empty if no handshake completed. */
   readonly chain: readonly Certificate[];
   /** Time to the verdict, in ms. */
   readonly tookMs: number;
 }
 
 /**
- * Makes one TLS connection and *reads* from it: in TLS 1.3 a server refuses a
- * client certificate only after our side of the handshake is over, so a handshake
- * that succeeds says nothing. Never throws for what it finds.
+ * Opens one TLS connection and reads from it. In TLS 1.3 a server rejects a client certificate only after the client
+ * has finished its handshake, so a successful handshake is not enough. Connection failures are returned, not thrown.
  *
- * @throws Error when certificate and key of `credentials` do not belong together
+ * @throws Error if the certificate and key in `credentials` do not match
  */
 export async function probeTls(options: TlsProbeOptions): Promise<TlsProbe> {
   const started = performance.now();
@@ -114,18 +116,17 @@ function firstBytes(socket: TLSSocket, signal: AbortSignal): Promise<void> {
 /** What {@link proveRefused} found. */
 export interface RefusalProof {
   readonly refused: boolean;
-  /** What the credential in question met. */
+  /** The result for the credential under test. */
   readonly probe: TlsProbe;
-  /** What the control met, before and after. */
+  /** The results for the control credential, before and after. */
   readonly control: readonly [TlsProbe, TlsProbe];
 }
 
 /**
- * Whether a server refuses a credential, with a control that it must accept right
- * before and right after: a server that is down, going down or out of reach refuses
- * everything, which proves nothing.
+ * Checks that a server rejects a credential. The server must also accept a control credential just before and just
+ * after, because one that is down, shutting down or unreachable fails every credential.
  *
- * @param options `credentials` is the one that should be refused, `control` one that should be accepted
+ * @param options `credentials` should be rejected, and `control` should be accepted
  */
 export async function proveRefused(
   options: TlsProbeOptions & { readonly credentials: CertificateAndKey; readonly control: CertificateAndKey },
@@ -139,6 +140,6 @@ export async function proveRefused(
 
 function isRefusal(probe: TlsProbe): boolean {
   if (probe.verdict === 'closed') return true;
-  // Refused for its time is not refused for its CA.
+  // A rejection for the validity period does not show that the server distrusts the CA.
   return probe.verdict === 'untrusted-client' && probe.reason !== 'expired' && probe.reason !== 'not-yet-valid';
 }

@@ -1,9 +1,9 @@
-/** What identifies and dates a resource. Times in ms since the epoch. */
+/** The metadata of a COSI resource. Times are in ms since the epoch. */
 export interface ResourceMetadata {
   readonly namespace: string;
   readonly type: string;
   readonly id: string;
-  /** In-memory counter: starts again with every boot, so never compare across boots. */
+  /** An in-memory counter that restarts on every boot. Never compare it across boots. */
   readonly version: bigint;
   readonly phase: 'running' | 'tearingDown';
   readonly owner: string;
@@ -14,24 +14,24 @@ export interface ResourceMetadata {
   readonly annotations: Readonly<Record<string, string>>;
 }
 
-/** A resource of the COSI state of one machine, its spec decoded. Never holds key bytes. */
+/** A COSI resource of one node, with its spec decoded. Never holds key material. */
 export interface Resource<Spec> {
   readonly metadata: ResourceMetadata;
   readonly spec: Spec;
 }
 
-/** A kind of resource: where it is and how its spec is read. Kinds are data, see `resources.ts`. */
+/** A resource type: where to find it and how to decode its spec. The types are defined in `resources/`. */
 export interface ResourceKind<Spec> {
   /** Full type, for example `OSRootSecrets.secrets.talos.dev`. */
   readonly type: string;
   readonly namespace: string;
-  /** The one ID of a singleton; absent for kinds with many. */
+  /** The ID of a singleton resource. Absent for types with many instances. */
   readonly id?: string;
   /** Reads the protobuf form of the spec; throws an Error that says what is wrong. */
   readonly decode: (spec: Uint8Array) => Spec;
 }
 
-/** One change seen by a watch. `bootstrapped` comes once, after the state that was present. */
+/** One event of a watch. `bootstrapped` is sent once, after the resources that already existed. */
 export type ResourceEvent<Spec> =
   | { readonly type: 'created' | 'updated'; readonly resource: Resource<Spec> }
   | { readonly type: 'destroyed'; readonly id: string }

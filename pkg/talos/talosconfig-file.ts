@@ -22,7 +22,7 @@ export async function readTalosconfigFile(path: string): Promise<Talosconfig> {
   return parseTalosconfig(text, path);
 }
 
-/** Replaces the file at once, readable by its owner only; a crash leaves the old or the new one. */
+/** Replaces the file atomically, with mode 0600. A crash leaves either the old or the new file. */
 export async function writeTalosconfigFile(path: string, config: Talosconfig): Promise<void> {
   const draft = join(dirname(path), `.talosconfig-${randomBytes(6).toString('hex')}`);
   const file = await open(draft, constants.O_CREAT | constants.O_EXCL | constants.O_WRONLY, 0o600);

@@ -13,7 +13,7 @@ import { fieldAt, mapYamlError, parseOneDocument, plainValue } from '../yaml/ind
 export interface TalosContext {
   readonly endpoints: readonly string[];
   readonly nodes: readonly string[];
-  /** Several during a rotation. Empty when the context has none. */
+  /** The trusted CAs: several during a rotation, and none if the context has no `ca`. */
   readonly trust: readonly Certificate[];
   /** `undefined` for contexts that authenticate in another way. */
   readonly credentials: CertificateAndKey | undefined;
@@ -28,7 +28,7 @@ export interface Talosconfig {
   readonly contexts: Readonly<Record<string, TalosContext>>;
 }
 
-/** A talosconfig that cannot be used: which file, which context, what is wrong. Never quotes the file. */
+/** An unusable talosconfig. The message names the file, the context and the problem, and never quotes the content. */
 export class TalosconfigError extends Error {
   constructor(where: string, detail: string) {
     super(`talosconfig ${where}: ${detail}`);
@@ -79,7 +79,7 @@ function readContext(raw: unknown, where: string, name: string): TalosContext {
   };
 }
 
-/** Writes it as talosctl does. The text holds private keys: 0600, see `writeTalosconfigFile`. */
+/** Serializes a talosconfig as talosctl does. The text holds private keys, so save it with `writeTalosconfigFile`. */
 export function writeTalosconfig(config: Talosconfig): string {
   const contexts = Object.entries(config.contexts).map(([name, context]) => [name, writeContext(context)]);
   return stringify({ context: config.context, contexts: Object.fromEntries(contexts) }, { lineWidth: 0, indent: 4 });
@@ -125,10 +125,9 @@ function freeName(contexts: Readonly<Record<string, TalosContext>>, name: string
 }
 
 /**
- * The context of that name, by default the selected one, with everything that is
- * needed to connect.
+ * Returns the named context, by default the current one, and checks that it has a CA and a client certificate.
  *
- * @throws {TalosconfigError} naming the contexts that exist, or what is missing
+ * @throws {TalosconfigError} naming the contexts that exist, or the missing field
  */
 export function selectContext(
   config: Talosconfig,

@@ -1,4 +1,4 @@
-// Public.
+// The public API of this package.
 export { editYaml, indentOf, type YamlEdit } from './edit.ts';
 export { decodeText, encodeText, encodingOf, type TextEncoding, withoutBom } from './encoding.ts';
 export { mapYamlError, YamlError } from './error.ts';

@@ -28,11 +28,11 @@ export function createConfigurationCalls({
       const reply = await invoker.unary(StateService.get, request, kind, options);
       try {
         const { yamlMarshalled } = MachineConfigSpec.decode(reply.resource?.spec?.protoSpec ?? Buffer.alloc(0));
-        // Strict and with a byte order mark kept: the text must encode to the same bytes again.
+        // Decode strictly and keep any byte order mark, because the text must encode back to the same bytes.
         const text = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(yamlMarshalled);
         return { config: Secret.of('machine-config', text), version: BigInt(reply.resource?.metadata?.version ?? '') };
       } catch {
-        // Without the cause, which may quote the configuration.
+        // Omit the cause, which may quote the configuration.
         throw invoker.failure(
           kind,
           new TransportFailure('malformed', 'not-done', 'the configuration is not readable text'),
@@ -55,7 +55,7 @@ export function createConfigurationCalls({
   };
 }
 
-/** The difference that a dry run prints is unredacted, private keys included: only whether there is one is kept. */
+/** The diff of a dry run is unredacted and includes private keys, so keep only whether there is one. */
 function readDetails(details: string, dryRun: boolean): Pick<ApplyResult, 'details' | 'changes'> {
   if (!dryRun) return { details: details.trim() };
   const [summary = '', difference = ''] = details.split(/^Config diff:\s*$/m);

@@ -4,23 +4,22 @@ import type { Deadlines } from '../machine.ts';
 import { TransportFailure } from '../transport/failure.ts';
 import { statusFailure } from '../transport/status.ts';
 
-/** What every group of calls is made from. */
+/** The dependencies that every group of calls shares. */
 export interface CallContext {
   readonly invoker: Invoker;
   readonly deadlines: Deadlines;
   readonly now: () => number;
 }
 
-/** The part of a reply that one machine contributed. */
+/** One node's message within a reply. */
 interface FromMachine {
   readonly metadata: Metadata | undefined;
 }
 
 /**
- * The one answer inside a unary reply. Machines wrap every answer in a list, which
- * has one entry when the machine was reached directly.
+ * The single message in a unary reply. Talos wraps messages in a list, which has one entry when one node is addressed.
  *
- * @throws {TalosError} `malformed` for another number of entries; the error that an entry carries
+ * @throws {TalosError} `malformed` if there is not exactly one entry, or else the error that the entry carries
  */
 export function only<T extends FromMachine>(invoker: Invoker, kind: CallKind, messages: readonly T[]): T {
   const [message] = messages;
@@ -32,7 +31,7 @@ export function only<T extends FromMachine>(invoker: Invoker, kind: CallKind, me
   return message;
 }
 
-/** Throws the error that a message carries instead of an answer. */
+/** Throws the error in a message's metadata, if it has one. */
 export function refuseError(invoker: Invoker, kind: CallKind, message: FromMachine): void {
   const metadata = message.metadata;
   if (metadata === undefined || metadata.error === '') return;
@@ -40,12 +39,12 @@ export function refuseError(invoker: Invoker, kind: CallKind, message: FromMachi
   throw invoker.failure(kind, failure ?? new TransportFailure('refused', 'unknown', metadata.error));
 }
 
-/** ms since the epoch of a timestamp on the wire; 0 when it is unset. */
+/** Converts a protobuf timestamp to ms since the epoch, or to 0 if it is unset. */
 export function milliseconds(date: Date | undefined): number {
   return date?.getTime() ?? 0;
 }
 
-/** A duration for the wire. */
+/** Converts milliseconds to a protobuf Duration. */
 export function duration(ms: number): { seconds: bigint; nanos: number } {
   const seconds = Math.trunc(ms / 1000);
   return { seconds: BigInt(seconds), nanos: Math.round((ms - seconds * 1000) * 1_000_000) };

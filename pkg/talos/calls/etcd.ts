@@ -21,12 +21,12 @@ function alarmName(type: EtcdMemberAlarm_AlarmType): EtcdAlarm['alarm'] | undefi
   return type === EtcdMemberAlarm_AlarmType.CORRUPT ? 'CORRUPT' : 'UNRECOGNIZED';
 }
 
-/** etcd, through the machine that runs it. */
+/** The Talos API calls for the node's etcd member. */
 export function createEtcdCalls({ invoker, deadlines }: CallContext): TalosEtcd {
   return {
     async members(options) {
       const kind = { call: 'EtcdMemberList', deadlineMs: deadlines.readMs };
-      // Local: what this machine's etcd says, not what another one does.
+      // Query this node's own etcd member, not another one.
       const request = EtcdMemberListRequest.fromPartial({ queryLocal: true });
       const reply = await invoker.unary(MachineServiceService.etcdMemberList, request, kind, options);
       return only(invoker, kind, reply.messages).members.map((member) => ({

@@ -16,10 +16,10 @@ import {
 import type { MachineEvent, TalosMachine } from '../machine.ts';
 import { type CallContext, refuseError } from './context.ts';
 
-/** Talos's own prefix; not the one that protobuf libraries expect. */
+/** Talos uses its own type URL prefix, not the one that protobuf libraries expect. */
 const TYPE_PREFIX = 'talos/runtime/machine.';
 
-/** The event stream of the machine. */
+/** The node's event stream. */
 export function createEventCalls({ invoker, deadlines }: CallContext): Pick<TalosMachine, 'events'> {
   return {
     async *events(options = {}) {
@@ -27,7 +27,7 @@ export function createEventCalls({ invoker, deadlines }: CallContext): Pick<Talo
       const request = EventsRequest.fromPartial({ tailEvents: options.tail ?? 0 });
       for await (const event of invoker.stream(MachineServiceService.events, request, kind, options)) {
         refuseError(invoker, kind, event);
-        // The first message is an empty hello: it says that the subscription stands.
+        // Skip the first message, which is empty and only confirms the subscription.
         if (event.data !== undefined && event.data.typeUrl !== '') yield readEvent(event);
       }
     },

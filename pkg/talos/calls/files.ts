@@ -12,7 +12,7 @@ import { readTarEntry } from './tar.ts';
 
 export type FileCalls = Pick<TalosMachine, 'readFile' | 'kubeconfig'>;
 
-/** Whatever the machine sends as a stream of bytes. */
+/** The calls that read a file or a kubeconfig from the node as a byte stream. */
 export function createFileCalls({ invoker, deadlines }: CallContext): FileCalls {
   async function collect(kind: CallKind, chunks: AsyncIterable<Data>, maxBytes: number): Promise<Buffer> {
     const parts: Buffer[] = [];
@@ -36,7 +36,7 @@ export function createFileCalls({ invoker, deadlines }: CallContext): FileCalls 
     },
 
     async kubeconfig(options) {
-      // A stream of a few kilobytes that is issued for this call, as the client of `issueClient` is: people wait for it.
+      // Use the short read deadline, as `issueClient` does: this stream is only a few kilobytes, and a user is waiting.
       const kind = { call: 'Kubeconfig', deadlineMs: deadlines.readMs };
       const chunks = invoker.stream(MachineServiceService.kubeconfig, Empty.create(), kind, options);
       const archive = await collect(kind, chunks, MAX_MESSAGE_BYTES);

@@ -4,7 +4,7 @@ import type { TalosMachine } from '../machine.ts';
 import { TransportFailure } from '../transport/failure.ts';
 import { type CallContext, duration, only } from './context.ts';
 
-/** Client certificates issued by the machine. */
+/** The call that has the node issue a client certificate. */
 export function createIdentityCalls({ invoker, deadlines }: CallContext): Pick<TalosMachine, 'issueClient'> {
   return {
     async issueClient(request, options) {
@@ -24,7 +24,7 @@ export function createIdentityCalls({ invoker, deadlines }: CallContext): Pick<T
           },
         };
       } catch {
-        // Without the cause: nothing of the reply may be quoted.
+        // Omit the cause, which could quote key material from the reply.
         const detail = 'the reply has no valid certificate';
         throw invoker.failure(kind, new TransportFailure('malformed', 'not-done', detail));
       }

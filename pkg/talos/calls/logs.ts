@@ -17,7 +17,7 @@ import { streamFirstFile } from './tar.ts';
 
 /** A regular file on a node. */
 export interface NodeFile {
-  /** Without its directory. */
+  /** The file name, without its directory. */
   readonly name: string;
   /** Milliseconds since the epoch, in whole seconds. */
   readonly modifiedAt: number;
@@ -55,7 +55,7 @@ export function createLogCalls({ invoker, deadlines }: CallContext): TalosLogs {
       return files;
     },
 
-    // Read would send the file uncompressed, in messages of 1 KiB.
+    // Uses Copy, because the Read call would send the file uncompressed, in messages of 1 KiB.
     async *file(rootPath, options) {
       const kind = { call: `Copy ${rootPath}`, deadlineMs: deadlines.streamMs };
       const chunks = invoker.stream(MachineServiceService.copy, CopyRequest.fromPartial({ rootPath }), kind, options);

@@ -19,7 +19,7 @@ const WATCH_API_VERSION = 1;
 
 export type ResourceCalls = Pick<TalosMachine, 'get' | 'list' | 'watch'>;
 
-/** Reading the COSI state of the machine. Talos allows no writing through its API. */
+/** The calls that read the node's COSI resources. The Talos API does not allow writing them. */
 export function createResourceCalls({ invoker, deadlines }: CallContext): ResourceCalls {
   function read<Spec>(kind: ResourceKind<Spec>, call: CallKind, resource: ProtoResource | undefined): Resource<Spec> {
     try {
@@ -57,7 +57,7 @@ export function createResourceCalls({ invoker, deadlines }: CallContext): Resour
         namespace: kind.namespace,
         type: kind.type,
         apiVersion: WATCH_API_VERSION,
-        // A watch of one resource always starts with its state and refuses this option.
+        // A watch of one resource always starts with its current state, and Talos rejects `bootstrapContents` for it.
         ...(id === undefined ? { options: { bootstrapContents: true } } : { id }),
       });
       for await (const reply of invoker.stream(StateService.watch, request, call, options)) {

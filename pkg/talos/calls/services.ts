@@ -12,8 +12,8 @@ import type { ContainerStatus, ServiceStatus, TalosMachine } from '../machine.ts
 import { type CallContext, milliseconds, only } from './context.ts';
 
 /**
- * How often containers are listed before it counts as failed. Talos lists them and then asks for the status of each:
- * one that is removed in between fails the whole list with NotFound (docs/reference/talos-observed.md).
+ * How many times to try listing containers. Talos lists them and then reads the status of each, so one that is removed
+ * in between fails the whole list with NotFound (docs/reference/talos-observed.md).
  */
 const LISTINGS = 3;
 

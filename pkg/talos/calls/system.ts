@@ -18,8 +18,8 @@ export function createSystemCalls(
   { resources, files }: { readonly resources: ResourceCalls; readonly files: FileCalls },
 ): Pick<TalosMachine, 'version' | 'time' | 'checkTimeServer' | 'reboot' | 'bootId' | 'commandLines'> {
   /**
-   * The clock, from the kernel's boot time (whole seconds) and its age: Talos's own
-   * call asks an NTP server first, which may be out of reach.
+   * Computes the node's time from the kernel's boot time (whole seconds) and uptime. Talos's own time call queries an
+   * NTP server first, which may be unreachable.
    */
   async function kernelTime(options: CallOptions | undefined): Promise<MachineTime> {
     const kind = { call: 'SystemStat', deadlineMs: deadlines.readMs };
@@ -71,7 +71,7 @@ export function createSystemCalls(
 
     async bootId(options) {
       const found = await resources.get(BOOT_ID, options).catch((error: unknown) => {
-        // Before 1.14 there is no such type.
+        // The BootID resource does not exist before Talos 1.14.
         if (isTalosError(error, 'unsupported')) return undefined;
         throw error;
       });

@@ -4,11 +4,10 @@ const SIZE = { at: 124, bytes: 12 };
 const TYPE = { at: 156, bytes: 1 };
 
 /**
- * The content of one entry of a tar archive. The end of the archive may be
- * missing: Talos closes the compression but not the archive around a kubeconfig,
- * so there are no padding and no end marks.
+ * The content of one entry of a tar archive. The archive may lack its padding and end marker: for a kubeconfig, Talos
+ * closes the gzip stream but not the tar archive.
  *
- * @throws Error when there is no such entry or its content is cut off
+ * @throws Error if the entry is missing or truncated
  */
 export function readTarEntry(archive: Buffer, name: string): Buffer {
   let at = 0;

@@ -8,10 +8,10 @@ export interface EncryptionKeyReference {
   readonly fingerprint: Fingerprint | undefined;
 }
 
-/** One entry of the encryption configuration: the first provider writes, all of them read. */
+/** One entry of the encryption configuration. The first provider encrypts, and all of them decrypt. */
 export interface EncryptionEntry {
   readonly resources: readonly string[];
-  /** In order; a provider without keys, such as `identity`, comes once with an empty name. */
+  /** The keys in order. A provider without keys, such as `identity`, appears once with an empty name. */
   readonly keys: readonly EncryptionKeyReference[];
 }
 
@@ -20,13 +20,13 @@ export function encryptionKeyFingerprint(base64: string): Fingerprint {
   return sha256(Buffer.from(base64, 'base64'));
 }
 
-/** A YAML value as the machine has it: Talos checks nothing of the document before it is in COSI. */
+/** Unvalidated YAML from the node. Talos stores the document in COSI without checking it. */
 type Unchecked = { readonly [key: string]: unknown } | undefined;
 
 /**
- * Reads the encryption configuration of the 1.14 document, names and fingerprints only.
+ * Reads the key names and fingerprints from the encryption config document of Talos 1.14.
  *
- * @throws Error that says where something else stands than kube-apiserver reads, never what
+ * @throws Error with the path, but never the value, of a field that kube-apiserver could not read
  */
 export function readEncryption(config: Unchecked, where: string): readonly EncryptionEntry[] {
   return listIn(config, 'resources', where).map((entry, index) => {
@@ -79,7 +79,7 @@ function textOf(value: unknown, where: string): string {
   return value;
 }
 
-/** The kind of a value, for errors: the value itself may be a key. */
+/** Describes a value's type for error messages. The value itself may be a key, so it is never quoted. */
 function kindOf(value: unknown): string {
   if (Array.isArray(value)) return 'a list';
   return typeof value === 'object' ? 'a map' : `a ${typeof value}`;

@@ -6,7 +6,7 @@ import type { CallOptions, TalosMachine } from '../machine.ts';
 import type { ResourceKind } from '../resource.ts';
 import { KUBELET_SECRETS, OS_ROOT } from './secrets.ts';
 
-/** What the discovery client runs with. */
+/** The settings that the node's discovery client is using. */
 export interface DiscoveryConfig {
   /** Undefined if the node uses no discovery service. */
   readonly identity: Fingerprint | undefined;
@@ -38,7 +38,7 @@ const PEER_STATES: Readonly<Record<number, KubeSpanPeer['state']>> = {
   [KubespanPeerState.PEER_STATE_DOWN]: 'down',
 };
 
-/** List this kind. It is empty without KubeSpan. */
+/** Read this with `list`. The list is empty without KubeSpan. */
 export const KUBESPAN_PEER: ResourceKind<KubeSpanPeer> = {
   type: 'KubeSpanPeerStatuses.kubespan.talos.dev',
   namespace: 'kubespan',

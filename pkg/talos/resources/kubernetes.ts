@@ -23,22 +23,24 @@ import {
   readEncryption,
 } from './encryption.ts';
 
-/** Everything that Kubernetes' PKI on a control plane is made from. Any change restarts the three static pods. */
+/**
+ * The root secrets from which a control plane derives its Kubernetes PKI. Any change restarts the three static pods.
+ */
 export interface KubernetesRoot {
   readonly clusterName: string;
   readonly endpoint: string;
   readonly issuing: CertificatesOfKey | undefined;
-  /** The issuing CA first. */
+  /** The accepted CAs, with the issuing CA first. */
   readonly accepted: readonly Certificate[];
   readonly aggregator: CertificatesOfKey | undefined;
-  /** From 1.14. */
+  /** Reported by Talos 1.14 and later. */
   readonly acceptedAggregator: readonly Certificate[];
   readonly serviceAccountKey: Fingerprint | undefined;
-  /** From 1.14. */
+  /** Reported by Talos 1.14 and later. */
   readonly acceptedServiceAccountKeys: readonly Fingerprint[];
-  /** Of the legacy fields, with the names that Talos gives them: secretbox `key2`, aescbc `key1`. */
+  /** The keys in the legacy config fields, with the names that Talos gives them: secretbox `key2`, aescbc `key1`. */
   readonly legacyEncryption: readonly EncryptionKeyReference[];
-  /** Of the 1.14 document; empty without one. */
+  /** The entries of the encryption config document of Talos 1.14. Empty if the node has none. */
   readonly encryption: readonly EncryptionEntry[];
   readonly issuerUrl: string;
   readonly apiServerIps: readonly string[];
@@ -131,12 +133,12 @@ function readKubeconfigDocument(text: string, field: string): KubeconfigDocument
   try {
     return (parse(text) ?? {}) as KubeconfigDocument;
   } catch {
-    // Without the cause: a YAML error quotes the line, which may be the key.
+    // Omit the cause: a YAML error quotes the line, which may hold the key.
     throw new Error(`KubernetesSecrets ${field} is not YAML`);
   }
 }
 
-/** The name of this machine's Node object. */
+/** The name of this node's Kubernetes Node object. */
 export const NODENAME: ResourceKind<{ readonly nodename: string }> = {
   type: 'Nodenames.kubernetes.talos.dev',
   namespace: 'k8s',
@@ -144,11 +146,11 @@ export const NODENAME: ResourceKind<{ readonly nodename: string }> = {
   decode: (bytes) => ({ nodename: NodenameSpec.decode(bytes).nodename }),
 };
 
-/** PodStatus of a static pod as the kubelet of this machine reports it, refreshed every 15 s. IDs are `<ns>/<pod>`. */
+/** The status of a static pod as the node's kubelet reports it, refreshed every 15 s. IDs are `<ns>/<pod>`. */
 export interface StaticPodStatus {
   readonly phase: string;
   readonly ready: boolean;
-  /** ms since the epoch; `undefined` while no container runs. The newest container of the pod. */
+  /** When the pod's newest container started, in ms since the epoch. `undefined` if none is running. */
   readonly startedAt: number | undefined;
   readonly containerId: string;
   readonly restartCount: number;
@@ -183,11 +185,14 @@ function readPodStatus(document: { readonly [key: string]: unknown }): StaticPod
   };
 }
 
-/** Whether something was written to disk, and from which version of its source. */
+/** Whether Talos has written a set of files to disk, and from which version of their source resource. */
 export interface WrittenStatus {
   readonly ready: boolean;
   readonly version: string;
-  /** The `caSetFingerprint` of the etcd CAs in the files. Set if Talos restarts their reader when that set changes. */
+  /**
+   * The `caSetFingerprint` of the etcd CAs in the files. Set if Talos restarts the process that reads them when the CAs
+   * change.
+   */
   readonly etcdCas?: string;
 }
 

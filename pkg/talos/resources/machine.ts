@@ -39,7 +39,9 @@ const STAGES: Readonly<Record<RuntimeMachineStage, MachineStage>> = {
   [RuntimeMachineStage.MACHINE_STAGE_UPGRADING]: 'upgrading',
 };
 
-/** Where the machine stands. `ready` also needs its services and its Node; `unmet` names what is missing. */
+/**
+ * The node's lifecycle stage. `ready` also requires healthy services and a ready Node. `unmet` lists what is missing.
+ */
 export interface MachineStatus {
   readonly stage: MachineStage;
   readonly ready: boolean;
@@ -63,7 +65,7 @@ export const MACHINE_STATUS: ResourceKind<MachineStatus> = {
 /** A service as a resource: it exists only while the service runs. IDs are service IDs. */
 export interface ServiceResource {
   readonly running: boolean;
-  /** `undefined` while the machine has not checked. */
+  /** `undefined` until the node has run a health check. */
   readonly healthy: boolean | undefined;
 }
 
@@ -80,12 +82,12 @@ export type MachineRole = 'controlplane' | 'worker' | 'unknown';
 
 const ROLES: Readonly<Record<number, MachineRole>> = { 1: 'controlplane', 2: 'controlplane', 3: 'worker' };
 
-/** A machine of the cluster as discovery knows it. IDs are node names. */
+/** A cluster member according to Talos discovery. IDs are node names. */
 export interface Member {
   readonly nodeId: string;
   readonly hostname: string;
   readonly role: MachineRole;
-  /** All addresses of the machine, perhaps also a virtual one: try them. */
+  /** All addresses of the node, possibly including a virtual IP. Callers must probe them to find one that works. */
   readonly addresses: readonly string[];
   readonly operatingSystem: string;
   readonly apiServerPort: number | undefined;
@@ -107,7 +109,7 @@ export const MEMBER: ResourceKind<Member> = {
   },
 };
 
-/** Role of this machine. */
+/** The role of this node. */
 export const MACHINE_TYPE: ResourceKind<{ readonly role: MachineRole }> = {
   type: 'MachineTypes.config.talos.dev',
   namespace: 'config',

@@ -1,6 +1,6 @@
 import type { ResourceKind } from '../resource.ts';
 
-/** List this kind. Each ID is a link and one of its addresses, as in `eth0/192.0.2.10/32`. The spec is not decoded. */
+/** Read this with `list`. Each ID is a link and an address, as in `eth0/192.0.2.10/32`. The spec is not decoded. */
 export const ADDRESS_STATUS: ResourceKind<undefined> = {
   type: 'AddressStatuses.net.talos.dev',
   namespace: 'network',

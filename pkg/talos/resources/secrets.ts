@@ -40,7 +40,7 @@ export const OS_ROOT: ResourceKind<OsRoot> = {
   },
 };
 
-/** The etcd CA, which is also etcd's and the API server's trust: a bundle during a rotation. Control planes only. */
+/** The etcd CA, which etcd and the API server also trust. It is a bundle during a rotation. Control planes only. */
 export interface EtcdRoot {
   readonly ca: CertificatesOfKey | undefined;
   /** From Talos 1.15: everything in etcd's trust file, the issuing CA first. Before, the file holds the certificates of `ca`. */
@@ -58,7 +58,7 @@ export const ETCD_ROOT: ResourceKind<EtcdRoot> = {
   },
 };
 
-/** The four leaves of the etcd CA on this machine. Control planes only. */
+/** The four leaf certificates that the etcd CA issued for this node. Control planes only. */
 export interface EtcdCertificates {
   readonly server: CertificatesOfKey | undefined;
   readonly peer: CertificatesOfKey | undefined;
@@ -81,7 +81,7 @@ export const ETCD_CERTIFICATES: ResourceKind<EtcdCertificates> = {
   },
 };
 
-/** Leaves of the API server: serving (with the issuing CA behind it), towards kubelets, towards aggregated API servers. */
+/** The API server's leaf certificates: serving (followed by the issuing CA), kubelet client and front-proxy client. */
 export interface KubernetesDynamicCertificates {
   readonly apiServer: CertificatesOfKey | undefined;
   readonly kubeletClient: CertificatesOfKey | undefined;
@@ -102,7 +102,7 @@ export const KUBERNETES_DYNAMIC_CERTIFICATES: ResourceKind<KubernetesDynamicCert
   },
 };
 
-/** What apid serves, and whom it accepts: on a worker the list that trustd of a control plane gave it. */
+/** apid's certificates and accepted CAs. A worker gets its list of accepted CAs from a control plane's trustd. */
 export interface ApiCertificates {
   readonly server: CertificatesOfKey | undefined;
   readonly client: CertificatesOfKey | undefined;
@@ -123,7 +123,7 @@ export const API_CERTIFICATES: ResourceKind<ApiCertificates> = {
   },
 };
 
-/** What trustd serves. Control planes only. */
+/** trustd's serving certificate and accepted CAs. Control planes only. */
 export interface TrustdCertificates {
   readonly server: CertificatesOfKey | undefined;
   readonly accepted: readonly Certificate[];

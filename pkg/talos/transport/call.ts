@@ -69,7 +69,7 @@ function askVersion(client: Connection['client']): void {
   client.makeUnaryRequest('/machine.MachineService/Version', same, same, Buffer.alloc(0), options, () => undefined);
 }
 
-/** grpc-js reports its own failures as statuses too. These must not pass for a rejection by the node. */
+/** grpc-js also reports its own failures as gRPC statuses. They must not be mistaken for a rejection by the node. */
 const BROKEN =
   /^(Connection dropped|Call cancelled|Stream refused|Received RST_STREAM|Received HTTP status code 200|No connection established|No status information|Bandwidth exhausted|Protocol not secure|Failed to start HTTP|Write error|(read|write) E[A-Z]+)/;
 const UNREADABLE = /^(Response message parsing error|Received (HTTP status|compressed|message (compressed|that)))/;

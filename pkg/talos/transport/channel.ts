@@ -5,11 +5,11 @@ import { TransportFailure } from './failure.ts';
 /** A connection lent to one call. */
 export interface Lease {
   readonly connection: Connection;
-  /** Gives it back. A `broken` connection is not lent again. */
+  /** Returns the connection to the channel. A `broken` connection is not reused. */
   release(broken: boolean): void;
 }
 
-/** The connections to one machine: a shared one that is opened when needed, and one's own on request. */
+/** The connections to one node: a shared one that opens on demand, and a dedicated one for each `fresh` call. */
 export interface Channel {
   acquire(options: { readonly fresh: boolean; readonly signal: AbortSignal }): Promise<Lease>;
   use(identity: Identity): void;

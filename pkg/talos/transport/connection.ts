@@ -69,7 +69,10 @@ export function openAnonymously(
   });
 }
 
-/** Go sends "certificate expired" for both ends of a validity. If the certificate is valid here, it has not expired. */
+/**
+ * Detects clock skew. Go sends the alert "certificate expired" for both expired and not-yet-valid certificates. If the
+ * certificate is valid by this host's clock, the clocks differ.
+ */
 export function clockFailure(
   error: unknown,
   { credentials, trust }: Identity,

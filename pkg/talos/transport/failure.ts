@@ -1,6 +1,6 @@
 import type { CallOutcome, TalosErrorKind } from '../errors.ts';
 
-/** A failed connection or call, before it is known which machine and call it belongs to. */
+/** A failed connection or call that is not yet tied to a node and a call name. */
 export class TransportFailure extends Error {
   readonly kind: TalosErrorKind;
   readonly outcome: CallOutcome;

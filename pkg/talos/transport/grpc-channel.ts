@@ -12,11 +12,11 @@ const OPTIONS: ChannelOptions = {
   // Also turns off transparent retries: a reboot must never be sent twice.
   'grpc.enable_retries': 0,
   'grpc.use_local_subchannel_pool': 1,
-  // The built-in support lacks HTTPS_PROXY, SOCKS and a proxy per cluster.
+  // The proxy support in grpc-js lacks HTTPS_PROXY, SOCKS and a proxy per cluster.
   'grpc.enable_http_proxy': 0,
   'grpc.enable_channelz': 0,
   'grpc.max_receive_message_length': MAX_MESSAGE_BYTES,
-  // A node that loses power closes no connection.
+  // Keepalive pings detect a node that lost power, which does not close its connections.
   'grpc.keepalive_time_ms': 10_000,
   'grpc.keepalive_timeout_ms': 5_000,
   'grpc.primary_user_agent': 'ichor',

@@ -1,6 +1,6 @@
 import { TransportFailure } from './failure.ts';
 
-/** The end of a call: whichever comes first of its deadline, its caller's signal and the end of the client. */
+/** Aborts a call when its deadline passes, its caller's signal aborts or the client is closed. */
 export interface Limit {
   readonly signal: AbortSignal;
   /** Time left, in ms. */
@@ -12,9 +12,8 @@ export interface Limit {
 }
 
 /**
- * Starts the clock of one call. The reason of the resulting signal is a
- * {@link TransportFailure} `timeout` or `cancelled` whose outcome is `unknown`;
- * the caller knows better while nothing was sent.
+ * Starts the deadline of one call. The resulting signal aborts with a {@link TransportFailure} of kind `timeout` or
+ * `cancelled` and outcome `unknown`. The caller changes that to `not-done` if nothing was sent yet.
  */
 export function startLimit(deadlineMs: number, signals: readonly (AbortSignal | undefined)[]): Limit {
   const controller = new AbortController();

@@ -14,7 +14,7 @@ export interface Endpoint extends Destination {
   readonly servername?: string;
 }
 
-/** A socket after its handshake. Whether the peer is trusted is for the caller to judge: see {@link refusalOf}. */
+/** A socket after its TLS handshake. The caller must check whether the peer is trusted, with {@link refusalOf}. */
 export interface SecureSocket {
   readonly tls: TLSSocket;
   /** Ends the connection at once. */
@@ -22,10 +22,10 @@ export interface SecureSocket {
 }
 
 /**
- * Trust and client certificate in OpenSSL's form, made once for the same ones. No CA in
- * `trust` means that nothing is trusted, not the system's list.
+ * The cached TLS context for these CAs and this client certificate. An empty `trust` trusts nothing, and does not fall
+ * back to the system's CAs.
  *
- * @throws Error when certificate and key do not belong together
+ * @throws Error if the certificate and key do not match
  */
 export function secureContext(
   trust: readonly Certificate[],
@@ -39,7 +39,7 @@ export function secureContext(
   return context;
 }
 
-/** A context holds no session: every connection made with it is verified by itself. Forgotten together with the credentials. */
+/** Cached for as long as the credentials exist. A context holds no sessions, so every connection is still verified. */
 const contexts = new WeakMap<
   CertificateAndKey,
   { readonly trust: readonly Certificate[]; readonly context: SecureContext }
@@ -56,11 +56,10 @@ function createContext(trust: readonly Certificate[], credentials: CertificateAn
 }
 
 /**
- * Opens TCP and does the TLS handshake. It resolves for an untrusted peer too, so
- * that what the peer served can be shown; nothing has been sent by then but the
- * handshake. Sessions are never resumed: each connection verifies anew.
+ * Connects and completes the TLS handshake. It also resolves for an untrusted peer, so that its certificate can be
+ * reported. Only the handshake has been sent by then. Sessions are never resumed, so every connection is verified.
  *
- * @throws the Node or OpenSSL error, or the reason of `signal`
+ * @throws the Node.js or OpenSSL error, or the reason of `signal`
  */
 export async function openSocket(
   endpoint: Endpoint,
@@ -90,7 +89,7 @@ export function handshake(
     checkServerIdentity: (_host, served) => checkServerIdentity(name, served),
     secureContext: context,
     ALPNProtocols: [...options.alpn],
-    // Verified all the same: the verdict is read from `authorizationError` before a byte is sent.
+    // The peer is still verified: callers check `authorizationError` before they send anything.
     rejectUnauthorized: false,
   });
   const abandon = () => fail(options.signal.reason);
@@ -101,7 +100,7 @@ export function handshake(
   };
   function fail(error: unknown): void {
     settle();
-    // Errors that follow the first one have nobody left to hear them.
+    // Only the first error is reported. Later ones must not become unhandled errors.
     tls.on('error', ignore);
     tls.destroy();
     reject(error);

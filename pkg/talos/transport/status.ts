@@ -9,10 +9,9 @@ interface Verdict {
 }
 
 /**
- * What a status that the machine itself sent means. A refusal before anything was
- * done is `not-done`; plain Go errors arrive as UNKNOWN and may come from half way
- * through, so they are `unknown`, except for the texts that Talos gives before it
- * starts anything.
+ * Maps the gRPC statuses that a node sends to a kind and an outcome. A rejection before any work is `not-done`. Plain
+ * Go errors arrive as UNKNOWN and may occur midway, so their outcome is `unknown`, except for the messages that Talos
+ * returns before it starts any work.
  */
 const VERDICTS: Readonly<Record<number, Verdict>> = {
   [status.CANCELLED]: { kind: 'interrupted', outcome: 'unknown' },
@@ -30,9 +29,9 @@ const VERDICTS: Readonly<Record<number, Verdict>> = {
   [status.UNAUTHENTICATED]: { kind: 'permission', outcome: 'not-done' },
 };
 
-/** Texts that say more than the code they come with. */
+/** Error messages that allow a more precise classification than their status code. */
 const BY_TEXT: readonly { readonly code: number; readonly text: RegExp; readonly verdict: Verdict }[] = [
-  // An unknown type or namespace of an older or newer Talos (internal/app/resources).
+  // A resource type or namespace that this Talos version does not have (internal/app/resources).
   { code: status.PERMISSION_DENIED, text: /is not supported$/, verdict: { kind: 'unsupported', outcome: 'not-done' } },
   {
     code: status.FAILED_PRECONDITION,
@@ -55,7 +54,7 @@ export function statusFailure(code: number, message: string): TransportFailure |
   if (code === status.OK) return undefined;
   const byText = BY_TEXT.find((entry) => entry.code === code && entry.text.test(message));
   const verdict = byText?.verdict ?? VERDICTS[code] ?? { kind: 'refused', outcome: 'unknown' };
-  // Talos quotes the part of a configuration that it does not accept, an unknown `key` beside an accepted CA with its value.
+  // Talos quotes the part of a config that it rejects, which can hold a private key, such as a `key` in `acceptedCAs`.
   const said = message === '' ? `gRPC status ${code}` : redactKeys(withoutDiff(message));
   return new TransportFailure(verdict.kind, verdict.outcome, said);
 }

@@ -10,10 +10,9 @@ export type TrustReason =
   | 'not-accepted';
 
 /**
- * TLS alerts by which a server refuses our certificate, as OpenSSL names them.
- * Go sends unknown_ca for a foreign CA, certificate_expired for a time outside
- * the validity on either side, bad_certificate for the rest, and
- * certificate_required when none came. In TLS 1.3 they arrive at the first read.
+ * The TLS alerts with which a server rejects our certificate, as OpenSSL names them. Go sends unknown_ca for an
+ * untrusted CA, certificate_expired for an expired or not-yet-valid certificate, certificate_required for a missing
+ * one, and bad_certificate otherwise. In TLS 1.3 they arrive at the first read.
  */
 const CLIENT_ALERTS: readonly (readonly [RegExp, TrustReason])[] = [
   [/ALERT_UNKNOWN_CA/, 'unknown-authority'],
@@ -22,7 +21,7 @@ const CLIENT_ALERTS: readonly (readonly [RegExp, TrustReason])[] = [
   [/ALERT_(BAD|UNSUPPORTED)_CERTIFICATE|ALERT_CERTIFICATE_(UNKNOWN|REVOKED)|ALERT_ACCESS_DENIED/, 'not-accepted'],
 ];
 
-/** The TLS library's own words for a refusal, without its line numbers. */
+/** The TLS library's message for an alert, without its source line numbers. */
 export function alertText(error: unknown): string {
   const reason = typeof error === 'object' && error !== null && 'reason' in error ? error.reason : undefined;
   return typeof reason === 'string' ? reason : errorText(error).trim();
@@ -39,11 +38,12 @@ export function serverRefusal(code: string): TrustReason {
   if (code === 'CERT_HAS_EXPIRED') return 'expired';
   if (code === 'CERT_NOT_YET_VALID') return 'not-yet-valid';
   if (code === 'ERR_TLS_CERT_ALTNAME_INVALID') return 'wrong-name';
-  // Among them CERT_SIGNATURE_FAILURE: old and new CA may share the subject, so a leaf of one can be tried on the other.
+  // This includes CERT_SIGNATURE_FAILURE. The old and new CA may share a subject, so OpenSSL may check a leaf against
+  // the wrong one.
   return 'unknown-authority';
 }
 
-/** What to read into a failed connection that is no matter of trust. */
+/** Describes a connection failure that is unrelated to certificate trust. */
 export function connectionTrouble(error: unknown): string {
   const code = errorCode(error);
   if (code === 'ECONNREFUSED') return 'connection refused';
