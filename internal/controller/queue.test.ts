@@ -34,7 +34,7 @@ it('merges the changes during a reconcile into one more run', async () => {
   expect(starts).toEqual(['a@0', 'a@5000']);
 });
 
-it('passes the slot of a stuck reconcile on', async () => {
+it('gives the slot of a stuck reconcile to the next object', async () => {
   const { add, clock, starts } = setUp((name, sleep) => sleep(name === 'stuck' ? 1e9 : 100).then(() => undefined));
   await add('stuck', 'b', 'c');
   await clock.advance(60_000);

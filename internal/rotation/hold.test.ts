@@ -13,7 +13,7 @@ function changed(status: Partial<CaRotationStatus>) {
   return contextOf({ ...observation, operation });
 }
 
-describe('what is in the way', () => {
+describe('hold', () => {
   /** What a restart of a process or a machine looks like from outside while it lasts. */
   const passing: readonly Reason[] = [
     'MachineUnknown',
@@ -33,7 +33,7 @@ describe('what is in the way', () => {
     'ProvingRefusal',
   ];
 
-  it.each(passing)('is timed from the last change in the status of an earlier release: %s', (reason) => {
+  it.each(passing)('times %s from the last change if an earlier release wrote the status', (reason) => {
     const blocker = { reason, message: 'found something' };
 
     expect(hold(changed({ etcdRestartedAt: ago(179) }), blocker)).toMatchObject({
@@ -52,7 +52,7 @@ describe('what is in the way', () => {
   });
 
   it.each(['MachineInMaintenance', 'ForeignConfiguration', 'EtcdAlarm', 'ClusterTransitioning', 'RecordLost'] as const)(
-    'blocks at once where no restart explains it: %s',
+    'blocks at once for %s, which no restart can cause',
     (reason) => {
       expect(hold(changed({ etcdRestartedAt: ago(0) }), { reason, message: 'found something' }).kind).toBe('blocked');
     },
@@ -100,8 +100,8 @@ describe('a wait', () => {
 
   it.each([
     ['ends with progress', { reason: 'ApplyingConfiguration' }, 0],
-    ['outlasts a repetition of its own step', { reason: 'PublishingRootCABundle' }, 1],
-    ['outlasts a search for its cause', { reason: 'VerifyingKeys', isRetry: true }, 1],
+    ['continues when its own step is repeated', { reason: 'PublishingRootCABundle' }, 1],
+    ['continues during a retry that looks for its cause', { reason: 'VerifyingKeys', isRetry: true }, 1],
   ])('%s', (_name, act, left) => {
     const waits = [{ cause: 'PublishingRootCABundle', until: ago(-60) }];
 
@@ -113,8 +113,8 @@ describe('a wait', () => {
   });
 });
 
-describe('the last change', () => {
-  it('is the youngest of what was told, rebooted and entered', () => {
+describe('the time since the last change', () => {
+  it('counts from the latest apply, reboot or stage start', () => {
     const told = [
       wasTold('cp1', 'Accepting', { appliedAt: ago(20) }),
       wasTold('w1', 'Accepting', { appliedAt: ago(50) }),
@@ -125,7 +125,7 @@ describe('the last change', () => {
     expect(sinceLastChange(changed({ applied: told, etcdRestartedAt: ago(30), stageStartedAt: ago(5) }))).toBe(5_000);
   });
 
-  it('never was where nothing was changed', () => {
+  it('is infinite if nothing was changed', () => {
     expect(sinceLastChange(changed({}))).toBe(Number.POSITIVE_INFINITY);
   });
 });
@@ -137,7 +137,7 @@ describe('a block while a control plane is two stages behind', () => {
   );
 
   it.each(['ProvingMachine', 'EtcdNotWhole', 'ApiServerNotReady', 'NodeNotReady'] as const)(
-    'names it where another one is not well: %s',
+    'names that control plane as a possible cause of %s on another node',
     (reason) => {
       expect(hold(context, { reason, message: 'cp1 is not well' }).message).toBe(
         'cp1 is not well; cp2 is back on old CAs and may be the cause: ' +
@@ -146,7 +146,7 @@ describe('a block while a control plane is two stages behind', () => {
     },
   );
 
-  it('advises no reboot while another one does not answer', () => {
+  it('advises no reboot while another node is unreachable', () => {
     expect(hold(context, { reason: 'MachineUnknown', message: 'cp1 is away' }).message).toBe('cp1 is away');
   });
 });

@@ -6,13 +6,13 @@ const entry = (fingerprint, more = {}) => ({ target: 'etcd-encryption', fingerpr
 const writes = (fingerprint) => ({ target: 'etcd-encryption', fingerprint });
 const reads = (fingerprint) => ({ ...writes(fingerprint), isReadOnly: true });
 
-describe('what leaked', () => {
+describe('leakedTargets', () => {
   it.each([
     [['bootstrap-token'], JOIN_TARGETS],
     [JOIN_TARGETS, JOIN_TARGETS],
     [['etcd-encryption'], TARGETS],
     [['talos', 'talos-token'], TARGETS],
-  ])('when %j are replaced', (replaced, leaked) => {
+  ])('infers which secrets leaked when %j are replaced', (replaced, leaked) => {
     expect(leakedTargets(replaced)).toEqual(leaked);
   });
 });
@@ -30,15 +30,25 @@ describe('a later rotation after a leak', () => {
   });
 
   it.each([
-    ['is the first', stateOf([], []), ['talos'], undefined],
-    ['is the next part', stateOf(TARGETS, ['talos']), ['etcd', 'talos-token'], []],
+    ['is the first response', stateOf([], []), ['talos'], undefined],
+    ['is the next part of the response', stateOf(TARGETS, ['talos']), ['etcd', 'talos-token'], []],
     ['retries an abort', stateOf(TARGETS, ['talos-token']), ['talos', 'talos-token'], ['talos-token']],
-    ['follows the join secrets', stateOf(JOIN_TARGETS, JOIN_TARGETS, DAY_MS), ['talos'], OTHERS],
-    ['follows them much later', stateOf(JOIN_TARGETS, JOIN_TARGETS, 30 * DAY_MS), ['talos'], undefined],
+    [
+      'follows a rotation of the join secrets a day later',
+      stateOf(JOIN_TARGETS, JOIN_TARGETS, DAY_MS),
+      ['talos'],
+      OTHERS,
+    ],
+    [
+      'follows a rotation of the join secrets a month later',
+      stateOf(JOIN_TARGETS, JOIN_TARGETS, 30 * DAY_MS),
+      ['talos'],
+      undefined,
+    ],
     ['replaces new join secrets', stateOf(JOIN_TARGETS, JOIN_TARGETS), TARGETS, undefined],
     ['replaces a new CA', stateOf(TARGETS, ['talos']), TARGETS, undefined],
-    ['follows a whole response', stateOf(TARGETS, TARGETS), ['talos'], undefined],
-  ])('that %s', (_what, state, targets, added) => {
+    ['follows a complete response', stateOf(TARGETS, TARGETS), ['talos'], undefined],
+  ])('is classified as continuing the leak response or not when it %s', (_what, state, targets, added) => {
     expect(continuedLeak(state, targets)).toEqual(added);
   });
 
@@ -58,19 +68,22 @@ it('keeps the first entry of a secret, and never undoes a revocation', () => {
   expect(mergeLeaks(known, added)).toEqual([entry('a', { revoked: true }), entry('b', { revoked: true }), entry('c')]);
 });
 
-describe('a config change', () => {
+describe('revivedBy', () => {
   const leaked = [entry('old', { revoked: true }), entry('in-use')];
 
   it.each([
     ['adds a revoked write key', [writes('new')], [writes('old')], true, ['old']],
     ['adds a revoked read key', [writes('new')], [writes('new'), reads('old')], false, ['old']],
-    ['adds it in a restore', [writes('new')], [writes('new'), reads('old')], true, []],
+    ['adds a revoked read key in a restore', [writes('new')], [writes('new'), reads('old')], true, []],
     ['promotes a revoked key', [writes('new'), reads('old')], [writes('old'), reads('new')], true, ['old']],
-    ['demotes it', [writes('old'), reads('new')], [writes('new'), reads('old')], false, []],
-    ['keeps it', [writes('old')], [writes('old'), reads('new')], false, []],
+    ['demotes a revoked key', [writes('old'), reads('new')], [writes('new'), reads('old')], false, []],
+    ['keeps a revoked key', [writes('old')], [writes('old'), reads('new')], false, []],
     ['adds a key that the cluster still depends on', [writes('older')], [writes('in-use')], false, []],
     ['uses a revoked key under another target', [], [{ target: 'talos', fingerprint: 'old' }], true, ['old']],
-  ])('that %s', (_what, before, after, mayRead, revived) => {
-    expect(revivedBy(leaked, { before, after }, mayRead).map(({ fingerprint }) => fingerprint)).toEqual(revived);
-  });
+  ])(
+    'lists the revoked secrets that return, if any, when a config change %s',
+    (_what, before, after, mayRead, revived) => {
+      expect(revivedBy(leaked, { before, after }, mayRead).map(({ fingerprint }) => fingerprint)).toEqual(revived);
+    },
+  );
 });

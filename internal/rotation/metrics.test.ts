@@ -9,8 +9,8 @@ function metrics(observation: ReturnType<typeof anObservation>): string[] {
   return text.split('\n').filter((line) => line !== '' && !line.startsWith('#'));
 }
 
-describe('a look as metrics', () => {
-  it('says what the operation does, and that nobody is needed for it', () => {
+describe('the metrics of an operation', () => {
+  it('report the current action, and that no user is needed', () => {
     const except = { cp1: { stands: 'Before' } } as const;
 
     expect(metrics(anObservation({ workers: 1, except, status: { stageStartedAt: ago(60) } }))).toEqual([
@@ -25,7 +25,7 @@ describe('a look as metrics', () => {
     ]);
   });
 
-  it('says that somebody is needed, and which machines did not answer', () => {
+  it('report that a user is needed, and how many nodes are unreachable', () => {
     const told = metrics(anObservation({ workers: 1, except: { w1: { unknown: 'unreachable' } } }));
 
     expect(told).toContain('ichor_operation_needs_somebody{operation="rotate-1"} 1');
@@ -33,7 +33,7 @@ describe('a look as metrics', () => {
     expect(told[0]).toContain('state="blocked",reason="MachineUnknown"');
   });
 
-  it('says that a control plane is rebooting, and describes each number once', () => {
+  it('report a rebooting control plane, and declare each metric once', () => {
     const status = {
       etcdRebooting: 'cp2',
       etcdRebootBootID: 'boot-1',
@@ -50,7 +50,7 @@ describe('a look as metrics', () => {
     );
   });
 
-  it('leaves the beginning of a stage out before there is one', () => {
+  it('omit the stage start time in Pending', () => {
     expect(metrics(anObservation({ stage: 'Pending' })).some((line) => line.includes('stage_start'))).toBe(false);
   });
 });

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { configStageOf } from './observation.ts';
 
-describe('the configuration of a machine', () => {
+describe('configStageOf', () => {
   it.each([
     ['Pending', 'Before'],
     ['Accepting', 'Accepting'],
@@ -10,7 +10,7 @@ describe('the configuration of a machine', () => {
     ['Dropping', 'Dropping'],
     ['Finalizing', 'Dropping'],
     ['Done', 'Dropping'],
-  ] as const)('in %s is that of %s', (stage, expected) => {
+  ] as const)('maps the stage %s to the config of %s', (stage, expected) => {
     expect(configStageOf(stage)).toBe(expected);
   });
 });

@@ -6,7 +6,7 @@ import { contextOf } from './tracks.ts';
 
 const sick = { kubelet: { running: true, healthy: false } };
 
-describe('a pass', () => {
+describe('a pass over the nodes', () => {
   it.each<[string, ObservationOptions, string]>([
     ['a machine does not answer', { except: { cp3: { unknown: 'unreachable' } } }, 'MachineUnknown'],
     [
@@ -14,14 +14,14 @@ describe('a pass', () => {
       { except: { w1: { standing: { etcd: { stage: 'Foreign', why: 'another CA' } } } } },
       'ForeignConfiguration',
     ],
-  ])('writes nothing down, not even a boot, while %s', (_what, options, reason) => {
+  ])('records nothing, not even a boot ID, while %s', (_what, options, reason) => {
     const status = { applied: [] };
 
     expect(decide(anObservation({ targets: ['etcd'], status }))).toMatchObject({ effect: { kind: 'update-status' } });
     expect(decide(anObservation({ targets: ['etcd'], status, ...options }))).toMatchObject({ kind: 'blocked', reason });
   });
 
-  it('asks workers nothing before control planes are done, where they are not to be told first', () => {
+  it('ignores an unhealthy worker until the control planes are updated, unless workers go first', () => {
     const except = { cp3: { stands: 'Before' }, w1: { talos: sick } } as const;
 
     expect(decide(anObservation({ targets: ['kubernetes'], except }))).toMatchObject({
@@ -29,7 +29,7 @@ describe('a pass', () => {
     });
   });
 
-  it('remembers no kube-apiserver of a worker, nor of a control plane where none runs', () => {
+  it('records no kube-apiserver container for a worker, or for a control plane that runs none', () => {
     const context = contextOf(anObservation({ stands: 'Before', except: { cp1: { instance: undefined } } }));
     const impact = { restartsApiServer: true, restartsKubelet: true, changesCas: true, isCutOff: false };
     const entries = context.observation.machines.flatMap((machine) =>

@@ -28,40 +28,43 @@ function done(stands: Stands, ...names: string[]): Record<string, MachineOptions
   return Object.fromEntries(names.map((name) => [name, { stands }]));
 }
 
-describe('a pass', () => {
-  it.each(STEPS)('in %s tells the first control plane, with its boot and its kube-apiserver on record', (stage) => {
-    expect(decide(atStart(stage, { workers: 0 }))).toEqual({
-      kind: 'act',
-      effect: { kind: 'apply-config', machine: 'cp1', stage },
-      reason: 'ApplyingConfiguration',
-      message: `cp1: applying the ${stage} config`,
-      mark: {
-        applied: [
-          {
-            machine: 'cp1',
-            stage,
-            bootID: 'boot-1',
-            apiServerInstance: 'container-1',
-            appliedAt: '2026-11-05T12:00:00.000Z',
-          },
-        ],
-        etcdRestarted: [],
-      },
-    });
-  });
+describe('a pass over the nodes', () => {
+  it.each(STEPS)(
+    'in %s updates the first control plane and records its boot ID and kube-apiserver container',
+    (stage) => {
+      expect(decide(atStart(stage, { workers: 0 }))).toEqual({
+        kind: 'act',
+        effect: { kind: 'apply-config', machine: 'cp1', stage },
+        reason: 'ApplyingConfiguration',
+        message: `cp1: applying the ${stage} config`,
+        mark: {
+          applied: [
+            {
+              machine: 'cp1',
+              stage,
+              bootID: 'boot-1',
+              apiServerInstance: 'container-1',
+              appliedAt: '2026-11-05T12:00:00.000Z',
+            },
+          ],
+          etcdRestarted: [],
+        },
+      });
+    },
+  );
 
-  describe('has the start of a kubelet on record', () => {
+  describe('records the start time of the kubelet', () => {
     const talos = { kubelet: { running: true, healthy: true, startedAt: Date.UTC(2026, 10, 5, 11) } };
     const marked = (options: ObservationOptions) => {
       const decision = decide(atStart('Dropping', { workers: 1, talos, ...options }));
       return decision.kind === 'act' ? decision.mark?.applied?.at(-1) : decision;
     };
 
-    it('where it restarts for what the machine is told', () => {
+    it('if the new config restarts the kubelet', () => {
       expect(marked({})).toMatchObject({ machine: 'w1', kubeletStartedAt: '2026-11-05T11:00:00.000Z' });
     });
 
-    it('and not where it has restarted for it already, or does not for this target', () => {
+    it('unless the kubelet has already restarted, or the target does not restart it', () => {
       const told = { standing: { kubernetes: { stage: 'Dropping' } }, pki: DROPPED } as const;
       const planes = done('Dropping', 'cp1', 'cp2', 'cp3');
 
@@ -71,10 +74,10 @@ describe('a pass', () => {
     });
   });
 
-  describe('in Dropping, where API servers are about to refuse kubelets that were not told', () => {
+  describe('in Dropping, before API servers reject kubelets that are not updated', () => {
     const ahead = { standing: { kubernetes: { stage: 'Dropping' } }, pki: DROPPED } as const;
 
-    it('tells the canary of the Kubernetes CA alone before any control plane', () => {
+    it('removes only the old Kubernetes CA from the canary before any control plane is updated', () => {
       expect(decide(atStart('Dropping', { workers: 3 }))).toMatchObject({
         effect: { kind: 'apply-config', machine: 'w1', stage: 'Dropping', targets: ['kubernetes'] },
         message: 'w1: applying the Dropping config for the Kubernetes API CA only',
@@ -87,13 +90,13 @@ describe('a pass', () => {
       expect(decide(atStart('Dropping', { workers: 3, except: { w1 } }))).toMatchObject({ reason: 'NodeNotReady' });
     });
 
-    it('then tells the other workers of it', () => {
+    it('removes the old Kubernetes CA from the other workers after the canary', () => {
       expect(decide(atStart('Dropping', { workers: 3, except: { w1: ahead } }))).toMatchObject({
         effect: { kind: 'apply-configs', machines: ['w2', 'w3'], stage: 'Dropping', targets: ['kubernetes'] },
       });
     });
 
-    it('tells no control plane before the kubelet of every worker runs on the new CA alone', () => {
+    it('updates no control plane until the kubelet of every worker trusts only the new CA', () => {
       const w2 = { ...ahead, pki: {} };
 
       expect(decide(atStart('Dropping', { workers: 2, except: { w1: ahead, w2 } }))).toMatchObject({
@@ -102,7 +105,7 @@ describe('a pass', () => {
       });
     });
 
-    it('then tells control planes everything, and workers the rest at the end', () => {
+    it('updates the control planes next, and applies the remaining targets to the workers last', () => {
       const workers = { w1: ahead, w2: ahead };
 
       expect(decide(atStart('Dropping', { workers: 2, except: workers }))).toMatchObject({
@@ -114,7 +117,7 @@ describe('a pass', () => {
       ).toMatchObject({ effect: { kind: 'apply-config', machine: 'w1', stage: 'Dropping' } });
     });
 
-    it('tells the control plane last whose kube-controller-manager signs for kubelets', () => {
+    it('updates the kube-controller-manager leader last', () => {
       const kubernetes = { controllerManager: { known: true, value: 'cp1' } } as const;
       const at = (...told: string[]) =>
         decide(atStart('Dropping', { workers: 0, kubernetes, except: done('Dropping', ...told) }));
@@ -124,7 +127,7 @@ describe('a pass', () => {
       expect(at('cp2', 'cp3')).toMatchObject({ effect: { machine: 'cp1' } });
     });
 
-    it('goes by name where nobody is known to lead', () => {
+    it('updates control planes in name order if the leader is unknown', () => {
       const unknown = { known: false, why: 'failed', message: 'timeout' } as const;
       for (const controllerManager of [unknown, { known: true, value: undefined } as const]) {
         const observation = atStart('Dropping', { workers: 0, kubernetes: { controllerManager } });
@@ -132,18 +135,18 @@ describe('a pass', () => {
       }
     });
 
-    it('tells workers everything at once where the Kubernetes CA is all that they hold', () => {
+    it('updates workers in one step if the Kubernetes CA is their only target', () => {
       const decision = decide(atStart('Dropping', { targets: ['kubernetes', 'etcd'] }));
 
       expect(decision).toMatchObject({ message: 'w1: applying the Dropping config' });
       expect(decision.kind === 'act' && decision.effect).not.toHaveProperty('targets');
     });
 
-    it('tells control planes first where the Kubernetes CA stays', () => {
+    it('updates control planes first if the Kubernetes CA is not rotated', () => {
       expect(decide(atStart('Dropping', { targets: ['talos'] }))).toMatchObject({ effect: { machine: 'cp1' } });
     });
 
-    it('tells a worker that came back with an old disk alone, before the others go on', () => {
+    it('updates a worker that came back with an old disk on its own, before the others', () => {
       const w2 = { stands: 'Accepting', node: { ready: false } } as const;
       const planes = done('Dropping', 'cp1', 'cp2', 'cp3');
 
@@ -153,7 +156,7 @@ describe('a pass', () => {
     });
   });
 
-  it('replaces the record of an earlier stage and takes the machine off the list of rebooted ones', () => {
+  it("replaces a node's entry from an earlier stage and removes the node from the rebooted list", () => {
     const status = {
       applied: [wasTold('cp1', 'Accepting'), wasTold('cp2', 'Accepting')],
       etcdRestarted: ['cp1', 'cp2'],
@@ -170,7 +173,7 @@ describe('a pass', () => {
     });
   });
 
-  it('asks for another kube-apiserver only where the control plane is behind in something that restarts it', () => {
+  it('expects a new kube-apiserver container only if an outdated target restarts it', () => {
     const behindIn = (target: CaTarget) =>
       decide(
         anObservation({
@@ -192,7 +195,7 @@ describe('a pass', () => {
     });
   });
 
-  it('goes on to the second control plane once the first is proved', () => {
+  it('continues with the second control plane once the first is verified', () => {
     const except = done('Accepting', 'cp1');
 
     expect(decide(atStart('Accepting', { except, status: { applied: [wasTold('cp1', 'Accepting')] } }))).toMatchObject({
@@ -200,13 +203,13 @@ describe('a pass', () => {
     });
   });
 
-  it('proves who was told before it tells one further up the list, which went back meanwhile', () => {
+  it('verifies an updated node before it updates an earlier one that has reverted', () => {
     const except = { ...done('Accepting', 'cp3'), cp2: { stands: 'Accepting', runs: 'Before' } } as const;
 
     expect(decide(atStart('Accepting', { except }))).toMatchObject({ reason: 'ProvingMachine' });
   });
 
-  it('tells one worker first, as canary', () => {
+  it('updates one worker first, as the canary', () => {
     const except = done('Accepting', 'cp1', 'cp2', 'cp3');
 
     expect(decide(atStart('Accepting', { workers: 4, except }))).toMatchObject({
@@ -215,7 +218,7 @@ describe('a pass', () => {
     });
   });
 
-  it('waits for the canary before it tells another worker', () => {
+  it('waits for the canary before updating another worker', () => {
     const except = { ...done('Accepting', 'cp1', 'cp2', 'cp3'), w1: { stands: 'Accepting', runs: 'Before' } as const };
     const applied = [wasTold('w1', 'Accepting', { appliedAt: ago(5) })];
 
@@ -228,7 +231,7 @@ describe('a pass', () => {
     });
   });
 
-  it('then tells five at a time, each with its own record', () => {
+  it('updates five workers at a time after the canary, and records each', () => {
     const except = done('Accepting', 'cp1', 'cp2', 'cp3', 'w1');
     const decision = decide(atStart('Accepting', { workers: 8, except }));
 
@@ -245,7 +248,7 @@ describe('a pass', () => {
     ]);
   });
 
-  it('tells the last batch that is left', () => {
+  it('updates the remaining workers in a smaller last batch', () => {
     const except = done('Accepting', 'cp1', 'cp2', 'cp3', 'w1', 'w2');
 
     expect(decide(atStart('Accepting', { workers: 4, except }))).toMatchObject({
@@ -253,7 +256,7 @@ describe('a pass', () => {
     });
   });
 
-  it('tells no worker before every control plane is proved', () => {
+  it('updates no worker until every control plane is verified', () => {
     const except = {
       ...done('Accepting', 'cp1', 'cp2'),
       cp3: { stands: 'Accepting', apiServer: 'failing: etcd' } as const,
@@ -267,7 +270,7 @@ describe('a pass', () => {
     });
   });
 
-  it('takes up a machine that joined while the stage was on', () => {
+  it('updates a node that joined during the stage', () => {
     const except = { cp2: { stands: 'Before' } as const };
 
     expect(decide(anObservation({ except }))).toMatchObject({
@@ -275,11 +278,11 @@ describe('a pass', () => {
     });
   });
 
-  it('is over for a stage when every machine stands at it and is proved', () => {
+  it('ends when every node has reached the stage and is verified', () => {
     expect(pass(contextOf(anObservation()))).toBeUndefined();
   });
 
-  it('tells workers nothing where only control planes are concerned', () => {
+  it('skips workers if the targets affect only control planes', () => {
     const observation = atStart('Accepting', { targets: ['etcd'], except: done('Accepting', 'cp1', 'cp2', 'cp3') });
 
     expect(pass(contextOf(observation))).toBeUndefined();
@@ -301,7 +304,7 @@ describe('the gates of a pass', () => {
       'no API server listed the Nodes',
     ],
     [
-      'a foreign edit',
+      'a config change outside Ichor',
       { except: { cp3: { standing: { talos: { stage: 'Foreign', why: 'it accepts eeeeeeeeeeeeeeee' } } } } },
       'ForeignConfiguration',
       'cp3, talos: it accepts eeeeeeeeeeeeeeee',
@@ -332,7 +335,7 @@ describe('the gates of a pass', () => {
     ],
   ];
 
-  it.each(inTheWay)('%s blocks it', (_what, options, reason, message) => {
+  it.each(inTheWay)('%s blocks the pass', (_what, options, reason, message) => {
     expect(decide(atStart('Accepting', options))).toEqual({ kind: 'blocked', reason, message, recheckAfterMs: 30_000 });
   });
 
@@ -349,18 +352,18 @@ describe('the gates of a pass', () => {
   });
 });
 
-describe('the kube-apiserver of before', () => {
+describe('the check for exactly one kube-apiserver before an apply', () => {
   it.each([
     ['2 kube-apiservers are running', ['ending', 'running']],
     ['no kube-apiserver is running', []],
-  ])('must be the only one: while %s, the machine is not told', (found, instance) => {
+  ])('withholds the config while %s', (found, instance) => {
     expect(decide(atStart('Accepting', { except: { cp1: { instance } } }))).toMatchObject({
       reason: 'ApiServerNotReady',
       message: `cp1: ${found}; expected exactly one before applying the config`,
     });
   });
 
-  it.each([['talos'], ['etcd']] as const)('does not matter to the %s CA, for which none restarts', (target) => {
+  it.each([['talos'], ['etcd']] as const)('is skipped for the %s CA, which restarts no kube-apiserver', (target) => {
     const except = { cp1: { instance: ['ending', 'running'] } };
 
     expect(decide(atStart('Accepting', { targets: [target], except }))).toMatchObject({
@@ -368,7 +371,7 @@ describe('the kube-apiserver of before', () => {
     });
   });
 
-  it('does not matter on workers', () => {
+  it('is skipped on workers', () => {
     const planes = done('Accepting', 'cp1', 'cp2', 'cp3');
 
     expect(decide(atStart('Accepting', { except: { ...planes, w1: { instance: undefined } } }))).toMatchObject({
@@ -376,7 +379,7 @@ describe('the kube-apiserver of before', () => {
     });
   });
 
-  it('need not run on a machine that was left behind: it may not be able to start before it is told', () => {
+  it('allows none on a node that is two stages behind, where it may need the new config to start', () => {
     const except = { ...done('Issuing', 'cp1', 'cp3'), cp2: { stands: 'Before', instance: [] } } as const;
 
     expect(decide(atStart('Issuing', { stands: 'Issuing', except }))).toMatchObject({
@@ -384,7 +387,7 @@ describe('the kube-apiserver of before', () => {
     });
   });
 
-  it('must be the only one on a machine that was left behind, too', () => {
+  it('still refuses two on a node that is two stages behind', () => {
     const except = { ...done('Issuing', 'cp1', 'cp3'), cp2: { stands: 'Before', instance: ['a', 'b'] } } as const;
 
     expect(decide(atStart('Issuing', { stands: 'Issuing', except }))).toMatchObject({
@@ -394,10 +397,10 @@ describe('the kube-apiserver of before', () => {
   });
 });
 
-describe('a machine that was left two stages behind, as one whose disk was restored', () => {
+describe('a node that is two stages behind, as after a disk restore,', () => {
   const notReady = { node: { ready: false, readyMessage: 'kubelet stopped posting' } };
 
-  it('is told although its Node is not Ready, which it cannot become before', () => {
+  it('is updated although its Node is not Ready, because it needs the config to become Ready', () => {
     const except = { w1: { stands: 'Before', ...notReady } as const };
 
     expect(decide(anObservation({ stage: 'Issuing', except }))).toMatchObject({
@@ -405,7 +408,7 @@ describe('a machine that was left two stages behind, as one whose disk was resto
     });
   });
 
-  it('does not hold workers that drop the Kubernetes CA before it, where it is one control plane of several', () => {
+  it('does not delay the workers in Dropping if it is one of several control planes', () => {
     const except = { cp2: { stands: 'Before', ...notReady } as const };
 
     expect(decide(atStart('Dropping', { except }))).toMatchObject({
@@ -413,13 +416,13 @@ describe('a machine that was left two stages behind, as one whose disk was resto
     });
   });
 
-  it('holds them where it is the only control plane', () => {
+  it('delays the workers in Dropping if it is the only control plane', () => {
     const except = { cp1: { stands: 'Before', ...notReady } as const };
 
     expect(decide(atStart('Dropping', { controlPlanes: 1, except }))).toMatchObject({ reason: 'NodeNotReady' });
   });
 
-  it('is told although its etcd and its kube-apiserver are not well, while those of the others are', () => {
+  it('is updated although its etcd and kube-apiserver are unhealthy, if the others are healthy', () => {
     const sick = { talos: { etcdService: { running: true, healthy: false } }, apiServer: 'failing: etcd', ...notReady };
     const except = { cp3: { stands: 'Accepting', ...sick } as const };
 
@@ -428,7 +431,7 @@ describe('a machine that was left two stages behind, as one whose disk was resto
     });
   });
 
-  it('is remembered as one: its etcd has started with what the others do not take', () => {
+  it('is recorded as leftBehind, because its etcd started with certificates that the others reject', () => {
     const applied = (cp3: MachineOptions) => {
       const decision = decide(anObservation({ stage: 'Issuing', targets: ['etcd'], except: { cp3 } }));
       return decision.kind === 'act' ? decision.mark?.applied?.find(({ machine }) => machine === 'cp3') : undefined;
@@ -438,7 +441,7 @@ describe('a machine that was left two stages behind, as one whose disk was resto
     expect(applied({ stands: 'Accepting' })).not.toHaveProperty('leftBehind');
   });
 
-  it('is told before other control planes, which cannot be told while it is not well', () => {
+  it('is updated before the other control planes, which its poor health would block', () => {
     const etcdService = { running: true, healthy: false };
     const cp3 = { stands: 'Before', talos: { etcdService }, apiServer: 'failing: etcd' } as const;
 
@@ -447,7 +450,7 @@ describe('a machine that was left two stages behind, as one whose disk was resto
     });
   });
 
-  it('is told before other workers, alone', () => {
+  it('is updated on its own, before the other workers', () => {
     const except = { w1: { stands: 'Accepting' }, w2: { stands: 'Before', ...notReady } } as const;
 
     expect(decide(anObservation({ stage: 'Issuing', workers: 3, except }))).toMatchObject({
@@ -463,7 +466,7 @@ describe('a machine that was left two stages behind, as one whose disk was resto
       'etcd on cp2 is running but not healthy; expected healthy',
     ],
     ['a machine does not answer', { w2: { unknown: 'unreachable' } }, 'w2 (10.0.0.2): connection refused'],
-  ])('is not told while %s', (_what, others, message) => {
+  ])('is not updated while %s', (_what, others, message) => {
     const except = { ...others, w1: { stands: 'Before', ...notReady } as const };
 
     expect(decide(anObservation({ stage: 'Issuing', targets: ['talos', 'etcd'], workers: 2, except }))).toMatchObject({
@@ -472,7 +475,7 @@ describe('a machine that was left two stages behind, as one whose disk was resto
     });
   });
 
-  it('one stage behind it is held by its own gates, as everybody is', () => {
+  it('is a special case: a node only one stage behind must pass its own gates', () => {
     const except = { w1: { stands: 'Accepting', ...notReady } as const };
 
     expect(decide(anObservation({ stage: 'Issuing', except }))).toMatchObject({
@@ -503,17 +506,17 @@ describe('isBehind', () => {
     ).toEqual(expected);
   });
 
-  it('one target that lags is enough', () => {
+  it('is true if any target is behind', () => {
     expect(behind('Issuing', ['talos', 'etcd'], { standing: { etcd: { stage: 'Accepting' } } })).toBe(true);
   });
 
-  it('a target that is not rotated does not count', () => {
+  it('ignores a target that is not rotated', () => {
     expect(behind('Issuing', ['talos'], { standing: { etcd: { stage: 'Before' } } })).toBe(false);
   });
 });
 
-describe('a machine that moves on', () => {
-  it('is told once: with the stage applied nothing is sent to it again', () => {
+describe('a node that has the config of the stage', () => {
+  it('does not get it again', () => {
     const except = { cp1: { stands: 'Accepting', instance: 'container-2' } } as const;
     const status = { applied: [wasTold('cp1', 'Accepting', { bootID: 'boot-1', apiServerInstance: 'container-1' })] };
 

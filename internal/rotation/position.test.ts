@@ -22,14 +22,17 @@ describe('a status that is behind the nodes', () => {
     expect(decided({ stage: 'Issuing', stands: 'Issuing', except }).message).not.toContain('the stored status says');
   });
 
-  it.each(['Pending', 'Accepting', 'AwaitingCredentials'])('holds an abort in %s if one of them issues', (stage) => {
-    const options = { stage, deleted: true, stands: 'Accepting', except: { cp2: { stands: 'Issuing' } } };
+  it.each(['Pending', 'Accepting', 'AwaitingCredentials'])(
+    'refuses an abort in %s if a control plane already issues with the new CAs',
+    (stage) => {
+      const options = { stage, deleted: true, stands: 'Accepting', except: { cp2: { stands: 'Issuing' } } };
 
-    expect(decided({ ...options, store: anObservation({ targets: ['talos', 'etcd'] }).store })).toMatchObject({
-      effect: { kind: 'update-status' },
-      conditions: [{ type: 'DeletionHeld', status: 'True' }],
-    });
-  });
+      expect(decided({ ...options, store: anObservation({ targets: ['talos', 'etcd'] }).store })).toMatchObject({
+        effect: { kind: 'update-status' },
+        conditions: [{ type: 'DeletionHeld', status: 'True' }],
+      });
+    },
+  );
 });
 
 describe('a deleted operation whose record is lost, past its point of no return', () => {

@@ -21,7 +21,7 @@ function ask(name: string, options: ObservationOptions) {
 
 const BEFORE: Readonly<Record<Stage, Stands>> = { Accepting: 'Before', Issuing: 'Accepting', Dropping: 'Issuing' };
 
-describe('a machine that runs with what the stage before left', () => {
+describe('verifying a node that still runs the previous stage', () => {
   const found: [CaTarget, Stage, 'cp1' | 'w1', string][] = [
     ['talos', 'Accepting', 'cp1', 'apid accepts a01da01da01da01d; expected a01da01da01da01d and afafafafafafafaf'],
     ['talos', 'Accepting', 'w1', 'apid accepts a01da01da01da01d; expected a01da01da01da01d and afafafafafafafaf'],
@@ -92,7 +92,7 @@ describe('a machine that runs with what the stage before left', () => {
     ],
   ];
 
-  it.each(found)('%s, %s, %s: says what was found and what was expected', (target, stage, name, message) => {
+  it.each(found)('reports what was found and what was expected for %s in %s on %s', (target, stage, name, message) => {
     const except: Record<string, MachineOptions> = { [name]: { runs: BEFORE[stage] } };
 
     expect(ask(name, { stage, targets: [target], except })).toEqual({
@@ -103,11 +103,11 @@ describe('a machine that runs with what the stage before left', () => {
   });
 });
 
-describe('a machine that runs with the stage', () => {
+describe('a node that runs the config of the stage', () => {
   const all = ['talos', 'kubernetes', 'etcd', 'kubernetes-aggregator'] as const;
 
   it.each(['Accepting', 'AwaitingCredentials', 'Issuing', 'Dropping', 'Finalizing'] as const)(
-    'is proved in %s',
+    'is verified in %s',
     (stage) => {
       expect(ask('cp1', { stage, targets: all })).toBeUndefined();
       expect(ask('w1', { stage, targets: all })).toBeUndefined();
@@ -119,7 +119,7 @@ describe('a machine that runs with the stage', () => {
     ['Issuing', [print('a01d')], 'a01da01da01da01d; expected a01da01da01da01d and afafafafafafafaf'],
     ['Dropping', [print('a01d'), print('afaf')], 'a01da01da01da01d, afafafafafafafaf; expected only afafafafafafafaf'],
   ] as const)(
-    'is not proved in %s by a certificate that a trustd ahead of it gave',
+    'is not verified in %s only by a certificate from a trustd that is ahead of it',
     (stage, talosRootAccepted, found) => {
       const except = { w1: { pki: { talosRootAccepted } } };
 
@@ -129,7 +129,7 @@ describe('a machine that runs with the stage', () => {
     },
   );
 
-  it('keeps what its owner accepts besides both CAs', () => {
+  it('is verified if it also trusts a CA that the user added', () => {
     const accepted = [print('a01d'), print('eeee'), print('afaf')];
     const pki = { talosAccepted: accepted, talosRootAccepted: accepted };
 
@@ -140,17 +140,17 @@ describe('a machine that runs with the stage', () => {
     ['Accepting', 'Issuing'],
     ['Accepting', 'Dropping'],
     ['Issuing', 'Dropping'],
-  ] as const)('is proved in %s when it stands at %s already: what is done stays done', (stage, stands) => {
+  ] as const)('is verified in %s if it is already at %s', (stage, stands) => {
     expect(ask('cp1', { stage, targets: all, except: { cp1: { stands } } })).toBeUndefined();
     expect(ask('w1', { stage, targets: all, except: { w1: { stands } } })).toBeUndefined();
   });
 });
 
-describe('a kubelet that is not back', () => {
+describe('a kubelet that is not healthy yet', () => {
   it.each([
     { running: false, healthy: false },
     { running: true, healthy: false },
-  ])('is waited for (%j)', (kubelet) => {
+  ])('fails the verification of its node (%j)', (kubelet) => {
     expect(ask('w1', { except: { w1: { talos: { kubelet } } } })).toEqual({
       reason: 'ProvingMachine',
       message: 'w1: its kubelet is not running and healthy',
@@ -159,7 +159,7 @@ describe('a kubelet that is not back', () => {
   });
 });
 
-describe('the kubelet of a machine that was told in this boot', () => {
+describe('the kubelet of a node that was updated in this boot', () => {
   const before = { bootID: 'boot-1', kubeletStartedAt: '2026-11-05T11:00:00.000Z' };
   const startedAt = (at: number | undefined) => ({
     except: {
@@ -168,7 +168,7 @@ describe('the kubelet of a machine that was told in this boot', () => {
   });
   const elevenOClock = Date.UTC(2026, 10, 5, 11);
 
-  it('must be another one than before: what it trusts it has read at its start', () => {
+  it('must have restarted, because it reads its CAs only at startup', () => {
     const status = { applied: [wasTold('w1', 'Accepting', before)] };
 
     expect(ask('w1', { ...startedAt(elevenOClock), status })).toEqual({
@@ -179,13 +179,13 @@ describe('the kubelet of a machine that was told in this boot', () => {
     expect(ask('w1', { ...startedAt(elevenOClock + 1), status })).toBeUndefined();
   });
 
-  it('is another one after a reboot, whatever its clock says', () => {
+  it('counts as restarted after a reboot, whatever its start time', () => {
     const status = { applied: [wasTold('w1', 'Accepting', { ...before, bootID: 'boot-0' })] };
 
     expect(ask('w1', { ...startedAt(elevenOClock), status })).toBeUndefined();
   });
 
-  it('is not asked for where it does not restart, or nobody knows when it started', () => {
+  it('is not checked if no restart is expected, or its start time is unknown', () => {
     const status = { applied: [wasTold('w1', 'Accepting', { bootID: 'boot-1' })] };
 
     expect(ask('w1', { ...startedAt(elevenOClock), status })).toBeUndefined();
@@ -195,7 +195,7 @@ describe('the kubelet of a machine that was told in this boot', () => {
   });
 });
 
-describe('the kube-apiserver of a control plane that was told in this boot', () => {
+describe('the kube-apiserver of a control plane that was updated in this boot', () => {
   const inThisBoot = wasTold('cp1', 'Accepting', { bootID: 'boot-1', apiServerInstance: 'container-1-of-before' });
 
   it('must be another container where Talos restarts it', () => {
@@ -208,7 +208,7 @@ describe('the kube-apiserver of a control plane that was told in this boot', () 
     });
   });
 
-  it('must be the only one: while the one of before is ending, it is what answers on the port', () => {
+  it('must be the only one, because the old one answers on the port until it exits', () => {
     const expected = {
       reason: 'ProvingMachine',
       message: 'cp1: its previous kube-apiserver (container container-1-) is still running beside the new one',
@@ -223,7 +223,7 @@ describe('the kube-apiserver of a control plane that was told in this boot', () 
     }
   });
 
-  it('must run', () => {
+  it('must be running', () => {
     const except = { cp1: { instance: undefined } };
 
     expect(ask('cp1', { targets: ['kubernetes-aggregator'], except, status: { applied: [inThisBoot] } })).toEqual({
@@ -233,7 +233,7 @@ describe('the kube-apiserver of a control plane that was told in this boot', () 
     });
   });
 
-  it('must answer on its own machine when it is new', () => {
+  it('must answer /readyz on its own node after the restart', () => {
     const except = { cp1: { apiServer: 'failing: etcd' } };
 
     expect(ask('cp1', { targets: ['kubernetes'], except, status: { applied: [inThisBoot] } })).toEqual({
@@ -243,7 +243,7 @@ describe('the kube-apiserver of a control plane that was told in this boot', () 
     });
   });
 
-  it('is proved when it is new and answers', () => {
+  it('is verified when it is a new container and ready', () => {
     expect(ask('cp1', { targets: ['kubernetes'], status: { applied: [inThisBoot] } })).toBeUndefined();
   });
 
@@ -253,13 +253,13 @@ describe('the kube-apiserver of a control plane that was told in this boot', () 
     expect(ask('cp1', { targets: ['talos', 'etcd'], except, status: { applied: [inThisBoot] } })).toBeUndefined();
   });
 
-  it('may have the same name in another boot, in which everything is new', () => {
+  it('may have the same container ID after a reboot', () => {
     const applied = [wasTold('cp1', 'Accepting', { bootID: 'boot-0', apiServerInstance: 'container-1' })];
 
     expect(ask('cp1', { targets: ['kubernetes'], status: { applied } })).toBeUndefined();
   });
 
-  it('is only asked whether it is ready where no container was on record', () => {
+  it('is only checked for readiness if no container was recorded', () => {
     const { apiServerInstance: _none, ...without } = inThisBoot;
 
     expect(ask('cp1', { targets: ['kubernetes'], status: { applied: [without] } })).toBeUndefined();
@@ -271,7 +271,7 @@ describe('the kube-apiserver of a control plane that was told in this boot', () 
     expect(ask('cp1', { stage: 'Issuing', targets: ['kubernetes'], status: { applied } })).toBeUndefined();
   });
 
-  it('is compared in Finalizing with the record of Dropping, whose configuration it is', () => {
+  it('is compared in Finalizing with the container recorded in Dropping', () => {
     const applied = [wasTold('cp1', 'Dropping', { bootID: 'boot-1', apiServerInstance: 'container-1' })];
 
     expect(ask('cp1', { stage: 'Finalizing', targets: ['kubernetes'], status: { applied } })?.message).toBe(
@@ -280,17 +280,17 @@ describe('the kube-apiserver of a control plane that was told in this boot', () 
   });
 });
 
-describe('the kube-apiserver of a control plane that tells nothing', () => {
+describe('a kube-apiserver whose readiness is unknown', () => {
   const [cp1] = anObservation({ targets: ['kubernetes'] }).machines;
   if (cp1?.talos.known !== true) throw new Error('cp1 is known');
   const { apiServer: _reading, ...notAsked } = { ...cp1, talos: cp1.talos };
   const context = contextOf(anObservation({ targets: ['kubernetes'] }));
 
-  it('is not proved where it was not asked', () => {
+  it('is not verified if it was not checked', () => {
     expect(unproved(context, notAsked)?.message).toBe('cp1: its kube-apiserver does not answer /readyz: not asked');
   });
 
-  it('is not proved where it could not be asked', () => {
+  it('is not verified if it is unreachable', () => {
     const apiServer = { known: false, why: 'unreachable', message: 'connection refused' } as const;
 
     expect(unproved(context, { ...notAsked, apiServer })?.message).toBe(
@@ -299,8 +299,8 @@ describe('the kube-apiserver of a control plane that tells nothing', () => {
   });
 });
 
-describe('a control plane of which nobody says what runs on it', () => {
-  it('is not proved where a new kube-apiserver is expected', () => {
+describe('a control plane whose containers were not read', () => {
+  it('is not verified if a new kube-apiserver is expected', () => {
     const applied = [wasTold('cp1', 'Accepting', { bootID: 'boot-1' })];
     const observation = anObservation({ targets: ['kubernetes'], status: { applied } });
     const [cp1] = observation.machines;
@@ -313,7 +313,7 @@ describe('a control plane of which nobody says what runs on it', () => {
   });
 });
 
-describe('what is found for one target', () => {
+describe('foundInstead', () => {
   const found = (stage: 'Pending' | 'Issuing', options: ObservationOptions) => {
     const store = { material: material(['talos']) };
     const context = contextOf(anObservation({ stage, targets: ['talos'], store, ...options }));
@@ -322,24 +322,24 @@ describe('what is found for one target', () => {
     return foundInstead(context, machine, TARGETS.talos);
   };
 
-  it('is compared with the stage of the rotation where the machine is behind it', () => {
+  it('compares a node that is behind with the stage of the rotation', () => {
     expect(found('Issuing', { stands: 'Accepting' })).toBe(
       'the Talos API is issued by a01da01da01da01d; expected afafafafafafafaf',
     );
   });
 
-  it('is nothing before anybody was told', () => {
+  it('reports no mismatch in Pending', () => {
     expect(found('Pending', {})).toBeUndefined();
   });
 });
 
-describe('a proof that does not come', () => {
+describe('a node that keeps failing verification', () => {
   const except = { cp2: { instance: 'container-0' } } as const;
   const told = (seconds: number) => [
     wasTold('cp2', 'Accepting', { bootID: 'boot-1', apiServerInstance: 'container-0', appliedAt: ago(seconds) }),
   ];
 
-  it('is waited for within three minutes of the last change', () => {
+  it('causes a wait for three minutes after the last change', () => {
     expect(decide(anObservation({ except, status: { applied: told(179) } }))).toMatchObject({
       kind: 'wait',
       reason: 'ProvingMachine',
@@ -349,7 +349,7 @@ describe('a proof that does not come', () => {
     });
   });
 
-  it('blocks after them', () => {
+  it('blocks the rotation after three minutes', () => {
     expect(decide(anObservation({ except, status: { applied: told(180) } }))).toEqual({
       kind: 'blocked',
       reason: 'ProvingMachine',
@@ -359,8 +359,8 @@ describe('a proof that does not come', () => {
   });
 });
 
-describe('a machine whose disk does not hold what it runs', () => {
-  it('is not proved: the next boot would go back', () => {
+describe('a node whose saved config differs from the running one', () => {
+  it('is not verified, because a reboot would revert it', () => {
     const talos = { configDigest: 'runs', keptDigest: 'keeps' };
 
     expect(ask('cp1', { targets: ['etcd'], except: { cp1: { talos } } })).toEqual({
@@ -370,7 +370,7 @@ describe('a machine whose disk does not hold what it runs', () => {
     });
   });
 
-  it('is proved once both are the same', () => {
+  it('is verified once the two configs match', () => {
     const talos = { configDigest: 'same', keptDigest: 'same' };
 
     expect(ask('cp1', { targets: ['etcd'], except: { cp1: { talos } } })).toBeUndefined();

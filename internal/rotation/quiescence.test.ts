@@ -28,7 +28,7 @@ describe('after a call whose reply was lost', () => {
     });
   });
 
-  it('the call is forgotten when they are past and the machine answers', () => {
+  it('the call is forgotten ten seconds after its deadline if the node is reachable', () => {
     expect(decideAfter([lost(10)])).toEqual({
       kind: 'act',
       effect: { kind: 'update-status' },
@@ -38,23 +38,23 @@ describe('after a call whose reply was lost', () => {
     });
   });
 
-  it('one of another process has its full time from when this one looked first, whatever its deadline says', () => {
+  it('a new process waits the full time from its first observation, whatever the stored deadline', () => {
     const hourAgo = lost(3_600);
 
     expect(decideAfter([hourAgo], {}, { watchedMs: 39_999 })).toMatchObject({ kind: 'wait', reason: 'NotQuiescent' });
     expect(decideAfter([hourAgo], {}, { watchedMs: 40_000 })).toMatchObject({ mark: { inFlight: [] } });
   });
 
-  it('the call is forgotten at once when the machine is in another boot, which no old connection reaches', () => {
+  it('the call is forgotten at once if the node has rebooted', () => {
     expect(decideAfter([lost(-30)], { boot: 'boot-2' })).toMatchObject({ mark: { inFlight: [] } });
   });
 
-  it.each(['boot-1', 'boot-2'])('a proxied call is waited for a minute longer, with the node in %s', (boot) => {
+  it.each(['boot-1', 'boot-2'])('a proxied call delays the rotation a minute longer, with the node in %s', (boot) => {
     expect(decideAfter([lost(69, { via: 'cp1' })], { boot })).toMatchObject({ kind: 'wait', reason: 'NotQuiescent' });
     expect(decideAfter([lost(70, { via: 'cp1' })], { boot })).toMatchObject({ mark: { inFlight: [] } });
   });
 
-  it('a machine that does not answer may still do it: nothing is sent to any', () => {
+  it('nothing is sent to any node while the called node is unreachable', () => {
     expect(decideAfter([lost(600)], { unknown: 'unreachable' })).toEqual({
       kind: 'blocked',
       reason: 'MachineUnknown',
@@ -63,7 +63,7 @@ describe('after a call whose reply was lost', () => {
     });
   });
 
-  it('a machine that was told a moment ago may be away for a while', () => {
+  it('an unreachable node that was just updated causes a wait, not a block', () => {
     const status = { applied: [wasTold('cp2', 'Accepting', { appliedAt: ago(45) })] };
 
     expect(decideAfter([lost(15)], { unknown: 'unreachable' }, { status })).toMatchObject({
@@ -72,7 +72,7 @@ describe('after a call whose reply was lost', () => {
     });
   });
 
-  it('a machine that reboots for us is expected to be silent', () => {
+  it('a node that Ichor is rebooting is expected to be unreachable', () => {
     const status = {
       etcdRebooting: 'cp2',
       etcdRebootBootID: 'boot-1',
@@ -88,7 +88,7 @@ describe('after a call whose reply was lost', () => {
     });
   });
 
-  it('and the call to another machine is waited for all the same', () => {
+  it('a lost call to another node still causes a wait during a reboot', () => {
     const status = { etcdRebooting: 'cp2', etcdRebootBootID: 'boot-1', etcdRestartedAt: ago(60) };
     const calls = [lost(30, { call: 'reboot' }), lost(-5, { machine: 'cp3' })];
 
@@ -99,7 +99,7 @@ describe('after a call whose reply was lost', () => {
     });
   });
 
-  it('but not before the call can no longer land', () => {
+  it('a lost reboot call causes a wait until it can no longer take effect', () => {
     const status = {
       etcdRebooting: 'cp2',
       etcdRebootBootID: 'boot-1',
@@ -115,7 +115,7 @@ describe('after a call whose reply was lost', () => {
     });
   });
 
-  it('a machine that is no longer part of the cluster is not waited for', () => {
+  it('the call is forgotten if the node has left the cluster', () => {
     const observation = anObservation({ status: { inFlight: [lost(10, { machine: 'cp9' })] } });
 
     expect(decide(observation)).toMatchObject({
@@ -124,7 +124,7 @@ describe('after a call whose reply was lost', () => {
     });
   });
 
-  it('a machine that is missing from an incomplete list is waited for', () => {
+  it('the call is kept if the node is missing from an incomplete node list', () => {
     const inFlight = [lost(10, { machine: 'cp9' })];
 
     expect(
@@ -135,7 +135,7 @@ describe('after a call whose reply was lost', () => {
     });
   });
 
-  it('each of several calls is waited for', () => {
+  it('each of several lost calls has its own wait', () => {
     const calls = [lost(10), lost(-5, { machine: 'w1' })];
 
     expect(decideAfter(calls)).toMatchObject({ mark: { inFlight: [calls[1]] } });
@@ -145,11 +145,11 @@ describe('after a call whose reply was lost', () => {
     });
   });
 
-  it('a pause does not make it safe to forget it', () => {
+  it('the wait also applies to a paused operation', () => {
     expect(decideAfter([lost(5)], {}, { paused: true })).toMatchObject({ reason: 'NotQuiescent' });
   });
 
-  it('not even an abandon begins before it', () => {
+  it('an abort does not start until the call can no longer take effect', () => {
     expect(decideAfter([lost(9)], {}, { deleted: true })).toEqual({
       kind: 'wait',
       reason: 'NotQuiescent',

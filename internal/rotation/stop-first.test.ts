@@ -19,8 +19,8 @@ function decideWith(fields, more = {}) {
 
 const POD = { apiServers: ['c1'], apiServerPods: ['p1'] };
 
-describe('the stop before an apply', () => {
-  it('names the container, and its pod is recorded', () => {
+describe('stopping kube-apiserver before an apply', () => {
+  it('names the container and records its pod', () => {
     expect(decideWith(POD)).toMatchObject({
       effect: { kind: 'apply-config', machine: 'cp1' },
       stop: { machine: 'cp1', container: 'c1', delayMs: 0 },

@@ -26,10 +26,13 @@ it.each([
   ['NotEncrypted', 'False', undefined, { layouts: [layout()] }],
   ['Unreachable', 'Unknown', 'a', { layouts: [layout(a), undefined] }],
   ['Unreachable', 'Unknown', undefined, { layouts: [] }],
-])('EtcdDataEncryptionUpToDate is %s (%s) with the active key %s', (reason, status, name, facts) => {
-  const state = encryptionState({ running: undefined, history: [], isInterrupted: false, drift: [], ...facts });
-  expect([state.upToDate.reason, state.upToDate.status, state.activeKey?.name]).toEqual([reason, status, name]);
-});
+])(
+  'EtcdDataEncryptionUpToDate has the reason %s and the status %s, with the active key %s',
+  (reason, status, name, facts) => {
+    const state = encryptionState({ running: undefined, history: [], isInterrupted: false, drift: [], ...facts });
+    expect([state.upToDate.reason, state.upToDate.status, state.activeKey?.name]).toEqual([reason, status, name]);
+  },
+);
 
 it('keeps the finished entry of a change that several operations report', () => {
   expect(mergeKeyChanges([started, completed, started])).toEqual([completed]);

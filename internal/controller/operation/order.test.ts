@@ -60,7 +60,7 @@ it.each([
   [['deleted', 'new'], {}, 'a'],
   [['aside', 'aside', 'aside'], { last: 'b' }, 'c'],
   [['aside', 'aside', 'aside'], { last: 'c' }, 'a'],
-] as const)('of %j with %j, runs %s', (states, turns, expected) => {
+] as const)('given operations in the states %j and the turns %j, runs %s next', (states, turns, expected) => {
   const next = nextOperation(states.map(anOperation), { metadata: {} } as TalosCluster, [], turns);
 
   expect(next?.metadata.name).toBe(expected);

@@ -23,13 +23,13 @@ it.each<[string, boolean, Partial<EncryptionPolicy>, Material]>([
   ['a wildcard', false, { resources: ['*.*'] }, {}],
   ['another key', false, {}, { key: other.secret }],
   ['a backup key', false, {}, { key: current.secret, backupKey: other }],
-])('adopts a generated cluster under %s: %s', (_name, expected, spec, material) => {
+])('decides whether a generated cluster already matches a policy with %s: %s', (_name, expected, spec, material) => {
   expect(matchesSettings([{ resources: ['secrets'], ciphers: [current] }], { ...DEFAULTS, ...spec }, material)).toBe(
     expected,
   );
 });
 
-it('sees no change of settings in the interval or the order of resources', () => {
+it('does not count a new interval or a reordering of resources as a change of settings', () => {
   const digest = (spec: Partial<EncryptionPolicy>): string => settingsDigest({ ...DEFAULTS, ...spec }, {});
 
   expect(digest({ resources: ['pods', 'secrets', 'configmaps'], interval: '1h' })).toBe(

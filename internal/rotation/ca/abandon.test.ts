@@ -132,7 +132,7 @@ describe('aborting a CA rotation', () => {
     });
   });
 
-  it('continues when a worker gets its accepted CAs from a rolled-back control plane and serves an old certificate', () => {
+  it('continues when a worker has the accepted CAs of a rolled-back control plane and an old certificate', () => {
     const w1 = { stands: 'Accepting', pki: { talosAccepted: [OLD.talos] } } as const;
     const except = { cp1: { stands: 'Before' }, w1 } as const;
 

@@ -41,13 +41,13 @@ function decided({ changed = [], revokedAgo = 600, join = {}, status = {}, forei
 describe('a rotation of the join tokens', () => {
   it.each([
     ['revokes the old bootstrap token first', { revokedAgo: null }, 'delete-bootstrap-secret'],
-    ['then changes one control plane', {}, 'apply-config cp1'],
-    ['then the workers, while both tokens have a trustd', { changed: ['cp1'] }, 'apply-config w1'],
-    ['then the other control planes', { changed: ['cp1', 'w1'] }, 'apply-config cp2'],
+    ['changes one control plane after the revocation', {}, 'apply-config cp1'],
+    ['changes the workers next, while each token is accepted by some trustd', { changed: ['cp1'] }, 'apply-config w1'],
+    ['changes the other control planes last', { changed: ['cp1', 'w1'] }, 'apply-config cp2'],
     ["blocks on someone else's token", { foreign: 'cp2' }, 'blocked ForeignConfiguration'],
     ['blocks without its record', { join: { record: known(undefined) } }, 'blocked RecordLost'],
     ['waits while an old token is cached', { changed: ALL, join: probed('accepted') }, 'wait ProvingRefusal'],
-    ['continues once they are refused', { changed: ALL, join: probed('refused') }, 'enter-stage'],
+    ['continues once the old tokens are refused', { changed: ALL, join: probed('refused') }, 'enter-stage'],
   ])('%s', (_name, options, expected) => {
     expect(decided(options)).toBe(expected);
   });
@@ -99,14 +99,14 @@ describe('an old token that comes back', () => {
 describe('an abort of the tokens and a CA', () => {
   it.each([
     ['before any change ends at once', { revokedAgo: null }, 'abandon'],
-    ['after the revocation goes forward', {}, 'apply-config cp1'],
+    ['after the revocation continues the rollout', {}, 'apply-config cp1'],
     [
       'waits for a node that is off',
       { changed: ['cp1'], except: { w1: { unknown: 'unreachable' } } },
       'wait MachineUnknown',
     ],
     ['stores the new tokens', { changed: ALL, join: probed('refused') }, 'replace-bundle'],
-    ['ends once they are stored', { changed: ALL, join: { ...probed('refused'), bundle: NEW } }, 'abandon'],
+    ['ends once the new tokens are stored', { changed: ALL, join: { ...probed('refused'), bundle: NEW } }, 'abandon'],
   ])('%s', (_name, options, expected) => {
     expect(decided({ ...options, targets: ['talos'], stands: 'Before', deleted: true })).toBe(expected);
   });

@@ -118,7 +118,7 @@ describe('decide', () => {
     ['v1.34.0', 'v1.34.0', 'act KeysStored'],
     ['v1.33.9', 'v1.33.9', 'blocked KubernetesUnsupported'],
     ['v1.35.0', 'v1.34.0', 'blocked KubernetesUnsupported'],
-  ])('starts on Kubernetes %s and %s with %s', (a, b, expected) => {
+  ])('with API servers on Kubernetes %s and %s, decides %s at the start', (a, b, expected) => {
     expect(decided(seen('Pending', [keysAt('Before', { version: a }), keysAt('Before', { version: b })]))).toContain(
       expected,
     );
@@ -146,7 +146,7 @@ describe('decide', () => {
 
   it.each([
     ['that went back to a config without the new key is repaired at once', 'Before', /^act ReadOnlyDeploy: .* on cp1/],
-    ['that is restarting with the right config is waited for', 'Add', /^wait .*cp1: .*readyz/],
+    ['that is restarting with the right config is given time', 'Add', /^wait .*cp1: .*readyz/],
   ] as const)('an unready control plane %s', (_name, position, expected) => {
     const base = seen('Issuing', [keysAt(position), keysAt('Promote')], { step: 'Promote' });
     const [cp1, ...others] = base.machines;
@@ -175,7 +175,7 @@ describe('decide', () => {
   it.each([
     ['a', 'act WritePromote'],
     ['b', 'blocked KeyConflict: the KMS plugin vault reports one key ID on cp1 and another on cp2, cp3'],
-  ])('switches to a KMS only if its plugins have one key: a and %s', (other, expected) => {
+  ])('switches to a KMS only if every plugin reports the same key ID, given a and %s', (other, expected) => {
     const spec = { kms: { name: 'vault', endpoint: 'unix:///@vault' } };
     const toKms = planRoute(layoutAt(route, 'Before'), spec, { secret: PLACEHOLDER, readKeys: [] });
     const keys = (vault: string): NodeKeys => keysAt('Add', { kmsKeys: { vault } }, toKms);
@@ -200,7 +200,7 @@ describe('decide', () => {
     [{}, 'wait WaitingApproval'],
     [{ tokenOverlapSeconds: 600 }, 'wait AwaitingTokens: waiting 540 s'],
     [{ awaitApproval: false }, 'act WritePromote'],
-  ])('treats an external issuer with %j as %s', (spec, expected) => {
+  ])('with an external issuer and the spec %j, decides %s', (spec, expected) => {
     const keys = { ...keysAt('Add'), externalIssuer: 'https://oidc.example.com' };
     expect(decided(seen('Accepting', [keys, keys], { convergedAt: ago(60) }, spec))).toContain(expected);
   });
@@ -247,9 +247,9 @@ describe('restarting workloads for their tokens', () => {
   }
 
   it.each<[string, TokenHolder[], RegExp]>([
-    ['skips one that was broken before', [unready(2, 300)], /^act RemovingKeys/],
-    ['waits for one that may still be starting', [unready(2, 200)], /^wait AwaitingTokens.*restarting .*stuck/],
-    ['waits for one that broke during the rotation', [stuck], /^wait AwaitingTokens.*restarting .*stuck/],
+    ['skips a workload that was already broken', [unready(2, 300)], /^act RemovingKeys/],
+    ['waits for a workload that may still be starting', [unready(2, 200)], /^wait AwaitingTokens.*restarting .*stuck/],
+    ['waits for a workload that broke during the rotation', [stuck], /^wait AwaitingTokens.*restarting .*stuck/],
     ['waits for the tokens of ready pods', [unready(1, 300)], /waiting 3547 s .*stuck \(1 of its pods were not ready/],
     ['says what prevents a restart', [{ ...web, heldBy: 'its rollouts are paused' }], /web \(its rollouts are paused/],
     ['is not delayed by earlier rollouts', [stuck, stuck, web], /^act .*default\/Deployment\/web: .*restarting it/],
@@ -283,7 +283,7 @@ describe('whyNotRetirable', () => {
     ['its Node is still Ready', { cp3: { talos: silent } }, {}],
     ['only 1 of 3 etcd members are healthy', { cp3: lost, cp2: lost }, {}],
     ['cp2 is still being removed', { cp3: lost }, { retiredNodes: ['cp2'] }],
-  ])('says of cp3: %s', (expected, changes, spec) => {
+  ])('gives the reason why cp3 cannot be retired, if any: %s', (expected, changes, spec) => {
     const healthy = seen('Issuing', [keysAt('Add'), keysAt('Add')], {}, spec);
     const machines = healthy.machines.map((machine) => ({ ...machine, ...changes[machine.name] }));
     expect(whyNotRetirable(keyContextOf({ ...healthy, machines }).shared, { name: 'cp3' })).toEqual(
@@ -301,18 +301,18 @@ describe('after a leak, the scan that permits the removal of the old key', () =>
     return decide({ ...rest, watchedSince: rest.now - watchedMs, operation: { ...operation, spec } });
   }
 
-  it('stands while no node has changed', () => {
+  it('stays valid while no node has changed', () => {
     expect(removing('Promote').effect).toEqual({ kind: 'apply-keys', machine: 'cp2', position: 'Remove' });
   });
 
-  it('is void once a node that went back to writing with that key is repaired', () => {
+  it('is discarded when a node that went back to writing with that key is repaired', () => {
     const { effect, mark } = removing('Add');
 
     expect(effect).toEqual({ kind: 'apply-keys', machine: 'cp2', position: 'Promote' });
     expect(mark).toHaveProperty('scannedAt', undefined);
   });
 
-  it('is repeated by another process', () => {
+  it('is repeated when a new process takes over', () => {
     expect(removing('Promote', 5_000).effect).toEqual({ kind: 'release-keys', position: 'Remove' });
   });
 });

@@ -16,13 +16,13 @@ describe('advice for generated configs', () => {
     );
   });
 
-  it('names the new name after a rotation that an earlier release planned to end on key2', () => {
+  it('gives the new key name after a rotation that an earlier release planned to end on key2', () => {
     expect(stepsAfter('key1', 'key2')).toMatch(
       /^The key is now secretbox:key2, not secretbox:key1\..*\n.*keep the patch/,
     );
   });
 
-  it('calls a new name a risk, and a kept one not', () => {
+  it('ranks a changed key name as a risk, and an unchanged one as a check', () => {
     const ranks = (to: string) =>
       generatorNotes({ before: layout('key1'), final: layout(to), needsPatch: to !== 'key2' }).map(({ rank }) => rank);
 

@@ -89,7 +89,7 @@ describe('planRoute', () => {
   });
 
   it.each(['key1', 'my key', 'ichor-4bb06f8e4e3a', 'ichor-4bb06f8e4e3a-new'])(
-    'keeps the name %s, and gives no name to two keys on the way',
+    'keeps the key name %s, and never gives two keys the same name during the rotation',
     (name) => {
       const route = planRoute(secrets(key(name, 1), key('ichor-4bb06f8e4e3a-new-new', 2)), {}, NEW);
 
@@ -126,11 +126,11 @@ describe('planRoute', () => {
       [...secrets(OLD), { resources: ['*.'], ciphers: [IDENTITY] }],
       { resources: ['configmaps'] },
     ],
-  ])('refuses a request with "%s"', (message, before, spec) => {
+  ])('refuses an invalid request with the error "%s"', (message, before, spec) => {
     expect(() => planRoute(before, spec, NEW)).toThrow(message);
   });
 
-  it('lets neighbouring steps read each other, and takes keys away only in removals', () => {
+  it('lets each step read what the adjacent steps write, and removes keys only in removal steps', () => {
     const befores = fc.shuffledSubarray<Cipher>([OLD, key('b', 2), key('key1', 3, 'aescbc'), KMS, IDENTITY], {
       minLength: 1,
     });
@@ -174,7 +174,7 @@ describe('adoptLayouts', () => {
     ['names one key in cp1 and a different key in cp2', secrets(key('key2', 2))],
     ['none of these keys is on all of them', secrets(key('renamed', 1))],
     ['but cp2 for [*.*]', [{ resources: ['*.*'], ciphers: [OLD] }]],
-  ])('refuses nodes with "%s"', (message, other) => {
+  ])('refuses conflicting nodes with the error "%s"', (message, other) => {
     expect(() => adopt(secrets(OLD), other)).toThrow(message);
   });
 });

@@ -15,10 +15,14 @@ describe('a worker', () => {
 
   it.each([
     ['that is off blocks the operation', { except: { w1: OFF } }, 'blocked MachineUnknown'],
-    ['that holds none of the secrets does not', { targets: ['etcd'], except: { w1: OFF } }, 'enter-stage StageProved'],
-    ['that is excluded and off is recorded', { spec, except: { w1: OFF } }, 'update-status NodesLeftOut'],
     [
-      'that is recorded is left out',
+      'that is off and holds none of the rotated secrets does not block the operation',
+      { targets: ['etcd'], except: { w1: OFF } },
+      'enter-stage StageProved',
+    ],
+    ['that is excluded and off is recorded as left out', { spec, except: { w1: OFF } }, 'update-status NodesLeftOut'],
+    [
+      'that is recorded as left out does not block the stage',
       { spec, except: { w1: OFF }, status: { leftOutNodes: ['w1'] } },
       'enter-stage StageProved',
     ],
@@ -27,12 +31,16 @@ describe('a worker', () => {
       { spec, except: { w1: { stands: 'Before' } } },
       'apply-config w1 ApplyingConfiguration',
     ],
-    ['that has caught up leaves the record', { spec, status: { leftOutNodes: ['w1'] } }, 'update-status NodesLeftOut'],
+    [
+      'that has caught up is no longer recorded as left out',
+      { spec, status: { leftOutNodes: ['w1'] } },
+      'update-status NodesLeftOut',
+    ],
   ])('%s', (_name, options, expected) => {
     expect(decided(options)).toBe(expected);
   });
 
-  it.each(['cp1', 'w9'])('must be what is excluded, and %s is none', (name) => {
+  it.each(['cp1', 'w9'])('is the only kind of node that can be excluded, so excluding %s is refused', (name) => {
     expect(decided({ stage: 'Pending', spec: { excludeNodes: [name] } })).toBe('blocked InvalidExclusion');
   });
 });
@@ -52,7 +60,7 @@ describe('a control plane that is declared lost', () => {
       { ...retired, spec: { retiredNodes: [{ name: 'cp3', replace: true }] } },
       'blocked AwaitingReplacement',
     ],
-    ['is not awaited otherwise', { ...retired, spec }, 'enter-stage StageProved'],
+    ['is not awaited if no replacement was requested', { ...retired, spec }, 'enter-stage StageProved'],
   ])('%s', (_name, options, expected) => {
     expect(decided(options)).toBe(expected);
   });

@@ -16,10 +16,13 @@ it('says that 1.15 is only simulated, and what it may do to etcd', () => {
   ]);
 });
 
-it.each(['1.16.0-alpha.0', '2.0.0', 'dirty'])('names the targets that rest on assumptions on Talos %s', (version) => {
-  const [warning, ...others] = warningsFor('w1', version, ['talos', 'etcd']);
+it.each(['1.16.0-alpha.0', '2.0.0', 'dirty'])(
+  'names the targets whose behaviour is only assumed on Talos %s',
+  (version) => {
+    const [warning, ...others] = warningsFor('w1', version, ['talos', 'etcd']);
 
-  expect(warning).toContain(`newer version: w1 (${version}).`);
-  expect(warning).toMatch(/rest on assumptions\. talos: [^;]*$/);
-  expect(others).toEqual([]);
-});
+    expect(warning).toContain(`newer version: w1 (${version}).`);
+    expect(warning).toMatch(/rest on assumptions\. talos: [^;]*$/);
+    expect(others).toEqual([]);
+  },
+);

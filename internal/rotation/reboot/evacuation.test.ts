@@ -40,7 +40,7 @@ function evacuating(answer: Answer, status: Partial<CaRotationStatus> = {}, opti
 }
 
 describe('before a control plane is cordoned for its reboot', () => {
-  it('the hook is asked, and it is written down before that its storage is to be let back', () => {
+  it('the evacuation is recorded and the hook is called', () => {
     expect(decide(toRoll())).toEqual({
       kind: 'act',
       effect: { kind: 'evacuate', machine: 'cp1' },
@@ -50,13 +50,13 @@ describe('before a control plane is cordoned for its reboot', () => {
     });
   });
 
-  it('nobody is asked where no hook is set', () => {
+  it('the node is cordoned directly if no hook is set', () => {
     expect(decide(toRoll({}, { evacuationHook: '' }))).toMatchObject({
       effect: { kind: 'cordon', machine: 'cp1' },
     });
   });
 
-  it('waits a while where the hook is at work, with what it said', () => {
+  it('the rotation waits while the hook is working, and reports its output', () => {
     expect(decide(evacuating(answered('NotYet')))).toEqual({
       kind: 'wait',
       reason: 'EvacuatingStorage',
@@ -65,7 +65,7 @@ describe('before a control plane is cordoned for its reboot', () => {
     });
   });
 
-  it('then asks again, since when it was asked first', () => {
+  it('the hook is called again after five seconds, keeping the time of the first call', () => {
     expect(decide(evacuating(answered('NotYet', 5)))).toMatchObject({
       kind: 'act',
       effect: { kind: 'evacuate', machine: 'cp1' },
@@ -74,7 +74,7 @@ describe('before a control plane is cordoned for its reboot', () => {
     });
   });
 
-  it('says after an hour that somebody should look, and asks on at a slower pace', () => {
+  it('an evacuation that takes over an hour blocks, and is retried less often', () => {
     const late = (seconds: number, answerAge: number) =>
       evacuating(undefined, { evacuation: evacuation('evacuate', answered('NotYet', answerAge), 'cp1', seconds) });
 
@@ -89,7 +89,7 @@ describe('before a control plane is cordoned for its reboot', () => {
     expect(decide(late(3_601, 30))).toMatchObject({ kind: 'act', effect: { kind: 'evacuate' }, isRetry: true });
   });
 
-  it('is blocked where the hook failed, with its last words, and asks again by itself', () => {
+  it('a failed hook blocks with its last output, and is retried automatically', () => {
     expect(decide(evacuating(answered('Refused', 29)))).toEqual({
       kind: 'blocked',
       reason: 'EvacuationHookRefused',
@@ -105,18 +105,21 @@ describe('before a control plane is cordoned for its reboot', () => {
     });
   });
 
-  it('cordons it once the hook is done', () => {
+  it('the cordon waits until the hook is done', () => {
     expect(decide(evacuating(answered('Done', 600)))).toMatchObject({
       effect: { kind: 'cordon', machine: 'cp1' },
       mark: { etcdDraining: 'cp1', drainStartedAt: NOON },
     });
   });
 
-  it.each([OURS, { node: { cordoned: true } }])('is asked as well where already cordoned: %j', (cp1) => {
-    expect(decide(toRoll({}, { except: { cp1 } }))).toMatchObject({ effect: { kind: 'evacuate', machine: 'cp1' } });
-  });
+  it.each([OURS, { node: { cordoned: true } }])(
+    'the hook is also called for a node that is already cordoned: %j',
+    (cp1) => {
+      expect(decide(toRoll({}, { except: { cp1 } }))).toMatchObject({ effect: { kind: 'evacuate', machine: 'cp1' } });
+    },
+  );
 
-  it('counts the drain of one that somebody else cordoned from its beginning', () => {
+  it('the drain timer starts after the evacuation if someone else cordoned the node', () => {
     const except = { cp1: { node: { cordoned: true } } } as const;
 
     expect(decide(evacuating(answered('Done'), {}, { except }))).toMatchObject({
@@ -125,13 +128,13 @@ describe('before a control plane is cordoned for its reboot', () => {
     });
   });
 
-  it('is asked nothing while a gate is in the way', () => {
+  it('the hook is not called while a gate fails', () => {
     const except = { cp2: { node: { ready: false } } } as const;
 
     expect(decide(toRoll({}, { except })).kind).toBe('blocked');
   });
 
-  it('drains and reboots it while it is away', () => {
+  it('the storage is evacuated, and stays so through the drain and the reboot', () => {
     const drained = { drainStartedAt: ago(10) };
 
     expect(decide(evacuating(answered('Done'), drained, { except: { cp1: OURS } }))).toMatchObject({
@@ -140,10 +143,10 @@ describe('before a control plane is cordoned for its reboot', () => {
   });
 });
 
-describe('an answer that another process heard', () => {
+describe('a stored result of the evacuation hook', () => {
   const drained = { drainStartedAt: ago(10) };
 
-  it.each(['Done', 'NotYet', 'Refused'] as const)('is not relied on: %s', (outcome) => {
+  it.each(['Done', 'NotYet', 'Refused'] as const)('is not trusted if another process received it: %s', (outcome) => {
     const begun = { watchedMs: 1_000, except: { cp1: OURS } };
 
     // Heard in the very moment in which this process began, or before.
@@ -152,7 +155,7 @@ describe('an answer that another process heard', () => {
     });
   });
 
-  it('is relied on where this process heard it', () => {
+  it('is trusted if this process received it', () => {
     expect(decide(evacuating(answered('Done', 1), drained, { watchedMs: 1_001, except: { cp1: OURS } }))).toMatchObject(
       {
         effect: { kind: 'reboot' },
@@ -160,7 +163,7 @@ describe('an answer that another process heard', () => {
     );
   });
 
-  it('is told all the same', () => {
+  it('is reported even if another process received it', () => {
     expect(decide(evacuating(answered('NotYet', 60), {}, { watchedMs: 0 }))).toMatchObject({
       kind: 'act',
       message: 'cp1: /opt/storage evacuate is not done yet: exit code 75: 3 volumes left; expected 0',
@@ -168,8 +171,8 @@ describe('an answer that another process heard', () => {
   });
 });
 
-describe('one machine at a time', () => {
-  it('lets the storage of another one back before it asks for the next', () => {
+describe('evacuating one node at a time', () => {
+  it('readmits the storage of one node before evacuating the next', () => {
     const evacuated = { evacuation: evacuation('evacuate', answered('Done'), 'cp2') };
 
     expect(decide(toRoll({ etcdDraining: 'cp1', ...evacuated }))).toMatchObject({
@@ -200,8 +203,8 @@ function back(evacuated: EvacuationStatus | undefined, options: ObservationOptio
   );
 }
 
-describe('when a control plane is back', () => {
-  it('its storage is let back before its pods', () => {
+describe('after a control plane has rebooted', () => {
+  it('its storage is readmitted before it is uncordoned', () => {
     expect(decide(back(evacuation('evacuate', answered('Done', 100))))).toEqual({
       kind: 'act',
       effect: { kind: 'readmit', machine: 'cp1' },
@@ -211,7 +214,7 @@ describe('when a control plane is back', () => {
     });
   });
 
-  it('pods wait for it', () => {
+  it('it stays cordoned until the readmit hook is done', () => {
     expect(decide(back(evacuation('readmit', answered('NotYet'))))).toEqual({
       kind: 'wait',
       reason: 'ReadmittingStorage',
@@ -224,7 +227,7 @@ describe('when a control plane is back', () => {
     });
   });
 
-  it('they are let back after it, and nothing is owed any more', () => {
+  it('it is uncordoned after the readmit hook, and the evacuation is cleared from the status', () => {
     expect(decide(back(evacuation('readmit', answered('Done'))))).toMatchObject({
       effect: { kind: 'uncordon', machine: 'cp1' },
       after: { etcdRestarted: ['cp1'] },
@@ -234,7 +237,7 @@ describe('when a control plane is back', () => {
     expect(decision.kind === 'act' && Object.hasOwn(decision.after ?? {}, 'evacuation')).toBe(true);
   });
 
-  it('nothing is asked before the cluster is whole', () => {
+  it('the hook is not called until the cluster is healthy', () => {
     const node = { ...OURS.node, bootId: 'boot-2', ready: false };
     const except = { cp1: { boot: 'boot-2', node } };
 
@@ -244,11 +247,11 @@ describe('when a control plane is back', () => {
     });
   });
 
-  it('nothing is asked for one that was not evacuated', () => {
+  it('the hook is not called if the node was not evacuated', () => {
     expect(decide(back(undefined))).toMatchObject({ effect: { kind: 'uncordon' } });
   });
 
-  it('storage is let back also where it came back with an earlier configuration, or somebody uncordoned it', () => {
+  it('its storage is readmitted even if it has an earlier config, or someone uncordoned it', () => {
     const evacuated = evacuation('evacuate', answered('Done'));
     const behind = { except: { cp1: { boot: 'boot-2', stands: 'Before' as const, node: { bootId: 'boot-2' } } } };
     const uncordoned = { except: { cp1: { boot: 'boot-2', node: { bootId: 'boot-2' } } } };
@@ -263,8 +266,8 @@ describe('a machine that was evacuated and need not reboot any more', () => {
 
   it.each([
     ['was being prepared', { etcdDraining: 'cp1' }],
-    ['was told again first', {}],
-  ])('gets its storage back, though it never was cordoned: it %s', (_what, status) => {
+    ['got its config again first', {}],
+  ])('has its storage readmitted without ever being cordoned, if it %s', (_what, status) => {
     const asked = toRoll({ ...status, evacuation: evacuation('evacuate', answered('NotYet')) }, byItself);
     const done = toRoll({ ...status, evacuation: evacuation('readmit', answered('Done')) }, byItself);
 
@@ -279,12 +282,12 @@ describe('a machine that was evacuated and need not reboot any more', () => {
   });
 });
 
-describe('a rotation that is abandoned', () => {
+describe('an aborted rotation', () => {
   function deleted(evacuated: EvacuationStatus, options: ObservationOptions = {}) {
     return toRoll({ evacuation: evacuated }, { deleted: true, stands: 'Before', ...options });
   }
 
-  it('lets storage back before it lets go, however far the evacuation came', () => {
+  it('readmits storage before it ends, however far the evacuation got', () => {
     expect(decide(deleted(evacuation('evacuate', answered('NotYet'))))).toMatchObject({
       effect: { kind: 'readmit', machine: 'cp1' },
     });
@@ -295,7 +298,7 @@ describe('a rotation that is abandoned', () => {
     expect(decide(deleted(evacuation('readmit', answered('Done'))))).toMatchObject({ effect: { kind: 'abandon' } });
   });
 
-  it('lets go where that machine has left the cluster, and waits where nobody knows', () => {
+  it('ends if the evacuated node has left the cluster, and blocks if the node list is incomplete', () => {
     const evacuated = evacuation('evacuate', answered('Done'), 'cp9');
     const store = { material: undefined };
 

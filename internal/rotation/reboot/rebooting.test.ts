@@ -54,7 +54,7 @@ function leftBehind(except: ObservationOptions['except'] = {}): ObservationOptio
 const ANOTHER = { boot: 'boot-2', node: { ...OURS, bootId: 'boot-2' } };
 
 describe('while a control plane reboots', () => {
-  it('waits for a machine that does not answer', () => {
+  it('waits while the node is unreachable', () => {
     expect(decide(asked(30, { unknown: 'unreachable' }))).toEqual({
       kind: 'wait',
       reason: 'RebootingEtcd',
@@ -64,7 +64,7 @@ describe('while a control plane reboots', () => {
     });
   });
 
-  it('waits where the API that lists machines went down with it', () => {
+  it('waits if the API server that lists the nodes went down with it', () => {
     const gone = asked(30, {}, { machinesIncomplete: 'no API server listed the Nodes' });
 
     expect(decide({ ...gone, machines: [] })).toEqual({
@@ -75,7 +75,7 @@ describe('while a control plane reboots', () => {
     });
   });
 
-  it('stops after twenty minutes', () => {
+  it('blocks after twenty minutes', () => {
     expect(decide(asked(1200, { unknown: 'unreachable' })).kind).toBe('wait');
     expect(decide(asked(1201, { unknown: 'unreachable' }))).toEqual({
       kind: 'blocked',
@@ -85,7 +85,7 @@ describe('while a control plane reboots', () => {
     });
   });
 
-  it('counts the twenty minutes from the last request where a record of before has no first one', () => {
+  it('counts the twenty minutes from the last request if an older status lacks the first', () => {
     const status = { etcdRebootSince: undefined as unknown as string };
 
     expect(decide(asked(1199, { unknown: 'unreachable' }, { status })).kind).toBe('wait');
@@ -105,11 +105,11 @@ describe('while a control plane reboots', () => {
       'MachineInMaintenance',
       'cp2 (10.0.0.2): it waits for its first configuration',
     ],
-  ] as const)('does not take a machine that %s for one that reboots', (_what, unknown, reason, message) => {
+  ] as const)('does not mistake a node that %s for a rebooting one', (_what, unknown, reason, message) => {
     expect(decide(asked(200, { unknown }))).toEqual({ kind: 'blocked', reason, message, recheckAfterMs: 30_000 });
   });
 
-  it('does nothing else meanwhile, whatever there is to do', () => {
+  it('starts no other work', () => {
     const except = { w1: { stands: 'Before', unknown: 'unreachable' } } as const;
 
     expect(decide(asked(30, { unknown: 'unreachable' }, { targets: ['talos', 'etcd'], except }))).toMatchObject({
@@ -117,7 +117,7 @@ describe('while a control plane reboots', () => {
     });
   });
 
-  it('does not wait for a machine that somebody removed', () => {
+  it('does not wait for a node that was removed from the cluster', () => {
     const observation = asked(30);
     const machines = observation.machines.filter((machine) => machine.name !== 'cp2');
 
@@ -132,8 +132,8 @@ describe('while a control plane reboots', () => {
   });
 });
 
-describe('a boot that does not change', () => {
-  it('is waited for', () => {
+describe('a requested reboot that has not happened', () => {
+  it('causes a wait for five minutes', () => {
     expect(decide(asked(299))).toEqual({
       kind: 'wait',
       reason: 'RebootingEtcd',
@@ -142,7 +142,7 @@ describe('a boot that does not change', () => {
     });
   });
 
-  it('is not asked for again before another drain, where somebody has let pods back', () => {
+  it('is retried only after another drain if someone uncordoned the node', () => {
     expect(decide(asked(300, { node: { cordoned: false, cordonedByUs: false } }))).toStrictEqual({
       kind: 'act',
       effect: { kind: 'update-status' },
@@ -152,7 +152,7 @@ describe('a boot that does not change', () => {
     });
   });
 
-  it('is asked for again after five minutes', () => {
+  it('is retried after five minutes', () => {
     expect(decide(asked(300))).toEqual({
       kind: 'act',
       stop: expect.objectContaining({ kind: 'stop-api-server', machine: 'cp2' }),
@@ -182,11 +182,11 @@ describe('a boot that does not change', () => {
       'ClusterTransitioning',
       'cp2 still reports boot boot-1; there are 2 control planes; expected an odd number',
     ],
-  ])('is not asked for again while %s', (_what, options, reason, message) => {
+  ])('is not retried while %s', (_what, options, reason, message) => {
     expect(decide(asked(300, {}, options))).toEqual({ kind: 'blocked', reason, message, recheckAfterMs: 30_000 });
   });
 
-  it('is asked for again though another machine lost the stage meanwhile: the pass that gives it back waits for this reboot', () => {
+  it('is retried even if another node reverted to an earlier stage, because its update waits for this reboot', () => {
     const behind = { except: { cp3: { stands: 'Before', runs: 'Before' } } } as const;
 
     expect(decide(asked(300, {}, behind))).toMatchObject({
@@ -195,14 +195,14 @@ describe('a boot that does not change', () => {
     });
   });
 
-  it('is not asked for again while such a machine is not well', () => {
+  it('is not retried while a node that reverted is unhealthy', () => {
     const etcdService = { running: false, healthy: false };
     const behind = { except: { cp3: { stands: 'Before', runs: 'Before', talos: { etcdService } } } } as const;
 
     expect(decide(asked(300, {}, behind))).toMatchObject({ kind: 'blocked', reason: 'EtcdNotWhole' });
   });
 
-  it('is taken back where another machine was left behind and is not well: telling it comes first', () => {
+  it('is cancelled if an unhealthy node is two stages behind, so that this node is updated first', () => {
     expect(decide(asked(300, {}, leftBehind()))).toEqual({
       kind: 'act',
       effect: { kind: 'update-status' },
@@ -213,17 +213,17 @@ describe('a boot that does not change', () => {
     });
   });
 
-  it('is not taken back before its time is over', () => {
+  it('is not cancelled before five minutes have passed', () => {
     expect(decide(asked(299, {}, leftBehind()))).toMatchObject({ kind: 'wait', reason: 'RebootingEtcd' });
   });
 
-  it('is not taken back where something else is in the way as well', () => {
+  it('is not cancelled if another gate also fails', () => {
     const options = leftBehind({ cp1: { apiServer: 'failing: etcd' } });
 
     expect(decide(asked(300, {}, options))).toMatchObject({ kind: 'blocked', reason: 'EtcdNotWhole' });
   });
 
-  it('is not asked for again while the operation is paused', () => {
+  it('is not retried while the operation is paused', () => {
     expect(decide(asked(300, {}, { paused: true }))).toEqual({
       kind: 'wait',
       reason: 'PausedByUser',
@@ -232,7 +232,7 @@ describe('a boot that does not change', () => {
     });
   });
 
-  it('stops after twenty minutes instead of asking for ever', () => {
+  it('blocks after twenty minutes instead of retrying forever', () => {
     const status = { etcdRestartedAt: ago(301), etcdRebootSince: ago(1201) };
 
     expect(decide(asked(1201, {}, { status }))).toEqual({
@@ -243,7 +243,7 @@ describe('a boot that does not change', () => {
     });
   });
 
-  it('stops where the status lost when it was asked for', () => {
+  it('blocks if the status lacks the time of the request', () => {
     const never = undefined as unknown as string;
     const status = { etcdRestartedAt: never, etcdRebootSince: never };
 
@@ -251,8 +251,8 @@ describe('a boot that does not change', () => {
   });
 });
 
-describe('a machine that was never asked', () => {
-  it('is asked even if the program was away for more than twenty minutes after it wrote the marker', () => {
+describe('a reboot that was recorded but never requested', () => {
+  it('is requested even if Ichor was stopped for more than twenty minutes', () => {
     expect(decide(asked(5_000))).toMatchObject({
       kind: 'act',
       effect: { kind: 'reboot', machine: 'cp2' },
@@ -261,8 +261,8 @@ describe('a machine that was never asked', () => {
   });
 });
 
-describe('a machine that is back in another boot', () => {
-  it('is let back and counted once everything is whole', () => {
+describe('a node that has rebooted', () => {
+  it('is uncordoned and recorded as rebooted once the cluster is healthy', () => {
     expect(decide(asked(60, ANOTHER))).toStrictEqual({
       kind: 'act',
       effect: { kind: 'uncordon', machine: 'cp2' },
@@ -272,30 +272,30 @@ describe('a machine that is back in another boot', () => {
     });
   });
 
-  it('is only counted where it was somebody else who cordoned it', () => {
+  it('is recorded but stays cordoned if someone else cordoned it', () => {
     expect(decide(asked(60, { boot: 'boot-2', node: { bootId: 'boot-2', cordoned: true } }))).toMatchObject({
       effect: { kind: 'update-status' },
       after: { etcdRestarted: ['cp1', 'cp2'] },
     });
   });
 
-  it('is counted once, however often it rebooted', () => {
+  it('is recorded once, however often it rebooted', () => {
     const status = { etcdRestarted: ['cp2', 'cp1'] };
 
     expect(decide(asked(60, ANOTHER, { status }))).toMatchObject({ after: { etcdRestarted: ['cp1', 'cp2'] } });
   });
 
-  it('is let back and counted while the operation is paused', () => {
+  it('is uncordoned even while the operation is paused', () => {
     expect(decide(asked(60, ANOTHER, { paused: true }))).toMatchObject({
       effect: { kind: 'uncordon', machine: 'cp2' },
     });
   });
 
-  it('is let back though a control plane has left meanwhile', () => {
+  it('is uncordoned even if another control plane has left', () => {
     expect(decide(asked(60, ANOTHER, { controlPlanes: 2 }))).toMatchObject({ effect: { kind: 'uncordon' } });
   });
 
-  it('is let back though another one was left two stages behind: that one is told next, and cannot become well before', () => {
+  it('is uncordoned even if an unhealthy node is two stages behind, because that node is updated next', () => {
     const talos = { etcdService: { running: true, healthy: false } };
     const cp3 = { stands: 'Before', talos, apiServer: 'failing: etcd', node: { ready: false } } as const;
 
@@ -336,7 +336,7 @@ describe('a machine that is back in another boot', () => {
     ],
   ];
 
-  it.each(notYet)('is waited for while %s', (_what, options, message, watch) => {
+  it.each(notYet)('causes a wait while %s', (_what, options, message, watch) => {
     expect(decide(asked(60, { ...ANOTHER, ...options }))).toEqual({
       kind: 'wait',
       reason: 'RebootingEtcd',
@@ -346,11 +346,11 @@ describe('a machine that is back in another boot', () => {
     });
   });
 
-  it.each(notYet)('stops the roll after twenty minutes while %s', (_what, options, message) => {
+  it.each(notYet)('blocks the rotation after twenty minutes while %s', (_what, options, message) => {
     expect(decide(asked(1201, { ...ANOTHER, ...options }))).toMatchObject({ kind: 'blocked', message });
   });
 
-  it('waits for the other machines too', () => {
+  it('stays cordoned until the other nodes are healthy too', () => {
     expect(
       decide(asked(60, ANOTHER, { except: { w1: { node: { ready: false, readyMessage: 'no heartbeat' } } } })),
     ).toMatchObject({
@@ -364,15 +364,18 @@ describe('a machine that is back in another boot', () => {
     ['wait', 179, {}],
     ['wait', 500, { apiServer: 'failing: etcd' }],
     ['wait', 500, { node: { ...OURS, bootId: 'boot-1' } }],
-  ])('is %s on a worker that has been unhealthy for %i s, with %j', (kind, seconds, own) => {
-    const except = { w1: { node: { ready: false, readyMessage: 'no heartbeat' } } };
-    const observation = asked(600, { ...ANOTHER, ...own }, { except });
-    observation.operation.status.caRotation.waits = [{ cause: 'NodeNotReady', until: ago(seconds - 180) }];
+  ])(
+    'leads to the decision %s if a worker has been unhealthy for %i s and its own state is %j',
+    (kind, seconds, own) => {
+      const except = { w1: { node: { ready: false, readyMessage: 'no heartbeat' } } };
+      const observation = asked(600, { ...ANOTHER, ...own }, { except });
+      observation.operation.status.caRotation.waits = [{ cause: 'NodeNotReady', until: ago(seconds - 180) }];
 
-    expect(decide(observation).kind).toBe(kind);
-  });
+      expect(decide(observation).kind).toBe(kind);
+    },
+  );
 
-  it('is looked at together with another one that is not well: it may go away again meanwhile', () => {
+  it('stays watched while another node is unhealthy, because it may go down again', () => {
     const except = { cp1: { talos: { etcdService: { running: true, healthy: false } } } };
 
     expect(decide(asked(60, ANOTHER, { except }))).toMatchObject({
@@ -382,13 +385,13 @@ describe('a machine that is back in another boot', () => {
     });
   });
 
-  it('is let back though another machine lost the stage meanwhile: only the pass gives it that again', () => {
+  it('is uncordoned even if another node reverted to an earlier stage, which the next pass corrects', () => {
     const behind = { except: { cp1: { stands: 'Before', runs: 'Before' } } } as const;
 
     expect(decide(asked(60, ANOTHER, behind))).toMatchObject({ effect: { kind: 'uncordon', machine: 'cp2' } });
   });
 
-  it('blocks at once where a person is needed', () => {
+  it('blocks at once if another config was changed outside Ichor', () => {
     const standing = { etcd: { stage: 'Foreign' as const, why: 'a third CA' } };
 
     expect(decide(asked(60, ANOTHER, { except: { cp3: { standing } } }))).toEqual({
@@ -399,7 +402,7 @@ describe('a machine that is back in another boot', () => {
     });
   });
 
-  it('is taken up again where it came back on its old configuration', () => {
+  it('is uncordoned for another apply and reboot if it came back with its old config', () => {
     const onOld = { ...ANOTHER, stands: 'Before' } as const;
 
     expect(decide(asked(60, onOld))).toStrictEqual({
@@ -411,7 +414,7 @@ describe('a machine that is back in another boot', () => {
     });
   });
 
-  it('is taken up again though it has no Node that could be let back', () => {
+  it('is updated again if it came back with its old config and has no Node to uncordon', () => {
     expect(decide(asked(60, { boot: 'boot-2', node: 'none', stands: 'Before' }))).toStrictEqual({
       kind: 'act',
       effect: { kind: 'update-status' },
@@ -421,7 +424,7 @@ describe('a machine that is back in another boot', () => {
     });
   });
 
-  it('is measured from its new boot after that', () => {
+  it('has its new boot ID recorded when the config is applied again', () => {
     const observation = asked(60, { ...ANOTHER, stands: 'Before', node: { bootId: 'boot-2' } });
     const { operation } = observation;
     const caRotation = { ...operation.status.caRotation, ...GONE } as unknown as CaRotationStatus;

@@ -27,7 +27,7 @@ function pods(...value: { pod: string; heldBy?: string }[]): ObservationOptions[
   return { draining: { known: true, value } };
 }
 
-describe('the roll of a control plane, step by step', () => {
+describe('the planned reboot of a control plane', () => {
   it('cordons it first', () => {
     expect(decide(toRoll())).toEqual({
       kind: 'act',
@@ -50,7 +50,7 @@ describe('the roll of a control plane, step by step', () => {
     });
   });
 
-  it('asks it to give up leadership, once', () => {
+  it('transfers etcd leadership once, if the node is the leader', () => {
     expect(decide(draining(10, { leader: 'cp1' }))).toEqual({
       kind: 'act',
       effect: { kind: 'forfeit-leadership', machine: 'cp1' },
@@ -60,7 +60,7 @@ describe('the roll of a control plane, step by step', () => {
     });
   });
 
-  it('writes the marker with the boot that it leaves, and reboots it', () => {
+  it('records the current boot ID and reboots the node', () => {
     expect(decide(draining(10))).toEqual({
       kind: 'act',
       stop: expect.objectContaining({ kind: 'stop-api-server', machine: 'cp1' }),
@@ -76,19 +76,19 @@ describe('the roll of a control plane, step by step', () => {
     });
   });
 
-  it('reboots a leader that did not let go', () => {
+  it('reboots a leader that did not transfer leadership', () => {
     expect(decide(draining(10, { leader: 'cp1', status: { etcdForfeited: 'cp1' } }))).toMatchObject({
       effect: { kind: 'reboot', machine: 'cp1' },
     });
   });
 
-  it('asks no single member to hand over', () => {
+  it('skips the leadership transfer on a single control plane', () => {
     expect(decide(draining(10, { controlPlanes: 1, leader: 'cp1' }))).toMatchObject({
       effect: { kind: 'reboot', machine: 'cp1' },
     });
   });
 
-  it('touches none while somebody else has cordoned another one, and may take it away', () => {
+  it('blocks while someone else has cordoned another control plane', () => {
     const except = {
       cp1: { node: { cordoned: true, cordonedByUs: true } },
       cp2: { node: { cordoned: true } },
@@ -111,14 +111,14 @@ describe('the roll of a control plane, step by step', () => {
   });
 });
 
-describe('which control planes are rebooted', () => {
-  it('each that is still in the boot in which it was told', () => {
+describe('the choice of control planes to reboot', () => {
+  it('includes each node that has not rebooted since its config was applied', () => {
     const except = { cp1: { boot: 'boot-2' } };
 
     expect(decide(toRoll({ except }))).toMatchObject({ effect: { kind: 'cordon', machine: 'cp2' } });
   });
 
-  it('not one that rebooted by itself since', () => {
+  it('excludes a node that has rebooted by itself since the apply', () => {
     const applied = ['cp1', 'cp2', 'cp3'].map((name) => wasTold(name, 'Accepting', { bootID: 'boot-0' }));
 
     expect(decide(toRoll({ status: { applied } }))).toMatchObject({
@@ -126,7 +126,7 @@ describe('which control planes are rebooted', () => {
     });
   });
 
-  it('one without a record, once its boot has been written down', () => {
+  it('includes a node with no recorded apply, after recording its boot ID', () => {
     const applied = ['cp1', 'cp3'].map((name) => wasTold(name, 'Accepting', { bootID: 'boot-0' }));
 
     expect(decide(toRoll({ status: { applied } }))).toEqual({
@@ -143,7 +143,7 @@ describe('which control planes are rebooted', () => {
     });
   });
 
-  it('one without a record is not asked for a new kube-apiserver before its reboot', () => {
+  it('expects no new kube-apiserver before the reboot of a node with no recorded apply', () => {
     const applied = [
       wasTold('cp1', 'Accepting'),
       { machine: 'cp2', stage: 'Accepting' as const, bootID: 'boot-1', appliedAt: ago(0) },
@@ -155,13 +155,13 @@ describe('which control planes are rebooted', () => {
     });
   });
 
-  it('none where no target is read at start only', () => {
+  it('is empty if no target needs a reboot', () => {
     expect(decide(toRoll({ targets: ['talos', 'kubernetes-aggregator'] }))).toMatchObject({
       effect: { kind: 'enter-stage', stage: 'AwaitingCredentials' },
     });
   });
 
-  it('none before every machine, the workers too, runs the configuration of the stage', () => {
+  it('is not made until every node, including workers, runs the config of the stage', () => {
     const except = { w1: { stands: 'Before' } } as const;
 
     expect(decide(toRoll({ targets: ['talos', 'etcd'], except }))).toMatchObject({
@@ -170,7 +170,7 @@ describe('which control planes are rebooted', () => {
   });
 });
 
-describe('the gates of the roll', () => {
+describe('the gates before a control plane reboots', () => {
   const cp3 = (options: MachineOptions): ObservationOptions => ({ except: { cp1: OURS, cp3: options } });
   const inTheWay: [string, ObservationOptions, string, string][] = [
     [
@@ -205,7 +205,7 @@ describe('the gates of the roll', () => {
       'Node cp3 last reported Ready before its reboot; expected its kubelet to report boot boot-2',
     ],
     [
-      'a foreign edit',
+      'a config change outside Ichor',
       cp3({ standing: { etcd: { stage: 'Foreign', why: 'a third CA' } } }),
       'ForeignConfiguration',
       'cp3, etcd: a third CA',
@@ -239,7 +239,7 @@ describe('the gates of the roll', () => {
     });
   });
 
-  it('a kube-apiserver that is not ready holds it as a proof of the pass', () => {
+  it('a kube-apiserver that is not ready blocks the reboot with ProvingMachine', () => {
     expect(decide(draining(10, cp3({ apiServer: 'failing: etcd' })))).toMatchObject({
       kind: 'blocked',
       reason: 'ProvingMachine',
@@ -247,7 +247,7 @@ describe('the gates of the roll', () => {
     });
   });
 
-  it('etcd certificates that are not the stage’s hold it as a proof of the pass', () => {
+  it('etcd certificates of another stage block the reboot with ProvingMachine', () => {
     expect(decide(draining(10, cp3({ runs: 'Before' })))).toMatchObject({
       kind: 'blocked',
       reason: 'ProvingMachine',
@@ -271,13 +271,13 @@ describe('a drain', () => {
     });
   });
 
-  it('names the first pod where nothing holds any', () => {
+  it('names the first pod if no PodDisruptionBudget blocks any', () => {
     const kubernetes = pods({ pod: 'default/web-1' }, { pod: 'default/web-2' });
 
     expect(decide(draining(10, { kubernetes })).message).toBe('cp1: 2 pods to evict, including default/web-1');
   });
 
-  it('stops where no API server lists them', () => {
+  it('blocks if the pods cannot be listed', () => {
     const kubernetes = { draining: { known: false, why: 'failed', message: '503' } } as const;
 
     expect(decide(draining(10, { kubernetes }))).toMatchObject({
@@ -289,7 +289,7 @@ describe('a drain', () => {
 
   const tried = (seconds: number) => ({ status: { drainTriedAt: ago(seconds) } });
 
-  it('gives pods five seconds to go before they are asked again', () => {
+  it('waits five seconds before evicting again', () => {
     expect(decide(draining(300, { kubernetes: held, ...tried(4) }))).toEqual({
       kind: 'wait',
       reason: 'DrainingControlPlane',
@@ -309,7 +309,7 @@ describe('a drain', () => {
     });
   });
 
-  it('still asks every thirty seconds then: the budget may have become free', () => {
+  it('retries every thirty seconds while blocked, because the budget may allow it later', () => {
     expect(decide(draining(3000, { kubernetes: held, ...tried(30) }))).toEqual({
       kind: 'act',
       effect: { kind: 'drain', machine: 'cp1' },
@@ -321,7 +321,7 @@ describe('a drain', () => {
     });
   });
 
-  it('lets go of a machine that rebooted by itself meanwhile', () => {
+  it('uncordons a node that rebooted by itself in the meantime', () => {
     const except = { cp1: { boot: 'boot-2', node: { ...OURS.node, bootId: 'boot-2' } } };
 
     // Strictly: what is not taken out of the status stays in it.
@@ -345,7 +345,7 @@ describe('a drain', () => {
     ['was cordoned by somebody else', { boot: 'boot-2', node: { cordoned: true, bootId: 'boot-2' } }],
     ['has lost its Node', { boot: 'boot-2', node: 'none' }],
     ['has a Node that nobody can read', { boot: 'boot-2', node: 'unknown' }],
-  ])('only forgets one that rebooted by itself and %s', (_what, cp1) => {
+  ])('is cleared from the status without an uncordon if the node rebooted by itself and %s', (_what, cp1) => {
     expect(decide(draining(10, { except: { cp1 } }))).toMatchObject({
       effect: { kind: 'update-status' },
       after: { etcdDraining: undefined },
@@ -361,7 +361,7 @@ describe('a drain', () => {
     });
   });
 
-  it('lets go of that one and not of another that is cordoned', () => {
+  it('uncordons only the drained node, not another cordoned one', () => {
     const applied = ['cp1', 'cp2', 'cp3'].map((name) => wasTold(name, 'Accepting'));
     const status = { applied, etcdDraining: 'cp2' };
 
@@ -371,7 +371,7 @@ describe('a drain', () => {
     expect(decide(toRoll({ except: { cp1: OURS }, status }))).toMatchObject({ effect: { kind: 'update-status' } });
   });
 
-  it('goes on with the machine that is cordoned before another one is', () => {
+  it('finishes the cordoned node before cordoning another', () => {
     const status = { etcdDraining: 'cp2', drainStartedAt: ago(5) };
 
     expect(decide(toRoll({ except: { cp2: OURS }, status }))).toMatchObject({
@@ -380,7 +380,7 @@ describe('a drain', () => {
   });
 });
 
-describe('the roll after Issuing', () => {
+describe('the reboot in Issuing', () => {
   const nothing = { known: false, why: 'unreachable', message: 'connection refused' } as const;
   const old = { known: true, value: { client: undefined, peer: undefined } } as const;
 
@@ -406,13 +406,13 @@ describe('the roll after Issuing', () => {
   it.each([
     ['a probe that cannot connect', nothing],
     ['a leaf of another CA', old],
-  ])('is then done after all for a machine with %s, and for no other', (_what, served) => {
+  ])('happens after the wait, only for the node with %s', (_what, served) => {
     expect(decide(toRoll({ except: { cp2: { served } } }, 'Issuing'))).toMatchObject({
       effect: { kind: 'cordon', machine: 'cp2' },
     });
   });
 
-  it('is done once half a minute is over, to the millisecond', () => {
+  it('starts exactly when the half minute is over', () => {
     const at = (seconds: number) =>
       decide(toRoll({ except: { cp2: { served: nothing } }, status: { stageStartedAt: ago(seconds) } }, 'Issuing'));
 
@@ -420,7 +420,7 @@ describe('the roll after Issuing', () => {
     expect(at(30)).toMatchObject({ effect: { kind: 'cordon', machine: 'cp2' } });
   });
 
-  it('is skipped though nobody remembers when a machine was told', () => {
+  it('is skipped even if no apply is recorded for a node', () => {
     const applied = [wasTold('cp1', 'Issuing', { bootID: 'boot-1' })];
 
     expect(decide(toRoll({ status: { applied } }, 'Issuing'))).toMatchObject({
@@ -428,7 +428,7 @@ describe('the roll after Issuing', () => {
     });
   });
 
-  it('does not wait for a probe where every control plane was seen to serve it a moment ago', () => {
+  it('is skipped without a wait if every control plane already serves the new leaf', () => {
     const status = { stageStartedAt: ago(1) };
 
     expect(decide(toRoll({ status }, 'Issuing'))).toMatchObject({ effect: { kind: 'enter-stage' } });
@@ -441,7 +441,7 @@ describe('the roll after Issuing', () => {
     expect(decide(toRoll({ except, status }, 'Issuing'))).toMatchObject({ effect: { kind: 'reboot', machine: 'cp2' } });
   });
 
-  describe('of a machine that was told two stages at once, as one whose disk was restored', () => {
+  describe('of a node that skipped a stage, as after a disk restore,', () => {
     /** `boot-1` is the boot in which it was told. */
     const told = (bootID: string): Partial<CaRotationStatus> => ({
       applied: ['cp1', 'cp2', 'cp3'].map((name) =>
@@ -449,19 +449,19 @@ describe('the roll after Issuing', () => {
       ),
     });
 
-    it('is done although it serves the new leaf: what its etcd trusts is older than that', () => {
+    it('happens even if the node serves the new leaf, because its etcd still trusts only the old CA', () => {
       expect(decide(toRoll({ status: told('boot-1') }, 'Issuing'))).toMatchObject({
         effect: { kind: 'cordon', machine: 'cp3' },
       });
     });
 
-    it('is over with another boot', () => {
+    it('is complete once the boot ID has changed', () => {
       expect(decide(toRoll({ status: told('boot-0') }, 'Issuing'))).toMatchObject({
         effect: { kind: 'enter-stage', stage: 'Dropping' },
       });
     });
 
-    it('comes before that of the others, which not all can connect to it', () => {
+    it('comes before those of the other nodes, which may be unable to connect to it', () => {
       const except = { cp1: { served: nothing } };
 
       expect(decide(toRoll({ except, status: told('boot-1') }, 'Issuing'))).toMatchObject({
@@ -482,7 +482,7 @@ describe('the roll after Issuing', () => {
     });
   });
 
-  it('is skipped whatever else is rotated besides: no probe of etcd shows a certificate of another CA', () => {
+  it('is also skipped if the Talos CA is rotated together with the etcd CA', () => {
     expect(decide(toRoll({ targets: ['talos', 'etcd'] }, 'Issuing'))).toMatchObject({
       effect: { kind: 'enter-stage', stage: 'Dropping' },
     });
@@ -491,7 +491,7 @@ describe('the roll after Issuing', () => {
   it.each([
     ['client', { client: NEW.etcd, peer: OLD.etcd }],
     ['peer', { client: OLD.etcd, peer: NEW.etcd }],
-  ])('is done where only the %s port serves the new leaf', (_which, value) => {
+  ])('happens if only the %s port serves the new leaf', (_which, value) => {
     const served = { known: true, value } as const;
 
     expect(decide(toRoll({ except: { cp3: { served } } }, 'Issuing'))).toMatchObject({
@@ -499,13 +499,13 @@ describe('the roll after Issuing', () => {
     });
   });
 
-  it('is over for a machine that rebooted, though no probe reaches it', () => {
+  it('is complete for a node that rebooted, even if no probe reaches it', () => {
     const except = { cp2: { served: nothing, boot: 'boot-2' } };
 
     expect(decide(toRoll({ except }, 'Issuing'))).toMatchObject({ effect: { kind: 'enter-stage', stage: 'Dropping' } });
   });
 
-  it('lets go of a drained machine that is seen to serve the new leaf at last', () => {
+  it('is cancelled, with an uncordon, if the drained node starts to serve the new leaf', () => {
     const status = { etcdDraining: 'cp1', drainStartedAt: ago(20) };
 
     expect(decide(toRoll({ except: { cp1: OURS }, status }, 'Issuing'))).toMatchObject({
@@ -513,7 +513,7 @@ describe('the roll after Issuing', () => {
     });
   });
 
-  it('is not asked for where etcd is no target', () => {
+  it('does not happen if the etcd CA is not a target', () => {
     const except = { cp1: { served: nothing } };
     const status = { stageStartedAt: ago(1) };
 
@@ -523,8 +523,8 @@ describe('the roll after Issuing', () => {
   });
 });
 
-describe('the roll after Dropping', () => {
-  it('reboots every control plane again, whatever it serves', () => {
+describe('the reboots in Dropping', () => {
+  it('include every control plane, whatever certificate it serves', () => {
     expect(decide(toRoll({}, 'Dropping'))).toMatchObject({ effect: { kind: 'cordon', machine: 'cp1' } });
   });
 });

@@ -84,7 +84,7 @@ describe('remedies', () => {
     expect(remedies.filter((each) => each.startsWith('reboot'))).toEqual(['reboot cp1']);
   });
 
-  it("prefer a blocker's own", () => {
+  it('that come with the blocker replace the default ones', () => {
     const own = { action: 'fix', description: 'Replace the disk.' };
 
     expect(remediesFor({ reason: 'EtcdAlarm', message: '', remedies: [own] }, off('w1', 'Dropping'))).toEqual([own]);

@@ -125,7 +125,7 @@ describe('a repair', () => {
   it.each([
     ["neither the bundle's nor a retired one", { cp1: { ...ACCEPTS, pki: { kubernetesIssuing: print('77') } } }],
     ['working quorum on a revoked CA', { cp1: STALE, cp2: STALE }],
-  ])('refuses: %s', (message, nodes) => {
+  ])('refuses with the message "%s"', (message, nodes) => {
     expect(decide(nodes)).toMatchObject({ reason: 'RepairRefused', message: expect.stringContaining(message) });
   });
 

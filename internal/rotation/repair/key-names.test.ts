@@ -41,7 +41,7 @@ describe('the names of the current key', () => {
     expect(compare(['key2 key1', 'key2 key1'], 'key1')).toEqual(['key2 key1', '', 'cp1 cp2']);
   });
 
-  it("are only added where a key rotation would replace a key of the owner's", () => {
+  it("are added but never removed if a key rotation would replace one of the user's own keys", () => {
     expect(compare(['key2 key1', 'key2 key1'], '', { hasOwnKeys: true })).toEqual(['key2 key1', '', '']);
   });
 

@@ -9,7 +9,7 @@ const tuppr = (active, jobs = [], isSuspended = false) => ({
 const act = (kind) => ({ kind: 'act', effect: { kind, machine: 'cp1' }, reason: 'Starting', message: '' });
 const beside = (upgraders, options = {}) => contextOf({ ...anObservation(options), ...upgraders });
 
-it.each(['apply-config', 'apply-keys', 'revert-config', 'cordon', 'reboot'])('holds %s during an upgrade', (kind) => {
+it.each(['apply-config', 'apply-keys', 'revert-config', 'cordon', 'reboot'])('delays %s during an upgrade', (kind) => {
   expect(yieldToUpgrades(beside(tuppr(['Node w1'])), act(kind))).toMatchObject({ reason: 'UpgradeInProgress' });
   expect(yieldToUpgrades(beside(tuppr([])), act(kind))).toEqual(act(kind));
 });
@@ -35,7 +35,7 @@ it.each([
   ['a leak response', { spec: { rotation: { compromised: true } } }],
   ['an abort', { deleted: true }],
   ['a drained node', { status: { etcdDraining: 'cp1' } }],
-])('holds %s only for a Job that is under way', (_name, options) => {
+])('delays %s only for a running upgrade Job', (_name, options) => {
   const stalled = tuppr(['TalosUpgrade cluster', 'Job upgrades/w1']);
   const running = tuppr(['Job upgrades/w1'], ['Job upgrades/w1']);
 

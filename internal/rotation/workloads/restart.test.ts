@@ -13,11 +13,11 @@ function progress(stale, minutes = 0) {
   return restartStale({ observation, settings: DEFAULT_SETTINGS }, round);
 }
 
-describe('restarts', () => {
+describe('workload restarts', () => {
   it.each([
     [['ceph/mon'], 'wait'],
     [['ceph/osd'], 'act'],
-  ])('beside a rollout under ceph/mon, a workload under %s leads to %s', (budgets, kind) => {
+  ])('during a rollout under the budget ceph/mon, decide for a workload under %s to %s', (budgets, kind) => {
     const stale = [workload('a', { restart, budgets: ['ceph/mon'] }), workload('b', { budgets })];
     expect(progress(stale).decision?.kind).toBe(kind);
   });
@@ -34,7 +34,7 @@ describe('restarts', () => {
     expect(progress([...others, workload('next')], minutes).decision?.effect.owner).toBe('ceph/Deployment/next');
   });
 
-  it('stop, and name the networking, if its new pods fail', () => {
+  it('stop and name the network workload if its new pods fail', () => {
     const cni = workload('cni', { pods: 0, system: 'network', heldBy: 'x', stalled: 'by-restart' });
     expect(progress([cni, workload('next')])).toEqual({ held: [cni] });
   });
@@ -65,7 +65,7 @@ describe('the plan', () => {
       /operator.*\/a \(ClusterServiceVersion\/x\)/,
     ],
     ['System', [workload('cni', { restartable: false, system: 'network' })], /leaves these running: .*cni/],
-  ])('warns about %s with %j', (restartWorkloads, workloads, warning) => {
+  ])('warns about the restart policy %s with the workloads %j', (restartWorkloads, workloads, warning) => {
     const found = restartNotes({ restartWorkloads }, false, workloads).filter(({ rank }) => rank !== 'interruption');
 
     expect(found.map(({ text }) => text)).toEqual([expect.stringMatching(warning)]);
