@@ -23,7 +23,7 @@ async function probeWith(alert: number) {
 }
 
 describe('an HTTPS probe', () => {
-  it('reaches nobody where nothing listens', async () => {
+  it('reports unreachable if nothing listens on the port', async () => {
     const probe = { address: '127.0.0.1', port: 1, path: '/pods', credentials: await aCa('kubernetes') };
 
     expect(await createConnections().probeHttps(probe)).toMatchObject({ kind: 'unreachable' });
@@ -33,15 +33,15 @@ describe('an HTTPS probe', () => {
     ['unknown CA', 48],
     ['bad certificate', 42],
     ['certificate unknown', 46],
-  ])('is refused for its certificate where the server says %s', async (_name, alert) => {
+  ])('reports an untrusted client on the TLS alert %s', async (_name, alert) => {
     expect(await probeWith(alert)).toMatchObject({ kind: 'untrusted-client' });
   });
 
   it.each([
-    ['an internal error, as a kubelet does that waits for its serving certificate', 80],
-    ['another version', 70],
+    ['an internal error, as from a kubelet without a serving certificate', 80],
+    ['an unsupported protocol version', 70],
     ['a failed handshake', 40],
-  ])('says nothing of its certificate where the server says %s', async (_name, alert) => {
+  ])('reports a failure, not an untrusted client, on a TLS alert for %s', async (_name, alert) => {
     expect(await probeWith(alert)).toMatchObject({ kind: 'failed' });
   });
 });

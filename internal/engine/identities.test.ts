@@ -21,8 +21,8 @@ async function issuers(old: CertificateAndKey, next?: CertificateAndKey) {
   }));
 }
 
-describe('who we are towards machines', () => {
-  it('goes on with the new CA where the old one has expired on the way', async () => {
+describe("Ichor's Talos client certificate", () => {
+  it('is issued only by the new CA if the old one expired during the rotation', async () => {
     const expired = await aCa('talos', { now: MADE_AT - 20 * 365 * DAY_MS });
     const next = await aCa('talos');
 
@@ -34,13 +34,13 @@ describe('who we are towards machines', () => {
     ]);
   });
 
-  it('is of both while both can sign, the new one first', async () => {
+  it('is issued by each CA while both can sign', async () => {
     const [old, next] = await Promise.all([aCa('talos'), aCa('talos')]);
 
     expect(await issuers(old, next)).toHaveLength(2);
   });
 
-  it('is issued anew where the clock that issued it has been set back: machines would not take it yet', async () => {
+  it('is issued again if the clock was set back, because nodes would reject it as not yet valid', async () => {
     const { bundle } = await aBundleDocument();
     const state = { bundle: { ...bundle, talos: await aCa('talos') }, previous: undefined, record: undefined };
     let now = MADE_AT + 7_200_000;
@@ -60,7 +60,7 @@ describe('who we are towards machines', () => {
     expect(await leafAt(MADE_AT + 12 * 3_600_000)).not.toBe(corrected);
   });
 
-  it('says what is wrong with the only CA that there is', async () => {
+  it('is refused with an explanation if the only CA has expired', async () => {
     const expired = await aCa('talos', { now: MADE_AT - 20 * 365 * DAY_MS });
 
     await expect(issuers(expired)).rejects.toThrow(/the Talos CA expired at .*Ichor cannot replace it/);

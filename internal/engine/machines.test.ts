@@ -29,7 +29,7 @@ describe('the address of a node', () => {
     });
   });
 
-  it('is reported as missing otherwise', async () => {
+  it('is reported as missing if no source has one', async () => {
     expect(await list({})).toMatchObject({ machines: [], strays: [{ name: 'w1', stray: 'no-address' }] });
   });
 });

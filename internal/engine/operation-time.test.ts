@@ -36,7 +36,7 @@ function anOperation(status: Partial<TalosOperation['status']> = {}): TalosOpera
 }
 
 describe('the time of an operation', () => {
-  it('says when it was looked at first', () => {
+  it('remembers when the operation was first observed', () => {
     const clock = aClock();
     const time = createOperationTime(clock);
     time.now(anOperation());
@@ -47,14 +47,14 @@ describe('the time of an operation', () => {
     expect(time.now(anOperation())).toBe(NOON + 5_000);
   });
 
-  it('begins where the wall clock stands', () => {
+  it('starts at the wall clock time', () => {
     expect(createOperationTime(aClock()).now(anOperation())).toBe(NOON);
   });
 
   it.each([
     ['back', -3_600_000],
-    ['on', 3_600_000],
-  ])('passes as before when the wall clock is put %s by an hour', (_name, jump) => {
+    ['forward', 3_600_000],
+  ])('is unaffected when the wall clock is set %s by an hour', (_name, jump) => {
     const clock = aClock();
     const time = createOperationTime(clock);
     time.now(anOperation());
@@ -65,7 +65,7 @@ describe('the time of an operation', () => {
     expect(time.now(anOperation())).toBe(NOON + 2_000);
   });
 
-  it('never begins before what another process wrote, or its settles would last until then', () => {
+  it('never starts before a time that another process stored, which would prolong its waits', () => {
     const condition = {
       type: 'AggregatorAccepted' as const,
       status: 'True' as const,
@@ -79,7 +79,7 @@ describe('the time of an operation', () => {
     expect(time.now(anOperation({ conditions: [condition] }))).toBe(Date.UTC(2026, 10, 5, 13));
   });
 
-  it('begins after what an evacuation hook answered, by a clock that was put back since', () => {
+  it('starts no earlier than a stored evacuation hook result, if the clock was set back since', () => {
     const status = pendingStatus();
     const answer = { outcome: 'Done' as const, found: 'exit code 0', at: '2026-11-05T13:00:00.000Z' };
     const evacuation = { machine: 'cp1', call: 'evacuate' as const, since: '2026-11-05T12:59:00.000Z', answer };
@@ -89,7 +89,7 @@ describe('the time of an operation', () => {
     expect(time.now(anOperation({ caRotation: { ...status.caRotation, evacuation } }))).toBe(Date.UTC(2026, 10, 5, 13));
   });
 
-  it('takes a deadline that lies ahead for no time that has been', () => {
+  it('is not advanced by a stored deadline in the future', () => {
     const status = pendingStatus();
     const inFlight = [{ machine: 'cp1', call: 'apply' as const, bootID: 'b', deadline: '2026-11-05T12:00:30.000Z' }];
 

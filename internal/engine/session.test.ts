@@ -60,8 +60,8 @@ function aSession(answers: Record<string, KubeError | undefined>) {
   return { clock, asked, ask, session, configs, seen };
 }
 
-describe('an API server that asks for patience', () => {
-  it('is not asked before that time, while others are', async () => {
+describe('an API server that responds with Retry-After', () => {
+  it('gets no request until that time, while other servers do', async () => {
     const answers: Record<string, KubeError | undefined> = { cp1: asksForPatience(5_000) };
     const { clock, asked, ask } = aSession(answers);
     await ask(CP1);
@@ -79,7 +79,7 @@ describe('an API server that asks for patience', () => {
     expect(await ask(CP1)).toBe('answered');
   });
 
-  it('is asked again after half a minute, however long it asked for', async () => {
+  it('is retried after at most half a minute, however long the delay', async () => {
     const { clock, asked, ask } = aSession({ cp1: asksForPatience(3_600_000) });
     await ask(CP1);
 
@@ -91,7 +91,7 @@ describe('an API server that asks for patience', () => {
     expect(asked.cp1).toBe(2);
   });
 
-  it('is asked at once where its machine was rebooted meanwhile', async () => {
+  it('is retried at once if its node was rebooted in the meantime', async () => {
     const { asked, ask, session } = aSession({ cp1: asksForPatience(5_000) });
     await ask(CP1);
     session.forget(CP1);
@@ -101,7 +101,7 @@ describe('an API server that asks for patience', () => {
     expect(asked.cp1).toBe(2);
   });
 
-  it('is heard where another request of the same reading failed first', async () => {
+  it('gets its delay even if a parallel request failed first', async () => {
     const { asked, ask, session } = aSession({ cp1: asksForPatience(5_000) });
     const both = session.kube(CP1, (client) => Promise.all([Promise.reject(new Error('first')), client.request(ANY)]));
     await expect(both).rejects.toThrow('first');
@@ -111,7 +111,7 @@ describe('an API server that asks for patience', () => {
     expect(asked.cp1).toBe(1);
   });
 
-  it('is asked on where it was a disruption budget that asked for it', async () => {
+  it('gets no delay if a disruption budget caused the response', async () => {
     const causes = [{ reason: 'DisruptionBudget', message: 'still being processed', field: '' }];
     const { asked, ask } = aSession({ cp1: Object.assign(asksForPatience(10_000), { causes }) });
 
@@ -121,7 +121,7 @@ describe('an API server that asks for patience', () => {
     expect(asked.cp1).toBe(2);
   });
 
-  it('is asked at every look where it named no time', async () => {
+  it('gets no delay if the response gives no time', async () => {
     const { asked, ask } = aSession({ cp1: asksForPatience(undefined) });
 
     await ask(CP1);
@@ -131,11 +131,11 @@ describe('an API server that asks for patience', () => {
   });
 });
 
-describe('where an API server is reached', () => {
+describe('the port of an API server', () => {
   const onPort = (port: string): string =>
     `version: v1alpha1\ncluster:\n  controlPlane:\n    localAPIServerPort: ${port}\n`;
 
-  it('is read from the configuration that the machine runs, once', async () => {
+  it('is read once from the active machine config', async () => {
     const { ask, configs, seen } = aSession({});
     configs.cp1 = onPort('7443');
 
@@ -151,7 +151,7 @@ describe('where an API server is reached', () => {
     ]);
   });
 
-  it('is nowhere while that says no port', async () => {
+  it('causes an error, and no connection, if the config has an invalid value', async () => {
     const { ask, configs, seen } = aSession({});
     configs.cp1 = onPort('https');
 
@@ -161,7 +161,7 @@ describe('where an API server is reached', () => {
     expect(seen).toEqual(['read the active configuration of cp1']);
   });
 
-  it('is not asked of the machine where somebody has said it', async () => {
+  it('is not read from the config if the session already knows it', async () => {
     const { ask, session, seen } = aSession({});
     session.listensOn(CP1, 7443);
 
@@ -170,7 +170,7 @@ describe('where an API server is reached', () => {
     expect(seen).toEqual(['open https://10.0.0.1:7443']);
   });
 
-  it('follows what is said, and stays while nothing else is', async () => {
+  it('causes a reconnect only when it changes', async () => {
     const { ask, session, seen } = aSession({});
     session.listensOn(CP1, 6443);
     await ask(CP1);

@@ -56,8 +56,8 @@ async function lookAgain(
   return { still, message: still?.decision.message, asked };
 }
 
-describe('a wait for one machine', () => {
-  it('goes on while that machine, asked alone, is not there yet; the others are as they were', async () => {
+describe('a wait for one node', () => {
+  it('reads only that node while it is not ready, and reuses the observation of the others', async () => {
     const now = restarting({ except: { cp2: { instance: undefined }, cp1: { unknown: 'unreachable' } } });
     const { still, message, asked } = await lookAgain(now);
     const before = restarting();
@@ -68,11 +68,11 @@ describe('a wait for one machine', () => {
     expect(still?.observation).toEqual({ ...before, now: NOW + 4_999, operation: now.operation, machines });
   });
 
-  it('is asked of everybody when something is to be done', async () => {
+  it('triggers a full observation when an action is due', async () => {
     expect((await lookAgain(restarting({ except: {} }))).still).toBeUndefined();
   });
 
-  it('is asked of everybody when it becomes a wait for somebody else', async () => {
+  it('triggers a full observation when it becomes a wait for another node', async () => {
     const before = restarting({ except: { cp2: { instance: 'old' }, cp3: { apiServer: 'failing: etcd' } } });
 
     expect((await lookAgain(restarting({ except: {} }), { before })).still).toBeUndefined();
@@ -80,13 +80,13 @@ describe('a wait for one machine', () => {
 
   it.each([
     ['five seconds', { passed: 5_000 }],
-    ['five seconds of the wall clock, as where the host slept', { passed: 1_000, wall: 5_000 }],
-    ['five seconds of its own, where the wall clock was put back', { passed: 5_000, wall: -60_000 }],
-  ])('is asked of everybody after %s, without a look at that machine before', async (_what, again) => {
+    ['five seconds of wall clock time, as when the host slept', { passed: 1_000, wall: 5_000 }],
+    ['five seconds of monotonic time, if the wall clock was set back', { passed: 5_000, wall: -60_000 }],
+  ])('triggers a full observation after %s, without reading that node first', async (_what, again) => {
     expect(await lookAgain(restarting(), again)).toMatchObject({ still: undefined, asked: [] });
   });
 
-  it('is asked of everybody where the answer took until then', async () => {
+  it('triggers a full observation if reading the node takes it past five seconds', async () => {
     expect((await lookAgain(restarting(), { passed: 1_000, answersAfter: 3_999 })).message).toBeDefined();
     expect(await lookAgain(restarting(), { passed: 1_000, answersAfter: 4_000 })).toMatchObject({
       still: undefined,
@@ -94,7 +94,7 @@ describe('a wait for one machine', () => {
     });
   });
 
-  it('is not the wait of another operation', async () => {
+  it('does not carry over to another operation', async () => {
     const now = restarting();
     const { operation } = now;
     const other = { ...operation, metadata: { ...operation.metadata, uid: 'another' } };
@@ -102,17 +102,17 @@ describe('a wait for one machine', () => {
     expect(await lookAgain({ ...now, operation: other })).toMatchObject({ still: undefined, asked: [] });
   });
 
-  it('is asked of everybody where that machine is in no list', async () => {
+  it('triggers a full observation if that node is no longer listed', async () => {
     const machines = restarting().machines.filter(({ name }) => name !== 'cp2');
 
     expect(await lookAgain({ ...restarting(), machines })).toMatchObject({ still: undefined, asked: ['cp2'] });
   });
 
-  it('follows what somebody does to the operation', async () => {
+  it('ends when the operation is paused', async () => {
     expect((await lookAgain(restarting({ paused: true }))).still).toBeUndefined();
   });
 
-  it('becomes a block in its time, of which a whole look is asked', async () => {
+  it('triggers a full observation when it is about to become a block', async () => {
     const toldBefore = (seconds: number) => {
       const status = { applied: applied.map((each) => ({ ...each, appliedAt: ago(seconds) })) };
       return lookAgain(restarting({ status }), { before: restarting({ status }), passed: 4_000 });
@@ -123,8 +123,8 @@ describe('a wait for one machine', () => {
   });
 });
 
-describe('a wait for several machines that were told at once', () => {
-  it('reads all of them, and goes on while one of them is not there yet', async () => {
+describe('a wait for several nodes that were updated at once', () => {
+  it('reads all of them, and continues while one is not ready', async () => {
     const workers = ['w2', 'w3'];
     const told = [wasTold('cp1', 'Accepting'), wasTold('w1', 'Accepting')];
     const at = (state: object, names: string[]) =>
@@ -147,7 +147,7 @@ describe('a wait for several machines that were told at once', () => {
 });
 
 describe('a wait for a person', () => {
-  it('goes on without a look at anybody', async () => {
+  it('continues without reading any node', async () => {
     const annotations = { 'ichor.maesh.dev/credentials-handoff': '' };
     const now = anObservation({ stage: 'AwaitingCredentials', annotations });
 
@@ -184,11 +184,11 @@ describe('a wait for a person', () => {
   });
 });
 
-describe('whom a decision leaves to be looked at alone', () => {
+describe('the set of nodes to observe after a decision', () => {
   const about = (effect: Effect) => watchedFor({ kind: 'act', effect, reason: 'ApplyingConfiguration', message: '' });
   const wait = { kind: 'wait', reason: 'ProvingMachine', message: '', recheckAfterMs: 500 } as const;
 
-  it('is whom a wait names, and everybody where it names nobody', () => {
+  it('is the nodes that a wait names, or every node if it names none', () => {
     expect(watchedFor({ ...wait, watch: ['w1'] })).toEqual(['w1']);
     expect(watchedFor(wait)).toBeUndefined();
   });
@@ -197,7 +197,7 @@ describe('whom a decision leaves to be looked at alone', () => {
     { kind: 'apply-config', machine: 'cp1', stage: 'Issuing' },
     { kind: 'revert-config', machine: 'cp1', to: 'Before' },
     { kind: 'apply-configs', machines: ['cp1'], stage: 'Issuing' },
-  ])('is the machine that was told something: $kind', (effect) => {
+  ])('is the updated node after $kind', (effect) => {
     expect(about(effect)).toEqual(['cp1']);
   });
 
@@ -207,11 +207,11 @@ describe('whom a decision leaves to be looked at alone', () => {
     { kind: 'reboot', machine: 'cp1' },
     { kind: 'update-status' },
     { kind: 'enter-stage', stage: 'Issuing' },
-  ])('is everybody after what a machine itself shows nothing of, or takes its connections away: $kind', (effect) => {
+  ])('is every node after $kind', (effect) => {
     expect(about(effect)).toBeUndefined();
   });
 
-  it('is everybody where a person is needed, or it is over', () => {
+  it('is every node if the operation is blocked or done', () => {
     expect(watchedFor({ ...wait, kind: 'blocked' })).toBeUndefined();
     expect(watchedFor({ kind: 'done', reason: 'Completed', message: '' })).toBeUndefined();
   });

@@ -10,7 +10,7 @@ function adopted(...parameters: ConstructorParameters<typeof PolicyWorld>): Poli
   return world;
 }
 
-describe('the schedule', () => {
+describe('the schedule of a policy', () => {
   it('adopts a cluster without a rotation, and rotates it after 168 hours', () => {
     const world = adopted();
 
@@ -37,7 +37,7 @@ describe('the schedule', () => {
     expect(adopted().policy.spec.restartWorkloads).toBe('System');
   });
 
-  it('makes up for many missed runs with one', () => {
+  it('runs once to make up for many missed runs', () => {
     const world = adopted();
 
     expect(world.step(10 * WEEK)).toEqual(['create a']);
@@ -69,7 +69,7 @@ describe('the schedule', () => {
     expect(started).toEqual(['7 talosToken', '10 bootstrapToken', '12 clusterIdentity', '14 talosToken']);
   });
 
-  it('counts a manual rotation', () => {
+  it('restarts the interval after a manual rotation', () => {
     const world = adopted();
     const other = adopted({ etcdEncryption: { interval: '6d' } });
     other.step(6 * 24 * HOUR);
@@ -181,16 +181,19 @@ describe('a change of the settings', () => {
   it.each([
     ['Accepting', ['retarget a'], []],
     ['Issuing', [], ['create a']],
-  ] as const)('in %s leads to %j at once and %j afterwards', (stage, atOnce, afterwards) => {
-    const world = adopted();
-    world.step(WEEK);
-    world.report('a', { stage });
-    world.settings = 'second';
+  ] as const)(
+    'in %s leads to the actions %j at once and %j after the operation completes',
+    (stage, atOnce, afterwards) => {
+      const world = adopted();
+      world.step(WEEK);
+      world.report('a', { stage });
+      world.settings = 'second';
 
-    expect([world.step(), world.step()]).toEqual([atOnce, []]);
-    world.complete();
-    expect(world.step()).toEqual(afterwards);
-  });
+      expect([world.step(), world.step()]).toEqual([atOnce, []]);
+      world.complete();
+      expect(world.step()).toEqual(afterwards);
+    },
+  );
 
   it('is the only thing that rotates a supplied key', () => {
     const world = adopted({ etcdEncryption: { keySecretRef: { name: 'mine' } } });
@@ -200,7 +203,7 @@ describe('a change of the settings', () => {
     expect(world.step()).toEqual(['create a']);
   });
 
-  it('is needed after a manual rotation replaced a supplied key, which is not put back', () => {
+  it('is required to rotate again after a manual rotation replaced a supplied key', () => {
     const world = new PolicyWorld({ etcdEncryption: { keySecretRef: { name: 'mine' } } });
     world.rotateManually();
     expect([world.step(), world.step(), world.status()?.state]).toEqual([[], [], 'UpToDate']);
@@ -320,7 +323,7 @@ it.each<[string, ConstructorParameters<typeof PolicyWorld>[0]]>([
   ['spec.rollout.canary', { rollout: { canary: 'typo' } }],
   ['spec.etcdEncryption.kms', { etcdEncryption: { provider: 'kms' } }],
   ['spec.certificateAuthorities.renewBefore', { certificateAuthorities: { renewBefore: '4000d' } }],
-])('names %s in %j and changes nothing', (field, spec) => {
+])('rejects an invalid %s in %j and changes nothing', (field, spec) => {
   const world = adopted(spec);
 
   expect(world.step(WEEK)).toEqual([]);

@@ -52,7 +52,7 @@ function withPendingRevision(role) {
   return world;
 }
 
-describe('the Active', () => {
+describe('the Active side of a pair', () => {
   it.each([
     ['its own list', (world) => Object.assign(world.cluster(), { leaked: [leak(1)] })],
     ["the Standby's report", (world) => peerSays(world, { leaked: [leak(1)] })],
@@ -106,7 +106,7 @@ describe('the Active', () => {
     expect(world.step()).toEqual(['approve a']);
   });
 
-  it('derives nothing from a root that leaked with the cluster', () => {
+  it('derives no key from a root secret that leaked with the cluster', () => {
     const world = atRevisionOne('Active');
     world.cluster().leaked = [leak(1, { withRoot: true })];
 
@@ -115,7 +115,7 @@ describe('the Active', () => {
     expect(world.step()).toEqual(['create-seed a']);
   });
 
-  it('keeps no key of a root that was replaced', () => {
+  it('keeps no key derived from a replaced root secret', () => {
     const world = atRevisionOne('Active');
     world.seeds = [aSeed(1, 'ffffffffffffffff'), aSeed(2)];
 
@@ -138,16 +138,19 @@ describe('the Active', () => {
   it.each([
     [keys(4, 3), { revision: 5, follows: 4 }],
     [keys(4, 5), { revision: 6, follows: 4 }],
-  ])('continues after the keys on its nodes in a rebuilt management cluster', (held, issued) => {
-    const world = member('Active');
-    world.cluster().keys = held;
+  ])(
+    'numbers the next revision after the keys on its nodes when the management cluster was rebuilt',
+    (held, issued) => {
+      const world = member('Active');
+      world.cluster().keys = held;
 
-    expect(world.step()).toEqual(['create-seed a']);
-    expect(world.seeds.map(({ bundle }) => bundle)).toMatchObject([issued]);
-  });
+      expect(world.step()).toEqual(['create-seed a']);
+      expect(world.seeds.map(({ bundle }) => bundle)).toMatchObject([issued]);
+    },
+  );
 });
 
-describe('the Standby', () => {
+describe('the Standby side of a pair', () => {
   it('does not load a leaked revision again after a manual rotation, and then joins the next', () => {
     const world = atRevisionOne('Standby');
     world.rotateManually();
@@ -179,18 +182,21 @@ describe('the Standby', () => {
   it.each([
     ['WaitingApproval', ['withdraw a']],
     ['Activating', []],
-  ])('with a queued leak response and an Active that is %s', (phase, actions) => {
-    const world = withPendingRevision('Standby');
-    const [running] = world.cluster().operations;
-    world.cluster().operations.push({
-      metadata: { ...running.metadata, name: 'leak', annotations: {} },
-      spec: { type: 'Rotation', rotation: { compromised: true } },
-      status: { ...running.status, phase: 'Pending', reason: 'ForeignOperation', completedAt: undefined },
-    });
-    peerSays(world, { revision: 2, phase });
+  ])(
+    'with a queued leak response, withdraws a pending revision only if the Active is not using it (%s)',
+    (phase, actions) => {
+      const world = withPendingRevision('Standby');
+      const [running] = world.cluster().operations;
+      world.cluster().operations.push({
+        metadata: { ...running.metadata, name: 'leak', annotations: {} },
+        spec: { type: 'Rotation', rotation: { compromised: true } },
+        status: { ...running.status, phase: 'Pending', reason: 'ForeignOperation', completedAt: undefined },
+      });
+      peerSays(world, { revision: 2, phase });
 
-    expect(world.step()).toEqual(actions);
-  });
+      expect(world.step()).toEqual(actions);
+    },
+  );
 });
 
 describe('a pair is Ready only if the Standby can read what the Active writes', () => {

@@ -47,7 +47,7 @@ function approve(world: PolicyWorld, value = CHECK_VALUE): string[] {
   return world.step();
 }
 
-describe('the Active', () => {
+describe('the Active side of a pair', () => {
   it('waits for the approval of exactly this key, then goes through Activating to Active', () => {
     const world = loaded('Active');
     world.reports = peer();
@@ -72,7 +72,7 @@ describe('the Active', () => {
     ['has never reported', [], ['approve a']],
     ['is still preparing', peer({ phase: 'Preparing' }), []],
     ['has not seen the revision', peer({ revision: 0, phase: 'Active' }), []],
-  ])('after 30 minutes, if the Standby %s', (_name, reports, actions) => {
+  ])('decides on timed approval after 30 minutes if the Standby %s', (_name, reports, actions) => {
     const world = loaded('Active', 'timed-approval');
     world.reports = reports;
 
@@ -94,7 +94,7 @@ describe('the Active', () => {
       peer(),
       { 'ichor.maesh.dev/approve': 'an earlier revision', 'ichor.maesh.dev/approved-by': 'ada' },
     ],
-  ])('records: %s', (text, isUnconfirmed, reports, annotations) => {
+  ])('records the approval as "%s"', (text, isUnconfirmed, reports, annotations) => {
     const world = loaded('Active', 'timed-approval');
     world.reports = reports;
     world.policy.metadata.annotations = annotations;
@@ -145,7 +145,7 @@ describe('the Active', () => {
   });
 });
 
-describe('the Standby', () => {
+describe('the Standby side of a pair', () => {
   it('starts nothing without a seed bundle', () => {
     const world = side('Standby');
 
@@ -263,14 +263,14 @@ describe('after revision 1', () => {
     expect([world.step(), world.status()?.state]).toEqual([[], 'UpToDate']);
   });
 
-  it('an Active whose Standby completed it with another key says so, and still issues the next one', () => {
+  it('the Active reports a Standby that completed it with another key, and still issues the next revision', () => {
     const world = completed('Active', 'ffffffffffffffff');
 
     expect(world.status()).toMatchObject({ state: 'Blocked', reason: 'KeyCheckMismatch' });
     expect(world.step(168 * HOUR)).toEqual(['create-seed a']);
   });
 
-  it("such a Standby loads the Active's key once it has that seed bundle", () => {
+  it("a Standby that completed it with another key loads the Active's key once it has that seed bundle", () => {
     const checkValue = 'ffffffffffffffff';
     const world = completed('Standby', checkValue);
     expect(world.status()?.reason).toBe('KeyCheckMismatch');

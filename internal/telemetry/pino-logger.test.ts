@@ -6,7 +6,7 @@ import { describe, it } from 'vitest';
 import { openPinoLogger } from './pino-logger.ts';
 
 describe('the log', () => {
-  it('appends JSON lines to a file that its owner alone can read', async () => {
+  it('appends JSON lines to a file that only its owner can read', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'ichor-log-'));
     const file = join(folder, 'ichor.log');
     try {
@@ -34,7 +34,7 @@ describe('the log', () => {
     }
   });
 
-  it('is refused where the folder is not there', async () => {
+  it('fails to open if its directory does not exist', async () => {
     await assert.rejects(openPinoLogger('/nowhere/at/all.log'), { code: 'ENOENT' });
   });
 });

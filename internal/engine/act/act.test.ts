@@ -66,17 +66,17 @@ async function told(answers: Readonly<Record<string, Answer>>): Promise<string> 
   );
 }
 
-describe('telling several workers at once', () => {
+describe('applying a config to several workers at once', () => {
   it.each<[string, Record<string, Answer>, string]>([
-    ['every one took it', { w1: 'ok', w2: 'ok' }, 'ok'],
+    ['every worker accepted it', { w1: 'ok', w2: 'ok' }, 'ok'],
     ['one refused it', { w1: 'ok', w2: 'refused' }, 'refused'],
     ['one refused it and the reply of a later one was lost', { w1: 'refused', w2: 'lost' }, 'unknown'],
     ['the reply of one was lost and a later one refused it', { w1: 'lost', w2: 'refused' }, 'unknown'],
-  ])('where %s', async (_what, answers, outcome) => {
+  ])('reports the combined outcome when %s', async (_what, answers, outcome) => {
     expect(await told(answers)).toBe(outcome);
   });
 
-  it('says of which machine the configuration cannot be rendered', async () => {
+  it('names the node whose config cannot be rendered', async () => {
     const render: Actor['render'] = (_config, _changes, _stage, { where }) => {
       throw new Error(`${where}, line 3: no`);
     };
@@ -86,7 +86,7 @@ describe('telling several workers at once', () => {
     ).rejects.toThrow('nothing was sent: the configuration of w1, line 3: no');
   });
 
-  it('tells those after one that refused it', async () => {
+  it('continues with the remaining workers after one refuses', async () => {
     const took: string[] = [];
     const actor = anActor({ w1: 'refused', w2: 'ok', w3: 'ok' }, 0, took);
     const effect = { kind: 'apply-configs', machines: ['w1', 'w2', 'w3'], stage: 'Accepting' } as const;
@@ -97,7 +97,7 @@ describe('telling several workers at once', () => {
   });
 });
 
-describe('letting pods back when a rotation is abandoned', () => {
+describe('the last step of an abort', () => {
   const effect = { kind: 'abandon', uncordon: ['cp2'] } as const;
 
   /** Somebody who has not seen cp2, and who writes down that the record was removed. */
@@ -120,7 +120,7 @@ describe('letting pods back when a rotation is abandoned', () => {
     };
   }
 
-  it('passes over a machine that has left the cluster', async () => {
+  it('skips the uncordon of a node that has left the cluster', async () => {
     const { actor, removed } = without();
 
     await act(actor, effect);
@@ -128,7 +128,7 @@ describe('letting pods back when a rotation is abandoned', () => {
     expect(removed).toEqual(['record']);
   });
 
-  it("leaves a record in place that is another operation's", async () => {
+  it('keeps a record that belongs to another operation', async () => {
     const { actor, removed } = without();
 
     await act(actor, { kind: 'abandon', uncordon: [], keepsRecord: true });
@@ -136,7 +136,7 @@ describe('letting pods back when a rotation is abandoned', () => {
     expect(removed).toEqual([]);
   });
 
-  it('waits for one that could not be listed, with the record in place', async () => {
+  it('fails and keeps the record if a node to uncordon could not be listed', async () => {
     const { actor, removed } = without('no API server listed the Nodes');
 
     await expect(act(actor, effect)).rejects.toThrow(
@@ -174,32 +174,29 @@ describe('the evacuation of storage around a reboot', () => {
     };
   }
 
-  it.each(['evacuate', 'readmit'] as const)(
-    'asks the hook of the operation to %s, once, and resolves with its answer',
-    async (kind) => {
-      const { actor, asked } = evacuating({ evacuationHook: '/opt/hook' });
+  it.each(['evacuate', 'readmit'] as const)('calls the hook once with %s, and returns its result', async (kind) => {
+    const { actor, asked } = evacuating({ evacuationHook: '/opt/hook' });
 
-      const result = await act(actor, { kind, machine: 'cp1' }, evacuationMarked);
+    const result = await act(actor, { kind, machine: 'cp1' }, evacuationMarked);
 
-      expect(asked).toEqual([
-        {
-          program: '/opt/hook',
-          call: kind,
-          machine: 'cp1',
-          address: '10.0.0.1',
-          node: 'node-of-cp1',
-          operation: 'rotate-1',
-        },
-      ]);
-      expect(result.patch.evacuation.answer).toEqual({
-        outcome: 'NotYet',
-        found: 'exit code 75: 2 replicas left',
-        at: '2026-11-05T12:00:00.000Z',
-      });
-    },
-  );
+    expect(asked).toEqual([
+      {
+        program: '/opt/hook',
+        call: kind,
+        machine: 'cp1',
+        address: '10.0.0.1',
+        node: 'node-of-cp1',
+        operation: 'rotate-1',
+      },
+    ]);
+    expect(result.patch.evacuation.answer).toEqual({
+      outcome: 'NotYet',
+      found: 'exit code 75: 2 replicas left',
+      at: '2026-11-05T12:00:00.000Z',
+    });
+  });
 
-  it('tells an answer from those that were heard before this process looked at all', async () => {
+  it("dates a result after this process's first observation, to distinguish it from older results", async () => {
     const { actor } = evacuating({ evacuationHook: '/opt/hook' }, true, Date.UTC(2026, 10, 5, 12));
 
     const { patch } = await act(actor, { kind: 'evacuate', machine: 'cp1' }, evacuationMarked);
@@ -208,9 +205,9 @@ describe('the evacuation of storage around a reboot', () => {
   });
 
   it.each([
-    ['there is none any more', {}, true],
-    ['none can be run here', { evacuationHook: '/opt/hook' }, false],
-  ])('is certainly not done where %s', async (_what, spec, hasHook) => {
+    ['the operation no longer has a hook', {}, true],
+    ['this process cannot run hooks', { evacuationHook: '/opt/hook' }, false],
+  ])('is reported as refused if %s', async (_what, spec, hasHook) => {
     const { actor } = evacuating(spec, hasHook);
 
     const outcome = await act(actor, { kind: 'evacuate', machine: 'cp1' }).catch(outcomeOf);
@@ -218,7 +215,7 @@ describe('the evacuation of storage around a reboot', () => {
     expect(outcome).toBe('refused');
   });
 
-  it('is no business of the cordon and the uncordon', async () => {
+  it('is not triggered by a cordon or an uncordon', async () => {
     const { actor, asked } = evacuating({ evacuationHook: '/opt/hook' });
     const kube = async () => undefined;
     const session = { anyKube: kube } as unknown as Actor['session'];
@@ -272,7 +269,7 @@ describe('a drain or a cordon', () => {
     ['cordon', 10_000, ['cp2', 'cp1']],
     ['cordon', 600_000, ['cp2']],
   ] as const)(
-    'asks another API server only while its time is not over: to %s, each takes %i ms',
+    'tries another API server only before the deadline: %s, with %i ms per request',
     async (kind, tookMs, expected) => {
       const { asked, actor } = slowly(tookMs);
 
@@ -283,7 +280,7 @@ describe('a drain or a cordon', () => {
 });
 
 describe('a drain', () => {
-  it('evicts nobody again who tolerates the cordon and came back: it would go on for ever', async () => {
+  it('does not evict a replacement pod that tolerates the cordon, which would never end', async () => {
     const pod = (name: string, creationTimestamp: string) =>
       aPod(name, { metadata: { creationTimestamp }, spec: { tolerations: [{ operator: 'Exists' }] } });
     const items = [pod('before', '2026-11-05T11:58:59Z'), pod('after', '2026-11-05T11:59:00Z')];
@@ -308,7 +305,7 @@ describe('a drain', () => {
   });
 });
 
-describe('a machine with a configuration that waits for its next boot', () => {
+describe('a node with a staged or trial config', () => {
   const effect = { kind: 'apply-config', machine: 'w1', stage: 'Accepting' } as const;
 
   /** Somebody who acts on a worker that keeps this text for its next boot, and what was sent. */
@@ -324,7 +321,7 @@ describe('a machine with a configuration that waits for its next boot', () => {
     return { took, actor: { ...actor, observed: { ...actor.observed, observation } } as unknown as Actor };
   }
 
-  it('is sent nothing: an apply would overwrite what somebody staged, and make for good what somebody tries', async () => {
+  it('gets no config, because an apply would overwrite the staged one or persist the trial', async () => {
     const { actor, took } = keeping('staged by somebody');
 
     await expect(act(actor, effect)).rejects.toThrow('nothing was sent: w1 has a staged or trial config');
@@ -332,7 +329,7 @@ describe('a machine with a configuration that waits for its next boot', () => {
     expect(took).toEqual([]);
   });
 
-  it('is told where both are the same', async () => {
+  it('gets the config if its saved and running configs match', async () => {
     const { actor, took } = keeping('before');
 
     await act(actor, effect);
@@ -350,7 +347,7 @@ describe('a machine with a configuration that waits for its next boot', () => {
   });
 });
 
-describe('a look that took long', () => {
+describe('the age of the observation before an apply', () => {
   const effect = { kind: 'apply-config', machine: 'w1', stage: 'Accepting' } as const;
 
   /** The picture of a look that began so long ago. */
@@ -364,7 +361,7 @@ describe('a look that took long', () => {
     };
   }
 
-  it('is no reason for a call: what it began with is old by then', async () => {
+  it('prevents the apply if it is over a minute', async () => {
     const { actor, took } = seen(60_001);
 
     await expect(act(actor, effect)).rejects.toThrow(
@@ -373,7 +370,7 @@ describe('a look that took long', () => {
     expect(took).toEqual([]);
   });
 
-  it('is one up to a minute', async () => {
+  it('allows the apply up to a minute', async () => {
     const { actor, took } = seen(60_000);
 
     await act(actor, effect);
@@ -382,16 +379,16 @@ describe('a look that took long', () => {
   });
 });
 
-describe('a host that slept between its look and the call', () => {
+describe("a jump of this host's clock between the observation and the apply", () => {
   const effect = { kind: 'apply-config', machine: 'w1', stage: 'Accepting' } as const;
 
-  it('sends nothing: what it saw is old', async () => {
+  it('prevents the apply if it suggests that the host was suspended', async () => {
     await expect(act(anActor({ w1: 'ok' }, 3_600_000), effect)).rejects.toThrow(
       'this host was suspended for 3600 s, or its clock was set, since w1 was observed; nothing was sent',
     );
   });
 
-  it.each([-3_600_000, 5_000])('is none whose clock is corrected by %i ms', async (wallClock) => {
+  it.each([-3_600_000, 5_000])('allows the apply if it is a correction of %i ms', async (wallClock) => {
     await expect(act(anActor({ w1: 'ok' }, wallClock), effect)).resolves.toBeUndefined();
   });
 });

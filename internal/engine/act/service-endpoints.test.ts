@@ -50,7 +50,11 @@ async function restart({ held = ['vip'], isPinned = false, listed = ALL, flag = 
 describe('a restart of the kubelet', () => {
   it.each([
     ['first takes the holder of the virtual IP out of the Service', {}, REST],
-    ['does so again if an API server has just restored the address', { restoredAt: [100, 300] }, REST],
+    [
+      'removes the holder from the Service again if an API server has just restored its address',
+      { restoredAt: [100, 300] },
+      REST,
+    ],
     ['goes ahead if the address keeps coming back', { restoredAt: [100, 300, 500] }, ALL],
     ['goes ahead if the change is denied', { isDenied: true }, ALL],
     ['leaves another control plane in the Service', { held: [] }, ALL],

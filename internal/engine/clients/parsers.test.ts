@@ -106,11 +106,11 @@ describe('parseApidLine', () => {
     [{ forwarded: true }, false],
     [{ peer: '127.0.0.1:4000', authority: '127.0.0.1:50000' }, true],
     [{ authority: '127.0.0.1:50000' }, false],
-  ])('knows whether %j is Ichor or a node', (call, isOwn) => {
+  ])('detects whether the call %j comes from Ichor or a node', (call, isOwn) => {
     expect(parseApidLine(anApidLine(call))?.request?.isOwn).toBe(isOwn);
   });
 
-  it('tells other messages from malformed lines', () => {
+  it('distinguishes other log messages from malformed lines', () => {
     expect(parseApidLine('2026/03/01 12:00:00.000000 main.go:90: started')).toEqual({ time: T0 });
     expect(parseApidLine(anApidLine().slice(0, 100))).toBeUndefined();
     expect(parseApidLine(anApidLine().slice(5))).toBeUndefined();
@@ -123,6 +123,6 @@ it.each([
   ['rules: [{level: None, users: [ci]}, {level: Metadata}]', true],
   ['rules: [{level: Metadata, verbs: [delete]}]', true],
   ['rules: [', true],
-])('knows whether the policy %s leaves requests out', (policy, isFiltering) => {
+])('detects whether the audit policy %s omits requests', (policy, isFiltering) => {
   expect(isFilteringPolicy(policy)).toBe(isFiltering);
 });

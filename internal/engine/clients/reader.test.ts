@@ -47,7 +47,7 @@ describe('the audit log', () => {
     ['cp1', '198.51.100.7', 'ichor', true],
     ['removed', '198.51.100.7', 'kubelet/v1', false],
     ['removed', '198.51.100.7', 'kubectl/v1', true],
-  ])('lists the identity of %s from %s with %s: %s', async (name, address, agent, isListed) => {
+  ])('lists a request as the node %s from %s with the agent %s: %s', async (name, address, agent, isListed) => {
     const { node, read } = setUp('kubernetes');
     node.audit.set(CURRENT, anAuditLine({ user: `system:node:${name}`, addresses: [address], agent }));
 

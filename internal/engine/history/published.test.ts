@@ -11,7 +11,7 @@ it.each([
   ['for an unknown secret', JSON.stringify([{ ...change, target: 'other' }])],
   ['with an escape sequence as its name', JSON.stringify([{ ...change, operation: '\u001b[2J' }])],
   ['oversized', JSON.stringify([change]) + ' '.repeat(600_000)],
-])('reads a copy that is %s as empty, and replaces it', (_what, text) => {
+])('reads a published history that is %s as empty, and replaces it', (_what, text) => {
   expect(parsePublished(text)).toEqual([]);
   expect(parsePublished(withPublished(text, [change]))).toEqual([change]);
 });
@@ -21,7 +21,7 @@ it('keeps what another store has published, and the later outcome of a shared ch
   expect(parsePublished(withPublished(JSON.stringify(theirs), historyOf('a>b:begun')))).toEqual(theirs);
 });
 
-it("keeps a store's changes in a copy that is flooded with newer ones", () => {
+it("keeps a store's own changes when the published history is flooded with newer ones", () => {
   const flood = historyOf('x>y '.repeat(1_000)).slice(1);
   const published = parsePublished(withPublished(JSON.stringify(flood), [change]));
   expect(published).toContainEqual(change);

@@ -15,6 +15,6 @@ const session = {
 it.each([
   ['unix:///@vault', ['connected', 'other']],
   ['unix:///var/run/vault.sock', []],
-])('finds no plugin at %s on %j', async (endpoint, expected) => {
+])('for the KMS endpoint %s, reports a missing plugin on the nodes %j', async (endpoint, expected) => {
   expect(await nodesWithoutPlugin(session, nodes, endpoint)).toEqual(expected);
 });

@@ -22,7 +22,7 @@ it.each([
   ["the service's field holds something else", CURRENT, 'registry.k8s.io/etcd', '2', 60, false],
   ["the files' field has just been found absent", undefined, EARLIER, '2', 1, true],
   ["the files' field holds something else", 'other', CURRENT, '2', 60, false],
-])('if %s', async (_name, written, started, version, ageSeconds, isDue) => {
+])('decides whether an etcd restart is due if %s', async (_name, written, started, version, ageSeconds, isDue) => {
   const resources = new Map([
     [PKI_STATUS, { metadata: { updated: 0 }, spec: { etcdCas: written, version } }],
     [ETCD_SERVICE_SPEC, { spec: { etcdCas: started } }],

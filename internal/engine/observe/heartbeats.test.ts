@@ -12,11 +12,11 @@ function aNode(leaseRenewedAt: number | undefined): NodeView {
 }
 
 describe('heartbeats', () => {
-  it('believes our clock while a Lease was seen only once', () => {
+  it("uses this host's clock while a Lease has been seen only once", () => {
     expect(createHeartbeats(at([5])).nodeTime(aNode(900_000), 1_000_000)).toBe(1_000_000);
   });
 
-  it('measures the age from the change that was seen, although the node is an hour behind', () => {
+  it("measures the age of a Lease from its observed renewal, even if the node's clock is an hour behind", () => {
     const heartbeats = createHeartbeats(at([0, 10_000, 14_000]));
     heartbeats.nodeTime(aNode(400_000), 4_000_000);
 
@@ -24,7 +24,7 @@ describe('heartbeats', () => {
     expect(heartbeats.nodeTime(aNode(410_000), 4_014_000)).toBe(414_000);
   });
 
-  it('lets a Lease that stopped changing grow old, also when our own clock is put back', () => {
+  it("ages a Lease that is no longer renewed, even if this host's clock is set back", () => {
     const heartbeats = createHeartbeats(at([0, 10_000, 40_000]));
     heartbeats.nodeTime(aNode(1_000), 10_000);
     heartbeats.nodeTime(aNode(2_000), 20_000);
@@ -32,23 +32,23 @@ describe('heartbeats', () => {
     expect(heartbeats.nodeTime(aNode(2_000), 20_000 - 3_600_000) - 2_000).toBe(30_000);
   });
 
-  it('has nothing to add for a Node without a Lease', () => {
+  it("uses this host's clock for a Node without a Lease", () => {
     expect(createHeartbeats(at([5])).nodeTime(aNode(undefined), 5)).toBe(5);
   });
 });
 
-describe('how far the clock of a Node is ahead', () => {
+describe('the clock offset of a Node', () => {
   it.each([
-    ['in the future, seen once', 4_600_000, 1_000_000, 3_600_000],
-    ['some time ago, seen once: its kubelet may be dead', 400_000, 1_000_000, 0],
-    ['nowhere', undefined, 1_000_000, 0],
-  ])('is told by a Lease %s', (_what, renewedAt, now, expected) => {
+    ['is dated in the future and was seen once', 4_600_000, 1_000_000, 3_600_000],
+    ['is old and was seen once, so its kubelet may be dead', 400_000, 1_000_000, 0],
+    ['is missing', undefined, 1_000_000, 0],
+  ])('is estimated when its Lease %s', (_what, renewedAt, now, expected) => {
     const node = aNode(renewedAt);
 
     expect(clockAheadMs(node, createHeartbeats(at([5])).nodeTime(node, now), now)).toBe(expected);
   });
 
-  it('is told by a change that was seen, also where the Node is behind', () => {
+  it('is measured from an observed Lease renewal, even if the Node is behind', () => {
     const heartbeats = createHeartbeats(at([0, 10_000, 14_000]));
     heartbeats.nodeTime(aNode(400_000), 4_000_000);
     const node = aNode(410_000);

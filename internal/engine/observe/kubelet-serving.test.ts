@@ -5,7 +5,7 @@ import type { Connections } from '../ports.ts';
 import { kubeletsSignedBy } from './kubelet-serving.ts';
 
 describe('kubelets that serve a certificate of the Kubernetes CA', () => {
-  it('are told from those that made their own, and from those that nobody reaches', async () => {
+  it('are distinguished from self-signed and unreachable kubelets', async () => {
     const [ca, other] = [await aCa('kubernetes'), await aCa('kubernetes')];
     const leafBy = async (issuer: typeof ca) =>
       (await issueLeaf(issuer, { subject: { cn: 'system:node:w' }, usages: ['server'], now: MADE_AT })).certificate;

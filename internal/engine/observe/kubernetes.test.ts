@@ -35,14 +35,14 @@ const STALE = { owner: 'default/StatefulSet/db', pods: 1, restartable: true };
 
 describe('a workload with pods that seem to be older than the new root CA', () => {
   it.each([undefined, '2026-11-05T11:59:49Z', 'yesterday'])(
-    'is to be restarted where that was asked for %s',
+    'needs a restart if its restartedAt annotation is %s',
     async (at) => {
       expect(await staleWith(at)).toEqual([STALE]);
     },
   );
 
   it.each(['2026-11-05T11:59:50Z', '2026-11-05T12:03:00Z'])(
-    'is done where a restart of %s is over: its pods are new, and only a clock makes them old',
+    'is done once a restart requested at %s has finished, whatever the pod timestamps say',
     async (at) => {
       expect(await staleWith(at)).toEqual([]);
     },
@@ -51,25 +51,22 @@ describe('a workload with pods that seem to be older than the new root CA', () =
   it.each([
     ['2026-11-05T12:01:49Z', [STALE]],
     ['2026-11-05T12:01:50Z', []],
-  ])(
-    'is restarted where they were made at %s by an API server whose clock may be two minutes ahead',
-    async (at, found) => {
-      expect(await staleWith(undefined, 3, at)).toEqual(found);
-    },
-  );
+  ])('is judged with two minutes of allowed clock skew, for pods created at %s', async (at, found) => {
+    expect(await staleWith(undefined, 3, at)).toEqual(found);
+  });
 
-  it('is waited for while that restart is under way', async () => {
+  it('is reported as restarting while its rollout is in progress', async () => {
     expect(await staleWith('2026-11-05T11:59:55Z', 1)).toEqual([
       { ...STALE, restart: { message: '1 of 3 pods are new', since: Date.UTC(2026, 10, 5, 11, 59, 55) } },
     ]);
   });
 });
 
-describe('pods that are still to be moved', () => {
+describe('the pods that a drain must still evict', () => {
   it.each([
     ["this host's clock", '11:59:00', '11:00:00'],
     ["the cluster's clock, if this host's was behind", '10:59:00', '11:59:30'],
-  ])('are not those that tolerate the cordon and came back since, by %s', async (_name, started, cutoff) => {
+  ])('exclude replacements that tolerate the cordon, judged by %s', async (_name, started, cutoff) => {
     const pod = (name: string, creationTimestamp: string) =>
       aPod(name, { metadata: { creationTimestamp }, spec: { tolerations: [{ operator: 'Exists' }] } });
     // The wall clock is 30 s ahead of the operation's time.
@@ -103,7 +100,7 @@ describe('pods that are still to be moved', () => {
 });
 
 describe('control plane pods', () => {
-  it('are asked for by their label, and not with the thousands of others beside them', async () => {
+  it('are listed by label, not with every other pod in kube-system', async () => {
     const asked: unknown[] = [];
     const pod = (app: string, status: 'True' | 'False', nodeName = 'cp1') =>
       aPod(`${app}-cp1`, {

@@ -18,7 +18,7 @@ function aContainer(pod: string, name: string, overrides: Partial<ContainerStatu
 }
 
 describe('the kube-apiservers that run on a control plane', () => {
-  it('are those of the static pod, and none of a cluster that is hosted on this one', async () => {
+  it('include only the static pod, not those of a hosted cluster', async () => {
     const containers = async () => [
       aContainer('tenant-a/tenant-a-7c9d', 'kube-apiserver', {
         id: 'tenant-a/tenant-a-7c9d:kube-apiserver:eeeeeeeeeeee',
@@ -98,8 +98,8 @@ async function lookAt(
   return { asked, ports, seen: await observeMachine(input) };
 }
 
-describe('one look at a control plane', () => {
-  it('takes the age of its Lease before it waits for its Talos API, which may be slow', async () => {
+describe('observing a control plane', () => {
+  it('measures the age of its Lease before calling its Talos API, which may be slow', async () => {
     const clock = createManualClock(Date.UTC(2026, 10, 5, 12));
     const heartbeats = createHeartbeats(clock);
     const renewed = (second: number) => toNodeView(aNode('cp1'), Date.UTC(2026, 10, 5, 11, 59, second), 40_000);
@@ -118,21 +118,21 @@ describe('one look at a control plane', () => {
     expect(seen.node).toMatchObject({ known: true, value: { ready: true, readyMessage: 'Ready' } });
   });
 
-  it('asks whether its kube-apiserver is ready after it has seen which one runs: the answer is that one’s', async () => {
+  it('checks kube-apiserver readiness after listing the containers, so that the result applies to them', async () => {
     const { seen } = await lookAt('answers');
 
     expect(seen.talos.known && seen.talos.value.apiServers).toEqual(['0123456789ab']);
     expect(seen.apiServer).toEqual({ known: true, value: { ready: false, message: 'failing: etcd' } });
   });
 
-  it('reaches its kube-apiserver where its configuration says', async () => {
+  it('connects to kube-apiserver on the port in the machine config', async () => {
     const { seen, ports } = await lookAt('answers');
 
     expect(seen.talos.known && seen.talos.value.apiServerPort).toBe(7443);
     expect(ports).toEqual([7443]);
   });
 
-  it('does not wait for the kube-apiserver of a machine whose Talos API does not answer', async () => {
+  it('skips kube-apiserver if the Talos API is unreachable', async () => {
     const { seen, asked, ports } = await lookAt('is away');
 
     expect(seen.apiServer).toEqual({ known: false, why: 'unreachable', message: 'unreachable: Version on cp1: gone' });
@@ -140,7 +140,7 @@ describe('one look at a control plane', () => {
     expect(ports).toEqual([]);
   });
 
-  it('knows nothing of one whose configuration cannot be read, and asks no port', async () => {
+  it('reports the node as unknown and skips kube-apiserver if the config cannot be read', async () => {
     const { seen, asked, ports } = await lookAt('answers', {
       configuration: async () => {
         throw new Error('the configuration of cp1, line 4: expected a port');
@@ -153,7 +153,7 @@ describe('one look at a control plane', () => {
   });
 });
 
-describe('the configuration that a machine keeps for its next boot', () => {
+describe('the saved config of a node', () => {
   const failing = (kind: 'refused' | 'not-found' | 'unreachable') => async () => {
     throw new TalosError({ kind, machine: 'cp1', call: 'a call', outcome: 'not-done', detail: 'no such file' });
   };
@@ -168,13 +168,13 @@ describe('the configuration that a machine keeps for its next boot', () => {
     return seen.talos.known ? seen.talos.value.keptDigest : seen.talos.message;
   }
 
-  it('is the stored resource where it shows no file', async () => {
+  it('is read from the persistent resource if the file is not available', async () => {
     const staged = await keptWithout(async () => ({ config: Secret.of('machine-config', 'staged'), version: 2n }));
 
     expect(staged).toBe(createHash('sha256').update('staged').digest('hex'));
   });
 
-  it('is waited for no longer than any other answer: a file may take two minutes otherwise, and a look with it', async () => {
+  it('is read with a deadline of ten seconds, not the two minutes allowed for other files', async () => {
     const asked: unknown[] = [];
     const readFile = async (_path: string, options: unknown) => {
       asked.push(options);
@@ -186,16 +186,16 @@ describe('the configuration that a machine keeps for its next boot', () => {
     expect(asked).toEqual([{ deadlineMs: 10_000 }]);
   });
 
-  it('is not known where nothing was stored in this boot', async () => {
+  it('is unknown if nothing was saved in this boot', async () => {
     expect(await keptWithout(failing('not-found'))).toBeUndefined();
   });
 
-  it('leaves the machine unknown where the question is not answered', async () => {
+  it('makes the node unknown if the read fails as unreachable', async () => {
     expect(await keptWithout(failing('unreachable'))).toBe('unreachable: a call on cp1: no such file');
   });
 });
 
-describe('the start of a service', () => {
+describe('the start time of a service', () => {
   const event = (state: string, at: number) => ({ state, at, message: '' });
   const startOf = async (events: object[]) => {
     const services = async () => [{ id: 'kubelet', state: 'Running', healthy: true, events }];
@@ -203,14 +203,14 @@ describe('the start of a service', () => {
     return seen.talos.known ? seen.talos.value.kubelet.startedAt : undefined;
   };
 
-  it('is the event that follows another state: its health adds more of the same', async () => {
+  it('is the first Running event after another state, ignoring later health events', async () => {
     const restarted = [event('Running', 1), event('Stopping', 2), event('Running', 3), event('Running', 4)];
 
     expect(await startOf(restarted)).toBe(3);
     expect(await startOf([event('Running', 1), event('Running', 2)])).toBe(1);
   });
 
-  it('is not known where it is further back than Talos keeps events', async () => {
+  it('is unknown if it is older than the events that Talos keeps', async () => {
     const flapping = Array.from({ length: 64 }, (_, at) => event('Running', at));
 
     expect(await startOf(flapping)).toBeUndefined();

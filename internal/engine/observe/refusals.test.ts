@@ -42,11 +42,11 @@ async function said(
   return proofs.map(({ outcome, message }) => `${outcome}: ${message}`);
 }
 
-describe('the proof that old credentials are refused', () => {
+describe('the check that old credentials are refused', () => {
   it.each<[string, () => Promise<CertificateAndKey>]>([
     ['has expired', () => aCa('talos', { now: MADE_AT - 20 * 365 * 86_400_000 })],
     ['is no root', () => anOddCertificate({ issuer: 'CN=somebody else', isCa: true })],
-  ])('is made of an old CA that %s as well', async (_what, make) => {
+  ])('also works with an old CA that %s', async (_what, make) => {
     const old = await make();
 
     expect(await said({}, old, issueLeaf)).toEqual([
@@ -56,13 +56,13 @@ describe('the proof that old credentials are refused', () => {
   });
 });
 
-describe('what became of an old credential', () => {
-  it('is refused where neither side knows the CA any more', async () => {
+describe('the result of probing with an old Talos credential', () => {
+  it('is refused if neither side trusts the old CA', async () => {
     expect(await said({})).toEqual(['refused: tlsv1 alert unknown ca', 'refused: UNABLE_TO_GET_ISSUER_CERT_LOCALLY']);
   });
 
   it.each(['expired', 'not-yet-valid'] as const)(
-    'is not known where it is refused for its time (%s): a clock is wrong, and the CA may be trusted',
+    'is unknown if the certificate is rejected as %s, because a clock may be wrong',
     async (reason) => {
       const [apid, trustd] = await said({
         apid: { reason, detail: 'tlsv1 alert certificate expired' },
@@ -74,7 +74,7 @@ describe('what became of an old credential', () => {
     },
   );
 
-  it('is refused for its time where the old CA itself is out of its time: nobody can use it', async () => {
+  it('is refused if the certificate is rejected as expired and the old CA has expired', async () => {
     const expired = await aCa('talos', { now: MADE_AT - 20 * 365 * 86_400_000 });
 
     expect(await said({ apid: { reason: 'expired', detail: 'alert certificate expired' } }, expired)).toEqual([
@@ -108,7 +108,7 @@ async function kubeletSaid(outcome: HttpsOutcome): Promise<RefusalProof | undefi
   return proof;
 }
 
-describe('what Kubernetes answers to an old credential', () => {
+describe('the result of probing a kubelet with an old credential', () => {
   it.each<[number, RefusalProof['outcome']]>([
     [200, 'accepted'],
     [403, 'accepted'],
@@ -117,7 +117,7 @@ describe('what Kubernetes answers to an old credential', () => {
     [429, 'unknown'],
     [500, 'unknown'],
     [503, 'unknown'],
-  ])('HTTP %i: %s', async (status, outcome) => {
+  ])('for HTTP %i is %s', async (status, outcome) => {
     expect(await kubeletSaid({ kind: 'answered', status })).toEqual({
       target: 'kubernetes',
       what: 'old client certificate at kubelet of w1 (10.0.0.9:10250)',
@@ -126,7 +126,7 @@ describe('what Kubernetes answers to an old credential', () => {
     });
   });
 
-  it('is not known where the handshake fails for a reason of its own', async () => {
+  it('is unknown if the handshake fails for an unrelated reason', async () => {
     expect(await kubeletSaid({ kind: 'failed', message: 'tlsv1 alert internal error' })).toMatchObject({
       outcome: 'unknown',
       message: 'tlsv1 alert internal error',
@@ -134,7 +134,7 @@ describe('what Kubernetes answers to an old credential', () => {
   });
 });
 
-describe('where old credentials for the Kubernetes API are tried', () => {
+describe('probing kube-apiserver with an old credential', () => {
   async function tried(apiServerPort: number | undefined) {
     const { bundle } = await aBundleDocument();
     const [ca, next] = [await aCa('kubernetes'), await aCa('kubernetes')];
@@ -157,7 +157,7 @@ describe('where old credentials for the Kubernetes API are tried', () => {
     return { asked, said: proofs.map(({ what, outcome, message }) => `${what}: ${outcome}: ${message}`) };
   }
 
-  it('is where the configuration of the machine has its API server', async () => {
+  it('uses the port in the machine config', async () => {
     expect(await tried(7443)).toEqual({
       asked: [7443, 10_250],
       said: [
@@ -167,7 +167,7 @@ describe('where old credentials for the Kubernetes API are tried', () => {
     });
   });
 
-  it('is nowhere while that configuration was not read: the answer of another port proves nothing', async () => {
+  it('is skipped if the config was not read, because another port would prove nothing', async () => {
     expect(await tried(undefined)).toEqual({
       asked: [10_250],
       said: [
@@ -196,7 +196,7 @@ describe('etcd on its own subnet', () => {
     ['Dropping', true, true],
     ['Issuing', true, false],
     ['Dropping', false, false],
-  ] as const)('with the trust of %s and health %s is verified indirectly: %s', (stands, healthy, expected) => {
+  ] as const)('with the trusted CAs of %s and healthy=%s is verified indirectly: %s', (stands, healthy, expected) => {
     const machine = aMachine({ targets: ['etcd'], stands, talos: { etcdService: { running: true, healthy } } });
 
     expect(reportsOnlyNew(REPORTS.etcd, machine, { old: OLD.etcd, new: NEW.etcd })).toBe(expected);

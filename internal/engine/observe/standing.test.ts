@@ -57,9 +57,9 @@ async function workerWithList(target: 'talos' | 'kubernetes', accepts: 'both' | 
   };
 }
 
-describe('a configuration outside of a rotation', () => {
+describe('a machine config outside a rotation', () => {
   it.each(['typed', 'legacy'] as const)(
-    'is out of place where it accepts what an operation replaced: a control plane, %s',
+    'is Foreign if a control plane accepts a CA that an operation replaced (%s config)',
     async (shape) => {
       const { config, state, before, replaced } = await issuing('controlplane', shape);
       const why = (print: Fingerprint) =>
@@ -77,7 +77,7 @@ describe('a configuration outside of a rotation', () => {
     },
   );
 
-  it('may accept what its owner put there, which no operation replaced', async () => {
+  it('may accept a CA that the user added and no operation replaced', async () => {
     const { config, state } = await issuing('controlplane', 'typed');
 
     const { talos, kubernetes } = standingOf(config, { state, replaced: NOTHING });
@@ -85,7 +85,7 @@ describe('a configuration outside of a rotation', () => {
     expect([talos.stage, kubernetes.stage]).toEqual(['Before', 'Before']);
   });
 
-  it('may hold what was replaced once and is the CA of the bundle again', async () => {
+  it('may hold a replaced CA that is in the bundle again', async () => {
     const { state, after } = await issuing('worker', 'typed');
     const worker = openMachineConfig(aMachineConfig({ material: after, role: 'worker', shape: 'typed' }), 'w1');
     const replaced: ReplacedCas = new Map([[after.talos.certificate.fingerprint, 'rotate-1']]);
@@ -94,7 +94,7 @@ describe('a configuration outside of a rotation', () => {
   });
 
   it.each(['talos', 'kubernetes'] as const)(
-    'may accept others beside the %s CA on a worker that has a list alone',
+    'may accept other CAs beside the %s CA on a worker that has only a list of accepted CAs',
     async (target) => {
       const { config, state } = await workerWithList(target, 'both');
 
@@ -103,7 +103,7 @@ describe('a configuration outside of a rotation', () => {
   );
 
   it.each(['talos', 'kubernetes'] as const)(
-    'is another cluster’s where a list does not hold the %s CA',
+    'is Foreign if its list of accepted CAs lacks the %s CA',
     async (target) => {
       const { config, state, other, ours } = await workerWithList(target, 'other');
 
@@ -115,7 +115,7 @@ describe('a configuration outside of a rotation', () => {
   );
 
   it.each(['controlplane', 'worker'] as const)(
-    'is no beginning where two certificates stand where one issues: a rotation would stop at it when the record is written (%s)',
+    'is Foreign if the issuing CA field holds two certificates, which would block a rotation (%s)',
     async (role) => {
       const [ours, theirs] = await Promise.all([someMaterial('key1'), someMaterial('key2')]);
       const one = ours.talos.certificate;
@@ -137,7 +137,7 @@ describe('a configuration outside of a rotation', () => {
     },
   );
 
-  it('says why it could not be changed, with line and field', async () => {
+  it('is reported with the line and field if it cannot be rotated', async () => {
     const { text, state } = await issuing('controlplane', 'typed');
     const read = (config: string) => createConfigReader().read(config, { state, replaced: NOTHING }, 'cp1').unfit;
     const lines = text.split('\n').length;
@@ -148,7 +148,7 @@ describe('a configuration outside of a rotation', () => {
     );
   });
 
-  it('says where kube-apiserver listens, on control planes', async () => {
+  it('gives the kube-apiserver port on control planes only', async () => {
     const reader = createConfigReader();
     const read = async (role: 'controlplane' | 'worker') => {
       const { text, state } = await issuing(role, 'typed');
@@ -159,7 +159,7 @@ describe('a configuration outside of a rotation', () => {
     expect(await read('worker')).toBeUndefined();
   });
 
-  it('is read anew when another operation is over', async () => {
+  it('is evaluated again when the set of replaced CAs changes', async () => {
     const { text, state, replaced } = await issuing('controlplane', 'typed');
     const reader = createConfigReader();
 
@@ -172,7 +172,7 @@ describe('a configuration outside of a rotation', () => {
 });
 
 describe('replacedBy', () => {
-  it('names the old CAs of operations that are done, and of no other', () => {
+  it('names only the old CAs of completed operations', () => {
     const done = anOperation({ stage: 'Done', targets: ['talos', 'etcd'] });
     const running = anOperation({ stage: 'Dropping', targets: ['kubernetes'] });
     const old = done.status.caRotation.certificates.map((each) => each.old);

@@ -36,37 +36,37 @@ function aLook(members: Readonly<Record<string, readonly string[]>>, answers: Re
 }
 
 describe('machines without a Node', () => {
-  it('are those that discovery names and nobody lists, at the address where they answer', async () => {
+  it('are found in discovery and reported with the address at which they respond', async () => {
     const { look, asked } = aLook({ ...NAMED, w9: ['10.9.0.9', '10.0.0.9'] }, { '10.0.0.9': 'boot-9' });
 
     expect(await look()).toEqual({ known: true, value: [{ name: 'w9', address: '10.0.0.9', answers: true }] });
     expect(asked).toEqual(['10.9.0.9', '10.0.0.9']);
   });
 
-  it('are none where everybody has one', async () => {
+  it('are not reported if every member has a Node', async () => {
     expect(await aLook(NAMED).look()).toEqual({ known: true, value: [] });
   });
 
-  it('are not asked for by a name of before: who has that address now is in the list', async () => {
+  it('exclude an outdated discovery entry whose address belongs to a listed node', async () => {
     const { look, asked } = aLook({ ...NAMED, gone: ['10.0.0.1'] });
 
     expect(await look()).toEqual({ known: true, value: [] });
     expect(asked).toEqual([]);
   });
 
-  it('are not those of the list that answer elsewhere: the boot tells', async () => {
+  it('exclude a listed node at another address, recognized by its boot ID', async () => {
     const { look } = aLook({ ...NAMED, other: ['192.168.7.1'] }, { '192.168.7.1': 'boot-1' });
 
     expect(await look()).toEqual({ known: true, value: [] });
   });
 
-  it('answer also where they refuse us: what they show is signed by a CA of this cluster', async () => {
+  it('count as reachable if they reject the client but serve a certificate of this cluster', async () => {
     const { look } = aLook({ ...NAMED, w9: ['10.0.0.9'] }, { '10.0.0.9': 'refuses' });
 
     expect(await look()).toEqual({ known: true, value: [{ name: 'w9', address: '10.0.0.9', answers: true }] });
   });
 
-  it('are asked again half a minute after they did not answer, and not at every look', async () => {
+  it('are probed only every thirty seconds while unreachable', async () => {
     const { look, asked, clock } = aLook({ ...NAMED, w9: ['10.0.0.9'] });
     const unheard = { known: true, value: [{ name: 'w9', address: '10.0.0.9', answers: false }] };
     expect(await look()).toEqual(unheard);
@@ -79,7 +79,7 @@ describe('machines without a Node', () => {
     expect(asked).toHaveLength(2);
   });
 
-  it('count for ten minutes after they answered last', async () => {
+  it('count as reachable for ten minutes after their last response', async () => {
     const answers: Record<string, string> = { '10.0.0.9': 'boot-9' };
     const { look, clock } = aLook({ ...NAMED, w9: ['10.0.0.9'] }, answers);
     await look();
@@ -91,7 +91,7 @@ describe('machines without a Node', () => {
     expect(await look()).toMatchObject({ value: [{ name: 'w9', answers: false }] });
   });
 
-  it('count no longer than they answer where their Node was deleted: that is how machines are removed', async () => {
+  it('count as unreachable as soon as they stop responding, if their Node was deleted', async () => {
     const answers: Record<string, string> = { '10.0.0.9': 'boot-9' };
     const { look } = aLook({ ...NAMED, w9: ['10.0.0.9'] }, answers);
     await look([...LISTED, { name: 'w9', address: '10.0.0.9', role: 'worker', node: undefined }]);
@@ -102,7 +102,7 @@ describe('machines without a Node', () => {
     expect(await look()).toMatchObject({ value: [{ name: 'w9', answers: false }] });
   });
 
-  it('are unknown where discovery does not name those in the list, as where it is off', async () => {
+  it('are unknown if discovery lacks the listed nodes, as when it is disabled', async () => {
     expect(await aLook({}).look()).toEqual({
       known: false,
       why: 'failed',
@@ -110,7 +110,7 @@ describe('machines without a Node', () => {
     });
   });
 
-  it('count where discovery names one of them, whomever it does not name', async () => {
+  it('are reported if discovery names one, even if it lacks the listed nodes', async () => {
     const { look } = aLook({ w9: ['10.0.0.9'] }, { '10.0.0.9': 'boot-9' });
 
     expect(await look()).toEqual({ known: true, value: [{ name: 'w9', address: '10.0.0.9', answers: true }] });

@@ -73,7 +73,7 @@ describe('the route to a node', () => {
     expect(reboots).toEqual([]);
   });
 
-  it('does not repeat work that has sent a change', async () => {
+  it('is not retried for work that has already sent a change', async () => {
     const { open, session, reboots } = aSession(['w1.internal', 'cp1.internal']);
 
     const work = session.talos(W1, async (client) => {
@@ -100,7 +100,7 @@ describe('the route to a node', () => {
     expect(await read()).toMatchObject({ address: 'w1.internal' });
   });
 
-  it('fails with every route that was tried', async () => {
+  it('is reported with every route that was tried if all fail', async () => {
     await expect(aSession([]).read()).rejects.toThrow(
       'no route to host; also tried at w1.public, through cp1, through cp2',
     );

@@ -80,7 +80,7 @@ const blocked = (message: string): Decision => ({
 });
 
 describe('createAnnouncer', () => {
-  it('records an event on the Node that something is done to, through another control plane', async () => {
+  it('records an event on the affected Node, through another control plane', async () => {
     const { announcer, sent } = await setUp();
 
     announcer.look(aLook(cordoning));
@@ -106,7 +106,7 @@ describe('createAnnouncer', () => {
     ]);
   });
 
-  it('asks the next server where one does not take it, the machine itself last', async () => {
+  it('tries the next API server if one rejects the event, and the affected node last', async () => {
     const { announcer, sent, servers } = await setUp();
     const refuse = async () => {
       throw new Error('refused');
@@ -119,7 +119,7 @@ describe('createAnnouncer', () => {
     expect(sent.map(({ server }) => server)).toEqual(['cp1']);
   });
 
-  it('says what no server took', async () => {
+  it('reports an event that no API server accepted', async () => {
     const { announcer, sent, lost, servers } = await setUp();
     const refuse = async () => {
       throw new Error('forbidden');
@@ -133,7 +133,7 @@ describe('createAnnouncer', () => {
     expect(lost).toEqual(['the event "Cordon: cp1: cordoning it before its reboot" is lost: forbidden']);
   });
 
-  it('says the same only once, whatever its countdown, and something else again', async () => {
+  it('skips a repeat of the last event, even if its countdown differs', async () => {
     const { announcer, sent } = await setUp();
 
     for (const text of ['cp2 is down for 5 s', 'cp2 is down for 35 s', 'cp3 is down for 35 s', 'cp2 is down for 65 s'])
@@ -147,7 +147,7 @@ describe('createAnnouncer', () => {
     ]);
   });
 
-  it('leaves out what comes while too many wait, and ends after a moment where no server answers', async () => {
+  it('drops events when too many are queued, and closes after three seconds if no API server responds', async () => {
     const { announcer, clock, sent, servers } = await setUp();
     let asked = 0;
     const hang = () => {
@@ -166,7 +166,7 @@ describe('createAnnouncer', () => {
     expect(sent).toEqual([]);
   });
 
-  it('never throws, whatever the store says', async () => {
+  it('does not throw if the store fails', async () => {
     const { clock } = await setUp();
     const store = {
       endpoints: async () => [],

@@ -3,7 +3,7 @@ import { type OperationStatus, pendingStatus } from '../../../api/v1alpha1/index
 import { anObservation } from '../../../test/builders/rotation.ts';
 import { isNews, statusOf } from './report.ts';
 
-describe('the status during another try of a drain', () => {
+describe('the status during a retry of a drain', () => {
   const reason = 'DrainingControlPlane';
   const remedies = [{ description: 'Relax the budget.' }];
   function statusAfter(phase, decision) {
@@ -32,7 +32,7 @@ describe('the status during another try of a drain', () => {
   });
 });
 
-describe('what is worth a write of the status', () => {
+describe('isNews, which decides whether to write the status,', () => {
   const status: OperationStatus = {
     ...pendingStatus(),
     message: 'waiting for 12 s',
@@ -49,17 +49,17 @@ describe('what is worth a write of the status', () => {
   const [condition] = status.conditions as [OperationStatus['conditions'][number]];
   const reread = (value: OperationStatus): OperationStatus => JSON.parse(JSON.stringify(value));
 
-  it('is not what was read again and says the same', () => {
+  it('is false for an identical status that was read again', () => {
     expect(isNews(reread(status), status)).toBe(false);
   });
 
-  it('is not a countdown alone', () => {
+  it('is false if only a countdown changed', () => {
     const later = { ...status, message: 'waiting for 9 s', conditions: [{ ...condition, message: 'for 9 s' }] };
 
     expect(isNews(status, later)).toBe(false);
   });
 
-  it('is not a field that is named and holds nothing, on either side', () => {
+  it('is false if the only difference is an undefined field, on either side', () => {
     const named = { ...status, completedAt: undefined } as unknown as OperationStatus;
 
     expect(isNews(status, named)).toBe(false);
@@ -69,12 +69,12 @@ describe('what is worth a write of the status', () => {
   it.each<[string, Partial<OperationStatus>]>([
     ['another reason', { reason: 'PausedByUser' }],
     ['another message', { message: 'waiting for cp1' }],
-    ['one condition less', { conditions: [] }],
-    ['one condition more', { conditions: [condition, { ...condition, type: 'DeletionHeld' }] }],
+    ['a removed condition', { conditions: [] }],
+    ['an added condition', { conditions: [condition, { ...condition, type: 'DeletionHeld' }] }],
     ['another condition', { conditions: [{ ...condition, status: 'True' }] }],
     ['a new field', { completedAt: '2026-11-05T12:00:00Z' }],
-    ['another field below', { caRotation: { ...status.caRotation, etcdDraining: 'cp1' } }],
-  ])('is %s, in both directions', (_what, change) => {
+    ['a changed nested field', { caRotation: { ...status.caRotation, etcdDraining: 'cp1' } }],
+  ])('is true for %s, in both directions', (_what, change) => {
     expect(isNews(status, { ...status, ...change })).toBe(true);
     expect(isNews({ ...status, ...change }, status)).toBe(true);
   });

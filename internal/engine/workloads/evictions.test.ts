@@ -107,14 +107,14 @@ describe('a healthy workload', () => {
   });
 });
 
-describe('a workload that was partly unready before', () => {
+describe('a workload that was partly unready before its restart', () => {
   const budgets = [{ metadata: aMeta('strict'), spec: { selector: {} }, status: { disruptionsAllowed: 0 } }];
   const PENDING = 'held: its pod pending-1 cannot be scheduled: 1 Insufficient cpu';
   const CRASHING = 'held: its pod crashing-1 is in CrashLoopBackOff';
 
   it.each([
-    ['loses its Pending pod first', ['ready', 'pending'], {}, 'evict pending-1'],
-    ['loses a ready pod first if it has another', ['crashing', 'ready', 'ready'], {}, 'evict ready-1'],
+    ['has its Pending pod evicted first', ['ready', 'pending'], {}, 'evict pending-1'],
+    ['has a ready pod evicted first if another is ready', ['crashing', 'ready', 'ready'], {}, 'evict ready-1'],
     ['keeps its only ready pod if the others fail', ['ready', 'crashing'], {}, CRASHING],
     ['is waited for if a pod may still be starting', ['ready', 'starting -60'], {}, 'wait'],
     ['is held if a recent replacement is stuck', ['ready', 'pending 5', 'ready'], { seconds: 60 }, PENDING],
@@ -134,7 +134,12 @@ describe('a workload that was partly unready before', () => {
       'held: it has only 1 of 2 pods',
     ],
     ['is evicted if no pod is ready', ['starting'], {}, 'evict starting-0'],
-    ['or left alone, for a key', ['starting'], { leavesUnready: true }, 'held: its pod starting-0 is not ready'],
+    [
+      'is left alone in a key rotation if no pod is ready',
+      ['starting'],
+      { leavesUnready: true },
+      'held: its pod starting-0 is not ready',
+    ],
   ])('%s', async (_what, states, options, expected) => {
     expect(await read(states, options)).toEqual(expected);
   });

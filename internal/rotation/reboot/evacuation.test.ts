@@ -134,7 +134,7 @@ describe('before a control plane is cordoned for its reboot', () => {
     expect(decide(toRoll({}, { except })).kind).toBe('blocked');
   });
 
-  it('the storage is evacuated, and stays so through the drain and the reboot', () => {
+  it('the finished hook is not called again, so the node is later drained and rebooted', () => {
     const drained = { drainStartedAt: ago(10) };
 
     expect(decide(evacuating(answered('Done'), drained, { except: { cp1: OURS } }))).toMatchObject({
