@@ -42,7 +42,7 @@ export function unbrokenLine(command: string, wantedIndent: number, columns: num
   const indent = wantedIndent + command.length <= columns ? wantedIndent : Math.min(wantedIndent, 4);
   if (command.length + 2 <= columns) return ' '.repeat(Math.min(indent, columns - command.length)) + command;
   const [program = '', ...words] = wordsOf(command);
-  let line = ' '.repeat(Math.max(0, Math.min(indent, columns - program.length))) + program;
+  let line = ' '.repeat(program.length > columns ? indent : Math.min(indent, columns - program.length)) + program;
   for (const word of words) {
     const room = (columns - (line.length % columns)) % columns;
     const startsRow = word.length >= room && word.length < columns;
