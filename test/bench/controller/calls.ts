@@ -52,7 +52,7 @@ const client: KubeClient = {
 const start = (resyncMs: number) =>
   startController({
     ...{ resyncMs, identity: 'bench', allowedHooks: [], env: {} },
-    management: { ...server.management, client },
+    management: { ...server.management, client, followRotation() {}, isOwnBundle: () => false },
     namespaces: [lab.store.namespace],
     clock: createSystemClock(),
     connections: createConnections(),
