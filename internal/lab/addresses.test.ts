@@ -4,7 +4,7 @@ import { describe, it } from 'vitest';
 import { addressesOf, allAddresses, checkFree, reserveAddresses } from './addresses.ts';
 
 describe('addressesOf', () => {
-  it('gives every machine an address of its own', () => {
+  it('gives every node its own address', () => {
     const all = allAddresses(addressesOf(3), { controlPlanes: 2, workers: 2 });
 
     assert.deepEqual(all, ['127.77.3.10', '127.77.3.11', '127.77.3.12', '127.77.3.31', '127.77.3.32']);
@@ -18,7 +18,7 @@ describe('addressesOf', () => {
 });
 
 describe('reserveAddresses', () => {
-  it('says what to run where the host does not have the addresses, as on macOS', async () => {
+  it('suggests the command that adds loopback addresses if the host lacks them, as on macOS', async () => {
     // 192.0.2.0/24 is for documentation: no host has it; the block with number 1 is as foreign.
     const reserving = reserveAddresses({ controlPlanes: 1, workers: 1 }, '192.0');
 
@@ -43,7 +43,7 @@ describe('reserveAddresses', () => {
 });
 
 describe('checkFree', () => {
-  it('names the machine whose API server cannot listen where its configuration says', async () => {
+  it('names the node whose configured API server port is already in use', async () => {
     const other = createServer();
     const port = await new Promise<number>((resolve) => {
       other.listen(0, '127.0.0.1', () => resolve((other.address() as { port: number }).port));

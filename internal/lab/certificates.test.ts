@@ -32,7 +32,7 @@ describe('the certificates of a lab', () => {
     return certificates;
   }
 
-  it('come from one CA that serves both Kubernetes and etcd', async () => {
+  it('are issued correctly when Kubernetes and etcd share one CA', async () => {
     const certificates = createCertificates({ now: Date.now });
     const shared = { ...bundle, etcd: bundle.kubernetes };
     await certificates.learn(CP1, writeConfiguration({ ...CP1, shape: 'typed', bundle: shared, hostname: 'cp1' }));
@@ -44,7 +44,7 @@ describe('the certificates of a lab', () => {
     expect(subjects).toEqual(['CN=cp1', expect.stringContaining('CN=kube-apiserver')]);
   });
 
-  it('follow a node to its new address', async () => {
+  it('are reissued with the new IP when the address of a node changes', async () => {
     const certificates = await learned();
     await certificates.learn({ ...CP1, address: '127.9.0.9' }, configurationOf(CP1));
 
@@ -86,7 +86,7 @@ describe('the certificates of a lab', () => {
     }
   });
 
-  it('are the same ones at every call, and there for a worker under the CA whose key only control planes have', async () => {
+  it("include a worker's, signed with the CA key of a control plane, which stays the same across calls", async () => {
     const certificates = await learned();
     const { fingerprint } = bundle.talos.certificate;
 
@@ -96,7 +96,7 @@ describe('the certificates of a lab', () => {
     expect(certificates.leaf(W1, 'apid-server', fingerprint)).toBe(leaf);
   });
 
-  it('of apid’s client carry the role that may speak for others', async () => {
+  it("give apid's client the os:impersonator role", async () => {
     const certificates = await learned();
 
     const { certificate } = certificates.leaf(CP1, 'apid-client', bundle.talos.certificate.fingerprint);
@@ -104,7 +104,7 @@ describe('the certificates of a lab', () => {
     expect(certificate.subject).toBe('O=os:impersonator, CN=cp1');
   });
 
-  it('tell who signed a certificate of somebody else, of two CAs with one name', async () => {
+  it('identify the issuer of an external certificate, even if two CAs have the same name', async () => {
     const certificates = await learned();
     const foreign = await createCa('talos', { now: Date.now() });
     const ours = await issueLeaf(bundle.talos, talosAdminProfile({ now: Date.now() }));
@@ -114,7 +114,7 @@ describe('the certificates of a lab', () => {
     expect(certificates.issuerOf(theirs.certificate)).toBeUndefined();
   });
 
-  it('of a CA without a key do not exist, and the error names what is missing', async () => {
+  it("cannot be issued if no config has the CA's key, and the error names the missing certificate", async () => {
     const certificates = createCertificates({ now: Date.now });
     await certificates.learn(W1, configurationOf(W1));
     const { fingerprint } = bundle.talos.certificate;

@@ -51,7 +51,7 @@ async function aCluster(): Promise<{ world: World; ask: () => Promise<string> }>
   return { world, ask };
 }
 
-describe('forward', () => {
+describe('the load balancer of the cluster endpoint', () => {
   it('gives each connection to the next API server', async () => {
     const { ask } = await aCluster();
 
@@ -60,7 +60,7 @@ describe('forward', () => {
     assert.deepEqual([...asked].sort(), ['127.77.251.11', '127.77.251.12', '127.77.251.13']);
   });
 
-  it('leaves out an API server that is not ready', async () => {
+  it('skips an API server that is not ready', async () => {
     const { world, ask } = await aCluster();
     const [first] = world.planes();
     if (first?.plane !== undefined) first.plane.apiServer.isFrozen = true;
@@ -70,7 +70,7 @@ describe('forward', () => {
     assert.deepEqual([...asked].sort(), ['127.77.251.12', '127.77.251.13']);
   });
 
-  it('hangs up where none is ready', async () => {
+  it('closes the connection if no API server is ready', async () => {
     const { world, ask } = await aCluster();
     for (const { plane } of world.planes()) if (plane !== undefined) plane.apiServer.isFrozen = true;
 

@@ -32,48 +32,54 @@ const concerned = (fault: LabFault): string | undefined => (fault.concerns === '
 const UNSEEN = ['cut-etcd'];
 
 describe('LAB_FAULTS', () => {
-  it('are those whose names are completed', () => {
+  it('match the fault names that shell completion offers', () => {
     assert.deepEqual(
       LAB_FAULTS.map(({ name }) => name),
       FAULT_NAMES,
     );
   });
 
-  it.each(LAB_FAULTS.map((fault) => [fault.name, fault] as const))('%s can be seen', async (name, fault) => {
-    const world = aWorld();
-    const before = look(world);
+  it.each(LAB_FAULTS.map((fault) => [fault.name, fault] as const))(
+    '%s changes the state of the cluster, unless it affects only connections',
+    async (name, fault) => {
+      const world = aWorld();
+      const before = look(world);
 
-    createFaults(world).start(name, concerned(fault));
+      createFaults(world).start(name, concerned(fault));
 
-    assert.equal(look(world) !== before, !UNSEEN.includes(name));
-  });
+      assert.equal(look(world) !== before, !UNSEEN.includes(name));
+    },
+  );
 
   const lasting = LAB_FAULTS.filter((fault) => fault.end !== undefined);
-  it.each(lasting.map((fault) => [fault.name, fault] as const))('%s is over when it is mended', async (name, fault) => {
-    const world = aWorld();
-    const faults = createFaults(world);
-    const well = (machine: SimMachine): string => {
-      const { reboots: _reboots, etcd, ...status } = machineStatus(world, machine, faults.inForce);
-      return JSON.stringify([status, etcd === 'unhealthy']);
-    };
-    const before = world.machines().map(well);
+  it.each(lasting.map((fault) => [fault.name, fault] as const))(
+    'every node recovers when the fault %s is ended',
+    async (name, fault) => {
+      const world = aWorld();
+      const faults = createFaults(world);
+      const well = (machine: SimMachine): string => {
+        const { reboots: _reboots, etcd, ...status } = machineStatus(world, machine, faults.inForce);
+        return JSON.stringify([status, etcd === 'unhealthy']);
+      };
+      const before = world.machines().map(well);
 
-    faults.start(name, concerned(fault));
-    await pass(world, 90);
-    const ended = faults.end(undefined, undefined);
-    await pass(world, 90);
+      faults.start(name, concerned(fault));
+      await pass(world, 90);
+      const ended = faults.end(undefined, undefined);
+      await pass(world, 90);
 
-    assert.deepEqual(
-      ended.map((each) => [each.fault, each.machine]),
-      [[name, concerned(fault)]],
-    );
-    assert.deepEqual(faults.inForce, []);
-    assert.deepEqual(world.machines().map(well), before);
-  });
+      assert.deepEqual(
+        ended.map((each) => [each.fault, each.machine]),
+        [[name, concerned(fault)]],
+      );
+      assert.deepEqual(faults.inForce, []);
+      assert.deepEqual(world.machines().map(well), before);
+    },
+  );
 });
 
 describe('createFaults', () => {
-  it('refuses a fault of control planes on a worker, and one of the cluster on a machine', () => {
+  it('refuses a control plane fault on a worker, a cluster fault on a node, and a node fault without a node', () => {
     const faults = createFaults(aWorld());
 
     assert.throws(() => faults.start('etcd-stop', 'w1'), {
@@ -90,7 +96,7 @@ describe('createFaults', () => {
     });
   });
 
-  it('mends what is named alone', () => {
+  it('ends only the named fault on the named node', () => {
     const faults = createFaults(aWorld());
     faults.start('cut-off', 'cp1');
     faults.start('cut-off', 'w1');
@@ -108,7 +114,7 @@ describe('createFaults', () => {
   });
 
   it.each(LAB_FAULTS.filter((fault) => fault.isOfProcess).map(({ name }) => name))(
-    '%s is over when its machine boots, and can be broken anew',
+    '%s ends when its node reboots, and can be injected again',
     async (name) => {
       const world = aWorld();
       const faults = createFaults(world);
@@ -126,7 +132,7 @@ describe('createFaults', () => {
     },
   );
 
-  it('starts no process of a machine that is off, and breaks none there', () => {
+  it('neither restarts nor stops etcd on a node that is powered off', () => {
     const world = aWorld();
     const faults = createFaults(world);
     faults.start('etcd-stop', 'cp2');
@@ -142,7 +148,7 @@ describe('createFaults', () => {
     });
   });
 
-  it('has forgotten an alarm that somebody else has disarmed', () => {
+  it('stops listing the alarm fault after another client disarms the etcd alarm', () => {
     const world = aWorld();
     const faults = createFaults(world);
     faults.start('alarm', undefined);
@@ -152,7 +158,7 @@ describe('createFaults', () => {
     assert.deepEqual(faults.inForce, []);
   });
 
-  it('gives budgets back what they asked for, but not the one that somebody has changed meanwhile', () => {
+  it('restores PodDisruptionBudgets when full-budget ends, except one that was edited meanwhile', () => {
     const world = aWorld();
     const [first, second] = world.kubernetes.workloads.deployments.filter(({ replicas }) => replicas > 1);
     assert.ok(first !== undefined && second !== undefined);
@@ -167,7 +173,7 @@ describe('createFaults', () => {
     assert.deepEqual([first.minAvailable, second.minAvailable], [0, 1]);
   });
 
-  it('says which machines there are where one is to be mended that is not there', () => {
+  it('lists the valid nodes when asked to end a fault on an unknown node', () => {
     const faults = createFaults(aWorld());
 
     assert.throws(() => faults.end('cut-off', 'cp9'), {

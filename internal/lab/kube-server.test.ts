@@ -42,7 +42,7 @@ describe('the Kubernetes API of a lab', () => {
   });
   afterAll(() => lab[Symbol.asyncDispose]());
 
-  it('shows the machines as Nodes with their Leases', async () => {
+  it('lists every machine as a Ready Node with a recently renewed Lease', async () => {
     const nodes = await listNodes(client);
 
     expect(nodes.map(({ name, ready, isControlPlane }) => [name, ready, isControlPlane])).toEqual([
@@ -54,13 +54,13 @@ describe('the Kubernetes API of a lab', () => {
     expect(nodes.every(({ leaseRenewedAt }) => Date.now() - (leaseRenewedAt ?? 0) < 25_000)).toBe(true);
   });
 
-  it('is ready, live and knows its user', async () => {
+  it('reports ready, and identifies and authorizes the admin user', async () => {
     expect(await readApiServerHealth(client)).toEqual({ ready: true, failing: [] });
     expect(await whoAmI(client)).toEqual({ user: 'admin', groups: ['system:masters', 'system:authenticated'] });
     expect(await mayI(client, { verb: 'delete', group: '', resource: 'nodes' })).toEqual({ allowed: true, reason: '' });
   });
 
-  it('cordons, drains behind a budget and uncordons', async () => {
+  it('lets a client cordon a node, drain it despite a PodDisruptionBudget, and uncordon it', async () => {
     const [web] = lab.lab.world.kubernetes.workloads.pods.filter((pod) => pod.app === 'web');
     const node = web?.node ?? '';
 
@@ -72,7 +72,7 @@ describe('the Kubernetes API of a lab', () => {
     expect(await uncordonNode(client, { node, owner: 'test' })).toBe('uncordoned');
   });
 
-  it('only checks what is asked for as a dry run, wherever the request says so', async () => {
+  it('keeps the pod on a dry-run eviction or deletion, whether dryRun is in the query or the body', async () => {
     const { workloads } = lab.lab.world.kubernetes;
     // The test before may have evicted the other one, which comes back when it does.
     const [dns] = workloads.pods.filter((pod) => pod.app === 'coredns' && !pod.leaving);
@@ -94,7 +94,7 @@ describe('the Kubernetes API of a lab', () => {
     expect(workloads.pods.find((pod) => pod.name === dns?.name)?.leaving).toBe(false);
   });
 
-  it('lets nobody write over what somebody else wrote meanwhile', async () => {
+  it('rejects an update with a stale resourceVersion, and the creation of an object that exists', async () => {
     const of = { namespace: 'default', name: 'ichor' };
     const at = Date.parse('2026-11-30T00:00:00Z');
     const spec = { holder: 'a', durationMs: 15_000, acquiredAt: at, renewedAt: at, transitions: 0 };
@@ -110,7 +110,7 @@ describe('the Kubernetes API of a lab', () => {
     expect((await readLease(lab.client('cp2'), of))?.holder).toBe('b');
   });
 
-  it('answers what a rotation reads', async () => {
+  it('serves the root CAs, aggregator CAs and APIServices that a rotation reads, and accepts Events', async () => {
     expect((await listRootCas(client)).map(({ namespace, fingerprints }) => [namespace, fingerprints])).toEqual(
       ['default', 'kube-node-lease', 'kube-public', 'kube-system'].map((namespace) => [
         namespace,
@@ -135,7 +135,7 @@ describe('the Kubernetes API of a lab', () => {
     ).resolves.toBeUndefined();
   });
 
-  it('writes the authentication map anew when it is deleted', async () => {
+  it('recreates the extension-apiserver-authentication ConfigMap when it is deleted', async () => {
     const before = await readAggregatorAuth(client);
 
     expect(await deleteAggregatorAuth(client, 'another')).toBe('already-gone');
@@ -145,7 +145,7 @@ describe('the Kubernetes API of a lab', () => {
     expect((await readAggregatorAuth(client))?.uid).not.toBe(before?.uid);
   });
 
-  it('sends every change to whoever watches, in order and through another API server too', async () => {
+  it('sends every change in order to a watch, even one on another API server', async () => {
     const stop = new AbortController();
     const { metadata } = await client.request<{ metadata: { resourceVersion: string } }>({
       method: 'GET',
@@ -176,7 +176,7 @@ describe('the Kubernetes API of a lab', () => {
     stop.abort();
   });
 
-  it('tells whoever watches from a version that is forgotten to list again', async () => {
+  it('fails a watch as expired if its resourceVersion is too old', async () => {
     const watching = async (): Promise<void> => {
       const events = client.watch({ path: '/api/v1/nodes', resourceVersion: '1', doing: 'watch' });
       for await (const event of events) throw new Error(`${event.type} was not expected`);
@@ -185,7 +185,7 @@ describe('the Kubernetes API of a lab', () => {
     await expect(watching()).rejects.toMatchObject({ kind: 'expired' });
   });
 
-  it('takes users of its client CA, front proxies of the aggregator CA, and nobody else', async () => {
+  it('authenticates only users of its client CA and front proxies of the aggregator CA', async () => {
     const { kubernetes, aggregator } = lab.bundle;
     const now = Date.now();
     const foreign = await createCa('kubernetes', { now });
@@ -206,7 +206,7 @@ describe('the Kubernetes API of a lab', () => {
     expect(await statusOf(lab, path, undefined, { authorization: 'Bearer abc' })).toBe(401);
   });
 
-  it('shows kubelets to administrators alone', async () => {
+  it('serves the kubelet API only to administrators', async () => {
     expect(await statusOf(lab, '/pods', lab.admin, {}, 10_250)).toBe(200);
     expect(await statusOf(lab, '/healthz', lab.admin, {}, 10_250)).toBe(200);
     expect(await statusOf(lab, '/pods', undefined, {}, 10_250)).toBe(401);
@@ -216,7 +216,7 @@ describe('the Kubernetes API of a lab', () => {
 });
 
 describe('the Kubernetes API of a lab in a rotation', () => {
-  it('serves and takes what its files say at every moment, over open connections too', async () => {
+  it('reloads its serving certificate and client CAs without a restart, also for open connections', async () => {
     // No process restarts in the time of this test: what changes, changes because files are read again.
     const timing = { staticPodPoll: [60_000, 60_000] } as const;
     await using lab = await aKubeLab({ block: 2, controlPlanes: 1, workers: 0, timing });
@@ -243,7 +243,7 @@ describe('the Kubernetes API of a lab in a rotation', () => {
     expect((await whoAmI(fresh)).user).toBe('admin');
   });
 
-  it('closes the port while the process is down, and ends its watches', async () => {
+  it('closes the port and ends watches while the API server restarts', async () => {
     const timing = { staticPodPoll: [100, 100], podStop: [3_000, 3_000], podStart: [100, 100] } as const;
     await using lab = await aKubeLab({ block: 4, controlPlanes: 1, workers: 0, timing });
     const next = await createCa('kubernetes-aggregator', { now: Date.now(), backdateMs: 60_000 });
@@ -276,7 +276,7 @@ describe('the Kubernetes API of a lab without etcd', () => {
   });
   afterAll(() => lab[Symbol.asyncDispose]());
 
-  it('answers 500 where a majority is gone, and has lost nothing when it is back', async () => {
+  it('returns 500 while etcd has no quorum, and still has its data when quorum returns', async () => {
     const client = lab.client('cp1');
     await writeMap(client, 'POST', '1');
     const others = [lab.machine('cp2'), lab.machine('cp3')];
@@ -293,7 +293,7 @@ describe('the Kubernetes API of a lab without etcd', () => {
     expect(await writeMap(client, 'GET')).toMatchObject({ data: { n: '1' } });
   });
 
-  it('says nothing while the process is frozen, and is itself again after it', async () => {
+  it('does not respond while the API server is frozen, and recovers afterwards', async () => {
     const client = lab.client('cp1');
     const { plane } = lab.machine('cp1');
     if (plane === undefined) throw new Error('cp1 is no control plane');

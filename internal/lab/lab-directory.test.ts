@@ -37,7 +37,7 @@ function killOwner(directory: string): void {
 }
 
 describe('claimDirectory', () => {
-  it('makes the directory, for its owner alone, and takes it away again', async () => {
+  it('creates the directory with an owner-only lab record, and releaseDirectory removes it', async () => {
     using folder = aFolder();
     const directory = join(folder.path, 'new');
 
@@ -68,7 +68,7 @@ describe('claimDirectory', () => {
     await assert.rejects(claimDirectory(folder.path, NOW), { kind: 'refused' });
   });
 
-  it('removes what a lab left whose process is dead, and nothing else', async () => {
+  it("removes only the lab's own files when the previous lab process is dead", async () => {
     using folder = aFolder();
     await claimDirectory(folder.path, NOW);
     for (const name of ['secrets.yaml', 'kubeconfig', 'talosconfig.old', 'audit.jsonl', 'notes.txt'])
@@ -85,7 +85,7 @@ describe('claimDirectory', () => {
 });
 
 describe('releaseDirectory', () => {
-  it('leaves the files of somebody else in a directory that the lab made', async () => {
+  it('keeps unrelated files in a directory that the lab created', async () => {
     using folder = aFolder();
     const directory = join(folder.path, 'new');
     await claimDirectory(directory, NOW);
@@ -107,7 +107,7 @@ describe('releaseDirectory', () => {
     assert.deepEqual(readdirSync(folder.path), ['lab']);
   });
 
-  it('does nothing where no lab is', async () => {
+  it('changes nothing in a directory that has no lab', async () => {
     using folder = aFolder();
     writeFileSync(join(folder.path, 'secrets.yaml'), 'precious');
 
@@ -124,11 +124,11 @@ describe('isReleased', () => {
   });
 
   it.each([
-    ['a record that is left', ['lab/lab.json'], true, false],
-    ['the folder of the record alone', ['lab/'], true, false],
-    ['an empty directory that the lab made', [], true, false],
-    ['an empty directory that was there before', [], false, true],
-    ["somebody else's file in a directory that the lab made", ['notes.txt'], true, true],
+    ['is false while the lab record exists', ['lab/lab.json'], true, false],
+    ['is false while the empty lab folder exists', ['lab/'], true, false],
+    ['is false for an empty directory that the lab created', [], true, false],
+    ['is true for an empty directory that existed before the lab', [], false, true],
+    ['is true if a directory that the lab created has only an unrelated file', ['notes.txt'], true, true],
   ] as const)('%s', async (_what, files, madeDirectory, expected) => {
     using folder = aFolder();
     for (const file of files) {
@@ -139,7 +139,7 @@ describe('isReleased', () => {
     assert.equal(await isReleased(folder.path, made(madeDirectory)), expected);
   });
 
-  it('is so where the directory is gone', async () => {
+  it('is true if the directory no longer exists', async () => {
     using folder = aFolder();
 
     assert.equal(await isReleased(join(folder.path, 'gone'), made(true)), true);
@@ -147,7 +147,7 @@ describe('isReleased', () => {
 });
 
 describe('watchDirectory', () => {
-  it('tells when the directory is gone', async () => {
+  it('calls back when the directory is deleted', async () => {
     using folder = aFolder();
     const directory = join(folder.path, 'new');
     await claimDirectory(directory, NOW);

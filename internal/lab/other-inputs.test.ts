@@ -11,7 +11,7 @@ kind: KubeServiceAccountConfig
 issuer: {${fields}}
 `);
 
-it('ignores the order of fields, but not their values', () => {
+it('otherInputs ignores the order of config fields, but not their values', () => {
   const before = withServiceAccount('privateKey: a, issuerURL: b');
 
   expect(withServiceAccount('issuerURL: b, privateKey: a')).toEqual(before);

@@ -4,7 +4,7 @@ import { createSystemClock } from '../../pkg/clock/index.ts';
 import { createRealClock } from './real-clock.ts';
 
 describe('createRealClock', () => {
-  it('lets events happen in their order, and tells of each', () => {
+  it('runs scheduled events in time order, and calls onEvent after each', () => {
     // With real timers, a pause between the two calls would change which is due first.
     vi.useFakeTimers();
     onTestFinished(() => void vi.useRealTimers());
@@ -19,7 +19,7 @@ describe('createRealClock', () => {
     assert.deepEqual(happened, ['first', 'told', 'second', 'told']);
   });
 
-  it('calls an event off', async () => {
+  it('does not run an event that was cancelled', async () => {
     const clock = createRealClock(createSystemClock());
     let happened = false;
 
@@ -31,7 +31,7 @@ describe('createRealClock', () => {
     assert.equal(happened, false);
   });
 
-  it('moves the wall clock alone when it jumps', () => {
+  it('moves the wall clock but not the monotonic clock on a jump', () => {
     const clock = createRealClock({ now: () => 1_000, monotonic: () => 50, sleep: async () => undefined });
 
     clock.jump(3_600_000);
@@ -39,7 +39,7 @@ describe('createRealClock', () => {
     assert.deepEqual([clock.now(), clock.monotonic()], [3_601_000, 0]);
   });
 
-  it('leaves nothing that could still happen when it is stopped', async () => {
+  it('rejects pending sleeps and runs no more events once it is stopped', async () => {
     const clock = createRealClock(createSystemClock());
     let happened = 0;
     clock.schedule(5, () => {
@@ -57,7 +57,7 @@ describe('createRealClock', () => {
     assert.equal(happened, 0);
   });
 
-  it('ends a sleep with the reason of its signal', async () => {
+  it('rejects a sleep with the abort reason when its signal is aborted', async () => {
     const clock = createRealClock(createSystemClock());
     const leaving = new AbortController();
     const sleeping = clock.sleep(1_000, leaving.signal);

@@ -58,7 +58,7 @@ function secretsOf(bundle: SecretsBundle): string[] {
 }
 
 describe('readRehearsal', () => {
-  it('has one machine for each configuration, by its hostname', async () => {
+  it('creates one node for each machine config, named after its hostname', async () => {
     using folder = aFolder();
     await writeCluster(
       folder.path,
@@ -75,7 +75,7 @@ describe('readRehearsal', () => {
     );
   });
 
-  it('takes a configuration without a hostname for as many machines as a usual cluster has', async () => {
+  it('assumes three control planes and one worker if the configs have no hostname', async () => {
     using folder = aFolder();
     await writeCluster(folder.path, { 'controlplane.yaml': '', 'worker.yaml': '' }, 'typed');
 
@@ -101,7 +101,7 @@ describe('readRehearsal', () => {
     assert.equal((await blueprint(wanted(1, 0, '1.12.3'))).placements[0]?.name, 'solo');
   });
 
-  it('copies configurations byte for byte, but for the endpoint', async () => {
+  it('copies configs byte for byte, except for the cluster endpoint', async () => {
     using folder = aFolder();
     await writeCluster(folder.path, { 'cp.yaml': 'alpha' }, 'legacy');
 
@@ -113,7 +113,7 @@ describe('readRehearsal', () => {
     assert.deepEqual(Buffer.from(await bundle.write()), readFileSync(join(folder.path, 'secrets.yaml')));
   });
 
-  it('makes configurations where there is a bundle alone', async () => {
+  it('generates machine configs when given only a secrets.yaml', async () => {
     using folder = aFolder();
     await writeCluster(folder.path, {}, 'typed');
 
@@ -134,27 +134,33 @@ describe('readRehearsal', () => {
     );
   });
 
-  it.each(['legacy', 'typed'] as const)('replaces every secret on request (%s)', async (shape) => {
-    using folder = aFolder();
-    await writeCluster(folder.path, { 'cp.yaml': 'alpha', 'w.yaml': 'worky' }, shape);
-    const options = wanted(1, 1, shape === 'typed' ? '1.14.1' : '1.12.0');
+  it.each(['legacy', 'typed'] as const)(
+    'replaces every secret of the real cluster when replaceKeys is set (%s config)',
+    async (shape) => {
+      using folder = aFolder();
+      await writeCluster(folder.path, { 'cp.yaml': 'alpha', 'w.yaml': 'worky' }, shape);
+      const options = wanted(1, 1, shape === 'typed' ? '1.14.1' : '1.12.0');
 
-    const rehearsal = await readRehearsal({ from: folder.path, replaceKeys: true, credentials: {} });
-    const { placements, bundle } = await rehearsal.blueprint(options);
+      const rehearsal = await readRehearsal({ from: folder.path, replaceKeys: true, credentials: {} });
+      const { placements, bundle } = await rehearsal.blueprint(options);
 
-    const texts = [...placements.map(({ config }) => config), Buffer.from(await bundle.write()).toString()];
-    for (const secret of secretsOf(real.bundle))
-      for (const text of texts) assert.ok(!text.includes(secret), 'a secret of the real cluster stays');
-    const { bundle: written } = await openBundle(await bundle.write(), { path: 'secrets.yaml' });
-    for (const { config } of placements) {
-      const view = readMachineConfig(config, 'copy');
-      assert.equal((view.talos.issuing ?? view.talos.accepted[0])?.fingerprint, written.talos.certificate.fingerprint);
-      assert.deepEqual(view.problems, []);
-      assert.ok(config.includes('# kept by hand: do not lose this line'));
-    }
-  });
+      const texts = [...placements.map(({ config }) => config), Buffer.from(await bundle.write()).toString()];
+      for (const secret of secretsOf(real.bundle))
+        for (const text of texts) assert.ok(!text.includes(secret), 'a secret of the real cluster stays');
+      const { bundle: written } = await openBundle(await bundle.write(), { path: 'secrets.yaml' });
+      for (const { config } of placements) {
+        const view = readMachineConfig(config, 'copy');
+        assert.equal(
+          (view.talos.issuing ?? view.talos.accepted[0])?.fingerprint,
+          written.talos.certificate.fingerprint,
+        );
+        assert.deepEqual(view.problems, []);
+        assert.ok(config.includes('# kept by hand: do not lose this line'));
+      }
+    },
+  );
 
-  it('refuses to leave a private key of the real cluster in a comment', async () => {
+  it('fails with replaceKeys if a config comment contains a private key of the real cluster', async () => {
     using folder = aFolder();
     await writeCluster(folder.path, { 'cp.yaml': 'alpha' }, 'typed');
     const path = join(folder.path, 'cp.yaml');
@@ -166,7 +172,7 @@ describe('readRehearsal', () => {
     await assert.rejects(rehearsal.blueprint(wanted(1, 0)), { kind: 'refused' });
   });
 
-  it('refuses configurations of another cluster', async () => {
+  it('refuses configs whose Talos CA differs from that of secrets.yaml', async () => {
     using folder = aFolder();
     await writeCluster(folder.path, { 'cp.yaml': 'alpha' }, 'typed');
     writeFileSync(join(folder.path, 'secrets.yaml'), await (await newBundle(NOW)).write());
@@ -177,7 +183,7 @@ describe('readRehearsal', () => {
     });
   });
 
-  it('refuses typed documents for a Talos that does not know them', async () => {
+  it('refuses typed config documents for a Talos version that does not support them', async () => {
     using folder = aFolder();
     await writeCluster(folder.path, { 'cp.yaml': 'alpha' }, 'typed');
     const rehearsal = await readRehearsal({ from: folder.path, replaceKeys: false, credentials: {} });
@@ -185,7 +191,7 @@ describe('readRehearsal', () => {
     await assert.rejects(rehearsal.blueprint(wanted(1, 0, '1.12.0')), { kind: 'directory' });
   });
 
-  it('names what it expected where there is nothing', async () => {
+  it('explains what it expects when the source path does not exist', async () => {
     await assert.rejects(readRehearsal({ from: '/nowhere/at/all', replaceKeys: false, credentials: {} }), {
       kind: 'directory',
       message:

@@ -61,7 +61,7 @@ function hostnameThrough(lab: TalosLab, name: string, routing: Record<string, st
 }
 
 describe('the Talos API of a lab', () => {
-  it('tells version, configuration, status and CAs', async () => {
+  it('returns the version, machine config, machine status and CAs', async () => {
     const lab = await aLab();
     const client = lab.client('cp1');
 
@@ -73,7 +73,7 @@ describe('the Talos API of a lab', () => {
     );
   });
 
-  it('takes a CA of somebody else out of a configuration, and lets its clients in', async () => {
+  it('accepts clients of an external CA after that CA is added to acceptedCAs', async () => {
     const lab = await aLab();
     const client = lab.client('cp1');
     const foreign = await createCa('talos', { now: Date.now() });
@@ -86,7 +86,7 @@ describe('the Talos API of a lab', () => {
     await expect.poll(() => stranger.version({ fresh: true }).then(() => 'in', String), POLL).toBe('in');
   });
 
-  it('keeps a connection whose CA was dropped, and refuses the next one', async () => {
+  it("keeps an open connection after the client's CA is dropped, but refuses a new one", async () => {
     const lab = await aLab();
     const client = lab.client('cp1');
     await client.version();
@@ -98,7 +98,7 @@ describe('the Talos API of a lab', () => {
     expect(await failureOf(client.version({ fresh: true }))).toMatchObject({ kind: 'untrusted-client' });
   });
 
-  it('watches a service that goes and comes', async () => {
+  it('sends destroyed, created and updated events to a watch when the kubelet restarts', async () => {
     const lab = await aLab();
     const seen: string[] = [];
 
@@ -114,7 +114,7 @@ describe('the Talos API of a lab', () => {
     expect(seen).toEqual(['created', 'destroyed', 'created', 'updated']);
   });
 
-  it('tells a reboot by events of its actor, hangs up, and comes back in another boot', async () => {
+  it('emits events with the actor ID of a reboot, disconnects, and returns with a new boot ID', async () => {
     const lab = await aLab();
     const client = lab.client('cp1');
     const before = await client.bootId();
@@ -135,7 +135,7 @@ describe('the Talos API of a lab', () => {
     expect((await client.configuration('active')).version).toBe(1n);
   });
 
-  it('closes every port of a machine without power', async () => {
+  it('closes every port of a node that is powered off', async () => {
     const lab = await aLab();
     const { address } = lab.machine('cp1');
     const verdict = async (port: number) =>
@@ -151,7 +151,7 @@ describe('the Talos API of a lab', () => {
     expect(await verdict(50_000)).toBe('accepted');
   });
 
-  it('answers nobody while it is cut off: calls run into their deadline, and work after it', async () => {
+  it('lets calls time out while the node is cut off the network, and responds again afterwards', async () => {
     const lab = await aLab();
     const client = lab.client('cp1');
     await client.version();
@@ -166,7 +166,7 @@ describe('the Talos API of a lab', () => {
     expect((await client.version({ fresh: true })).rbac).toBe(true);
   });
 
-  it('signs for workers through trustd, for who has the token', async () => {
+  it('signs a certificate through trustd only for a caller with the Talos token', async () => {
     const lab = await aLab();
     const { bundle } = lab;
 
@@ -177,7 +177,7 @@ describe('the Talos API of a lab', () => {
   });
 
   describe('routing', () => {
-    it('passes a call on to one machine, by address or name, over mutual TLS', async () => {
+    it('proxies a call to one node, by address or name, over mutual TLS', async () => {
       const lab = await aLab({ workers: 1 });
 
       for (const node of [lab.machine('w1').address, 'w1']) {
@@ -185,7 +185,7 @@ describe('the Talos API of a lab', () => {
       }
     });
 
-    it('asks several machines, and tells the one that does not answer', async () => {
+    it('fans a call out to several nodes, and reports an error for the unreachable one', async () => {
       const lab = await aLab({ workers: 1 });
       const [plane, worker] = [lab.machine('cp1').address, lab.machine('w1').address];
       powerOff(lab.lab.world, lab.machine('w1'), undefined);
@@ -200,7 +200,7 @@ describe('the Talos API of a lab', () => {
       expect(byName[worker]?.error).toMatch(/code = Unavailable .*connection refused/);
     });
 
-    it('of a worker goes nowhere but to itself', async () => {
+    it('lets a worker answer for itself, but not proxy to another node', async () => {
       const lab = await aLab({ workers: 1 });
 
       expect((await hostnameThrough(lab, 'w1', { node: lab.machine('w1').address })).messages).toHaveLength(1);
@@ -210,7 +210,7 @@ describe('the Talos API of a lab', () => {
       });
     });
 
-    it('fails where the two machines do not trust each other, as in the middle of a rotation', async () => {
+    it('fails if the target node does not trust the proxying node, as can happen during a rotation', async () => {
       const lab = await aLab({ workers: 1 });
       lab.machine('w1').api = { ...lab.machine('w1').api, accepted: [] };
       lab.lab.changed();

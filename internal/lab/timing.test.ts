@@ -4,11 +4,11 @@ import { MEASURED } from '../simulator/index.ts';
 import { labTiming } from './timing.ts';
 
 describe('labTiming', () => {
-  it('is what was measured where machines boot as real ones do', () => {
+  it('returns the measured timings when the boot time is that of a real node', () => {
     assert.deepEqual(labTiming(13), MEASURED);
   });
 
-  it('keeps the proportions of everything in a quicker lab', () => {
+  it('scales the other durations in proportion to a shorter boot time', () => {
     const { boot, etcdStart, eviction } = labTiming(6.5);
 
     assert.deepEqual(
@@ -21,7 +21,7 @@ describe('labTiming', () => {
     );
   });
 
-  it('leaves a machine the time to tell of a reboot before it goes down, and loops their sense', () => {
+  it('keeps a minimum shutdown time and polling pace when the boot time is very short', () => {
     const { shutdown, pace } = labTiming(0.5);
 
     assert.deepEqual([shutdown, pace], [[1_000, 1_000], 0.2]);

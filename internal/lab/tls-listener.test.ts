@@ -11,7 +11,7 @@ import { createTlsListener, type TlsListener, type TlsMaterial } from './tls-lis
 
 const DAY_MS = 86_400_000;
 
-describe('a port over TLS', () => {
+describe('a TLS listener of the lab', () => {
   let old: CertificateAndKey;
   let next: CertificateAndKey;
   const leafOf = (ca: CertificateAndKey) =>
@@ -59,7 +59,7 @@ describe('a port over TLS', () => {
     });
   }
 
-  it('lets in a client of an accepted CA, whatever their order', async () => {
+  it('accepts a client of any accepted CA, whatever the order of the CAs', async () => {
     const accepts = [next.certificate, old.certificate];
     const listener = await listen({ served: await leafOf(old), accepts });
 
@@ -67,7 +67,7 @@ describe('a port over TLS', () => {
     expect((await probe(listener, await admin(next))).verdict).toBe('accepted');
   });
 
-  it('tells a client of another CA of the same name by an alert, as Go does', async () => {
+  it('sends an unknown-authority alert, as Go does, to a client of another CA with the same name', async () => {
     const refusals: string[] = [];
     const listener = await listen({ served: await leafOf(old), accepts: [old.certificate] }, refusals);
 
@@ -78,7 +78,7 @@ describe('a port over TLS', () => {
     expect(refusals.join()).toContain('failed to verify certificate');
   });
 
-  it('tells one without a certificate that one is required, and one out of its time that it is expired', async () => {
+  it('sends the matching alert to a client with no certificate or an expired one', async () => {
     const listener = await listen({ served: await leafOf(old), accepts: [old.certificate] });
 
     expect(await probe(listener, undefined)).toMatchObject({ verdict: 'untrusted-client', reason: 'no-certificate' });
@@ -86,13 +86,13 @@ describe('a port over TLS', () => {
     expect(await probe(listener, expired)).toMatchObject({ verdict: 'untrusted-client', reason: 'expired' });
   });
 
-  it('takes a server certificate for no client', async () => {
+  it('rejects a client that presents a server certificate', async () => {
     const listener = await listen({ served: await leafOf(old), accepts: [old.certificate] });
 
     expect(await probe(listener, await leafOf(old))).toMatchObject({ verdict: 'untrusted-client' });
   });
 
-  it('trusts nobody with an empty list', async () => {
+  it('rejects every client if the list of accepted CAs is empty', async () => {
     const listener = await listen({ served: await leafOf(old), accepts: [] });
 
     expect((await probe(listener, await issueLeaf(old, etcdClientProfile({ now: Date.now() })))).verdict).toBe(
@@ -100,7 +100,7 @@ describe('a port over TLS', () => {
     );
   });
 
-  it('serves and accepts other material from the next handshake on', async () => {
+  it('uses a replaced certificate and CA list from the next handshake on', async () => {
     const listener = await listen({ served: await leafOf(old), accepts: [old.certificate] });
     const served = await leafOf(next);
 
@@ -112,13 +112,13 @@ describe('a port over TLS', () => {
     expect(found.chain[0]?.fingerprint).toBe(served.certificate.fingerprint);
   });
 
-  it('asks for no certificate where it accepts by other means', async () => {
+  it('requires no client certificate if no CA list is given', async () => {
     const listener = await listen({ served: await leafOf(old), accepts: undefined });
 
     expect((await probe(listener, undefined)).verdict).toBe('accepted');
   });
 
-  it('answers nobody while it is cut off, and everybody after that', async () => {
+  it('lets handshakes time out while it is frozen, and accepts them after it is thawed', async () => {
     const listener = await listen({ served: await leafOf(old), accepts: undefined });
 
     listener.freeze();

@@ -11,7 +11,7 @@ import { collectSnapshot, isWhole } from './snapshot.ts';
 import { STEPS } from './steps/index.ts';
 
 describe('readOptions', () => {
-  it('refuses what it does not know, and says what there is', () => {
+  it('rejects missing, unknown and unpaired options, and lists the valid steps for an unknown step', () => {
     assert.throws(() => readOptions([]), { message: '--dir is required' });
     assert.throws(() => readOptions(['--dir', '.', '--only', 'etcd,nothing']), {
       message: `unknown step "nothing"; valid steps: ${STEPS.map((step) => step.id).join(', ')}`,
@@ -22,14 +22,14 @@ describe('readOptions', () => {
     assert.throws(() => readOptions(['--dri', '.']), /Unknown option '--dri'/);
   });
 
-  it('has every step in its help', () => {
+  it('lists every step in --help', () => {
     assert.equal(readOptions(['--help']), 'help');
     for (const { id } of STEPS) assert.match(LANE_USAGE, new RegExp(`^ {2}${id} `, 'm'));
   });
 });
 
 describe('STEPS', () => {
-  it('stand for every step of both lists', () => {
+  it('cover every item of the first and second verification checklists', () => {
     const stands = STEPS.flatMap((step) => step.stands);
 
     for (const [list, length] of [
@@ -42,7 +42,7 @@ describe('STEPS', () => {
     }
   });
 
-  it('need only steps that come before them', () => {
+  it('depend only on earlier steps', () => {
     STEPS.forEach(({ id, needs = [] }, index) => {
       const before = STEPS.slice(0, index).map((step) => step.id);
       for (const need of needs) assert.ok(before.includes(need), `${id} needs ${need}`);
@@ -51,14 +51,14 @@ describe('STEPS', () => {
 });
 
 describe('collectSnapshot', () => {
-  it('takes a file that ends in its own sum', async () => {
+  it('accepts a snapshot that ends in its own SHA-256', async () => {
     const taken = await collectSnapshot(aSnapshot('rows'));
 
     assert.ok(taken.ok);
     assert.equal(taken.sha256, createHash('sha256').update('rows').digest('hex'));
   });
 
-  it('refuses one that was cut short', async () => {
+  it('rejects a truncated snapshot', async () => {
     async function* short() {
       yield Buffer.from('rows');
     }
@@ -72,7 +72,7 @@ describe('collectSnapshot', () => {
 });
 
 describe('readAudit', () => {
-  it('is empty without a trail, and leaves out a line that is still being written', async () => {
+  it('returns nothing without an audit log, and skips a line that is still being written', async () => {
     const folder = await mkdtemp(join(tmpdir(), 'ichor-lane-'));
     try {
       assert.deepEqual(await readAudit(folder), []);

@@ -28,7 +28,7 @@ function outcomes(report: LaneReport): string[] {
 }
 
 describe('runLane', () => {
-  it('passes where every check of every step does', async () => {
+  it('passes if every check of every step passes', async () => {
     const report = await run([reads, disturbing('rotates', { needs: ['reads'] })]);
 
     assert.equal(report.outcome, 'passed');
@@ -36,7 +36,7 @@ describe('runLane', () => {
     assert.deepEqual(report.steps[0]?.checks, [{ what: 'it is there', ok: true, found: 'yes' }]);
   });
 
-  it('disturbs nothing more after a failure, but reads and tidies up', async () => {
+  it('skips disruptive steps after a failure, but still runs the others', async () => {
     const failing = disturbing('rotates', {
       async run(_context, checks) {
         checks.that('it ends well', false, 'exit code 7');
@@ -54,13 +54,13 @@ describe('runLane', () => {
     ]);
   });
 
-  it('fails with what an error says', async () => {
+  it("fails a step that throws, with the error's message as the reason", async () => {
     const broken = { ...reads, run: () => Promise.reject(new Error('cp1 does not answer')) };
 
     assert.deepEqual(outcomes(await run([broken])), ['reads failed: cp1 does not answer']);
   });
 
-  it('is incomplete where a step cannot be done here', async () => {
+  it('reports the run as incomplete if a step cannot be done on this cluster', async () => {
     const impossible = { ...reads, run: () => Promise.reject(new NotDone('one control plane')) };
 
     const report = await run([impossible]);
@@ -68,7 +68,7 @@ describe('runLane', () => {
     assert.deepEqual([report.outcome, outcomes(report)], ['incomplete', ['reads not-done: one control plane']]);
   });
 
-  it('asks before every step that disturbs, and leaves out what is not wanted and what needs it', async () => {
+  it('skips a disruptive step that the user does not confirm, and the steps that depend on it', async () => {
     const report = await run([reads, disturbing('rotates'), { ...reads, id: 'looks', needs: ['rotates'] }], false);
 
     assert.deepEqual(outcomes(report), [
@@ -102,7 +102,7 @@ describe('reportText', () => {
     }
   });
 
-  it('is refused where it would hold a key, and says nothing of it', () => {
+  it('is refused if it would contain key material, with an error that does not quote the key', () => {
     for (const text of ['-----BEGIN EC PRIVATE KEY-----', 'AGE-SECRET-KEY-1ABC', 'found: dG9rZW4=']) {
       assert.throws(() => assertNoSecrets(text, ['dG9rZW4=']), {
         message: 'the report would hold key material and was not written; please report this',

@@ -26,7 +26,7 @@ function tallyOf(...looks: readonly Look[]) {
 }
 
 describe('createTally', () => {
-  it('counts a boot when another boot ID is seen, and not while nothing is', () => {
+  it('counts a reboot when the boot ID changes, but not while the node is unreachable', () => {
     const silent = aLook(1, {
       boots: [
         ['cp1', undefined],
@@ -45,7 +45,7 @@ describe('createTally', () => {
     assert.deepEqual([boots, silentAtOnce], [{ cp1: 1 }, 1]);
   });
 
-  it('measures the longest time without an answer, over several looks', () => {
+  it('measures the longest time that an API server was not ready, across several observations', () => {
     const unready = (at: number) =>
       aLook(at, {
         perPlane: [
@@ -66,7 +66,7 @@ describe('createTally', () => {
     assert.deepEqual([longestUnreadyMs, allUnready], [{ cp1: 3_000 }, 0]);
   });
 
-  it('counts every time at which no API server was ready once', () => {
+  it('counts each period with no ready API server once', () => {
     const none = (at: number) =>
       aLook(at, {
         perPlane: ['cp1', 'cp2'].map((name) => ({ name, members: undefined, trust: undefined, ready: false })),
@@ -75,7 +75,7 @@ describe('createTally', () => {
     assert.equal(tallyOf(none(0), none(1), aLook(2), none(3)).allUnready, 2);
   });
 
-  it('keeps what a trust file held in turn, without what could not be read', () => {
+  it('records each successive content of a trust file, and ignores failed reads', () => {
     const trusting = (at: number, trust: readonly string[] | undefined) =>
       aLook(at, { perPlane: [{ name: 'cp1', members: undefined, trust, ready: true }] });
 
@@ -90,7 +90,7 @@ describe('createTally', () => {
     assert.deepEqual(trustFiles, { cp1: [['old'], ['old', 'new'], ['new']], cp2: [] });
   });
 
-  it('names a member that a list has lost, and no list that was not given', () => {
+  it('reports an etcd member missing from a member list, but ignores a list that could not be read', () => {
     const listing = (members: readonly string[] | undefined) =>
       aLook(0, { perPlane: [{ name: 'cp1', members, trust: ['old'], ready: true }] });
 
@@ -98,7 +98,7 @@ describe('createTally', () => {
     assert.deepEqual(tallyOf(listing(['m1', 'm2']), listing(['m2'])).lostMembers, ['cp1: m1']);
   });
 
-  it('counts cordoned Nodes at once and in all', () => {
+  it('records the most Nodes cordoned at once, and every Node that was cordoned', () => {
     const cordoned = (...names: string[]) => aLook(0, { nodes: names.map((name) => ({ name, cordoned: true })) });
 
     const watched = tallyOf(cordoned('cp1'), cordoned('cp2'));
@@ -106,7 +106,7 @@ describe('createTally', () => {
     assert.deepEqual([watched.cordonedAtOnce, watched.cordoned], [1, ['cp1', 'cp2']]);
   });
 
-  it('counts how often the metrics API was asked, where it is installed', () => {
+  it('counts requests to the metrics API and their failures, only while it is installed', () => {
     const { metrics } = tallyOf(aLook(0), aLook(1, { metrics: 'answered' }), aLook(2, { metrics: 'failed' }));
 
     assert.deepEqual(metrics, { asked: 2, failed: 1 });

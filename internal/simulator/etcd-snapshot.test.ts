@@ -30,7 +30,7 @@ describe('the census of a snapshot', () => {
     expect(census.watched).toEqual({ '/registry/secrets/a/s0': { provider: 'aesgcm', keyName: 'key2' } });
   });
 
-  it('finds a key under another etcd prefix, with a colon in its name, or in a KMS', async () => {
+  it('identifies the encryption key under a custom etcd prefix, with a colon in its name, or in a KMS', async () => {
     const census = await censusOf(
       snapshotWith([
         ['/other/secrets/a/b', 'k8s:enc:aescbc:v1:a:b:x'],
@@ -42,7 +42,7 @@ describe('the census of a snapshot', () => {
     expect(census.groups[1]).toMatchObject({ provider: 'kms', keyName: 'vault', kmsKeyId: 'id' });
   });
 
-  it('tells a custom resource from a built-in one of the same name', async () => {
+  it('distinguishes a custom resource from a built-in one of the same name', async () => {
     const census = await censusOf(
       snapshotWith([
         ['/registry/minions/a', 'k8s'],

@@ -36,7 +36,7 @@ function aCluster(target: JoinTarget, options: Partial<WorldOptions> = {}) {
 }
 
 describe('machine.token', () => {
-  it('leaves a refused worker its API until it reboots, and gives it back when a trustd has its token', async () => {
+  it('if unknown to trustd, takes the API of a worker down from its next reboot until trustd gets it', async () => {
     const { world, cp1, w1, apply, pass } = aCluster('talos-token');
     apply(w1);
     await pass(30);
@@ -49,7 +49,7 @@ describe('machine.token', () => {
     expect(w1.apid.state).toBe('serving');
   });
 
-  it('needs a reboot before Talos 1.14', async () => {
+  it('can be changed only with a reboot before Talos 1.14', async () => {
     const { world, cp1, next, apply, pass } = aCluster('talos-token', { talosVersion: '1.13.9', shape: 'legacy' });
     expect(() => apply(cp1)).toThrow("can't be applied in immediate mode");
     apply(cp1, 'STAGED');
@@ -62,7 +62,7 @@ describe('machine.token', () => {
 });
 
 describe('cluster.token', () => {
-  it('restarts the kubelet and the API server, and adds a Secret beside the old one', async () => {
+  it('restarts the kubelet and the API server when changed, and adds a Secret beside the old one', async () => {
     const { world, cp1, next, old, apply, pass } = aCluster('bootstrap-token');
     apply(cp1);
     await pass(60);
@@ -108,7 +108,7 @@ describe('cluster.token', () => {
 });
 
 describe('the cluster identity', () => {
-  it('splits the member lists, and nothing else', async () => {
+  it('splits the discovery member lists but leaves etcd healthy when changed on one node', async () => {
     const { world, cp1, apply, pass } = aCluster('cluster-identity');
     apply(cp1);
     await pass(5);
@@ -116,15 +116,18 @@ describe('the cluster identity', () => {
     expect(world.etcd.isHealthy(cp1)).toBe(true);
   });
 
-  it.each(['typed', 'legacy'] as const)('partitions a KubeSpan mesh until the try ends (%s)', async (shape) => {
-    const { world, cp3, apply, pass } = aCluster('cluster-identity', { kubeSpan: true, shape });
-    apply(cp3, 'TRY');
-    await pass(50);
-    expect([world.etcd.isHealthy(cp3), peersOf(world, cp3)]).toEqual([false, []]);
-    await pass(50);
-    expect(world.etcd.isHealthy(cp3)).toBe(true);
-    expect(peersOf(world, cp3).map(({ state }) => state)).toEqual(['up', 'up', 'up']);
-  });
+  it.each(['typed', 'legacy'] as const)(
+    'partitions a KubeSpan mesh when changed on one node, until try mode rolls back (%s)',
+    async (shape) => {
+      const { world, cp3, apply, pass } = aCluster('cluster-identity', { kubeSpan: true, shape });
+      apply(cp3, 'TRY');
+      await pass(50);
+      expect([world.etcd.isHealthy(cp3), peersOf(world, cp3)]).toEqual([false, []]);
+      await pass(50);
+      expect(world.etcd.isHealthy(cp3)).toBe(true);
+      expect(peersOf(world, cp3).map(({ state }) => state)).toEqual(['up', 'up', 'up']);
+    },
+  );
 
   it('stalls a KubeSpan mesh briefly when every node changes at once', async () => {
     const { world, cp1, apply, pass } = aCluster('cluster-identity', { kubeSpan: true });

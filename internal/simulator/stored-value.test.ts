@@ -15,7 +15,7 @@ describe.each(['secretbox', 'aescbc', 'aesgcm'] as const)('two %s keys with the 
     return { key: etcdKey, value: storedValue(etcdKey, { ...key, secret: key.secret.expose() }) };
   };
 
-  it('are told apart by a whole value and by its start', () => {
+  it('are distinguished by decrypting either a whole stored value or only its start', () => {
     for (let index = 0; index < 300; index += 1) {
       const entry = entryOf(index, old);
       expect(keyThatOpens([current, old], entry)).toBe(old);
@@ -23,7 +23,7 @@ describe.each(['secretbox', 'aescbc', 'aesgcm'] as const)('two %s keys with the 
     }
   });
 
-  it('open neither a truncated value nor one of a third key', () => {
+  it('decrypt neither a truncated value nor a value encrypted with a different key', () => {
     const { key, value } = entryOf('x', old);
 
     for (let end = 0; end < value.length; end += 1)
@@ -31,7 +31,7 @@ describe.each(['secretbox', 'aescbc', 'aesgcm'] as const)('two %s keys with the 
     expect(keyThatOpens([current], { key, value })).toBeUndefined();
   });
 
-  it('open a value under another name, but a key with that name comes first', () => {
+  it('decrypt a value stored under another key name, but a key with the matching name is preferred', () => {
     const renamed = { ...old, name: 'with:colon' };
 
     expect(keyThatOpens([renamed], entryOf('x', old))).toBe(renamed);

@@ -16,7 +16,7 @@ function aWorld() {
   };
 }
 
-it('keeps the Node and the member of a lost control plane, and lets no other one join until the member is removed', async () => {
+it('keeps the Node and etcd member of a lost control plane, and blocks a replacement until that member goes', async () => {
   const { world, pass, nodes, members } = aWorld();
   const cp3 = world.find('cp3');
   loseNode(world, cp3);
@@ -33,7 +33,7 @@ it('keeps the Node and the member of a lost control plane, and lets no other one
   expect(members()).toEqual(['cp1', 'cp2', 'cp4']);
 });
 
-it('leaves a Node behind after a new hostname, and none after a new address', async () => {
+it('leaves a stale Node after a hostname change, but not after an address change', async () => {
   const { world, pass, nodes } = aWorld();
   moveNode(world, world.find('cp1'), { name: 'cp9' });
   moveNode(world, world.find('w1'), { address: '10.5.9.9' });

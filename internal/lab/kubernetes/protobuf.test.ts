@@ -10,8 +10,8 @@ const join = (...parts: readonly Buffer[]): Buffer => Buffer.concat(parts);
 const body = (apiVersion: string, kind: string, raw: Buffer): Buffer =>
   join(Buffer.from('k8s\0'), bytes(1, join(bytes(1, apiVersion), bytes(2, kind))), bytes(2, raw));
 
-describe('objects in protobuf', () => {
-  it('reads a text map, and leaves out what was not set', () => {
+describe('readProtobuf', () => {
+  it('decodes a ConfigMap and omits unset fields', () => {
     const raw = join(
       bytes(1, join(bytes(1, 'map'), bytes(2, ''), bytes(3, 'default'), bytes(5, ''), bytes(8, ''))),
       bytes(2, join(bytes(1, 'a'), bytes(2, '1'))),
@@ -26,7 +26,7 @@ describe('objects in protobuf', () => {
     });
   });
 
-  it('reads bytes as base64, numbers that are 0, and values of either kind', () => {
+  it('decodes bytes as base64, zero values, int-or-string values and timestamps', () => {
     const secret = readProtobuf(body('v1', 'Secret', bytes(2, join(bytes(1, 'k'), bytes(2, 'value')))));
     const deletion = readProtobuf(body('v1', 'DeleteOptions', join(number(1, 0), bytes(2, bytes(1, 'uid')))));
     const budget = readProtobuf(

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { differenceOf } from './difference.ts';
 
-describe('the difference of two texts', () => {
-  it('of the same one is none', () => {
+describe('the diff of two texts', () => {
+  it('is "No changes." if they are identical', () => {
     expect(differenceOf('a\n', 'a\n')).toBe('No changes.');
   });
 

@@ -4,8 +4,8 @@ import { HostnameResponse } from '../../../proto/generated/talos/machine.ts';
 import { CODE, GrpcError } from './grpc.ts';
 import { asReply, failedMessage, namedMessage, namedReply } from './one-to-many.ts';
 
-describe('replies of several machines', () => {
-  it('are one list, with the name of the machine in each message, however long they are', () => {
+describe('the replies to a call that is proxied to several nodes', () => {
+  it("merge into one list with the node's address in each message, for short and long messages", () => {
     const replies = ['cp1', 'x'.repeat(300)].map((hostname) =>
       Buffer.from(HostnameResponse.encode({ messages: [{ metadata: undefined, hostname }] }).finish()),
     );
@@ -18,7 +18,7 @@ describe('replies of several machines', () => {
     ]);
   });
 
-  it('hold an error in the words of Go where a machine did not answer', () => {
+  it('contain a Go-style gRPC error for an unreachable node', () => {
     const failed = failedMessage('10.0.0.1', new GrpcError(CODE.unavailable, 'connection refused'));
 
     expect(HostnameResponse.decode(asReply(failed)).messages[0]?.metadata).toEqual({
@@ -28,7 +28,7 @@ describe('replies of several machines', () => {
     });
   });
 
-  it('of a stream carry the name in each message', () => {
+  it("carry the node's name in each message of a stream", () => {
     const chunk = Buffer.from(Data.encode({ metadata: undefined, bytes: Buffer.from('abc') }).finish());
 
     expect(Data.decode(namedMessage(chunk, 'cp1'))).toMatchObject({

@@ -79,8 +79,8 @@ function sendReboot(session: ClientHttp2Session): void {
 
 const POLL = { timeout: 20_000, interval: 50 };
 
-describe('a reboot of a machine of a lab', () => {
-  it('gives who asked for it the reply, however soon the machine goes down', async () => {
+describe('a reboot of a lab node', () => {
+  it('replies to the caller even if the node shuts down immediately', async () => {
     const lab = await aLab();
     const client = lab.client('cp1');
     const before = await client.bootId();
@@ -93,7 +93,7 @@ describe('a reboot of a machine of a lab', () => {
       .not.toMatch(new RegExp(`^${before}$|ECONN|unreachable|interrupted`));
   });
 
-  it('waits for who asked for it to read the reply', async () => {
+  it('waits for the caller to read the reply', async () => {
     const lab = await aLab();
     const machine = lab.machine('cp1');
     const { boot } = machine;
@@ -107,7 +107,7 @@ describe('a reboot of a machine of a lab', () => {
     await expect.poll(() => machine.boot, POLL).toBe(boot + 1);
   });
 
-  it('happens also where who asked for it hangs up', async () => {
+  it('still happens if the caller disconnects', async () => {
     const lab = await aLab();
     const machine = lab.machine('cp1');
     const { boot } = machine;
@@ -118,7 +118,7 @@ describe('a reboot of a machine of a lab', () => {
     await expect.poll(() => machine.boot, POLL).toBe(boot + 1);
   });
 
-  it('happens also where who asked for it reads nothing any more', async () => {
+  it('still happens if the caller never reads the reply', async () => {
     const lab = await aLab();
     const machine = lab.machine('cp1');
     const { boot } = machine;

@@ -4,7 +4,7 @@ import { mayCall, maySee, maySeeSecrets, rolesOf } from './roles.ts';
 
 const M = '/machine.MachineService';
 
-describe('roles', () => {
+describe('Talos API roles', () => {
   it.each([
     ['os:reader', `${M}/Version`, true],
     ['os:reader', `${M}/Reboot`, false],
@@ -16,11 +16,11 @@ describe('roles', () => {
     ['os:admin', `${M}/ApplyConfiguration`, true],
     ['os:impersonator', `${M}/Version`, false],
     ['system:masters', `${M}/Version`, false],
-  ])('%s, %s: %s', (role, path, allowed) => {
+  ])('%s may call %s: %s', (role, path, allowed) => {
     expect(mayCall([role], path)).toBe(allowed);
   });
 
-  it('a reader sees resources, and those with keys only an administrator', () => {
+  it('let a reader see resources, but only an administrator see those with secrets', () => {
     expect([maySee(['os:reader']), maySeeSecrets(['os:reader']), maySeeSecrets(['os:admin'])]).toEqual([
       true,
       false,
@@ -29,7 +29,7 @@ describe('roles', () => {
     expect(maySee(['os:etcd:backup'])).toBe(false);
   });
 
-  it('are all organizations of a client certificate', async () => {
+  it('are read from all the organizations in a client certificate', async () => {
     const { certificate } = await aClient(await aTalosCa(), ['os:reader', 'os:etcd:backup']);
 
     expect(rolesOf(certificate)).toEqual(['os:reader', 'os:etcd:backup']);

@@ -10,8 +10,8 @@ const kubelet = (overrides: Partial<ServiceFact> = {}): ServiceFact => ({
   ...overrides,
 });
 
-describe('the services of a boot', () => {
-  it('begin with their start, and are told nothing while nothing happens', () => {
+describe("the event log of a node's services", () => {
+  it('records the start of a service, and nothing more while it is unchanged', () => {
     const log = createServiceLog();
 
     expect(log.observe([kubelet()], 1_000).map(({ state }) => state)).toEqual(['Preparing', 'Running', 'Running']);
@@ -19,7 +19,7 @@ describe('the services of a boot', () => {
     expect(log.find('kubelet')).toMatchObject({ state: 'Running', healthy: true, healthChangedAt: 1_000 });
   });
 
-  it('go through a stop and another start', () => {
+  it('records the stop, restart and successful health check of a service', () => {
     const log = createServiceLog();
     log.observe([kubelet()], 0);
 
@@ -32,7 +32,7 @@ describe('the services of a boot', () => {
     expect(healthy.map(({ message }) => message)).toEqual(['Health check successful']);
   });
 
-  it('tell a process that was replaced between two looks', () => {
+  it('records a stop and a start if the process was replaced between two observations', () => {
     const log = createServiceLog();
     log.observe([kubelet()], 0);
 
@@ -45,7 +45,7 @@ describe('the services of a boot', () => {
     ]);
   });
 
-  it('remember 64 events', () => {
+  it('keeps at most 64 events for a service', () => {
     const log = createServiceLog();
     for (let instance = 1; instance < 50; instance += 1) log.observe([kubelet({ instance })], instance);
 

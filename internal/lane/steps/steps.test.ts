@@ -47,28 +47,32 @@ const listOf = (phase: string): string =>
     items: [{ metadata: { name: 'rotate-1' }, status: { phase, history: [{ phase: 'Pending' }, { phase }] } }],
   });
 
-describe('the step etcd', () => {
-  it('finds nothing wrong with a rotation that goes as it should', async () => {
+describe('the lane step "etcd"', () => {
+  it('passes every check for a correct rotation', async () => {
     const { context } = aLane(rotateEtcd);
 
     assert.deepEqual(await failures(etcd, context), []);
   });
 
   const wrong: readonly [string, (world: LaneWorld) => void, RegExp][] = [
-    ['a second Node that is cordoned', (world) => world.cordoned.push('cp1', 'w1'), /^at most one Node is cordoned/],
     [
-      'a second machine that is away',
+      'two Nodes that are cordoned at once',
+      (world) => world.cordoned.push('cp1', 'w1'),
+      /^at most one Node is cordoned/,
+    ],
+    [
+      'two control planes that are unreachable at once',
       (world) => world.silent.push('cp2', 'cp3'),
       /^at most one control plane is unreachable/,
     ],
     [
-      'a stage of handing over',
+      'a credentials hand-off, which an etcd rotation does not need',
       (world) =>
         world.trail.push({ operation: 'r', stage: 'AwaitingCredentials', effect: 'enter-stage', phase: 'after' }),
       /^no credentials are handed over/,
     ],
     [
-      'a member that is missing',
+      'a missing etcd member',
       (world) => {
         world.members.cp2 = ['a', 'b'];
       },
@@ -82,19 +86,19 @@ describe('the step etcd', () => {
       /^no worker rebooted/,
     ],
     [
-      'a reboot that nobody asked for',
+      'a reboot that Ichor did not request',
       (world) => {
         world.boots.cp3 = 9;
       },
       /^cp3 rebooted exactly as often as requested/,
     ],
     [
-      'a moment without any API server',
+      'a moment when no API server is ready',
       (world) => world.unready.push('cp1', 'cp2', 'cp3'),
       /^at least one API server was ready at all times/,
     ],
     [
-      'an old CA behind the new one at first',
+      'a ca.crt that lists the new CA before the old one too early',
       (world) => {
         world.trust.cp2 = ['old+1', 'old'];
       },
@@ -102,7 +106,7 @@ describe('the step etcd', () => {
     ],
   ];
   for (const [name, harm, expected] of wrong) {
-    it(`sees ${name}`, async () => {
+    it(`detects ${name}`, async () => {
       const { context } = aLane(async (_args, world, run) => {
         // Seen by two looks, between a cluster as it was and a rotation as it should be.
         await world.looks();
@@ -124,7 +128,7 @@ describe('the step etcd', () => {
     });
   }
 
-  it('sees an ichor that does not end well, and what it said last', async () => {
+  it('fails if ichor exits with an error, and reports its last output', async () => {
     const { context } = aLane(async (_args, world, run) => {
       await rotateEtcdWell(world, run);
       run.print('error: cp2 does not answer');
@@ -143,8 +147,8 @@ describe('the step etcd', () => {
   });
 });
 
-describe('the steps before and etcd-after', () => {
-  it('write a snapshot that only the backup key opens, and read everything again', async () => {
+describe('the lane steps "before" and "etcd-after"', () => {
+  it('write an age-encrypted snapshot and a test ConfigMap, and pass after a correct rotation', async () => {
     await using folder = await aFolder();
     const { context, world } = aLane(rotateEtcd, { reports: folder.path });
 
@@ -163,7 +167,7 @@ describe('the steps before and etcd-after', () => {
     assert.deepEqual([...world.configMaps.keys()], [context.memory.configMap]);
   });
 
-  it('see a CA that stayed, a ConfigMap that is gone and a snapshot that the bundle does not open any more', async () => {
+  it('detect an unchanged CA, a missing ConfigMap and a snapshot that the bundle no longer decrypts', async () => {
     await using folder = await aFolder();
     const { context, world } = aLane(async () => 0, { reports: folder.path });
     await before.run(context, createChecks());
@@ -184,7 +188,7 @@ describe('the steps before and etcd-after', () => {
   });
 });
 
-describe('the step aggregator', () => {
+describe('the lane step "aggregator"', () => {
   function rotateFront(change: (world: LaneWorld) => void = () => undefined): Script {
     return async (_args, world) => {
       await world.looks();
@@ -197,7 +201,7 @@ describe('the step aggregator', () => {
     };
   }
 
-  it('finds nothing wrong where both CAs were there, and then one', async () => {
+  it('passes if the request header CAs were first the old and the new one, then only the new one', async () => {
     const { context, world } = aLane(rotateFront());
     world.extensions = [{ name: 'v1beta1.metrics.k8s.io', available: true, message: '' }];
     world.metrics = 4;
@@ -205,7 +209,7 @@ describe('the step aggregator', () => {
     assert.deepEqual(await failures(aggregator, context), []);
   });
 
-  it('sees an old CA that stayed', async () => {
+  it('fails if the old aggregator CA was never replaced', async () => {
     const { context } = aLane(async () => 0);
 
     assert.deepEqual(await failures(aggregator, context), [
@@ -215,7 +219,7 @@ describe('the step aggregator', () => {
   });
 });
 
-describe('the step interrupted', () => {
+describe('the lane step "interrupted"', () => {
   /** One ichor that goes on where the one before it was killed; a deletion brings everything back, or not. */
   function resuming(options: { readonly loseDeletion?: boolean; readonly left?: string } = {}): Script {
     const trust = (world: LaneWorld, held: string[]) => {
@@ -249,7 +253,7 @@ describe('the step interrupted', () => {
     return async (args, world, run) => (await commands[args.slice(0, 2).join(' ')]?.(args, world, run)) ?? 0;
   }
 
-  it('kills twice, goes on with the same machine, and leaves nothing behind', async () => {
+  it('passes if a rotation that is killed twice resumes with the same node and leaves nothing behind', async () => {
     const { context } = aLane(resuming());
 
     assert.deepEqual(await failures(interrupted, context), []);
@@ -268,13 +272,13 @@ describe('the step interrupted', () => {
     await assert.rejects(interrupted.run(context, createChecks()), NotDone);
   });
 
-  it('sees an operation that the deletion left', async () => {
+  it('fails if the operation is still in progress after its deletion', async () => {
     const { context } = aLane(resuming({ left: 'InProgress' }));
 
     assert.deepEqual(await failures(interrupted, context), ['no operation is left']);
   });
 
-  it('sees a machine that still trusts the CA of the abandoned rotation', async () => {
+  it('fails if a node still trusts the CA of the abandoned rotation', async () => {
     const { context } = aLane(resuming({ loseDeletion: true }));
 
     const found = await failures(interrupted, context);
@@ -283,8 +287,8 @@ describe('the step interrupted', () => {
   });
 });
 
-describe('the step hand-off', () => {
-  it('rotates through one endpoint and puts the others back, in the new talosconfig as well', async () => {
+describe('the lane step "hand-off"', () => {
+  it('rotates with a single endpoint in the talosconfig, and restores the other endpoints afterwards', async () => {
     await using folder = await aFolder();
     const path = join(folder.path, 'talosconfig');
     await writeFile(
@@ -311,12 +315,12 @@ describe('the step hand-off', () => {
   });
 });
 
-describe('the step machine-off', () => {
+describe('the lane step "machine-off"', () => {
   const refuse: Script = async (args, _world, run) => {
     run.print(args[0] === 'cluster' ? 'error: cp3 does not answer' : listOf('Completed'));
     return args[0] === 'cluster' ? 4 : 0;
   };
-  it('switches one control plane off and on, and sees the refusal', async () => {
+  it('passes if ichor refuses to rotate while a control plane is powered off', async () => {
     const { context, world } = aLane(refuse);
     const power = {
       off: async (machine: string) => {
@@ -330,7 +334,7 @@ describe('the step machine-off', () => {
     assert.deepEqual(await failures(machineOff, { ...context, power }), []);
   });
 
-  it('sees an ichor that starts all the same, and switches the machine on again', async () => {
+  it('fails if ichor starts anyway, and still powers the node back on', async () => {
     const { context, world } = aLane(async () => 0);
     const power = {
       off: async (machine: string) => {
@@ -348,7 +352,7 @@ describe('the step machine-off', () => {
   });
 
   for (const phase of ['Pending', 'InProgress', 'Paused']) {
-    it(`sees an operation that is left ${phase}`, async () => {
+    it(`fails if an operation is left in phase ${phase}`, async () => {
       const { context } = aLane(async (args, world, run) => {
         if (args[0] === 'cluster') return await refuse(args, world, run);
         run.print(listOf(phase));
@@ -362,7 +366,7 @@ describe('the step machine-off', () => {
     });
   }
 
-  it('is not done where nobody can switch anything', async () => {
+  it('is skipped if there are no commands to power a node off and on', async () => {
     const { context } = aLane(refuse);
 
     await assert.rejects(machineOff.run(context, createChecks()), NotDone);
@@ -386,13 +390,16 @@ describe('the check of the old secrets', () => {
     ['works', 'unknown', 'works', 'false no clear answer from etcd on cp1'],
     ['works', 'refused', 'refused', 'false the new one fails at etcd on cp1'],
     ['unknown', 'unknown', 'unknown', 'etcd: unreachable or unused before, so not checked'],
-  ])('with %s, %s and %s', async (before, after, control, expected) => {
-    assert.deepEqual(await found(before, after, control), [expected]);
-  });
+  ])(
+    'reports the result for: old secret before = %s, old secret after = %s, new secret = %s',
+    async (before, after, control, expected) => {
+      assert.deepEqual(await found(before, after, control), [expected]);
+    },
+  );
 });
 
-describe('the step all', () => {
-  it('tries to delete too late, and compares the export with the bundle', async () => {
+describe('the lane step "all"', () => {
+  it('tries to delete the operation past the point of no return, and compares the export with the bundle', async () => {
     await using folder = await aFolder();
     const deletions: string[] = [];
     const { context, world } = aLane(

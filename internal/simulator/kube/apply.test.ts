@@ -15,7 +15,7 @@ function objectOf(result: Applied): KubeObject {
 const dataOf = (object: KubeObject): unknown => (object as unknown as { data: unknown }).data;
 
 describe('server-side apply', () => {
-  it('takes away what the same manager does not apply any more, and nothing of others', () => {
+  it('removes fields that their manager no longer applies, and keeps those of other managers', () => {
     const first = objectOf(applied(undefined, aMap({ a: '1', b: '1' }), by('one')));
     const second = objectOf(applied(first, aMap({ c: '2' }), by('two')));
 
@@ -24,7 +24,7 @@ describe('server-side apply', () => {
     expect(dataOf(third)).toEqual({ b: '3', c: '2' });
   });
 
-  it('keeps a field that two own until both let it go', () => {
+  it('keeps a field with two managers until both stop applying it', () => {
     const first = objectOf(applied(undefined, aMap({ a: '1', b: '1' }), by('one')));
     const second = objectOf(applied(first, aMap({ a: '1' }), by('two')));
     const third = objectOf(applied(second, aMap({ b: '1' }), by('one')));
@@ -35,7 +35,7 @@ describe('server-side apply', () => {
     expect(dataOf(fourth)).toEqual({ b: '1', c: '1' });
   });
 
-  it('refuses to change what somebody else owns, unless it is forced; then that is ours alone', () => {
+  it("reports a conflict on another manager's field, and transfers ownership if forced", () => {
     const first = objectOf(applied(undefined, aMap({ a: '1' }), by('one')));
 
     expect(applied(first, aMap({ a: '2' }), by('two'))).toEqual({
@@ -47,7 +47,7 @@ describe('server-side apply', () => {
     expect(applied(forced, aMap({ a: '1' }), by('one'))).toMatchObject({ ok: false });
   });
 
-  it('changes nothing when the same is applied again, not even a time', () => {
+  it('changes nothing, not even a timestamp, when the same object is applied again', () => {
     const first = objectOf(applied(undefined, aMap({ a: '1' }), by('one')));
 
     const again = objectOf(applied(first, aMap({ a: '1' }), { ...by('one'), now: Date.UTC(2027, 0, 1) }));

@@ -7,7 +7,7 @@ import { PODS } from './pods.ts';
 import { EVENTS } from './records.ts';
 import { historyOf } from './watched.ts';
 
-describe('the history of a world', () => {
+describe('the watch history of a simulated cluster', () => {
   let mint: Mint;
   beforeAll(async () => {
     mint = await createMint(1);
@@ -24,14 +24,14 @@ describe('the history of a world', () => {
     return answer(world, machine, { method, path, query: {}, body }, history).status;
   }
 
-  it('holds everything from the start, and no news', () => {
+  it('starts with all existing objects and no changes', () => {
     const history = createHistory(aWorld());
 
     expect(history.list(NODES).map(({ metadata }) => metadata.name)).toEqual(['cp1', 'w1']);
     expect(changesOf(history, NODES, history.latest())).toEqual([]);
   });
 
-  it('counts what clients write', () => {
+  it('records creates, updates and deletes by clients, but not a patch that changes nothing', () => {
     const world = aWorld();
     const history = createHistory(world);
     const start = history.latest();
@@ -49,7 +49,7 @@ describe('the history of a world', () => {
     expect(changesOf(history, CONFIG_MAPS, changed)).toEqual(['DELETED map']);
   });
 
-  it('counts what the world does by itself, once', () => {
+  it('records each change by the simulation once, and notifies only current subscribers', () => {
     const world = aWorld();
     const history = createHistory(world);
     const start = history.latest();
@@ -71,7 +71,7 @@ describe('the history of a world', () => {
     expect(looks).toBe(1);
   });
 
-  it('tells a pod of the same name from its predecessor', () => {
+  it('records a pod that is replaced under the same name as deleted and added', () => {
     const world = aWorld();
     const history = createHistory(world);
     const start = history.latest();
@@ -82,7 +82,7 @@ describe('the history of a world', () => {
     expect(changesOf(history, PODS, start)).toEqual(['DELETED kube-scheduler-cp1', 'ADDED kube-scheduler-cp1']);
   });
 
-  it('forgets what is long past, and says so', () => {
+  it('drops the oldest changes beyond its limit, and returns undefined for a version that is too old', () => {
     const world = aWorld();
     const history = createHistory(world, { remembered: 2 });
     const start = history.latest();
@@ -92,7 +92,7 @@ describe('the history of a world', () => {
     expect(changesOf(history, CONFIG_MAPS, start + 1)).toEqual(['MODIFIED map', 'MODIFIED map']);
   });
 
-  it('tells in events what happens to Nodes and pods, for an hour', async () => {
+  it('records Events for Nodes and pods, and expires them after an hour', async () => {
     const world = aWorld();
     const history = historyOf(world);
     const machine = world.find('w1');

@@ -32,13 +32,13 @@ describe('selectors of a list', () => {
     ['fieldSelector', 'spec.nodeName=w1,status.phase!=Succeeded,status.phase!=Failed', true],
     ['fieldSelector', 'status.phase!=Running', false],
     ['fieldSelector', 'metadata.name=web-1', true],
-  ])('%s %s picks the pod: %s', (kind, selector, picks) => {
+  ])('%s %s matches the pod: %s', (kind, selector, picks) => {
     const selected = selectionOf(PODS, undefined, { [kind]: selector });
 
     expect(selected.ok && selected.selection.matches(pod)).toBe(picks);
   });
 
-  it('keeps to one namespace', () => {
+  it('match only objects in the requested namespace', () => {
     const of = (namespace: string) => selectionOf(PODS, namespace, {});
 
     expect([of('default'), of('other')].map((each) => each.ok && each.selection.matches(pod))).toEqual([true, false]);

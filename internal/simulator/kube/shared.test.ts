@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { once, shared, sharedByAll } from './shared.ts';
 
-describe('an object made out of facts', () => {
+describe('an object memoized for each owner by shared()', () => {
   const build = () => {
     let made = 0;
     const of = shared(({ name, labels }: { name: string; labels: readonly string[] }) => {
@@ -11,7 +11,7 @@ describe('an object made out of facts', () => {
     return { of, made: () => made };
   };
 
-  it('is the same one as long as its facts are', () => {
+  it('is reused while its inputs are unchanged', () => {
     const { of, made } = build();
     const owner = {};
     const labels = ['a'];
@@ -23,7 +23,7 @@ describe('an object made out of facts', () => {
     expect(made()).toBe(1);
   });
 
-  it('is another one as soon as one fact is another, and for each owner', () => {
+  it('is rebuilt when an input changes, and for a different owner', () => {
     const { of } = build();
     const owner = {};
     const labels = ['a'];
@@ -34,7 +34,7 @@ describe('an object made out of facts', () => {
     expect(of({}, { name: 'x', labels })).not.toBe(first);
   });
 
-  it('cannot be changed by any of those who hold it', () => {
+  it('is deeply frozen', () => {
     const { of } = build();
     const made = of({}, { name: 'x', labels: ['a'] });
 
@@ -42,11 +42,11 @@ describe('an object made out of facts', () => {
   });
 });
 
-describe('an object made out of plain facts', () => {
+describe('an object memoized across owners by sharedByAll()', () => {
   const build = () =>
     sharedByAll(({ name, labels }: { name: string; labels?: object | undefined }) => ({ name, labels }));
 
-  it('is the same one for every owner whose facts are the same, and cannot be changed', () => {
+  it('is frozen, and reused for every owner with equal inputs', () => {
     const of = build();
     const first = of({}, { name: 'x', labels: { a: '1' } });
 
@@ -54,7 +54,7 @@ describe('an object made out of plain facts', () => {
     expect(() => Object.assign(first, { name: 'y' })).toThrow(TypeError);
   });
 
-  it('is another one for other facts', () => {
+  it('is built separately for different inputs', () => {
     const of = build();
     const first = of({}, { name: 'x', labels: { a: '1' } });
 
@@ -64,8 +64,8 @@ describe('an object made out of plain facts', () => {
   });
 });
 
-describe('a part that is the same for the same text', () => {
-  it('is made once for each, and cannot be changed', () => {
+describe('a value memoized by once()', () => {
+  it('is built once for each string, and is frozen', () => {
     let made = 0;
     const of = once((name) => {
       made += 1;
