@@ -32,21 +32,24 @@ function machineSecrets() {
   };
 }
 
-describe('a bundle that talosctl gen secrets made', () => {
-  it.each(['secrets-v1.9.txt', 'secrets-v1.14.txt'])('%s is read whole', async (name) => {
-    const document = await openBundle(bundleFixture(name), { path: name });
+describe('a bundle from talosctl gen secrets', () => {
+  it.each(['secrets-v1.9.txt', 'secrets-v1.14.txt'])(
+    'loads the four CAs and the service-account key from %s',
+    async (name) => {
+      const document = await openBundle(bundleFixture(name), { path: name });
 
-    expect(document.format).toBe('talosctl');
-    expect(document.encrypted).toBe(false);
-    const { talos, kubernetes, etcd, aggregator, serviceAccount } = document.bundle;
-    expect(talos.certificate.subject).toBe('O=talos');
-    expect(kubernetes.certificate.subject).toBe('O=kubernetes');
-    expect(etcd.certificate.subject).toBe('O=etcd');
-    expect(aggregator.certificate.subject).toBe('');
-    expect(serviceAccount.publicKey).toMatch(/^-----BEGIN PUBLIC KEY-----\n/);
-  });
+      expect(document.format).toBe('talosctl');
+      expect(document.encrypted).toBe(false);
+      const { talos, kubernetes, etcd, aggregator, serviceAccount } = document.bundle;
+      expect(talos.certificate.subject).toBe('O=talos');
+      expect(kubernetes.certificate.subject).toBe('O=kubernetes');
+      expect(etcd.certificate.subject).toBe('O=etcd');
+      expect(aggregator.certificate.subject).toBe('');
+      expect(serviceAccount.publicKey).toMatch(/^-----BEGIN PUBLIC KEY-----\n/);
+    },
+  );
 
-  it('gives the values that stand in the file', async () => {
+  it('exposes the cluster ID, tokens and encryption key that the file contains', async () => {
     const { bundle } = await open(fixture());
 
     expect(bundle.clusterId).toBe('LVGlRsRUiRECiGjRn8MxaunnBWjMMyGyug/+nuKd+Tw=');
@@ -57,7 +60,7 @@ describe('a bundle that talosctl gen secrets made', () => {
     expect(new X509Certificate(bundle.talos.certificate.pem).subject).toBe('O=talos');
   });
 
-  it('is written with not one byte changed', async () => {
+  it('is written back byte for byte', async () => {
     const bytes = bundleFixture('secrets-v1.14.txt');
 
     const document = await openBundle(bytes, { path: 'secrets.yaml' });
@@ -78,13 +81,13 @@ describe('a bundle that talosctl gen secrets made', () => {
       'two spaces a level, another order and quotes, as talhelper and people write',
       (text: string) => text.replaceAll('    ', '  ').replace(/token: (\S+)/, 'token: "$1"'),
     ],
-  ])('with %s is written with not one byte changed', async (_what, change) => {
+  ])('is written back byte for byte when it has %s', async (_what, change) => {
     const text = change(fixture());
 
     expect(utf8(await (await open(text)).write())).toBe(text);
   });
 
-  it('prints no secret, however it is looked at', async () => {
+  it('reveals no secret when inspected, serialized or converted to a string', async () => {
     const document = await open(fixture());
     const printed = [
       inspect(document, { depth: null, showHidden: true }),
@@ -105,8 +108,8 @@ describe('a bundle that talosctl gen secrets made', () => {
   });
 });
 
-describe('the token of trustd', () => {
-  it('may be any text: machines compare it and nothing more, and talosctl takes what people have chosen', async () => {
+describe('the trustd token in a bundle', () => {
+  it('may be any text, because talosctl accepts user-chosen tokens and nodes only compare them', async () => {
     const text = fixture().replace(/ {4}token: .*/, '    token: Correct-Horse_battery.staple');
 
     const { bundle } = await open(text);
@@ -115,7 +118,7 @@ describe('the token of trustd', () => {
   });
 });
 
-describe('replacing', () => {
+describe('replacing secrets in a bundle', () => {
   it('changes the two values of a CA and nothing else', async () => {
     const etcd = await aNewCa('etcd');
     const text = `# keep me\n${fixture()}`;
@@ -151,7 +154,7 @@ describe('replacing', () => {
     expect(bundle.trustdToken.equals(document.bundle.trustdToken)).toBe(true);
   });
 
-  it('keeps quotes, and puts a value where a block stood', async () => {
+  it('keeps quotes and comments, and replaces a block scalar with a one-line value', async () => {
     const etcd = await aNewCa('etcd');
     const quoted = fixture().replace(
       /etcd:\n {8}crt: (\S+)\n {8}key: (\S+)/,
@@ -206,7 +209,7 @@ describe('replacing', () => {
     expect(JSON.parse(utf8(await replaced.write())).secrets.aescbcencryptionsecret).toBe('');
   });
 
-  it('refuses material that equals the old, a key that does not fit, and a provider without a field', async () => {
+  it('refuses an unchanged secret, a mismatched key, and a provider that has no field in the bundle', async () => {
     const document = await open(fixture());
     const [one, two] = await Promise.all([aNewCa('etcd'), aNewCa('etcd')]);
 
@@ -225,7 +228,7 @@ describe('replacing', () => {
   });
 });
 
-describe('the material of Terraform', () => {
+describe('a bundle in the Terraform format', () => {
   const state = () => ({
     version: 4,
     resources: [
@@ -253,7 +256,7 @@ describe('the material of Terraform', () => {
     expect(document.bundle.clusterId).toBe('LVGlRsRUiRECiGjRn8MxaunnBWjMMyGyug/+nuKd+Tw=');
   });
 
-  it('is replaced in place and stays JSON with everything else as it was', async () => {
+  it('is edited in place, leaving the rest of the JSON unchanged', async () => {
     const kubernetes = await aNewCa('kubernetes');
     const text = `${JSON.stringify(state(), null, 2)}\n`;
 
@@ -269,7 +272,7 @@ describe('the material of Terraform', () => {
     expect(written).toBe(`${JSON.stringify(expected, null, 2)}\n`);
   });
 
-  it('has the same fingerprints after Terraform renewed the client certificate that stands beside it', async () => {
+  it('keeps its fingerprint when Terraform renews the client certificate in the same file', async () => {
     const withClient = (client: string) => ({
       machine_secrets: machineSecrets(),
       client_configuration: { client_certificate: client },
@@ -282,7 +285,7 @@ describe('the material of Terraform', () => {
     expect(utf8(await after.replace({ etcd: await aNewCa('etcd') }).write())).toContain('"client_certificate":"bmV3"');
   });
 
-  it('is refused where two clusters stand in one file', async () => {
+  it('is refused when the file contains two bundles', async () => {
     const text = JSON.stringify([{ value: machineSecrets() }, { value: machineSecrets() }]);
 
     await expect(open(`{"outputs": ${text}}`)).rejects.toThrow(

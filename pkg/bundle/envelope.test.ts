@@ -10,7 +10,7 @@ const identity = Secret.of('age-identity', bundleFixture('identity.txt').toStrin
 const passphrase = Secret.of('passphrase', 'correct horse battery staple');
 const bytes = (text: string) => new TextEncoder().encode(text);
 
-describe('a bundle that the age command encrypted', () => {
+describe('a bundle encrypted with the age CLI', () => {
   it.each(['secrets-identity.age', 'secrets-identity-armored.age'])('%s opens with the identity file', async (name) => {
     const document = await openBundle(bundleFixture(name), { path, identity });
 
@@ -51,11 +51,11 @@ describe('a bundle that the age command encrypted', () => {
       'unsupported',
       'secrets.yaml: the age identity is not valid; expected lines AGE-SECRET-KEY-…',
     ],
-  ])('%s with %o is refused and says what to give', async (name, credentials, kind, message) => {
+  ])('refuses to open %s with %o, and names the credential that it needs', async (name, credentials, kind, message) => {
     await expect(openBundle(bundleFixture(name), { path, ...credentials })).rejects.toMatchObject({ kind, message });
   });
 
-  it('is refused with another identity, and when a byte was changed', async () => {
+  it('is refused with the wrong identity, or when a byte is corrupted', async () => {
     const other = Secret.of('age-identity', await generateIdentity());
     const damaged = Buffer.from(bundleFixture('secrets-identity.age'));
     damaged[damaged.length - 1] = (damaged.at(-1) ?? 0) ^ 1;
@@ -66,7 +66,7 @@ describe('a bundle that the age command encrypted', () => {
     await expect(openBundle(damaged, { path, identity })).rejects.toMatchObject({ kind: 'wrong-key' });
   });
 
-  it('is refused when it is cut off', async () => {
+  it('is refused when it is truncated', async () => {
     const armored = bundleFixture('secrets-identity-armored.age');
 
     await expect(openBundle(armored.subarray(0, 5000), { path, identity })).rejects.toThrow(
@@ -78,11 +78,11 @@ describe('a bundle that the age command encrypted', () => {
   });
 });
 
-describe('a replacement in an encrypted bundle', () => {
+describe('writing an age-encrypted bundle after replacing a secret', () => {
   it.each([
     ['secrets-identity.age', 'age-encryption.org/v1\n'],
     ['secrets-identity-armored.age', '-----BEGIN AGE ENCRYPTED FILE-----\n'],
-  ])('keeps %s encrypted in its own form', async (name, start) => {
+  ])('keeps %s in its original age format, binary or armored', async (name, start) => {
     const etcd = await aNewCa('etcd');
     const document = await openBundle(bundleFixture(name), { path, identity });
 
@@ -103,7 +103,7 @@ describe('a replacement in an encrypted bundle', () => {
     expect((await openBundle(written, { path, passphrase })).encrypted).toBe(true);
   });
 
-  it('is refused where others could not open the file any more, until all recipients are named', async () => {
+  it('is refused until all recipients are listed, so that none loses access', async () => {
     const document = await openBundle(bundleFixture('secrets-two-recipients.age'), { path, identity });
     const other = await generateIdentity();
     const recipients = await Promise.all(
@@ -125,7 +125,7 @@ describe('a replacement in an encrypted bundle', () => {
     expect((await openBundle(written, { path, identity: Secret.of('age-identity', other) })).encrypted).toBe(true);
   });
 
-  it('is closed for those of an identity file alone who could open it', async () => {
+  it('encrypts only for the identities in the identity file that could open the original', async () => {
     const [mine, foreign, colleague] = [await generateIdentity(), await generateIdentity(), await generateIdentity()];
     const both = Secret.of('age-identity', `# mine\n${mine}\n# of another project\n${foreign}\n`);
     const sealedFor = async (...people: string[]) => {
@@ -148,7 +148,7 @@ describe('a replacement in an encrypted bundle', () => {
     );
   });
 
-  it('is refused for people who are named twice, too many, or without one who opens it', async () => {
+  it('is refused if the recipient list omits an original recipient or adds a new one', async () => {
     const [mine, second, stranger] = [await generateIdentity(), await generateIdentity(), await generateIdentity()];
     const [me, too, other] = await Promise.all([mine, second, stranger].map((each) => identityToRecipient(each)));
     const people = [me ?? '', too ?? ''];
@@ -165,7 +165,7 @@ describe('a replacement in an encrypted bundle', () => {
     expect(isAgeEncrypted(await closing(people.toReversed()), path)).toBe(true);
   });
 
-  it('is closed again for everybody whose identities are in one file', async () => {
+  it('encrypts for all original recipients when one identity file has all their identities', async () => {
     const people = [await generateIdentity(), await generateIdentity()];
     const recipients = await Promise.all(people.map((each) => identityToRecipient(each)));
     const sealed = await createEnvelope({ recipients }, { armored: false }).seal(bytes('old keys'), path);
@@ -179,7 +179,7 @@ describe('a replacement in an encrypted bundle', () => {
     }
   });
 
-  it('is refused where the named recipients would lock out the one who writes', async () => {
+  it('is refused if the listed recipients would lock out the user who writes it', async () => {
     const recipients = [await identityToRecipient(await generateIdentity())];
     const document = await openBundle(bundleFixture('secrets-identity.age'), { path, identity, recipients });
 
@@ -189,7 +189,7 @@ describe('a replacement in an encrypted bundle', () => {
   });
 });
 
-describe('a file beside a bundle', () => {
+describe('a file stored next to a bundle', () => {
   it('is encrypted when the bundle is, and plain when the bundle is', async () => {
     const sealed = await openBundle(bundleFixture('secrets-identity.age'), { path, identity });
     const plain = await openBundle(bundleFixture('secrets-v1.14.txt'), { path });
@@ -208,8 +208,8 @@ describe('a file beside a bundle', () => {
   });
 });
 
-describe('an envelope', () => {
-  it('needs somebody to encrypt for', async () => {
+describe('an age envelope', () => {
+  it('refuses to encrypt without a passphrase, an identity or a valid recipient', async () => {
     await expect(createEnvelope({}, { armored: false }).seal(bytes('x'), 'old.age')).rejects.toThrow(
       'old.age: cannot be encrypted with age without a passphrase, identity or recipient',
     );
@@ -218,7 +218,7 @@ describe('an envelope', () => {
     ).rejects.toThrow('old.age: the age recipient age1nonsense is not valid; expected age1…');
   });
 
-  it('closes for a recipient whose identity is not here', async () => {
+  it('encrypts for a recipient without needing the identity of that recipient', async () => {
     const other = await generateIdentity();
     const envelope = createEnvelope({ recipients: [await identityToRecipient(other)] }, { armored: true });
 

@@ -37,7 +37,7 @@ describe('the output of talosctl get machineconfig', () => {
     ['YAML', (resources: object[]) => resources.map((each) => stringify(each)).join('---\n')],
     ['JSON', (resources: object[]) => resources.map((each) => JSON.stringify(each, undefined, 4)).join('\n')],
     ['a JSON list', (resources: object[]) => JSON.stringify(resources)],
-  ])('gives the active config of the control planes, in %s', async (_form, print) => {
+  ])('yields the bundle of the active control plane config, in %s', async (_form, print) => {
     const active = await aConfig('key2', { shape: 'typed' });
     const resources = [
       aResource('w1', await aConfig('key2', { role: 'worker' })),
@@ -64,7 +64,7 @@ describe('the output of talosctl get machineconfig', () => {
     expect(text).toBe((await extract(config)).text);
   });
 
-  it('may hold the config as a mapping', async () => {
+  it('may hold the config as a YAML mapping instead of a string', async () => {
     const [config = ''] = (await aConfig('key2')).split('\n---');
 
     const { text } = await extract(stringify(aResource('cp1', parse(config))));
@@ -91,7 +91,7 @@ describe('extractBundle', () => {
     expect(await extract(text)).toMatchObject({ text: prod, kind: 'pulumi' });
   });
 
-  it('gives a bundle without an identity the one that its config gets, unless it is to be rotated to', async () => {
+  it('fills in a missing cluster identity as for a config, except in a bundle to rotate to', async () => {
     const config = (await aConfig('key2')).replaceAll(/^ +(id|secret): .*\n/gm, '');
     const { text } = await extract(config);
     const emptied = text.replaceAll(/^( +(?:id|secret)): .*/gm, '$1: ""');

@@ -4,16 +4,16 @@ import { createServiceAccountKey, Secret } from '../pki/index.ts';
 import { openBundle } from './document.ts';
 import { backupKey, bundleFingerprint, exportFingerprint } from './fingerprint.ts';
 
-describe('fingerprints', () => {
+describe('bundle and export fingerprints', () => {
   // Made with openssl and sha256sum from the certificates of the fixture.
-  it('of the fixture are these', async () => {
+  it('match the known values for the fixture', async () => {
     const { bundle } = await aBundleDocument();
 
     expect(bundleFingerprint(bundle)).toBe('b59cc3c9a2cf53b5e65e045c45c922394e8700d89dfc63e6a2376a553beae345');
     expect(exportFingerprint(bundle)).toBe('d1b1e03fa0ef19f1af1cdafec5743d875e6e3dd8d804940ebef8a7be63be97ca');
   });
 
-  it('move with the CAs that they cover and with nothing else', async () => {
+  it('change only when a CA that they cover is replaced', async () => {
     const document = await aBundleDocument();
     const before = [bundleFingerprint(document.bundle), exportFingerprint(document.bundle)];
     const after = (replaced: typeof document) => [
@@ -38,7 +38,7 @@ describe('fingerprints', () => {
 
 describe('the backup key', () => {
   // Made with Python's hmac: HKDF-SHA256, RFC 5869, over 32 bytes 00 to 1f.
-  it('of a fixed cluster is this', () => {
+  it('matches the test vector for a fixed cluster ID and secret', () => {
     const key = backupKey({
       clusterId: 'ichor-test-vector',
       clusterSecret: Secret.of('cluster-secret', 'AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8='),
@@ -47,7 +47,7 @@ describe('the backup key', () => {
     expect(key.expose()).toBe('f0070e9ae27f057bfca70c5834f2ed74c0f0c338dc4ba1add7ea192f22020aa7');
   });
 
-  it('survives the rotation of everything', async () => {
+  it('stays the same when all four CAs are replaced', async () => {
     const document = await aBundleDocument();
     const replaced = document.replace({
       talos: await aNewCa('talos'),

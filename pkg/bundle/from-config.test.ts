@@ -50,7 +50,7 @@ describe('bundlePartsOf', () => {
     });
   });
 
-  it('refuses a control plane in the middle of a rotation of etcd', async () => {
+  it('refuses a control plane config from the middle of an etcd CA rotation', async () => {
     const [before, after] = [await someMaterial('key2'), await someMaterial('key3')];
     const changes = changesBetween(before, after).filter(({ target }) => target === 'etcd');
     const config = renderStage(aMachineConfig({ material: before }), changes, 'Accepting', { talosVersion: '1.14.1' });
@@ -61,7 +61,7 @@ describe('bundlePartsOf', () => {
     });
   });
 
-  it('names the line of what is not YAML, and quotes nothing of it', async () => {
+  it('reports the line of a YAML syntax error without quoting its content', async () => {
     const config = aMachineConfig({ material: await someMaterial() });
 
     assert.throws(

@@ -36,7 +36,7 @@ describe('join secrets', () => {
     expect(changed).toEqual(['id', 'secret', 'bootstraptoken', 'token', 'crt', 'key']);
   });
 
-  it('refuse a bootstrap token that keeps its ID', () => {
+  it('cannot be replaced with a bootstrap token that has the same token ID', () => {
     const bootstrapToken = Secret.of('token', `${bundle.bootstrapToken.expose().slice(0, 6)}.0000000000000000`);
     expect(() => document.replace({ join: { bootstrapToken } })).toThrow('the new bootstrap token ID equals');
   });
@@ -54,7 +54,7 @@ describe('joinrotation.yaml', () => {
     expect(Object.values(joinRecordStanding(record, replaced))).toEqual(['replaced', 'replaced', 'replaced']);
   });
 
-  it('holds only its targets', () => {
+  it('contains only the secrets that are being rotated', () => {
     const one = parse(writeJoinRotationRecord(createJoinRotationRecord(bundle, newJoinSecrets(['talos-token']))));
     expect(Object.keys(joinFingerprints(one.old))).toEqual(['talos-token']);
   });
@@ -72,7 +72,7 @@ describe('joinrotation.yaml', () => {
     expect(() => parse(changed)).toThrow(message);
   });
 
-  it('refuses a bundle of another rotation', () => {
+  it('is refused when the bundle belongs to another rotation', () => {
     const other = document.replace({ join: newJoinSecrets(['bootstrap-token']) }).bundle;
     expect(() => parse(text, other)).toThrow('bootstrap-token: the bundle has neither the old nor the new value');
   });

@@ -55,7 +55,7 @@ describe('keyrotation.yaml', () => {
     expect(Object.keys(parse(written).targets)).toEqual(['service-account']);
   });
 
-  it('stands pending before the bundle was replaced and replaced after', () => {
+  it('is pending before the keys in the bundle are replaced, and replaced afterwards', () => {
     const record = parse(text);
     const { bundle } = document.replace(record.targets);
 
@@ -69,7 +69,7 @@ describe('keyrotation.yaml', () => {
     });
   });
 
-  it('prints no key', () => {
+  it('reveals no key when the parsed record is inspected', () => {
     expect(inspect(parse(text), { depth: null, showHidden: true })).not.toContain(encryption.secret.expose());
   });
 

@@ -5,14 +5,17 @@ import { openBundle } from './document.ts';
 import { createEnvelope } from './envelope.ts';
 import { bundleFromParts } from './parts.ts';
 
-describe('a bundle from its parts', () => {
-  it.each(['secrets-v1.9.txt', 'secrets-v1.14.txt'])('is byte for byte what talosctl wrote (%s)', async (name) => {
-    const { bundle } = await openBundle(bundleFixture(name), { path: name });
+describe('building a bundle from individual secrets', () => {
+  it.each(['secrets-v1.9.txt', 'secrets-v1.14.txt'])(
+    'reproduces the output of talosctl byte for byte (%s)',
+    async (name) => {
+      const { bundle } = await openBundle(bundleFixture(name), { path: name });
 
-    const written = await bundleFromParts(bundle, { path: 'secrets.yaml' }).write();
+      const written = await bundleFromParts(bundle, { path: 'secrets.yaml' }).write();
 
-    expect(Buffer.from(written).toString()).toBe(bundleFixture(name).toString());
-  });
+      expect(Buffer.from(written).toString()).toBe(bundleFixture(name).toString());
+    },
+  );
 
   it('quotes a cluster ID that YAML would read as something else', async () => {
     const { bundle } = await aBundleDocument();
@@ -23,7 +26,7 @@ describe('a bundle from its parts', () => {
     expect(Buffer.from(await document.write()).toString()).toContain('    id: "-: \\"odd"\n');
   });
 
-  it('is refused where a key does not fit its certificate', async () => {
+  it('is refused when a key does not match its certificate', async () => {
     const { bundle } = await aBundleDocument();
     const etcd = { certificate: bundle.etcd.certificate, key: (await aNewCa('etcd')).key };
 
@@ -32,7 +35,7 @@ describe('a bundle from its parts', () => {
     );
   });
 
-  it('can be written encrypted from the start', async () => {
+  it('produces a file that can be encrypted with a passphrase and opened again', async () => {
     const { bundle } = await aBundleDocument();
     const passphrase = Secret.of('passphrase', 'a b c d e f');
 

@@ -8,7 +8,7 @@ import type { BundleError } from './error.ts';
 const fixture = () => bundleFixture('secrets-v1.14.txt').toString();
 const base64 = (text: string) => Buffer.from(text).toString('base64');
 
-/** What opening `text` says. */
+/** The kind and message of the error from opening `text`. */
 async function refusal(text: string | Uint8Array): Promise<{ kind: string; message: string }> {
   const bytes = typeof text === 'string' ? new TextEncoder().encode(text) : text;
   const error = await openBundle(bytes, { path: 'secrets.yaml' }).then(
@@ -18,19 +18,19 @@ async function refusal(text: string | Uint8Array): Promise<{ kind: string; messa
   return { kind: 'kind' in error ? error.kind : 'none', message: error.message };
 }
 
-describe('a bundle is refused, with file, line and field', () => {
+describe('opening an invalid bundle', () => {
   it.each([
     ['an empty file', () => '', 'missing', 'secrets.yaml: is empty. Restore it from a backup'],
     ['a file of comments', () => '# nothing\n', 'malformed', 'secrets.yaml:1: is not a mapping of fields to values'],
     ['a list', () => '- a\n', 'malformed', 'secrets.yaml:1: is not a mapping of fields to values'],
     [
-      'bytes that are no text',
+      'bytes that are not UTF-8',
       () => Uint8Array.of(0x63, 0xff, 0xfe, 0x00),
       'malformed',
       'secrets.yaml: is not UTF-8, or UTF-16 with a byte order mark. Save it as UTF-8',
     ],
     [
-      'a key cut out',
+      'a missing CA',
       () => fixture().replace(/ {4}os:\n.*\n.*\n/, ''),
       'missing',
       'secrets.yaml:10: certs.os.crt: is missing or empty. Restore the file from a backup',
@@ -48,7 +48,7 @@ describe('a bundle is refused, with file, line and field', () => {
       'secrets.yaml:8: trustdinfo.token: is missing or empty. Restore the file from a backup',
     ],
     [
-      'a null',
+      'a null value',
       () => fixture().replace(/ {4}token: .*/, '    token: null'),
       'missing',
       'secrets.yaml:8: trustdinfo.token: is missing or empty. Restore the file from a backup',
@@ -102,7 +102,7 @@ describe('a bundle is refused, with file, line and field', () => {
       'secrets.yaml:23: certs.os.key: is masked (******), so nothing can be signed with this file; use the original',
     ],
     [
-      'a reference of vals',
+      'a vals reference',
       () => fixture().replace(/ {4}token: .*/, '    token: ref+op://home/talos/token'),
       'redacted',
       'secrets.yaml:8: trustdinfo.token: is a template reference, not a value. Render the template and pipe it to ichor cluster import with --secrets -',
@@ -132,7 +132,7 @@ describe('a bundle is refused, with file, line and field', () => {
       'secrets.yaml:8: YAML tags are not supported in this file; write the plain value',
     ],
     [
-      'a list for a value',
+      'a list instead of a string',
       () => fixture().replace(/ {4}token: .*/, '    token: [a]'),
       'malformed',
       'secrets.yaml:8: trustdinfo.token: is a list or a mapping; expected a string',
@@ -149,14 +149,14 @@ describe('a bundle is refused, with file, line and field', () => {
       'malformed',
       'secrets.yaml:1: is a talosconfig; expected the output of talosctl gen secrets, or Terraform machine_secrets',
     ],
-  ])('%s', async (_what, make, kind, message) => {
+  ])('reports the location and the cause for %s', async (_what, make, kind, message) => {
     const found = await refusal(make());
 
     expect(found.kind).toBe(kind);
     expect(found.message.slice(0, message.length)).toBe(message);
   });
 
-  it('a key that belongs to another certificate', async () => {
+  it('refuses a key that belongs to another certificate', async () => {
     const stranger = await aNewCa('talos');
     const text = fixture().replace(/( {4}os:\n.*\n {8}key: ).*/, `$1${base64(stranger.key.expose())}`);
 
@@ -168,7 +168,7 @@ describe('a bundle is refused, with file, line and field', () => {
     );
   });
 
-  it('two certificates where one belongs, as a bundle has it that was extracted in the middle of a rotation', async () => {
+  it('refuses two certificates in one field, as in a bundle extracted in mid-rotation', async () => {
     const stranger = await aNewCa('etcd');
     const old = /etcd:\n {8}crt: (.*)/.exec(fixture())?.[1] ?? '';
     const both = base64(Buffer.from(old, 'base64').toString() + stranger.certificate.pem);
@@ -178,7 +178,7 @@ describe('a bundle is refused, with file, line and field', () => {
     expect(message).toContain('secrets.yaml:11: certs.etcd.crt: expected exactly one certificate, found 2. Keep only');
   });
 
-  it('a SOPS file, unless the caller allows sops to run', async () => {
+  it('refuses a SOPS file unless the caller allows sops to run', async () => {
     const text =
       'cluster:\n    id: ENC[AES256_GCM,data:abc=,iv:def=,tag:ghi=,type:str]\nsops:\n    mac: ENC[AES256_GCM,data:x,iv:y,tag:z,type:str]\n    version: 3.9.0\n';
 
@@ -188,7 +188,7 @@ describe('a bundle is refused, with file, line and field', () => {
     expect(message).toBe('secrets.yaml: is encrypted with SOPS, which is supported only in a cluster directory');
   });
 
-  it('quickly and without a broken stack where the text nests 100,000 levels', async () => {
+  it('refuses 100,000 levels of nesting quickly and without a stack overflow', async () => {
     const start = process.cpuUsage();
 
     const { kind } = await refusal('['.repeat(100_000));
@@ -196,12 +196,12 @@ describe('a bundle is refused, with file, line and field', () => {
 
     expect(kind).toBe('malformed');
     expect(mappings.kind).toBe('malformed');
-    // Processor time: what else the machine does is no fault of ours.
+    // Measure CPU time, so that other load on the host does not affect the result.
     const { user, system } = process.cpuUsage(start);
     expect(user + system).toBeLessThan(5_000_000);
   });
 
-  it('without a word of the secret that stands on the line', async () => {
+  it('does not quote the secret on the malformed line', async () => {
     const key = /os:\n.*\n {8}key: (.*)/.exec(fixture())?.[1] ?? '';
 
     for (const damage of [`${key}:  x`, `"${key}`, key.slice(0, -7), `${key}%`]) {

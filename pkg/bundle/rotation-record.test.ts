@@ -62,13 +62,13 @@ describe('rotation.yaml', () => {
     );
   });
 
-  it('survives the edits that do not touch its meaning', () => {
+  it('still parses after a comment is added and the line endings become CRLF', () => {
     expect(parse(`# note\n${text.replaceAll('\n', '\r\n')}`).targets.etcd?.certificate.fingerprint).toBe(
       etcd.certificate.fingerprint,
     );
   });
 
-  it('stands pending before the bundle was replaced and replaced after, and is read in both', () => {
+  it('is pending before the CAs in the bundle are replaced, and replaced afterwards', () => {
     const record = parse(text);
     const replaced = document.replace(record.targets);
 
@@ -79,7 +79,7 @@ describe('rotation.yaml', () => {
     });
   });
 
-  it('prints no key', () => {
+  it('reveals no key when the parsed record is inspected or serialized', () => {
     const printed = inspect(parse(text), { depth: null, showHidden: true }) + JSON.stringify(parse(text));
 
     expect(printed).not.toContain('PRIVATE KEY');
@@ -90,13 +90,13 @@ describe('rotation.yaml', () => {
 describe('rotation.yaml is refused', () => {
   it.each([
     [
-      'from a newer Ichor',
+      'when a newer Ichor wrote it',
       (t: string) => t.replace('version: 1', 'version: 2'),
       'newer-version',
       'rotation.yaml:3: version: is 2: written by a newer Ichor; this one reads up to 1. Upgrade Ichor to continue',
     ],
     [
-      'with a version that is none',
+      'with a non-numeric version',
       (t: string) => t.replace('version: 1', 'version: one'),
       'malformed',
       'rotation.yaml:3: version: is not a valid version; expected 1',
@@ -108,7 +108,7 @@ describe('rotation.yaml is refused', () => {
       'rotation.yaml:1: version: is missing; this is not a rotation record, or it is damaged',
     ],
     [
-      'with a key that is not known',
+      'with an unknown top-level field',
       (t: string) => `${t}frontproxy:\n    crt: x\n`,
       'malformed',
       'rotation.yaml:14: frontproxy: is an unknown field; expected version, operation, checksum, talos, kubernetes, etcd, aggregator',
@@ -120,7 +120,7 @@ describe('rotation.yaml is refused', () => {
       'rotation.yaml:14: etcd.note: is an unknown field; expected crt, key, replaces, acceptedBy',
     ],
     [
-      'without a key',
+      'when a CA has no private key',
       (t: string) => t.replace(/etcd:\n(.*\n).*\n/, 'etcd:\n$1'),
       'missing',
       'rotation.yaml:11: etcd.key: is missing or empty: the record is damaged. Restore it from a backup',
@@ -144,19 +144,19 @@ describe('rotation.yaml is refused', () => {
       'rotation.yaml:5: checksum: does not match the entries: the record was changed or truncated after it was written. Restore it from a backup',
     ],
     [
-      'when the operation was exchanged',
+      'when the operation UID was edited',
       (t: string) => t.replace('uid-1', 'uid-2'),
       'mismatch',
       'rotation.yaml:5: checksum: does not match the entries: the record was changed or truncated after it was written. Restore it from a backup',
     ],
     [
-      'with base64 that is none',
+      'with invalid base64',
       (t: string) => t.replace(/(etcd:\n {4}crt: ).*/, '$1a%b'),
       'malformed',
       'rotation.yaml:11: etcd.crt: is not base64',
     ],
     [
-      'with a fingerprint that is none',
+      'with an invalid fingerprint',
       (t: string) => t.replace(/(etcd:\n.*\n.*\n {4}replaces: ).*/, '$1abc'),
       'malformed',
       'rotation.yaml:13: etcd.replaces: is not a fingerprint; expected 64 hexadecimal digits',
@@ -166,7 +166,7 @@ describe('rotation.yaml is refused', () => {
     expect(refusal(change(text))).toEqual({ kind, message });
   });
 
-  it('when a certificate does not fit its key', async () => {
+  it('when a certificate does not match its key', async () => {
     const stranger = await aNewCa('etcd');
     const changed = text.replace(
       /(etcd:\n {4}crt: ).*/,
@@ -196,11 +196,11 @@ describe('rotation.yaml is refused', () => {
     );
   });
 
-  it('when it names nothing', () => {
+  it('when it is created without targets', () => {
     expect(() => createRotationRecord(document.bundle, {})).toThrow('rotation.yaml: has no targets');
   });
 
-  it('beside a bundle of another rotation', async () => {
+  it('when the bundle belongs to another rotation', async () => {
     const elsewhere = document.replace({ etcd: await aNewCa('etcd') }).bundle;
 
     expect(() => parse(text, elsewhere)).toThrow(

@@ -60,7 +60,7 @@ describe('a bundle to rotate to', async () => {
   });
 });
 
-describe('a Terraform state with several bundles', () => {
+describe('choosing the bundle to rotate to from a Terraform state', () => {
   const stateOf = (bundles) =>
     aTerraformState(Object.fromEntries(Object.entries(bundles).map(([name, bundle]) => [name, bundleText(bundle)])));
   const read = async (state, options = {}) => {
@@ -68,12 +68,12 @@ describe('a Terraform state with several bundles', () => {
     return secretsFingerprint(document.bundle);
   };
 
-  it("gives the one that is not the cluster's, in either order", async () => {
+  it('picks the one of two bundles that the cluster does not use, in either order', async () => {
     expect(await read(stateOf({ current, next }))).toBe(secretsFingerprint(next));
     expect(await read(stateOf({ next, current }))).toBe(secretsFingerprint(next));
   });
 
-  it('gives the one that is named, or that an earlier run chose', async () => {
+  it('picks the bundle that the user names, or that an earlier run chose', async () => {
     const state = stateOf({ current, next, third });
     const resource = 'module.talos.talos_machine_secrets.this["third"]';
 
@@ -82,7 +82,7 @@ describe('a Terraform state with several bundles', () => {
     await expect(read(state, { resource: 'other' })).rejects.toThrow(`has no bundle named other; it holds module`);
   });
 
-  it("never guesses at another cluster's bundle", async () => {
+  it('asks for a name if the choice is ambiguous or the bundle may belong to another cluster', async () => {
     const state = JSON.parse(stateOf({ current, next }));
     const ca_certificate = Buffer.from(next.talos.certificate.pem).toString('base64');
     const instances = [{ attributes: { client_configuration: { ca_certificate } } }];

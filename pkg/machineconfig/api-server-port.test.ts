@@ -10,27 +10,31 @@ beforeAll(async () => {
 
 const ENDPOINT = '        endpoint: https://10.0.0.9:6443\n';
 
-/** A control plane in the old shape, with this behind the endpoint. */
+/** A legacy control plane config, with `line` added after the endpoint. */
 const legacy = (line = '') => aMachineConfig({ material }).replace(ENDPOINT, `${ENDPOINT}${line}`);
 
-/** A control plane in the typed shape, with a document that has this. */
+/** A typed control plane config, with a KubeAPIServerConfig document that contains `line`. */
 const typed = (line: string) =>
   `${aMachineConfig({ material, shape: 'typed' })}---\napiVersion: v1alpha1\nkind: KubeAPIServerConfig\n${line}`;
 
 describe('the port of kube-apiserver', () => {
   it.each<[string, () => string, number]>([
-    ['6443 where the old shape names none', () => legacy(), 6443],
-    ['the one that the old shape names', () => legacy('        localAPIServerPort: 7443 # behind a proxy\n'), 7443],
-    ['6443 where the old shape has 0: not set', () => legacy('        localAPIServerPort: 0\n'), 6443],
-    ['6443 where nothing stands behind the colon', () => legacy('        localAPIServerPort:\n'), 6443],
-    ['6443 without cluster.controlPlane', () => legacy().replace(`    controlPlane:\n${ENDPOINT}`, ''), 6443],
-    ['6443 in the typed shape without the document', () => aMachineConfig({ material, shape: 'typed' }), 6443],
-    ['6443 where the document names none', () => typed('image: example.org/kube-apiserver:v1.36.3\n'), 6443],
-    ['the one that the document names', () => typed('apiPort: 8443\n'), 8443],
-    ['the lowest one', () => typed('apiPort: 1\n'), 1],
-    ['the highest one', () => legacy('        localAPIServerPort: 65535\n'), 65_535],
+    ['6443 when a legacy config sets none', () => legacy(), 6443],
     [
-      'the one of the document beside the old field, as Talos looks it up',
+      'localAPIServerPort when a legacy config sets it',
+      () => legacy('        localAPIServerPort: 7443 # behind a proxy\n'),
+      7443,
+    ],
+    ['6443 when a legacy config has 0, which means unset', () => legacy('        localAPIServerPort: 0\n'), 6443],
+    ['6443 when localAPIServerPort is empty', () => legacy('        localAPIServerPort:\n'), 6443],
+    ['6443 without cluster.controlPlane', () => legacy().replace(`    controlPlane:\n${ENDPOINT}`, ''), 6443],
+    ['6443 in a typed config without KubeAPIServerConfig', () => aMachineConfig({ material, shape: 'typed' }), 6443],
+    ['6443 when the document sets none', () => typed('image: example.org/kube-apiserver:v1.36.3\n'), 6443],
+    ['apiPort when KubeAPIServerConfig sets it', () => typed('apiPort: 8443\n'), 8443],
+    ['allowed to be 1', () => typed('apiPort: 1\n'), 1],
+    ['allowed to be 65535', () => legacy('        localAPIServerPort: 65535\n'), 65_535],
+    [
+      'taken from KubeAPIServerConfig even if the legacy field is set, as in Talos',
       () => `${legacy('        localAPIServerPort: 7443\n')}---\napiVersion: v1alpha1\nkind: KubeAPIServerConfig\n`,
       6443,
     ],
@@ -39,7 +43,7 @@ describe('the port of kube-apiserver', () => {
     expect(readMachineConfig(config()).apiServerPort).toBe(port);
   });
 
-  it('is found in a configuration that is broken elsewhere', () => {
+  it('can be read from a config that has an invalid certificate elsewhere', () => {
     const broken = legacy('        localAPIServerPort: 7443\n').replace(/crt: .*/, 'crt: bm90IGEgY2VydGlmaWNhdGU=');
 
     expect(() => readMachineConfig(broken)).toThrow('machine.ca.crt');
@@ -47,7 +51,7 @@ describe('the port of kube-apiserver', () => {
   });
 
   it.each(['-1', '65536', '123456', '7443.0', '0x1D13', '07443', '7_443', '+7443', 'https', '"7443"'])(
-    'is an error, with its place, where %s is written',
+    'is refused with its line and field when it is %s',
     (text) => {
       const found = text === '"7443"' ? 'a string instead of a number' : text;
       const message = `expected a port, 1 to 65535 in plain digits, found ${found}`;
@@ -66,11 +70,11 @@ describe('the port of kube-apiserver', () => {
     },
   );
 
-  it('is an error where the document has 0: Talos takes it as it is there', () => {
+  it('is refused when KubeAPIServerConfig sets 0, which Talos does not treat as unset', () => {
     expect(() => readApiServerPort(typed('apiPort: 0\n'))).toThrow('KubeAPIServerConfig.apiPort: expected a port');
   });
 
-  it('is none of a worker, whatever its configuration says', () => {
+  it('is undefined for a worker, even if its config has an invalid port', () => {
     const worker = aMachineConfig({ material, role: 'worker' });
     const other = worker.replace(ENDPOINT, `${ENDPOINT}        localAPIServerPort: nonsense\n`);
     expect(other).not.toBe(worker);

@@ -6,7 +6,7 @@ import { type CaChange, renderStage } from './index.ts';
 
 const TALOS = { talosVersion: 'v1.14.1' };
 
-describe('large input', () => {
+describe('a large machine config', () => {
   let before: ClusterMaterial;
   let talos: CaChange;
   let kubernetes: CaChange;
@@ -30,25 +30,29 @@ describe('large input', () => {
     return undefined;
   }
 
-  describe('bombs and bulk take less than a second', () => {
+  describe('takes less than a second to process', () => {
     it.each([
       ['brackets a million deep', () => `${worker()}x: ${'['.repeat(1_000_000)}`, 'nesting'],
       ['dashes a million deep', () => `${worker()}config:\n  ${'- '.repeat(1_000_000)}x\n`, 'nesting'],
-      ['braces in a field of ours', () => `${worker()}config: ${'{a: '.repeat(200)}x${'}'.repeat(200)}\n`, 'nesting'],
       [
-        'a billion laughs',
+        'deep braces in a parsed field',
+        () => `${worker()}config: ${'{a: '.repeat(200)}x${'}'.repeat(200)}\n`,
+        'nesting',
+      ],
+      [
+        'a billion-laughs alias bomb',
         () =>
           `${worker()}config:\n  a0: &a0 [x,x,x,x,x,x,x,x,x]\n${Array.from({ length: 9 }, (_, n) => `  a${n + 1}: &a${n + 1} [${`*a${n},`.repeat(9)}]\n`).join('')}`,
         'aliases',
       ],
       [
-        'laughs in a field of others',
+        'an alias bomb in a field that Ichor does not read',
         () =>
           `${worker(['  o0: &o0 [x,x,x,x,x,x,x,x,x]', ...Array.from({ length: 9 }, (_, n) => `  o${n + 1}: &o${n + 1} [${`*o${n},`.repeat(9)}]`)])}`,
         'aliases',
       ],
       ['a file of 17 MB', () => worker([`  pad: ${'x'.repeat(17 * 1024 * 1024)}`]), 'too-large'],
-    ])('%s: refused', (_name, config, kind) => {
+    ])('is refused with %s', (_name, config, kind) => {
       const { result, ms } = timed(() => fault(config()));
 
       expect(result).toBe(kind);
@@ -70,7 +74,7 @@ describe('large input', () => {
           `  files:\n${Array.from({ length: 110_000 }, (_, n) => `    - "key${n}": 'value ${n}' # it's\n`).join('')}  end: 1`,
       ],
       ['4 MB of base64 in one line', () => `  files: ${'QUJD'.repeat(1_000_000)}`],
-    ])('%s: rendered', (_name, lines) => {
+    ])('is rendered with %s', (_name, lines) => {
       const config = worker([lines()]);
       expect(config.length).toBeGreaterThan(3_500_000);
 
@@ -81,7 +85,7 @@ describe('large input', () => {
     });
   });
 
-  it('200 certificates and a script with long lines render twice to the same bytes', () => {
+  it('renders idempotently with 200 certificates and a script with long lines', () => {
     const script = `  script: |\n    #!/bin/sh\n    ${'echo long '.repeat(200)}\n`;
     const many = Array.from({ length: 200 }, () => `    - crt: ${base64(before.etcd.certificate.pem)}`).join('\n');
     const config = worker([script]).replace('cluster:', `  acceptedCAs:\n${many}\ncluster:`);

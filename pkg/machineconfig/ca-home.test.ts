@@ -36,8 +36,8 @@ function wrapped(text: string, indent: number): string {
   return lines.map((line) => `${' '.repeat(indent)}${line}\n`).join('');
 }
 
-describe('a CA where it lives', () => {
-  it('keeps every byte of an accepted CA that stays, however it is written', () => {
+describe('a CA field in a machine config', () => {
+  it('keeps the formatting of an unrelated accepted CA through every stage', () => {
     const entry = `        - crt: |\n${wrapped(other.talos.certificate.pem, 14)}`;
     const config = plain().replace('    # not ours', `    acceptedCAs:\n${entry}    # not ours`);
     expect(readMachineConfig(config).talos.accepted.map(({ pem }) => pem)).toEqual([other.talos.certificate.pem]);
@@ -48,7 +48,7 @@ describe('a CA where it lives', () => {
   });
 
   it.each(['talos', 'kubernetes', 'etcd', 'aggregator'] as const)(
-    'keeps every byte of the %s CA where it is the one that signs, however it is written',
+    'keeps its formatting in Dropping when the new %s CA already signs',
     (name) => {
       const { certificate, key } = after[name];
       const [crtLines, keyLines] = [wrapped(certificate.pem, 20), wrapped(key.expose(), 20)];
@@ -62,7 +62,7 @@ describe('a CA where it lives', () => {
     },
   );
 
-  it('keeps every byte of the key of etcd while its CA still signs', () => {
+  it('keeps the formatting of the etcd CA key while that CA still signs', () => {
     const lines = wrapped(before.etcd.key.expose(), 20);
     const config = plain().replace(`key: ${base64(before.etcd.key.expose())}\n`, `key: |\n${lines}`);
 
@@ -70,7 +70,7 @@ describe('a CA where it lives', () => {
   });
 
   it.each(['talos', 'kubernetes', 'etcd'] as const)(
-    'gets the last newline that the %s CA lacks where it stays',
+    'gains a missing final newline when the %s CA is kept',
     (target) => {
       const { pem } = after[target].certificate;
       const config = aMachineConfig({ material: after }).replace(base64(pem), base64(pem.trimEnd()));
@@ -80,7 +80,7 @@ describe('a CA where it lives', () => {
     },
   );
 
-  it('gets the last newline that an aggregator CA without a list lacks', () => {
+  it('gains a missing final newline when a legacy aggregator CA is kept', () => {
     const { pem } = after.aggregator.certificate;
     const config = aMachineConfig({ material: after }).replace(base64(pem), base64(pem.trimEnd()));
     const rendered = renderStage(config, change('kubernetes-aggregator'), 'Dropping', TALOS);
@@ -88,7 +88,7 @@ describe('a CA where it lives', () => {
     expect(legacyOf(rendered).cluster.aggregatorCA.crt).toBe(base64(pem));
   });
 
-  it('is gone from an entry that holds another one before it, which stays', () => {
+  it('loses only the old CA when one accepted entry holds two certificates', () => {
     const [stays, goes] = [other.talos.certificate.pem, before.talos.certificate.pem];
     const config = aMachineConfig({ material: after }).replace(
       '    # not ours',
@@ -104,7 +104,7 @@ describe('a CA where it lives', () => {
   it.each([
     ['talos', 'Issuing'],
     ['kubernetes', 'Issuing'],
-  ] as const)('of %s that signs in %s is not listed besides, also where somebody listed it', (target, stage) => {
+  ] as const)('lists only the old %s CA as accepted in %s, even if the user listed both', (target, stage) => {
     const pems = [before, after].map((each) => each[target].certificate.pem);
     const list = pems.map((pem) => `        - crt: ${base64(pem)}\n`).join('');
     const config = aMachineConfig({ material: after }).replace(
@@ -118,16 +118,16 @@ describe('a CA where it lives', () => {
 
   it.each<[string, string, string]>([
     ['no crt', '- key: x', 'cp-1, line 0, machine.acceptedCAs[0]: an accepted CA without crt'],
-    ['a crt that is no text', '- crt: []', 'cp-1, line 0, machine.acceptedCAs[0].crt: expected a single value'],
-    ['a crt that is no base64', '- crt: "!"', 'cp-1, line 0, machine.acceptedCAs[0].crt: '],
-  ])('is refused in a list by place and line with %s', (_what, item, message) => {
+    ['a non-string crt', '- crt: []', 'cp-1, line 0, machine.acceptedCAs[0].crt: expected a single value'],
+    ['invalid base64', '- crt: "!"', 'cp-1, line 0, machine.acceptedCAs[0].crt: '],
+  ])('is refused with its line and field when an accepted CA has %s', (_what, item, message) => {
     const config = plain().replace('    # not ours', `    acceptedCAs:\n        ${item}\n    # not ours`);
     const line = config.split('\n').findIndex((each) => each.includes(item)) + 1;
 
     expect(() => readMachineConfig(config, 'cp-1')).toThrow(message.replace('line 0', `line ${line}`));
   });
 
-  it('is none where its fields are empty or not there', () => {
+  it('is read as having no CA when it is null or an empty mapping', () => {
     const crt = `            crt: ${base64(before.talos.certificate.pem)}\n`;
     const key = `            key: ${base64(before.talos.key.expose())}\n`;
     const without = { issuing: undefined, besideIssuing: [], hasKey: false, keyFingerprint: undefined };
@@ -176,7 +176,7 @@ describe('a CA where it lives', () => {
         ),
       'KubeAPIServerCAConfig.issuingCA.cert: expected a single value',
     ],
-  ])('is refused by the name of its field: %s', (_field, config, message) => {
+  ])('is refused with the field name when %s has the wrong type', (_field, config, message) => {
     expect(() => readMachineConfig(config(), 'cp-1')).toThrow(message);
   });
 });

@@ -23,7 +23,7 @@ function refusal(config: string): string | undefined {
 }
 
 describe('encryption rules', () => {
-  it('are read that say nothing of resources and providers', () => {
+  it('accept a rule that lists no resources or providers', () => {
     const config = withEncryptionRules(aMachineConfig({ material: material, shape: 'typed' }), [{}]);
 
     expect(readMachineConfig(config).encryption).toEqual({
@@ -72,7 +72,7 @@ describe('encryption rules', () => {
     expect(refusal(config)).toBe(`cp-1, line ${line}, KubeEtcdEncryptionConfig.config.${message}`);
   });
 
-  it('are refused with their line and field where they are no fields', () => {
+  it('are refused with the line and field when config is not a mapping', () => {
     const config = `${aMachineConfig({ material: material })}---\nkind: KubeEtcdEncryptionConfig\nconfig: x\n`;
     const line = config.split('\n').length - 1;
 

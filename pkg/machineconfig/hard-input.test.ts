@@ -5,7 +5,7 @@ import { type CaChange, decodeMachineConfig, readMachineConfig, renderStage } fr
 
 const TALOS = { talosVersion: 'v1.14.1' };
 
-describe('hard input', () => {
+describe('rendering a machine config with unusual YAML', () => {
   let before: ClusterMaterial;
   let after: ClusterMaterial;
   let talos: CaChange;
@@ -32,7 +32,7 @@ describe('hard input', () => {
     return undefined;
   }
 
-  describe('survives byte for byte', () => {
+  describe('valid input', () => {
     it.each([
       [
         'numbers beyond 2^53 and YAML 1.1 spellings',
@@ -40,7 +40,7 @@ describe('hard input', () => {
       ],
       ['long lines and folded texts', `  long: ${'x'.repeat(3000)}\n  folded: >-\n    one\n    two\n\n    three`],
       [
-        'anchors, aliases and merges in fields of others',
+        'anchors, aliases and merges in unrelated fields',
         '  base: &base\n    a: 1\n  copy: *base\n  merged:\n    <<: *base\n    b: 2',
       ],
       ['tags and quotes', "  bin: !!binary aGk=\n  q: 'it''s'\n  d: \"\\u00e9\\n\""],
@@ -50,8 +50,8 @@ describe('hard input', () => {
       ],
       ['flow collections over several lines', '  list: [a,\n    b, {c: d,\n    e: f}]'],
       ['lists at the indent of their key', '  items:\n  - machine: x\n  - cluster: y\n  more: z'],
-      ['keys that quote their name', '  "quoted key": 1\n  ? explicit\n  : value'],
-    ])('%s', (_name, lines) => {
+      ['quoted and explicit keys', '  "quoted key": 1\n  ? explicit\n  : value'],
+    ])('preserves %s', (_name, lines) => {
       const config = worker([lines.replaceAll(/^ {2}/gm, '  ')]);
 
       const there = renderStage(config, [talos, kubernetes], 'Accepting', TALOS);
@@ -69,7 +69,7 @@ describe('hard input', () => {
       expect(back).toBe(config);
     });
 
-    it('a byte order mark', () => {
+    it('preserves a byte order mark', () => {
       const bytes = new TextEncoder().encode(`\uFEFF${worker()}`);
 
       const config = decodeMachineConfig(bytes);
@@ -78,7 +78,7 @@ describe('hard input', () => {
       expect(renderStage(config, [talos], 'Accepting', TALOS).charCodeAt(0)).toBe(0xfeff);
     });
 
-    it('an empty document, a comment-only one and an end marker', () => {
+    it('preserves empty and comment-only documents and an end marker', () => {
       const config = `# head\n---\n---\nnull\n---\n${worker()}...\n---\n# tail\n`;
 
       const rendered = renderStage(config, [talos], 'Accepting', TALOS);
@@ -87,7 +87,7 @@ describe('hard input', () => {
       expect(rendered.endsWith('...\n---\n# tail\n')).toBe(true);
     });
 
-    it('a document that is JSON', () => {
+    it('keeps a JSON document as JSON', () => {
       const json = JSON.stringify({
         machine: { type: 'worker', ca: { crt }, certSANs: ['a'] },
         cluster: { ca: { crt: base64(before.kubernetes.certificate.pem) } },
@@ -105,7 +105,7 @@ describe('hard input', () => {
       );
     });
 
-    it('base64 in a literal block with lines of 76, read as Go reads it', () => {
+    it('accepts base64 wrapped at 76 columns in a literal block, as Go does', () => {
       const wrapped = crt
         .match(/.{1,76}/g)
         ?.map((line) => `      ${line}`)
@@ -118,7 +118,7 @@ describe('hard input', () => {
     });
   });
 
-  describe('is refused with its line and field', () => {
+  describe('invalid input', () => {
     it.each<[string, (plain: string) => string, { kind: string; line: number; field?: string }]>([
       [
         'an alias in place of a CA',
@@ -141,12 +141,12 @@ describe('hard input', () => {
         { kind: 'indirect-value', line: 3, field: 'machine.<<' },
       ],
       [
-        'a duplicate key of ours',
+        'a duplicate CA field',
         (plain) => plain.replace('cluster:', `  ca:\n    crt: ${''}x\ncluster:`),
         { kind: 'duplicate-key', line: 5, field: 'machine.ca' },
       ],
       [
-        'a duplicate key of others',
+        'a duplicate unrelated field',
         (plain) => plain.replace('cluster:', '  kubelet: {}\n  kubelet: {}\ncluster:'),
         { kind: 'duplicate-key', line: 6, field: 'machine.kubelet' },
       ],
@@ -161,12 +161,12 @@ describe('hard input', () => {
         { kind: 'duplicate-document', line: 11 },
       ],
       [
-        'a second old document',
+        'a second v1alpha1 document',
         (plain) => `${plain}---\nversion: v1alpha1\nmachine: {}\n`,
         { kind: 'duplicate-document', line: 9 },
       ],
       [
-        'no old document',
+        'a config without a v1alpha1 document',
         () => 'kind: HostnameConfig\napiVersion: v1alpha1\n',
         { kind: 'not-a-machine-configuration', line: 0 },
       ],
@@ -176,7 +176,7 @@ describe('hard input', () => {
         { kind: 'not-a-machine-configuration', line: 2, field: 'machine.type' },
       ],
       [
-        'what is no base64',
+        'invalid base64',
         (plain) => plain.replace('    crt: LS0t', '    crt: no base64, LS0t'),
         { kind: 'bad-value', line: 4, field: 'machine.ca.crt' },
       ],
@@ -186,12 +186,12 @@ describe('hard input', () => {
         { kind: 'bad-value', line: 4, field: 'machine.ca.crt' },
       ],
       [
-        'a hidden key',
+        'a masked CA key on a worker',
         (plain) => plain.replace('cluster:', '    key: "******"\ncluster:'),
         { kind: 'worker-holds-key', line: 4, field: 'machine.ca' },
       ],
       [
-        'a list where fields belong',
+        'a list instead of a mapping',
         (plain) => plain.replace(/ca:\n {4}crt/, 'ca:\n    - crt'),
         { kind: 'bad-value', line: 4, field: 'machine.ca' },
       ],
@@ -216,14 +216,14 @@ describe('hard input', () => {
         (plain) => plain.replace('cluster:', 'other: "x\ncluster:'),
         { kind: 'not-yaml', line: 5 },
       ],
-    ])('%s', (_name, bend, { kind, line, field }) => {
+    ])('refuses %s and reports the location', (_name, bend, { kind, line, field }) => {
       const found = fault(bend(worker()));
 
       expect({ kind: found?.kind, line: found?.line ?? 0, field: found?.field }).toEqual({ kind, line, field });
       expect(found?.message.startsWith('worker-1')).toBe(true);
     });
 
-    it('bytes that are not UTF-8', () => {
+    it('refuses bytes that are not UTF-8', () => {
       const bytes = new Uint8Array([...new TextEncoder().encode('machine:\n  type: '), 0xff, 0x0a]);
 
       expect(() => decodeMachineConfig(bytes, 'cp-1')).toThrow(
@@ -231,7 +231,7 @@ describe('hard input', () => {
       );
     });
 
-    it('a certificate without its newline between two, which Go drops in silence', () => {
+    it('refuses two certificates with no newline between them, which Go would silently drop', () => {
       const joined = before.talos.certificate.pem.trimEnd() + after.talos.certificate.pem;
       const config = worker().replace(crt, base64(joined));
 
@@ -239,7 +239,7 @@ describe('hard input', () => {
     });
   });
 
-  it('a PEM without its last newline gets one before anything is put behind it', () => {
+  it('adds a missing final newline to a PEM certificate before appending another', () => {
     const bare = before.kubernetes.certificate.pem.trimEnd();
     const config = aMachineConfig({ material: before, shape: 'typed', role: 'worker' }).replace(
       /acceptedCAs:\n {4}- \|\n/,

@@ -26,7 +26,7 @@ function change(index: number): Change {
   return found;
 }
 
-/** The message of the refusal to read a configuration. */
+/** The error from reading a config, without its line number. */
 function refusal(config: string): string | undefined {
   try {
     readMachineConfig(config, 'cp-1');
@@ -36,7 +36,7 @@ function refusal(config: string): string | undefined {
   return undefined;
 }
 
-describe('a control plane is not read', () => {
+describe('reading a control plane config fails', () => {
   const plain = () => aMachineConfig({ material: before });
   const typed = () => aMachineConfig({ material: before, shape: 'typed' });
   const withProvider = (provider: object) =>
@@ -51,7 +51,7 @@ describe('a control plane is not read', () => {
       'missing-value: cp-1, machine.ca.crt: a CA key without its certificate',
     ],
     [
-      'with a hidden key',
+      'with a masked key',
       () => plain().replace(base64(before.talos.key.expose()), '"******"'),
       'bad-value: cp-1, machine.ca.key: the key is hidden (******); read the configuration as os:admin',
     ],
@@ -61,7 +61,7 @@ describe('a control plane is not read', () => {
       'bad-value: cp-1, machine.ca.key: expected a private key (ED25519 PRIVATE KEY, EC PRIVATE KEY, RSA PRIVATE KEY, PRIVATE KEY), found CERTIFICATE',
     ],
     [
-      'with a list of things that are no accepted CA',
+      'with an accepted CA that has no crt',
       () => plain().replace('    certSANs', '    acceptedCAs: [{key: x}]\n    certSANs'),
       'missing-value: cp-1, machine.acceptedCAs[0]: an accepted CA without crt',
     ],
@@ -71,7 +71,7 @@ describe('a control plane is not read', () => {
       'bad-value: cp-1, machine.acceptedCAs: expected a list',
     ],
     [
-      'with fields where text belongs',
+      'with a mapping instead of a string',
       () => plain().replace(/ {4}type: .*/, '    type: {a: b}'),
       'bad-value: cp-1, machine.type: expected a single value',
     ],
@@ -86,11 +86,11 @@ describe('a control plane is not read', () => {
       'not-a-machine-configuration: cp-1, machine.type: expected controlplane or worker, found "boss"',
     ],
     [
-      'with an old encryption key that is none',
+      'with an invalid legacy encryption key',
       () => plain().replace(secret(), 'AAAA'),
       'bad-value: cp-1, cluster.secretboxEncryptionSecret: secretbox key key2: expected 32 bytes, found 3',
     ],
-    ['with a quote that stays open', () => `${plain()}x: "y\n`, 'not-yaml: cp-1: unterminated quoted string'],
+    ['with an unclosed quote', () => `${plain()}x: "y\n`, 'not-yaml: cp-1: unterminated quoted string'],
     [
       'without machine fields',
       () => 'version: v1alpha1\nmachine:\n',
@@ -101,7 +101,11 @@ describe('a control plane is not read', () => {
       () => withProvider({ identity: {}, kms: {} }),
       `bad-value: cp-1, ${provider}: expected exactly one provider, found identity, kms`,
     ],
-    ['with none', () => withProvider({}), `bad-value: cp-1, ${provider}: expected exactly one provider, found none`],
+    [
+      'with no provider',
+      () => withProvider({}),
+      `bad-value: cp-1, ${provider}: expected exactly one provider, found none`,
+    ],
     [
       'with a provider without keys',
       () => withProvider({ secretbox: { keys: [] } }),
@@ -123,17 +127,17 @@ describe('a control plane is not read', () => {
       `bad-value: cp-1, ${provider}.secretbox.keys[0].secret: secretbox key key2: expected 32 bytes, found 3`,
     ],
     [
-      'with a list for a document',
+      'with a document that is a list',
       () => `${plain()}---\n- a\n`,
       'not-a-machine-configuration: cp-1: expected a document of fields, found a list or a single value',
     ],
     [
-      'with a merge where the CA would be',
+      'with a merge key under cluster',
       () => plain().replace('cluster:\n', 'cluster:\n    <<: {}\n'),
       'indirect-value: cp-1, cluster.<<: a merge key can bring in certificates and keys from elsewhere; write the fields out',
     ],
     [
-      'with brackets in brackets without end',
+      'with brackets nested 200 levels deep',
       () => `${plain()}x: ${'['.repeat(200)}${']'.repeat(200)}\n`,
       'nesting: cp-1: is nested more than 100 levels deep',
     ],
@@ -141,13 +145,13 @@ describe('a control plane is not read', () => {
     expect(refusal(config())).toBe(message);
   });
 
-  it('that is larger than Talos takes', () => {
+  it('when it exceeds the size limit', () => {
     expect(refusal(`${plain()}#${'x'.repeat(16 * 1024 * 1024)}`)).toMatch(
       /^too-large: cp-1: has 1\d{7} characters, the limit is 1\d{7}$/,
     );
   });
 
-  it('but with two documents of one kind and two names', () => {
+  it('with two documents of the same kind only if they also have the same name', () => {
     const volume = (name: string) => `---\napiVersion: v1alpha1\nkind: UserVolumeConfig\nname: ${name}\n`;
 
     expect(refusal(plain() + volume('a') + volume('b'))).toBeUndefined();
@@ -157,7 +161,7 @@ describe('a control plane is not read', () => {
   });
 });
 
-describe('a control plane is read', () => {
+describe('reading a control plane config succeeds', () => {
   const same = (bend: (config: string) => string) => {
     const config = aMachineConfig({ material: before });
     const bent = bend(config);
@@ -172,17 +176,17 @@ describe('a control plane is read', () => {
       (config) => config.replace('machine:\n', "'machine':\n").replace('    ca:\n', '    "ca":\n'),
     ],
     ['with a directive before it', (config) => `%YAML 1.2\n---\n${config}`],
-    ['with a tag that says what it is anyway', (config) => config.replace('        crt: ', '        crt: !!str ')],
+    ['with a redundant !!str tag', (config) => config.replace('        crt: ', '        crt: !!str ')],
     ['with an empty document beside it', (config) => `${config}---\n---\n# nothing\n`],
   ])('%s', (_what, bend) => {
     same(bend);
   });
 });
 
-describe('a machine without cluster fields', () => {
+describe('a worker config without a cluster section', () => {
   const bare = () => `machine:\n  type: worker\n  ca:\n    crt: ${base64(before.talos.certificate.pem)}\n`;
 
-  it('trusts no Kubernetes CA, which is said', () => {
+  it('has no Kubernetes CA, which is reported as Foreign and as drift', () => {
     expect(readMachineConfig(bare()).kubernetes).toEqual({
       shape: 'legacy',
       issuing: undefined,
@@ -197,13 +201,13 @@ describe('a machine without cluster fields', () => {
     ]);
   });
 
-  it('is rendered for the Talos CA', () => {
+  it('can still be rendered for a Talos CA rotation', () => {
     expect(stageOf(renderStage(bare(), [change(0)], 'Accepting', TALOS), change(0))).toBe('Accepting');
   });
 });
 
-describe('an open configuration', () => {
-  it('says and renders what the functions for one time do', () => {
+describe('openMachineConfig', () => {
+  it('gives the same view, stage, drift and rendering as the standalone functions', () => {
     const config = aMachineConfig({ material: before });
     const open = openMachineConfig(config, 'cp-1');
 
@@ -215,27 +219,27 @@ describe('an open configuration', () => {
   });
 });
 
-describe('aliases', () => {
+describe('YAML aliases in a machine config', () => {
   const withFields = (...lines: string[]) => aPlainWorker(before, lines);
   const words = (count: number) => Array.from({ length: count }, () => 'x').join(',');
 
   it.each<[string, () => string[]]>([
-    ['of a few words', () => [`  a: &a [${words(10)}]`, '  b: [*a, *a]']],
-    ['of a word outside of what bears the name', () => ['  a: &a x', `  b: [${words(1000)}]`, '  c: [*a, *a]']],
-    ['in fields, of fields that are over', () => ['  a: &a', '    b: 1', '  c: *a', '  d: *a']],
-    ['of a name that is not there', () => ['  a: [*b, *b]']],
-  ])('%s may stand', (_what, lines) => {
+    ['a short list', () => [`  a: &a [${words(10)}]`, '  b: [*a, *a]']],
+    ['a scalar that precedes a long list', () => ['  a: &a x', `  b: [${words(1000)}]`, '  c: [*a, *a]']],
+    ['an earlier mapping', () => ['  a: &a', '    b: 1', '  c: *a', '  d: *a']],
+    ['an undefined anchor', () => ['  a: [*b, *b]']],
+  ])('do not hit the expansion limit when they refer to %s', (_what, lines) => {
     expect(() => renderStage(withFields(...lines()), [change(0)], 'Accepting', TALOS)).not.toThrow(/aliases/);
   });
 
   it.each<[string, () => string[]]>([
     [
-      'by names of names',
+      'through nested aliases',
       () => [`  a: &a [${words(500)}]`, `  b: &b [${'*a,'.repeat(30)}]`, `  c: [${'*b,'.repeat(20)}]`],
     ],
-    ['of what they stand in', () => [`  a: &a [${words(500)},${'*a,'.repeat(30)}]`]],
+    ['through self-reference', () => [`  a: &a [${words(500)},${'*a,'.repeat(30)}]`]],
     [
-      'in blocks',
+      'in block lists',
       () => [
         '  a: &a',
         ...Array.from({ length: 500 }, () => '    - x'),
@@ -243,7 +247,7 @@ describe('aliases', () => {
         ...Array.from({ length: 500 }, () => '    - *a'),
       ],
     ],
-  ])('that stand for more than 200000 words are refused: %s', (_what, lines) => {
+  ])('are refused when they expand to more than 200000 tokens %s', (_what, lines) => {
     expect(() => renderStage(withFields(...lines()), [change(0)], 'Accepting', TALOS)).toThrow(
       expect.objectContaining({
         kind: 'aliases',

@@ -41,7 +41,7 @@ describe('join secrets in a config', () => {
   it.each([
     [`${BASE}  id: ID=\n`, 'cluster.secret: the cluster identity needs both'],
     [LEGACY.replace('aaaaaa.a', '&t aaaaaa.a'), 'machine.token: the value has the YAML anchor'],
-  ])('are refused where an edit is not safe', (config, message) => {
+  ])('are not edited when the identity is incomplete or a value has an anchor', (config, message) => {
     expect(() => renderJoinSecrets(config, next)).toThrow(message);
   });
 });
@@ -55,7 +55,7 @@ describe('usesKubeSpan', () => {
     [withMachine('  network: {kubespan: {enabled: yes}}'), true],
     [`${BASE}---\nkind: KubeSpanConfig\nenabled: true\n`, true],
     [`${BASE}---\nkind: KubeSpanConfig\nmtu: 1400\n`, false],
-  ])('case %#', (config, expected) => {
+  ])('is true only when the config enables KubeSpan (case %#)', (config, expected) => {
     expect(usesKubeSpan(config)).toBe(expected);
   });
 });

@@ -24,8 +24,8 @@ beforeAll(async () => {
 
 const nothing = (): Known => knownOf([]);
 
-describe('material that a caller has read', () => {
-  it('is that of both sides of every change, by its text', () => {
+describe('the cache of already parsed certificates and keys', () => {
+  it('holds the old and new material of every change, with certificates and public keys indexed by PEM', () => {
     const { certificates, publicKeys, keys } = knownOf(changes);
     const cas = [before, after].flatMap(({ talos, kubernetes, etcd, aggregator }) => [
       talos,
@@ -51,11 +51,11 @@ describe('material that a caller has read', () => {
     }
   });
 
-  it('is nothing without a change', () => {
+  it('is empty when there are no changes', () => {
     expect(nothing()).toEqual({ certificates: new Map(), publicKeys: new Map(), keys: [] });
   });
 
-  it('is not read again', () => {
+  it('is used instead of parsing the same text again', () => {
     const fingerprint = after.talos.certificate.publicKeyFingerprint;
     const text = aMachineConfig({ material: before, shape: 'typed' }).replace(
       /(kind: KubeServiceAccountConfig\n)/,
@@ -73,7 +73,7 @@ describe('material that a caller has read', () => {
     expect(serviceAccountHome(access)?.accepted?.entries).toEqual([[{ id: fingerprint, pem: 'x' }]]);
   });
 
-  it('does not hide what stands beside it', () => {
+  it('does not hide a second certificate in the same field as a cached one', () => {
     const two = base64(before.talos.certificate.pem + before.etcd.certificate.pem);
     const text = aMachineConfig({ material: before }).replace(base64(before.talos.certificate.pem), two);
     const access = accessOf(text, 'cp-1', {
@@ -88,8 +88,8 @@ describe('material that a caller has read', () => {
   });
 });
 
-describe('what is read once for a text', () => {
-  it('is kept under its name, also where it is nothing', () => {
+describe('access.once', () => {
+  it('computes each named value only once, even if it is undefined', () => {
     const access = accessOf(aMachineConfig({ material: before }));
     let times = 0;
     const read = (name: string, value: unknown) =>

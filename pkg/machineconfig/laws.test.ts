@@ -24,10 +24,10 @@ import {
 
 const STAGES: readonly RenderStage[] = ['Accepting', 'Issuing', 'Dropping'];
 const TALOS = { talosVersion: 'v1.14.1' };
-/** Targets whose old fields move to a document while both are accepted. */
+/** Targets whose legacy fields move to a typed document while both keys are accepted. */
 const MOVING = new Set(['etcd-encryption', 'service-account']);
 
-describe('the laws of rendering', { timeout: 60_000 }, () => {
+describe('properties of rendering a machine config', { timeout: 60_000 }, () => {
   let before: ClusterMaterial;
   let after: ClusterMaterial;
   let foreign: readonly CertificateAndKey[];
@@ -84,7 +84,7 @@ describe('the laws of rendering', { timeout: 60_000 }, () => {
         const chosen = targets.flatMap((target) => changes.filter((change) => change.target === target));
         law(aMachineConfig({ ...given.options, material: before }), { ...given, changes: chosen });
       }),
-      // About a tenth of a second each; a machine with much else to do tries fewer, but ends.
+      // Each run takes about 0.1 s. On a busy host, the time limit reduces the number of runs.
       { numRuns: 25, interruptAfterTimeLimit: 4_000 },
     );
   }
@@ -97,7 +97,7 @@ describe('the laws of rendering', { timeout: 60_000 }, () => {
     });
   });
 
-  it('after rendering, every change stands at the stage and nothing drifts', () => {
+  it('after rendering, every target is at the requested stage and has no drift', () => {
     check((config, { options, changes, stage }) => {
       const rendered = renderStage(config, changes, stage, TALOS);
 
@@ -109,7 +109,7 @@ describe('the laws of rendering', { timeout: 60_000 }, () => {
     });
   });
 
-  it('targets rendered one after the other, in any order, give what they give together', () => {
+  it('rendering targets one at a time, in any order, equals rendering them together', () => {
     check((config, { changes, stage }) => {
       const together = renderStage(config, changes, stage, TALOS);
 
@@ -119,7 +119,7 @@ describe('the laws of rendering', { timeout: 60_000 }, () => {
     });
   });
 
-  it('a target that is not rotated says the same as before', () => {
+  it('a target that is not rotated is unchanged', () => {
     check((config, { changes, stage }) => {
       const others = (view: MachineConfigView) => {
         const rotated = new Set(changes.map(({ target }) => target));
@@ -132,7 +132,7 @@ describe('the laws of rendering', { timeout: 60_000 }, () => {
     });
   });
 
-  it('going through the stages ends where going straight to Dropping ends, byte for byte', () => {
+  it('rendering every stage in turn equals rendering Dropping directly, byte for byte', () => {
     check((config, { options, changes }) => {
       const keepsItsShape = (change: Change) => options.shape === 'typed' || !MOVING.has(change.target);
       const staying = changes.filter(keepsItsShape);
@@ -143,7 +143,7 @@ describe('the laws of rendering', { timeout: 60_000 }, () => {
     });
   });
 
-  it('Dropping is the configuration that is written with the new material in the first place, byte for byte', () => {
+  it('rendering Dropping equals a config generated from the new secrets, byte for byte', () => {
     check((config, { options, changes }) => {
       const staying = changes.filter(
         ({ target }) => target !== 'etcd-encryption' && (options.shape === 'typed' || !MOVING.has(target)),
@@ -158,7 +158,7 @@ describe('the laws of rendering', { timeout: 60_000 }, () => {
     });
   });
 
-  it('the same stage is reached from every other stage', () => {
+  it('rendering a stage gives the same secrets whichever stage it starts from', () => {
     check((config, { options, changes, stage }) => {
       const staying = changes.filter(({ target }) => options.shape === 'typed' || !MOVING.has(target));
       const direct = renderStage(config, staying, stage, TALOS);
@@ -170,7 +170,7 @@ describe('the laws of rendering', { timeout: 60_000 }, () => {
     });
   });
 
-  it('undoing an Accepting or Issuing gives the first configuration back, byte for byte', () => {
+  it('rolling back from Accepting or Issuing restores the original config, byte for byte', () => {
     check((config, { options, changes, stage }) => {
       const staying = changes.filter(({ target }) => options.shape === 'typed' || !MOVING.has(target));
       if (stage === 'Dropping') return;
@@ -184,7 +184,7 @@ describe('the laws of rendering', { timeout: 60_000 }, () => {
     });
   });
 
-  it('trust never shrinks before Dropping', () => {
+  it('no trusted certificate or key is removed before Dropping', () => {
     check((config, { changes }) => {
       let known = trusted(readMachineConfig(config));
       let text = config;
@@ -197,7 +197,7 @@ describe('the laws of rendering', { timeout: 60_000 }, () => {
     });
   });
 
-  it('a worker never carries a CA key, nor anything of a control plane', () => {
+  it('a rendered worker config never contains a CA key', () => {
     check((config, { options, changes, stage }) => {
       const rendered = options.role === 'worker' ? renderStage(config, changes, stage, TALOS) : '';
 
@@ -210,7 +210,7 @@ describe('the laws of rendering', { timeout: 60_000 }, () => {
     });
   });
 
-  it('what is not ours survives: every line that holds no material of the change is still there, in order', () => {
+  it('unrelated lines keep their content, order and line endings', () => {
     check((config, { options, changes, stage }) => {
       const staying = changes.filter(({ target }) => options.shape === 'typed' || !MOVING.has(target));
       const rendered = renderStage(config, staying, stage, TALOS);
@@ -224,7 +224,7 @@ describe('the laws of rendering', { timeout: 60_000 }, () => {
     });
   });
 
-  it('an old configuration is refused by name where Talos below 1.14 has no way to do it', () => {
+  it('rotating the encryption or service-account key is refused before Talos 1.14', () => {
     const config = aMachineConfig({ material: before });
     for (const change of changes.filter(({ target }) => MOVING.has(target))) {
       for (const stage of STAGES) {
@@ -237,7 +237,7 @@ describe('the laws of rendering', { timeout: 60_000 }, () => {
   });
 });
 
-/** Lines with words that only settings of others and comments have. */
+/** Matches words that appear only in unrelated settings and comments. */
 const NOT_OURS = /kept|not ours|foreign|certSANs|token|everything|the CA|keep me|clusterName|endpoint|hostname|kubelet/;
 
 function byTarget(view: MachineConfigView) {
@@ -260,7 +260,7 @@ function eolOf(config: string): string {
   return config.includes('\r\n') ? '\r\n' : '\n';
 }
 
-/** A literal block that ends the file brings the file's last newline with it. */
+/** Rendering adds a final newline if the file ends with a literal block. */
 function endsInNewline(before: string, after: string): Partial<WritingStyle> {
   return !before.endsWith('\n') && after.endsWith('\n') ? { hasLastNewline: true } : {};
 }

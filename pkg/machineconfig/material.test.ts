@@ -25,7 +25,7 @@ beforeAll(async () => {
   changes = changesBetween(material, await someMaterial('key3'));
 });
 
-/** The refusal to read a configuration, without its line. */
+/** The error from reading a config, without its line number. */
 function refusal(config: string): string | undefined {
   try {
     readMachineConfig(config, 'cp-1');
@@ -40,13 +40,16 @@ describe('a certificate field', () => {
   const withCertificate = (written: string) =>
     aMachineConfig({ material }).replace(base64(material.talos.certificate.pem), written);
 
-  it.each(['LS0', 'LS0tL', 'LS0t!A==', '=LS0', 'LS0t LS0', 'A===', '-LS0'])('"%s" is no base64', (written) => {
-    expect(refusal(withCertificate(JSON.stringify(written)))).toBe(
-      'bad-value: cp-1, machine.ca.crt: expected base64 of PEM text',
-    );
-  });
+  it.each(['LS0', 'LS0tL', 'LS0t!A==', '=LS0', 'LS0t LS0', 'A===', '-LS0'])(
+    'refuses "%s" as invalid base64',
+    (written) => {
+      expect(refusal(withCertificate(JSON.stringify(written)))).toBe(
+        'bad-value: cp-1, machine.ca.crt: expected base64 of PEM text',
+      );
+    },
+  );
 
-  it('is read as Go reads base64, over line ends of either kind', () => {
+  it('accepts base64 that is wrapped with CRLF, as Go does', () => {
     const lines = base64(material.talos.certificate.pem).match(/.{1,64}/g) ?? [];
 
     expect(readMachineConfig(withCertificate(JSON.stringify(lines.join('\r\n')))).talos.issuing?.pem).toBe(
@@ -54,7 +57,7 @@ describe('a certificate field', () => {
     );
   });
 
-  it('may hold one certificate twice, and nothing that is none', () => {
+  it('accepts a repeated certificate, but refuses a private key', () => {
     const { pem } = material.talos.certificate;
 
     expect(readMachineConfig(withCertificate(base64(pem + pem))).talos.issuing?.pem).toBe(pem);
@@ -65,7 +68,7 @@ describe('a certificate field', () => {
 });
 
 describe('a list of public keys', () => {
-  it('is refused with the place in the file, and the line of the key apart from it', () => {
+  it('reports both the line in the file and the line in the PEM text for an invalid key', () => {
     const key = '-----BEGIN PUBLIC KEY-----\nAAAA\n-----END PUBLIC KEY-----\n';
     const config = aMachineConfig({ material, shape: 'typed' }).replace(
       /(kind: KubeServiceAccountConfig\n)/,
@@ -78,7 +81,7 @@ describe('a list of public keys', () => {
     );
   });
 
-  it('holds nothing else', () => {
+  it('refuses a certificate', () => {
     const config = aMachineConfig({ material, shape: 'typed' }).replace(
       /(kind: KubeServiceAccountConfig\n)/,
       `$1accepted: {publicKeys: [${JSON.stringify(material.talos.certificate.pem)}]}\n`,
@@ -90,7 +93,7 @@ describe('a list of public keys', () => {
   });
 });
 
-describe('a refusal', () => {
+describe('a machine config error', () => {
   const change = () => changes.find(({ target }) => target === 'talos') as Change;
 
   it.each<[string, (text: string) => unknown]>([
@@ -100,7 +103,7 @@ describe('a refusal', () => {
     ['explainStage', (text) => explainStage(text, change(), 'cp-1')],
     ['drift', (text) => drift(text, changes, 'Issuing', 'cp-1')],
     ['renderStage', (text) => renderStage(text, changes, 'Issuing', { talosVersion: 'v1.14.1', where: 'cp-1' })],
-  ])('by %s names the machine', (_name, call) => {
+  ])('from %s names the node', (_name, call) => {
     expect(() => call('kind: HostnameConfig\n')).toThrow(
       new MachineConfigError(
         'not-a-machine-configuration',
@@ -110,7 +113,7 @@ describe('a refusal', () => {
     );
   });
 
-  it('says where, as far as that is known, and why', () => {
+  it('includes the node, line, field and cause when they are known', () => {
     const cause = new Error('x');
     const whole = new MachineConfigError('bad-value', 'is odd', { where: 'cp-1', line: 3, field: 'machine.ca', cause });
     const bare = new MachineConfigError('bad-change', 'is odd');

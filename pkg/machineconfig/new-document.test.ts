@@ -27,8 +27,8 @@ const kinds = (config: string) =>
 const MOVING = ['etcd-encryption', 'service-account'] as const;
 const IN_ORDER = ['old', 'HostnameConfig', 'KubeEtcdEncryptionConfig', 'KubeServiceAccountConfig'];
 
-describe('a document that takes over old fields', () => {
-  it('stands where Talos itself writes it, whichever moved first', () => {
+describe('a typed document that replaces legacy fields', () => {
+  it('is placed in the order that Talos uses, whichever target is migrated first', () => {
     const config = aMachineConfig({ material: before });
     const atOnce = renderStage(config, changes, 'Accepting', TALOS);
     const rest = changes.filter(({ target }) => !MOVING.some((each) => each === target));
@@ -67,7 +67,7 @@ describe('a document that takes over old fields', () => {
     expect(dropped).toContain('issuerURL: https://oidc.test');
   });
 
-  it('begins on a line of its own, with the line ends of the text', () => {
+  it('starts on its own line and uses the line endings of the config', () => {
     for (const eol of ['\n', '\r\n'] as const) {
       const config = aMachineConfig({ material: before, style: { eol, hasLastNewline: false } });
       const rendered = accepting(config, 'service-account');
@@ -80,7 +80,7 @@ describe('a document that takes over old fields', () => {
     }
   });
 
-  it('gives the text no last newline where it stands before another one', () => {
+  it('does not add a final newline to the config when inserted before another document', () => {
     const moved = accepting(aMachineConfig({ material: before }), 'service-account').split(/^---\n/m);
     const turned = [moved.pop() ?? '', ...moved.slice(1), moved[0] ?? '']
       .map((each) => `---\n${each}`)
@@ -99,7 +99,7 @@ describe('a document that takes over old fields', () => {
     expect(rendered).not.toMatch(/\n$/);
   });
 
-  it('stands before one that begins the text without a marker', () => {
+  it('can be inserted before a first document that has no --- marker', () => {
     const moved = accepting(aMachineConfig({ material: before }), 'service-account').split(/^---\n/m);
     const last = moved.pop() ?? '';
     const turned = [last, ...moved].join('---\n');
@@ -116,10 +116,10 @@ describe('a document that takes over old fields', () => {
   });
 });
 
-describe('a text without a last newline', () => {
+describe('a config without a final newline', () => {
   const bare = (config: string) => config.replace(/\n$/, '');
 
-  it('gets it where its last document is a typed one that is written to', () => {
+  it('gains one when its last document is typed and is edited', () => {
     const config = aMachineConfig({ material: before, shape: 'typed' }).split(/^---\n/m);
     const account = config.findIndex((document) => document.includes('kind: KubeServiceAccountConfig'));
     const last = [...config.toSpliced(account, 1), config[account] ?? ''].join('---\n');
@@ -127,13 +127,13 @@ describe('a text without a last newline', () => {
     expect(accepting(bare(last), 'service-account')).toBe(accepting(last, 'service-account'));
   });
 
-  it('stays as it is where nothing is to be written', () => {
+  it('is unchanged when there is nothing to edit', () => {
     const config = bare(accepting(aMachineConfig({ material: before }), 'talos'));
 
     expect(accepting(config, 'talos')).toBe(config);
   });
 
-  it('stays without it where the old document is the last one', () => {
+  it('does not gain one when the v1alpha1 document is last', () => {
     const config = aPlainWorker(before).split('cluster:\n').toReversed().join('cluster:\n');
     const turned = bare(`cluster:\n${config.replace('cluster:\n', '')}`);
     expect(turned.indexOf('machine:')).toBeGreaterThan(turned.indexOf('cluster:'));

@@ -17,7 +17,7 @@ beforeAll(async () => {
   talos = changesBetween(material, await someMaterial('key3')).slice(0, 1);
 });
 
-/** What is found, with the line that it is found in. */
+/** The problems in a config, each with the text of its line. */
 function problems(config: string): string[] {
   const lines = config.split('\n');
   return readMachineConfig(config).problems.map(
@@ -32,8 +32,8 @@ const document = (kind: string) => `---\nkind: ${kind}\napiVersion: v1alpha1\n`;
 const documentIn = (config: string, kind: string) =>
   `---\n${config.split(/^---\n/m).find((each) => each.includes(`kind: ${kind}\n`))}`;
 
-describe('what speaks against rendering a control plane', () => {
-  it('is nothing in either shape', () => {
+describe('validating a control plane config', () => {
+  it('finds no problem in a valid legacy, typed or mixed config', () => {
     expect(problems(plain())).toEqual([]);
     expect(problems(typed())).toEqual([]);
     expect(problems(aMachineConfig({ material, shape: 'mixed' }))).toEqual([]);
@@ -44,7 +44,7 @@ describe('what speaks against rendering a control plane', () => {
     ['aggregatorCA', 'KubeAggregatorCAConfig', 'aggregatorCA:'],
     ['serviceAccount', 'KubeServiceAccountConfig', 'serviceAccount:'],
     ['secretboxEncryptionSecret', 'KubeEtcdEncryptionConfig', ''],
-  ])('is cluster.%s beside a document of kind %s', (field, kind, line) => {
+  ])('reports cluster.%s when a %s document is also present', (field, kind, line) => {
     const [first] = problems(plain() + documentIn(typed(), kind));
 
     expect(first).toBe(
@@ -52,7 +52,7 @@ describe('what speaks against rendering a control plane', () => {
     );
   });
 
-  it('is the older of the two encryption fields beside its document', () => {
+  it('reports aescbcEncryptionSecret when a KubeEtcdEncryptionConfig document is also present', () => {
     const config = plain().replace('secretboxEncryptionSecret', 'aescbcEncryptionSecret');
 
     expect(problems(config + documentIn(typed(), 'KubeEtcdEncryptionConfig'))[0]).toContain(
@@ -61,7 +61,7 @@ describe('what speaks against rendering a control plane', () => {
   });
 
   it.each(['ca:', 'ca: null', 'ca: ~', 'aggregatorCA: ""', 'secretboxEncryptionSecret: ""', 'serviceAccount:'])(
-    'is not an empty field (%s) beside a document',
+    'ignores an empty legacy field (%s) next to its typed document',
     (field) => {
       expect(problems(typed().replace('cluster:\n', `cluster:\n    ${field}\n`))).toEqual([]);
     },
@@ -70,13 +70,13 @@ describe('what speaks against rendering a control plane', () => {
   const crashes =
     'half-migrated, cluster.serviceAccount, "serviceAccount:": the old service-account key without cluster.controlPlane.endpoint beside it crashes machined of Talos 1.14.0; move the key to a KubeServiceAccountConfig document as well';
 
-  it('is the old service-account key with its endpoint elsewhere, or in both places', () => {
+  it('reports a legacy service-account key when the legacy endpoint is missing or KubeClusterConfig exists', () => {
     expect(problems(plain().replace(/ {4}controlPlane:\n.*\n/, ''))).toEqual([crashes]);
     expect(problems(plain().replace(/endpoint: .*/, 'x: y'))).toEqual([crashes]);
     expect(problems(plain() + documentIn(typed(), 'KubeClusterConfig'))).toEqual([crashes]);
   });
 
-  it('is each of the two documents that a KubeAPIServerConfig lacks', () => {
+  it('reports each missing authentication or authorizer document that KubeAPIServerConfig needs', () => {
     const lacks = (kind: string) =>
       `half-migrated, KubeAPIServerConfig, "---": a KubeAPIServerConfig document without a ${kind} document: kube-apiserver does not start; add it`;
     const server = plain() + document('KubeAPIServerConfig');
@@ -88,7 +88,7 @@ describe('what speaks against rendering a control plane', () => {
     expect(problems(plain() + document('KubeAuthorizerConfig'))).toEqual([]);
   });
 
-  it('is a Talos CA that is not there, or not whole', () => {
+  it('reports a Talos CA that is missing or has no key', () => {
     const missing = 'missing-value, machine.ca, "version: v1alpha1": a control plane needs the Talos CA with its key';
     const ca = new RegExp(
       `    ca:\\n {8}crt: ${base64(material.talos.certificate.pem).replaceAll('+', '\\+')}\\n.*\\n`,
@@ -98,7 +98,7 @@ describe('what speaks against rendering a control plane', () => {
     expect(problems(plain().replace(ca, ''))).toEqual([missing]);
   });
 
-  it('is a Kubernetes CA document that cannot sign', () => {
+  it('reports a KubeAPIServerCAConfig document without an issuing CA', () => {
     const cannot =
       'half-migrated, KubeAPIServerCAConfig.issuingCA, "---": a control plane without issuingCA cannot sign: its certificate controllers fail; add issuingCA';
     const list = aMachineConfig({ material, shape: 'typed', role: 'worker' });
@@ -108,7 +108,7 @@ describe('what speaks against rendering a control plane', () => {
     expect(problems(without + documentIn(list, 'KubeAPIServerCAConfig'))).toEqual([cannot]);
   });
 
-  it('is a Kubernetes CA without an encryption of etcd, from Talos 1.14', () => {
+  it('refuses a Kubernetes CA without etcd encryption from Talos 1.14 on', () => {
     const none = (config: string) => config.replace(/ {4}secretboxEncryptionSecret: .*\n/, '');
     const refused =
       'half-migrated, KubeEtcdEncryptionConfig, "version: v1alpha1": Talos refuses a control plane with a Kubernetes CA and no encryption of etcd';
@@ -130,7 +130,7 @@ describe('what speaks against rendering a control plane', () => {
     expect(problems(none(plain()) + documentIn(typed(), 'KubeEtcdEncryptionConfig'))).toEqual([]);
   });
 
-  it('is any document of Talos 1.14 where the machine runs an older one, and nothing else is', () => {
+  it('refuses Talos 1.14 document kinds, and no others, on an older Talos', () => {
     const kinds = [
       'KubeAPIServerCAConfig',
       'KubeAggregatorCAConfig',
@@ -155,8 +155,8 @@ describe('what speaks against rendering a control plane', () => {
   });
 });
 
-describe('what speaks against rendering a worker', () => {
-  it('is nothing in either shape, also where it only accepts', () => {
+describe('validating a worker config', () => {
+  it('finds no problem in a legacy or typed config, even if it has only accepted Talos CAs', () => {
     const crt = base64(material.talos.certificate.pem);
 
     expect(problems(worker())).toEqual([]);
@@ -165,7 +165,7 @@ describe('what speaks against rendering a worker', () => {
   });
 
   it.each(['KubeAggregatorCAConfig', 'KubeServiceAccountConfig', 'KubeEtcdEncryptionConfig'])(
-    'is a document of kind %s',
+    'reports a %s document, which only control planes may have',
     (kind) => {
       expect(problems(worker() + document(kind))).toEqual([
         `worker-holds-key, ${kind}, "---": Talos allows this document on control planes only; remove it`,
@@ -174,7 +174,7 @@ describe('what speaks against rendering a worker', () => {
   );
 
   it.each(['etcd', 'aggregatorCA', 'serviceAccount', 'secretboxEncryptionSecret', 'aescbcEncryptionSecret'])(
-    'is the field cluster.%s, unless it is empty',
+    'reports cluster.%s unless it is empty',
     (field) => {
       expect(problems(worker().replace('cluster:\n', `cluster:\n  ${field}: x\n`))).toEqual([
         `worker-holds-key, cluster.${field}, "${field}: x": belongs on control planes only; remove it from this worker`,
@@ -187,7 +187,7 @@ describe('what speaks against rendering a worker', () => {
   it.each([
     ['machine.ca', 'talos'],
     ['cluster.ca', 'kubernetes'],
-  ] as const)('is a key in %s', (field, name) => {
+  ] as const)('reports a CA private key in %s', (field, name) => {
     const crt = `crt: ${base64(material[name].certificate.pem)}`;
     const config = aMachineConfig({ material, role: 'worker' }).replace(
       `${crt}\n        key: ""`,
@@ -199,7 +199,7 @@ describe('what speaks against rendering a worker', () => {
     ]);
   });
 
-  it('is an issuing CA in a document, with its key or without', () => {
+  it('reports an issuingCA in KubeAPIServerCAConfig, even without its key', () => {
     const { pem } = material.kubernetes.certificate;
     const config = aMachineConfig({ material, role: 'worker', shape: 'typed' }).replace(
       'kind: KubeAPIServerCAConfig\n',
@@ -211,7 +211,7 @@ describe('what speaks against rendering a worker', () => {
     ]);
   });
 
-  it('is that it trusts no Talos CA', () => {
+  it('reports a worker that trusts no Talos CA', () => {
     const crt = base64(material.talos.certificate.pem);
     const nothing =
       'trusts-nothing, machine.ca, "type: worker": the worker trusts no Talos CA (machine.ca.crt, machine.acceptedCAs), so it cannot get a certificate';

@@ -10,7 +10,7 @@ import { type Change, drift, explainStage, readMachineConfig, renderStage } from
 
 const TALOS = { talosVersion: 'v1.14.1', where: 'cp-1' };
 
-describe('what is not rendered', () => {
+describe('rendering an unsafe machine config', () => {
   let before: ClusterMaterial;
   let after: ClusterMaterial;
   let other: ClusterMaterial;
@@ -35,8 +35,8 @@ describe('what is not rendered', () => {
     return undefined;
   }
 
-  describe('combinations that crash or confuse Talos, by name', () => {
-    it('the endpoint moved to KubeClusterConfig, the service-account key still old', () => {
+  describe('combinations that Talos cannot run', () => {
+    it('refuses a legacy service-account key when the endpoint has moved to KubeClusterConfig', () => {
       const config = `${aMachineConfig({ material: before }).replace(/ {4}controlPlane:\n.*\n {4}clusterName: seed\n/, '')}---\napiVersion: v1alpha1\nkind: KubeClusterConfig\nclusterName: seed\nendpoint: https://10.0.0.9:6443\n`;
 
       expect(refusal(config)).toEqual({
@@ -48,7 +48,7 @@ describe('what is not rendered', () => {
       });
     });
 
-    it('KubeAPIServerConfig without its authentication and authorizers', () => {
+    it('refuses KubeAPIServerConfig without its authentication and authorizer documents', () => {
       const config = `${aMachineConfig({ material: before, shape: 'typed' })}---\napiVersion: v1alpha1\nkind: KubeAPIServerConfig\nimage: x\n`;
 
       expect(readMachineConfig(config).problems.map(({ kind, message }) => `${kind}: ${message}`)).toEqual([
@@ -58,13 +58,13 @@ describe('what is not rendered', () => {
       expect(refusal(config)?.kind).toBe('half-migrated');
     });
 
-    it('a control plane without encryption', () => {
+    it('refuses a control plane without etcd encryption', () => {
       const config = aMachineConfig({ material: before }).replace(/ {4}secretboxEncryptionSecret: .*\n/, '');
 
       expect(refusal(config)).toMatchObject({ kind: 'half-migrated', field: 'KubeEtcdEncryptionConfig' });
     });
 
-    it('a control plane without the key of the Talos CA', () => {
+    it('refuses a control plane without the key of the Talos CA', () => {
       const config = aMachineConfig({ material: before }).replace(base64(before.talos.key.expose()), '""');
 
       expect(refusal(config)).toEqual({
@@ -74,7 +74,7 @@ describe('what is not rendered', () => {
       });
     });
 
-    it('a control plane whose typed Kubernetes CA has no issuingCA', () => {
+    it('refuses a control plane whose typed Kubernetes CA has no issuingCA', () => {
       const worker = aMachineConfig({ material: before, shape: 'typed', role: 'worker' });
       const list = /kind: KubeAPIServerCAConfig\nacceptedCAs:[\s\S]*?(?=^---\n)/m;
       const config = aMachineConfig({ material: before, shape: 'typed' }).replace(
@@ -90,7 +90,7 @@ describe('what is not rendered', () => {
       ['aggregatorCA', 'KubeAggregatorCAConfig'],
       ['serviceAccount', 'KubeServiceAccountConfig'],
       ['secretboxEncryptionSecret', 'KubeEtcdEncryptionConfig'],
-    ])('cluster.%s beside a %s document', (field, kind) => {
+    ])('refuses cluster.%s together with a %s document', (field, kind) => {
       const old = aMachineConfig({ material: before });
       const typed = aMachineConfig({ material: before, shape: 'typed' });
       const document = typed.split(/^---\n/m).find((each) => each.includes(`kind: ${kind}`)) ?? '';
@@ -102,7 +102,7 @@ describe('what is not rendered', () => {
   describe('workers', () => {
     const worker = () => aMachineConfig({ material: before, role: 'worker' });
 
-    it('with the key of a CA', () => {
+    it('refuses a worker that has a CA private key', () => {
       const config = worker().replace('key: ""', `key: ${base64(before.talos.key.expose())}`);
 
       expect(refusal(config)).toMatchObject({
@@ -112,7 +112,7 @@ describe('what is not rendered', () => {
       });
     });
 
-    it('with a typed issuing CA', () => {
+    it('refuses a worker that has a typed issuing CA', () => {
       const typed = aMachineConfig({ material: before, shape: 'typed' });
       const document = typed.split(/^---\n/m).find((each) => each.includes('kind: KubeAPIServerCAConfig')) ?? '';
       const config = aMachineConfig({ material: before, shape: 'typed', role: 'worker' }).replace(
@@ -123,7 +123,7 @@ describe('what is not rendered', () => {
       expect(refusal(config)).toMatchObject({ kind: 'worker-holds-key', field: 'KubeAPIServerCAConfig.issuingCA' });
     });
 
-    it('with documents and fields of control planes', () => {
+    it('reports control plane documents and fields on a worker', () => {
       const typed = aMachineConfig({ material: before, shape: 'typed' });
       const document = typed.split(/^---\n/m).find((each) => each.includes('kind: KubeServiceAccountConfig')) ?? '';
       const config = `${worker()}---\n${document}`.replace('cluster:', 'cluster:\n    etcd: {ca: {}}');
@@ -136,7 +136,7 @@ describe('what is not rendered', () => {
       expect({ aggregator, etcd, encryption, serviceAccount }).toEqual({});
     });
 
-    it('that trust no Talos CA', () => {
+    it('refuses a worker that trusts no Talos CA', () => {
       const config = worker().replace(/ {4}ca:\n {8}crt: \S+\n {8}key: ""\n/, '');
 
       expect(refusal(config)).toMatchObject({
@@ -148,8 +148,8 @@ describe('what is not rendered', () => {
     });
   });
 
-  describe('versions', () => {
-    it('typed documents on a Talos that does not know them', () => {
+  describe('Talos versions', () => {
+    it('refuses typed documents on a Talos version that does not support them', () => {
       expect(refusal(aMachineConfig({ material: before, shape: 'typed' }), talos(), 'v1.13.9')).toMatchObject({
         kind: 'needs-newer-talos',
         field: 'KubeAPIServerCAConfig',
@@ -160,20 +160,20 @@ describe('what is not rendered', () => {
     });
 
     it.each(['v1.14.0', '1.14.1', 'v1.14', 'v1.15.0-alpha.1', 'v1.14.1+x', 'v2.0.0', 'v10.0.0'])(
-      '%s knows them',
+      'accepts typed documents on Talos %s',
       (version) => {
         expect(refusal(aMachineConfig({ material: before, shape: 'typed' }), talos(), version)).toBeUndefined();
       },
     );
 
-    it.each(['v1.13.9', '0.99', 'v1.9', 'v1.1.14'])('%s does not', (version) => {
+    it.each(['v1.13.9', '0.99', 'v1.9', 'v1.1.14'])('refuses typed documents on Talos %s', (version) => {
       expect(refusal(aMachineConfig({ material: before, shape: 'typed' }), talos(), version)?.kind).toBe(
         'needs-newer-talos',
       );
     });
 
     it.each(['', 'latest', '1', 'v1', 'v1.x', 'Talos v1.14.1', 'v1.14rc', 'vv1.14'])(
-      '"%s" is no version',
+      'refuses "%s" as an invalid version',
       (version) => {
         expect(refusal(aMachineConfig({ material: before }), talos(), version)).toEqual({
           kind: 'bad-change',
@@ -183,7 +183,7 @@ describe('what is not rendered', () => {
       },
     );
 
-    it('says what an old Talos has no way to do', () => {
+    it('explains why Talos 1.13 cannot rotate the encryption or service-account key', () => {
       const config = aMachineConfig({ material: before });
       const cannot = 'Talos v1.13.9 cannot do this, upgrade it to 1.14 first';
       const refused = (field: string, why: string) => ({
@@ -206,8 +206,8 @@ describe('what is not rendered', () => {
     });
   });
 
-  describe('edits of somebody else', () => {
-    it('material that is neither old nor new is Foreign, with what was found and expected', () => {
+  describe('changes made outside the rotation', () => {
+    it('reports a secret that is neither old nor new as Foreign, with the found and expected values', () => {
       const foreign = aMachineConfig({ material: other, shape: 'typed' });
       const id = (fingerprint: string | undefined) => `sha256:${fingerprint?.slice(0, 16)}`;
 
@@ -240,7 +240,7 @@ describe('what is not rendered', () => {
       );
     });
 
-    it('one change twice is refused', () => {
+    it('refuses two changes for the same target', () => {
       expect(refusal(aMachineConfig({ material: before }), [...talos(), ...talos()])).toEqual({
         kind: 'bad-change',
         field: undefined,
@@ -297,7 +297,7 @@ describe('what is not rendered', () => {
       }
     });
 
-    it('says that an old CA is still accepted where it must be gone', () => {
+    it('reports an old CA that is still accepted in Dropping', () => {
       const issuing = renderStage(aMachineConfig({ material: before }), talos(), 'Issuing', TALOS);
 
       expect(drift(issuing, talos(), 'Dropping')).toEqual([
@@ -310,7 +310,7 @@ describe('what is not rendered', () => {
       ]);
     });
 
-    it('a worker without a CA of its own: the order of its list', () => {
+    it('reports the expected order of accepted CAs for a worker without an issuing CA', () => {
       const config = aMachineConfig({ material: before, shape: 'typed', role: 'worker' });
       const [, kubernetes] = changes;
 
@@ -325,7 +325,7 @@ describe('what is not rendered', () => {
     });
   });
 
-  it('the errors and the view never print a key', () => {
+  it('includes no key in the serialized view of a config', () => {
     const config = aMachineConfig({ material: before });
     const view = JSON.stringify(readMachineConfig(config));
 

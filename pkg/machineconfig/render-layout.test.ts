@@ -36,7 +36,7 @@ describe('renderLayout', () => {
       }),
     ],
     ['flow style', withEncryptionRules(typed, [{ resources, providers: [{ identity: {} }] }])],
-  ])('takes a config with %s through any layout', (_style, first) => {
+  ])('applies a series of encryption layouts to a config with %s', (_style, first) => {
     let config = first;
     for (const layout of LAYOUTS) {
       config = renderLayout(config, layout, 'cp1');
@@ -49,26 +49,29 @@ describe('renderLayout', () => {
     for (const layout of LAYOUTS) expect(withoutRules(renderLayout(typed, layout, 'cp1'))).toEqual(withoutRules(typed));
   });
 
-  it.each(['\n', '\r\n'] as const)('ends with a single document if it began with one (%j)', (eol) => {
-    const single = aMachineConfig({ material, style: { ...PLAIN_STYLE, eol } });
-    const [key2, key1] = [
-      { ...box, name: 'key2' },
-      { ...cbc, name: 'key1' },
-    ];
-    const moved = renderLayout(single, [{ resources, ciphers: [box, key2, IDENTITY] }], 'cp1');
-    expect(moved).toContain('KubeEtcdEncryptionConfig');
+  it.each(['\n', '\r\n'] as const)(
+    'moves keys back to the legacy fields when they can express the layout again (%j)',
+    (eol) => {
+      const single = aMachineConfig({ material, style: { ...PLAIN_STYLE, eol } });
+      const [key2, key1] = [
+        { ...box, name: 'key2' },
+        { ...cbc, name: 'key1' },
+      ];
+      const moved = renderLayout(single, [{ resources, ciphers: [box, key2, IDENTITY] }], 'cp1');
+      expect(moved).toContain('KubeEtcdEncryptionConfig');
 
-    for (const ciphers of [
-      [key2, IDENTITY],
-      [key2, key1, IDENTITY],
-    ]) {
-      const config = renderLayout(moved, [{ resources, ciphers }], 'cp1');
-      expect(readLayout(config, 'cp1')).toEqual([{ resources, ciphers }]);
-      expect(config).not.toContain('KubeEtcdEncryptionConfig');
-    }
-    const restored = renderLayout(moved, readLayout(single, 'cp1'), 'cp1');
-    expect(restored.split(eol).sort()).toEqual(single.split(eol).sort());
-  });
+      for (const ciphers of [
+        [key2, IDENTITY],
+        [key2, key1, IDENTITY],
+      ]) {
+        const config = renderLayout(moved, [{ resources, ciphers }], 'cp1');
+        expect(readLayout(config, 'cp1')).toEqual([{ resources, ciphers }]);
+        expect(config).not.toContain('KubeEtcdEncryptionConfig');
+      }
+      const restored = renderLayout(moved, readLayout(single, 'cp1'), 'cp1');
+      expect(restored.split(eol).sort()).toEqual(single.split(eol).sort());
+    },
+  );
 
   it('keeps the document if the fields cannot express the layout, or if the user wrote it', () => {
     const [key2, key1] = [

@@ -15,7 +15,7 @@ import { type Change, drift, type RenderStage, renderStage, stageOf, type Target
 
 const STAGES: readonly RenderStage[] = ['Accepting', 'Issuing', 'Dropping'];
 
-describe('the table of stages', () => {
+describe('rendering each rotation stage', () => {
   let before: ClusterMaterial;
   let after: ClusterMaterial;
   let changes: Change[];
@@ -43,7 +43,7 @@ describe('the table of stages', () => {
     base64(first.certificate.pem + second.certificate.pem);
 
   describe('talos', () => {
-    it('control planes: accepted, then issuing with the old one accepted, then alone', () => {
+    it('makes a control plane accept the new CA, then issue from it, then drop the old CA', () => {
       const at = (stage: RenderStage) => {
         const { ca, acceptedCAs } = rendered('talos', stage, {}).old.machine;
         return { ca, acceptedCAs };
@@ -60,7 +60,7 @@ describe('the table of stages', () => {
       expect(at('Dropping')).toEqual({ ca: { crt: crt(after.talos), key: key(after.talos) }, acceptedCAs: undefined });
     });
 
-    it('workers: the same without the key', () => {
+    it('takes a worker through the same stages without giving it the CA key', () => {
       const at = (stage: RenderStage) => {
         const { ca, acceptedCAs } = rendered('talos', stage, { role: 'worker' }).old.machine;
         return { ca, acceptedCAs };
@@ -77,7 +77,7 @@ describe('the table of stages', () => {
       expect(at('Dropping')).toEqual({ ca: { crt: crt(after.talos), key: '' }, acceptedCAs: undefined });
     });
 
-    it('a worker that only accepts, without a CA of its own, tells the stages by the order of its list', () => {
+    it('records the stage in the order of acceptedCAs on a worker that has no machine.ca', () => {
       const config = aMachineConfig({ role: 'worker', material: before }).replace(
         / {4}ca:\n {8}crt: (\S+)\n {8}key: ""/,
         '    acceptedCAs:\n        - crt: $1',
@@ -92,7 +92,7 @@ describe('the table of stages', () => {
   });
 
   describe('kubernetes', () => {
-    it('old document: cluster.ca and cluster.acceptedCAs', () => {
+    it('updates cluster.ca and cluster.acceptedCAs in a legacy config', () => {
       const at = (stage: RenderStage) => {
         const { ca, acceptedCAs } = rendered('kubernetes', stage, {}).old.cluster;
         return { ca, acceptedCAs };
@@ -107,25 +107,28 @@ describe('the table of stages', () => {
       expect(at('Dropping').acceptedCAs).toBeUndefined();
     });
 
-    it.each(['typed', 'mixed'] as const)('%s control planes: issuingCA and acceptedCAs, as plain PEM', (shape) => {
-      const at = (stage: RenderStage) => {
-        const { issuingCA, acceptedCAs } = rendered('kubernetes', stage, { shape }).KubeAPIServerCAConfig;
-        return { issuingCA, acceptedCAs };
-      };
-      const issuing = (ca: CertificateAndKey) => ({ cert: ca.certificate.pem, key: ca.key.expose() });
+    it.each(['typed', 'mixed'] as const)(
+      'writes issuingCA and acceptedCAs as plain PEM on a %s control plane',
+      (shape) => {
+        const at = (stage: RenderStage) => {
+          const { issuingCA, acceptedCAs } = rendered('kubernetes', stage, { shape }).KubeAPIServerCAConfig;
+          return { issuingCA, acceptedCAs };
+        };
+        const issuing = (ca: CertificateAndKey) => ({ cert: ca.certificate.pem, key: ca.key.expose() });
 
-      expect(at('Accepting')).toEqual({
-        issuingCA: issuing(before.kubernetes),
-        acceptedCAs: [after.kubernetes.certificate.pem],
-      });
-      expect(at('Issuing')).toEqual({
-        issuingCA: issuing(after.kubernetes),
-        acceptedCAs: [before.kubernetes.certificate.pem],
-      });
-      expect(at('Dropping')).toEqual({ issuingCA: issuing(after.kubernetes), acceptedCAs: undefined });
-    });
+        expect(at('Accepting')).toEqual({
+          issuingCA: issuing(before.kubernetes),
+          acceptedCAs: [after.kubernetes.certificate.pem],
+        });
+        expect(at('Issuing')).toEqual({
+          issuingCA: issuing(after.kubernetes),
+          acceptedCAs: [before.kubernetes.certificate.pem],
+        });
+        expect(at('Dropping')).toEqual({ issuingCA: issuing(after.kubernetes), acceptedCAs: undefined });
+      },
+    );
 
-    it('typed workers: a list alone, the one that issues first', () => {
+    it('writes only acceptedCAs on a typed worker, with the issuing CA first', () => {
       const at = (stage: RenderStage) =>
         rendered('kubernetes', stage, { shape: 'typed', role: 'worker' }).KubeAPIServerCAConfig;
       const older = before.kubernetes.certificate.pem;
@@ -140,7 +143,7 @@ describe('the table of stages', () => {
       expect(at('Dropping').acceptedCAs).toEqual([newer]);
     });
 
-    it('what others accept stays in its place through every stage', async () => {
+    it('keeps an unrelated accepted CA in its position through every stage', async () => {
       const foreign = await aCa('kubernetes');
       const style = { foreign: [foreign] };
       const at = (stage: RenderStage) =>
@@ -156,7 +159,7 @@ describe('the table of stages', () => {
 
   describe('etcd', () => {
     it.each(['legacy', 'typed'] as const)(
-      '%s: both certificates in one field, the one whose key is there first',
+      'puts both certificates in one field of a %s config, with the issuing CA first',
       (shape) => {
         const at = (stage: RenderStage) => rendered('etcd', stage, { shape }).old.cluster.etcd.ca;
 
@@ -168,7 +171,7 @@ describe('the table of stages', () => {
   });
 
   describe('kubernetes-aggregator', () => {
-    it('typed: issuingCA and acceptedCAs', () => {
+    it('updates issuingCA and acceptedCAs in a typed config', () => {
       const at = (stage: RenderStage) =>
         rendered('kubernetes-aggregator', stage, { shape: 'typed' }).KubeAggregatorCAConfig;
 
@@ -182,7 +185,7 @@ describe('the table of stages', () => {
       ['Accepting', ['old', 'new']],
       ['Issuing', ['new', 'old']],
       ['Dropping', ['new']],
-    ] as const)('old: the field holds a bundle in %s, with the key of the first CA', (stage, order) => {
+    ] as const)('writes the certificates for %s to the legacy field, with the key of the first CA', (stage, order) => {
       const cas = order.map((which) => (which === 'old' ? before : after).aggregator);
       const at = rendered('kubernetes-aggregator', stage, {});
 
@@ -204,7 +207,7 @@ describe('the table of stages', () => {
         ),
       );
 
-    it('typed: behind the old key, before it, alone', () => {
+    it('puts the new key second, then first, then alone in a typed config', () => {
       const at = (stage: RenderStage) => keysAt(rendered('etcd-encryption', stage, { shape: 'typed' }));
 
       expect(at('Accepting')).toEqual([['secretbox key2', 'secretbox key3', 'identity']]);
@@ -212,7 +215,7 @@ describe('the table of stages', () => {
       expect(at('Dropping')).toEqual([['secretbox key3', 'identity']]);
     });
 
-    it('old on 1.14: moves with the names that Talos gives the old fields, in its order', () => {
+    it('migrates legacy keys to a document on Talos 1.14, keeping the names and order that Talos gives them', () => {
       const aescbc = createEncryptionKey('aescbc', 'key1');
       const config = aMachineConfig({ material: before }).replace(
         '    serviceAccount:',
@@ -235,7 +238,7 @@ describe('the table of stages', () => {
       secretbox: { keys: keys.map(({ name, secret }) => ({ name, secret: secret.expose() })) },
     });
 
-    it('every rule that holds the old key, whatever else it holds; a rule that does not write keeps its order', () => {
+    it('updates every rule that has the old key, and keeps the order of its other providers', () => {
       const kms = { kms: { apiVersion: 'v2', name: 'vault', endpoint: 'unix:///kms.sock', timeout: '3s' } };
       const config = withRules([
         { resources: ['secrets', 'configmaps'], providers: [secretbox(before.encryption), kms, { identity: {} }] },
@@ -259,7 +262,7 @@ describe('the table of stages', () => {
       expect(documentsOf(at('Dropping')).KubeEtcdEncryptionConfig.config.resources[0].providers[1]).toEqual(kms);
     });
 
-    it('from one provider to another: an entry of its own beside the old one', () => {
+    it('adds a separate provider entry when the new key uses another provider', () => {
       const aescbc = createEncryptionKey('aescbc', 'key1');
       const config = withRules([
         {
@@ -282,7 +285,7 @@ describe('the table of stages', () => {
       expect(passed).toBe(stages[2]);
     });
 
-    it('refuses a new key under the name of the old one, and an old key that does not write', () => {
+    it('refuses a new key with the name of the old key, and an old key that is not the write key', () => {
       const twin = createEncryptionKey('secretbox', 'key2');
       const reading = createEncryptionKey('aescbc', 'key1');
       const config = withRules([
@@ -305,7 +308,7 @@ describe('the table of stages', () => {
   });
 
   describe('service-account', () => {
-    it('typed: the public key accepted, then the private key in place, then the old one gone', () => {
+    it('accepts the new public key, then signs with the new key, then drops the old key', () => {
       const at = (stage: RenderStage) =>
         rendered('service-account', stage, { shape: 'typed' }).KubeServiceAccountConfig;
       const issuer = (each: ClusterMaterial) => ({
@@ -347,7 +350,7 @@ describe('the table of stages', () => {
       expect(documentsOf(passed[2] ?? '').KubeServiceAccountConfig.accepted).not.toHaveProperty('publicKeys');
     });
 
-    it('old on 1.14: moves to the document with the endpoint as issuer', () => {
+    it('migrates a legacy key to a document on Talos 1.14, with the endpoint as the issuer', () => {
       const at = rendered('service-account', 'Issuing', {});
 
       expect(at.old.cluster).not.toHaveProperty('serviceAccount');
@@ -360,7 +363,7 @@ describe('the table of stages', () => {
     });
   });
 
-  it('an accepting old configuration changes exactly one line, and its other bytes stay', () => {
+  it('adds only acceptedCAs to a legacy config in Accepting, and changes no other byte', () => {
     const config = aMachineConfig({ material: before });
 
     const text = renderStage(config, change('kubernetes'), 'Accepting', { talosVersion: 'v1.13.9' });
@@ -381,7 +384,7 @@ describe('the table of stages', () => {
     expect(drift(config, turned, 'Dropping')).toEqual(drift(config, changes, 'Dropping'));
   });
 
-  it('a stage is only left forwards by rendering: each reads as itself', () => {
+  it('stageOf reads back each stage that was rendered', () => {
     const config = aMachineConfig({ material: before, shape: 'typed' });
 
     for (const one of changes) {

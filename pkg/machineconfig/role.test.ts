@@ -10,13 +10,13 @@ beforeAll(async () => {
 
 const plain = () => aMachineConfig({ material });
 
-describe('what a machine is', () => {
+describe('the role in a machine config', () => {
   it.each([
     ['controlplane', 'controlplane'],
     ['init', 'controlplane'],
     ['worker', 'worker'],
     ['join', 'worker'],
-  ] as const)('by the type %s is %s', (type, role) => {
+  ] as const)('is read from machine.type %s as %s', (type, role) => {
     const config = aMachineConfig({ material, role }).replace(`type: ${role}`, `type: ${type}`);
 
     expect(readMachineConfig(config).role).toBe(role);
@@ -24,7 +24,7 @@ describe('what a machine is', () => {
 
   it.each<[string, string | RegExp, string, string]>([
     [
-      'another type',
+      'an unknown type',
       / {4}type: controlplane\n([\s\S]*?)(?=^cluster:\n)/m,
       '$1    type: router\n',
       'cp-1, line 14, machine.type: expected controlplane or worker, found "router"',
@@ -35,15 +35,15 @@ describe('what a machine is', () => {
       '',
       'cp-1, line 4, machine.type: expected controlplane or worker, found nothing',
     ],
-    ['machine as a word', /^machine:\n(?: .*\n)+/m, 'machine: hello\n', 'machine: expected fields'],
-    ['cluster as a word', /^cluster:\n(?: .*\n)+/m, 'cluster: hello\n', 'cluster: expected fields'],
+    ['a scalar for machine', /^machine:\n(?: .*\n)+/m, 'machine: hello\n', 'machine: expected fields'],
+    ['a scalar for cluster', /^cluster:\n(?: .*\n)+/m, 'cluster: hello\n', 'cluster: expected fields'],
     [
-      'cluster.controlPlane as a word',
+      'a scalar for cluster.controlPlane',
       /^ {4}controlPlane:\n.*\n/m,
       '    controlPlane: hello\n',
       'cluster.controlPlane: expected fields',
     ],
-  ])('is refused with %s, by place', (_what, from, to, message) => {
+  ])('is not read from a config with %s, and the error names the field', (_what, from, to, message) => {
     const config = plain().replace(from, to);
     expect(config).not.toBe(plain());
 

@@ -2,7 +2,7 @@ import { globSync, readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { TALOS_FEATURES, talosHas, talosLacks } from './talos-versions.ts';
 
-it('has a row for every call and every resource type of the client', () => {
+it('lists every call and resource type of the Talos client in the feature table', () => {
   const source = globSync(`${import.meta.dirname}/../talos/**/*.ts`)
     .filter((path) => !path.endsWith('.test.ts'))
     .map((path) => readFileSync(path, 'utf8'))

@@ -4,26 +4,26 @@ import { type Block, holds, inOrder, withBlock, withoutBlocks } from './trust-li
 const block = (id: string): Block => ({ id, pem: `${id}\n` });
 const [older, newer, other, another] = [block('old'), block('new'), block('other'), block('another')];
 
-/** The IDs of what a list shall hold, entry by entry, and of what is added. */
+/** The block IDs in each resulting list entry, and the IDs of the added blocks. */
 function ids({ entries, added }: ReturnType<typeof withBlock>) {
   return { entries: entries.map((entry) => entry.map(({ id }) => id)), added: added.map(({ id }) => id) };
 }
 
-describe('a list that holds one block and not another', () => {
+describe('withBlock on a trust list', () => {
   it.each<[string, Block[][], string[][], string[]]>([
-    ['gets it at the end where neither is there', [[other], [another]], [['other'], ['another']], ['new']],
-    ['is given it where it is empty', [], [], ['new']],
-    ['gets it in the place of the other one', [[other], [older], [another]], [['other'], ['new'], ['another']], []],
-    ['keeps it where it is, and loses the other one', [[older], [other], [newer]], [[], ['other'], ['new']], []],
-    ['keeps it where it is also before the other one', [[newer], [older]], [['new'], []], []],
-    ['holds it once', [[newer], [newer, other]], [['new'], ['other']], []],
-    ['gets it once in the place of two', [[older], [older]], [['new'], []], []],
-    ['reads several blocks of one entry', [[other, older, another]], [['other', 'new', 'another']], []],
+    ['appends the new block if neither is listed', [[other], [another]], [['other'], ['another']], ['new']],
+    ['adds the new block to an empty list', [], [], ['new']],
+    ['replaces the old block in place', [[other], [older], [another]], [['other'], ['new'], ['another']], []],
+    ['keeps a listed new block and removes the old', [[older], [other], [newer]], [[], ['other'], ['new']], []],
+    ['removes an old block that follows the new one', [[newer], [older]], [['new'], []], []],
+    ['removes a duplicate of the new block', [[newer], [newer, other]], [['new'], ['other']], []],
+    ['replaces two old blocks with one new block', [[older], [older]], [['new'], []], []],
+    ['replaces a block inside a multi-block entry', [[other, older, another]], [['other', 'new', 'another']], []],
   ])('%s', (_what, entries, expected, added) => {
     expect(ids(withBlock(entries, newer, older))).toEqual({ entries: expected, added });
   });
 
-  it('keeps everything where nothing is unwanted', () => {
+  it('only appends the new block if there is none to remove', () => {
     expect(ids(withBlock([[older], [other]], newer, undefined))).toEqual({
       entries: [['old'], ['other']],
       added: ['new'],
@@ -31,8 +31,8 @@ describe('a list that holds one block and not another', () => {
   });
 });
 
-describe('a list without some blocks', () => {
-  it('keeps the others, and the emptied entries for whoever removes them', () => {
+describe('withoutBlocks on a trust list', () => {
+  it('keeps the other blocks, and leaves emptied entries for the caller to remove', () => {
     expect(ids(withoutBlocks([[older], [other, newer], [another]], [older, newer]))).toEqual({
       entries: [[], ['other'], ['another']],
       added: [],
@@ -40,18 +40,18 @@ describe('a list without some blocks', () => {
   });
 });
 
-describe('a list whose order says who issues', () => {
+describe('inOrder on a trust list whose first CA issues', () => {
   it.each<[string, Block[][], string[][], string[]]>([
-    ['puts the second one at the end', [[older], [other]], [['new'], ['other']], ['old']],
-    ['changes the two over', [[older], [other], [newer]], [['new'], ['other'], ['old']], []],
-    ['stays as it is', [[newer], [older]], [['new'], ['old']], []],
-    ['drops a third mention', [[older], [newer], [older]], [['new'], ['old'], []], []],
-    ['is given both where neither is there', [[other]], [['other']], ['new', 'old']],
+    ['puts the new block first and appends the old one', [[older], [other]], [['new'], ['other']], ['old']],
+    ['swaps the old and new blocks', [[older], [other], [newer]], [['new'], ['other'], ['old']], []],
+    ['keeps blocks that are already in order', [[newer], [older]], [['new'], ['old']], []],
+    ['removes a duplicate block', [[older], [newer], [older]], [['new'], ['old'], []], []],
+    ['adds both blocks if neither is listed', [[other]], [['other']], ['new', 'old']],
   ])('%s', (_what, entries, expected, added) => {
     expect(ids(inOrder(entries, newer, older))).toEqual({ entries: expected, added });
   });
 
-  it('loses the one that goes, whose place the first one takes', () => {
+  it('puts the new block in the position of the removed one', () => {
     expect(ids(inOrder([[older], [other], [newer]], newer, undefined, older))).toEqual({
       entries: [['new'], ['other'], []],
       added: [],
@@ -62,15 +62,15 @@ describe('a list whose order says who issues', () => {
     });
   });
 
-  it('keeps the very block that is there, with the text that somebody wrote', () => {
+  it('keeps the original text of a block that is already listed', () => {
     const written: Block = { id: 'new', pem: 'new, as somebody wrote it\n' };
 
     expect(inOrder([[written]], newer, undefined, older).entries[0]?.[0]).toBe(written);
   });
 });
 
-describe('a block', () => {
-  it('is among the entries wherever it stands in one', () => {
+describe('searching a trust list', () => {
+  it('finds a block at any position in any entry', () => {
     expect(holds([[other], [another, newer]], newer)).toBe(true);
     expect(holds([[other], [another]], newer)).toBe(false);
     expect(holds([], newer)).toBe(false);

@@ -35,7 +35,7 @@ describe('the view of a control plane', () => {
     ['legacy', 'legacy', 'legacy', undefined],
     ['mixed', 'typed', 'legacy', 'v1.14'],
     ['typed', 'typed', 'typed', 'v1.14'],
-  ] as const)('in the %s shape says what it holds', (shape, kubernetes, rest, minimumTalos) => {
+  ] as const)('lists every secret in a %s config', (shape, kubernetes, rest, minimumTalos) => {
     const view = readMachineConfig(aMachineConfig({ material, shape }));
 
     expect({
@@ -79,13 +79,13 @@ describe('the view of a control plane', () => {
     });
   });
 
-  it.each(['init', 'controlplane'])('is that of a control plane of type %s', (type) => {
+  it.each(['init', 'controlplane'])('has the role controlplane for machine.type %s', (type) => {
     const config = aMachineConfig({ material }).replace('type: controlplane', `type: ${type}`);
 
     expect(readMachineConfig(config).role).toBe('controlplane');
   });
 
-  it('is mixed where any old field stands beside a document of another kind', () => {
+  it('has the shape mixed if one secret is in a legacy field and another is in a typed document', () => {
     const typed = aMachineConfig({ material, shape: 'typed' });
     const fields = /^---\nkind: KubeAggregatorCAConfig\n[\s\S]*?(?=^---\n)/m;
     const list = `acceptedCAs: [{crt: ${base64(owners.certificate.pem)}}]`;
@@ -103,7 +103,7 @@ describe('the view of a control plane', () => {
     expect(withOld('aggregatorCA: {}', /^$/)).toBe('typed');
   });
 
-  it('names the keys that the old fields stand for, in the order of Talos', () => {
+  it('gives legacy encryption keys the names and order that Talos gives them', () => {
     const aescbc = createEncryptionKey('aescbc', 'any').secret.expose();
     const config = aMachineConfig({ material }).replace(
       '    serviceAccount:',
@@ -122,7 +122,7 @@ describe('the view of a control plane', () => {
     ]);
   });
 
-  it('takes an empty old field for none', () => {
+  it('treats an empty legacy encryption field as unset', () => {
     const config = aMachineConfig({ material }).replace(
       '    serviceAccount:',
       '    aescbcEncryptionSecret: ""\n    serviceAccount:',
@@ -134,7 +134,7 @@ describe('the view of a control plane', () => {
     ]);
   });
 
-  it('has no rule where the document of encryption holds none', () => {
+  it('has no encryption rules if KubeEtcdEncryptionConfig has no config', () => {
     const typed = aMachineConfig({ material, shape: 'typed' });
     const config = typed.replace(/(kind: KubeEtcdEncryptionConfig\n)config:\n(?: +.*\n)+/, '$1');
     expect(config).not.toBe(typed);
@@ -142,7 +142,7 @@ describe('the view of a control plane', () => {
     expect(readMachineConfig(config).encryption).toEqual({ shape: 'typed', rules: [] });
   });
 
-  it('lists what is accepted besides, in order', () => {
+  it('lists the additional accepted CAs in order', () => {
     const config = aMachineConfig({ material, style: { foreign: [owners, material.aggregator] } });
 
     expect(shown(readMachineConfig(config).talos)?.accepted).toEqual([
@@ -151,7 +151,7 @@ describe('the view of a control plane', () => {
     ]);
   });
 
-  it('gives the issuer of tokens as it is written, whatever the endpoint is', () => {
+  it('reports issuerURL as written, even if it differs from the endpoint', () => {
     const config = aMachineConfig({ material, shape: 'typed' }).replace(
       'issuerURL: https://10.0.0.9:6443',
       'issuerURL: https://tokens.example.org',
@@ -160,7 +160,7 @@ describe('the view of a control plane', () => {
     expect(readMachineConfig(config).serviceAccount?.issuerUrl).toBe('https://tokens.example.org');
   });
 
-  it('names the keys of tokens that are accepted besides, in their order', async () => {
+  it('lists the additional accepted service-account keys in order', async () => {
     const others = [(await someMaterial('key3')).serviceAccount, (await someMaterial('key4')).serviceAccount];
     const keys = others.map(
       ({ publicKey }) => `        - |\n${publicKey.trimEnd().replaceAll(/^/gm, '            ')}\n`,
@@ -176,7 +176,7 @@ describe('the view of a control plane', () => {
     });
   });
 
-  it('shows what stands behind a CA in its field as no CA that signs', () => {
+  it('treats only the first certificate in a CA field as the issuing CA', () => {
     const { pem } = material.kubernetes.certificate;
     const config = aMachineConfig({ material }).replace(base64(pem), base64(pem + owners.certificate.pem));
 
@@ -187,13 +187,13 @@ describe('the view of a control plane', () => {
     });
   });
 
-  it('shows a CA without its key as that', () => {
+  it('reports that a CA has no key when the key field is empty', () => {
     const config = aMachineConfig({ material }).replace(base64(material.kubernetes.key.expose()), '""');
 
     expect(shown(readMachineConfig(config).kubernetes)).toMatchObject({ hasKey: false, keyFingerprint: undefined });
   });
 
-  it('takes the cluster ID of the old field before that of the document, and names of the document before old ones', () => {
+  it('prefers the legacy cluster ID, but the name and endpoint from KubeClusterConfig', () => {
     const config = `${aMachineConfig({ material, shape: 'mixed' })}---
 apiVersion: v1alpha1
 kind: KubeClusterConfig
@@ -214,7 +214,7 @@ clusterID: b3RoZXI=
 });
 
 describe('the view of a worker', () => {
-  it('is that of a machine of type join', () => {
+  it('has the role worker for machine.type join', () => {
     const config = aMachineConfig({ material, role: 'worker' }).replace('type: worker', 'type: join');
 
     expect(readMachineConfig(config).role).toBe('worker');
@@ -223,7 +223,7 @@ describe('the view of a worker', () => {
   it.each([
     ['legacy', 'legacy'],
     ['typed', 'typed'],
-  ] as const)('in the %s shape holds certificates and nothing of control planes', (shape, kubernetes) => {
+  ] as const)('has CA certificates but no control plane secrets in a %s config', (shape, kubernetes) => {
     const view = readMachineConfig(aMachineConfig({ material, shape, role: 'worker' }));
     const certificate = material.kubernetes.certificate.fingerprint;
     const without = { besideIssuing: [], hasKey: false, keyFingerprint: undefined };

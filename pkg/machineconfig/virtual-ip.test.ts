@@ -11,7 +11,7 @@ it.each([
   [withDocument('HCloudVIPConfig', '192.0.2.12'), ['192.0.2.12']],
   [withInterfaces('[{interface: eth0, vip: null, vlans: null}]'), []],
   [`${withInterfaces('null')}    # vip:\n    #   ip: 192.0.2.13\n`, []],
-])('reads %j', (config, expected) => {
+])('reads the virtual IPs from %j', (config, expected) => {
   expect(readVirtualIps(config).map(({ address }) => address)).toEqual(expected);
 });
 
@@ -21,6 +21,6 @@ it.each([
   [withInterfaces('[{vip: {ip: 192.0.2.10, equinixMetal: {apiToken: a}}}]'), true],
   [withInterfaces('[{vip: {ip: 192.0.2.10, hcloud: null}}]'), false],
   [withDocument('Layer2VIPConfig', '192.0.2.12'), false],
-])('tells whether %j uses a cloud API', (config, usesCloudApi) => {
+])('detects whether the virtual IP in %j uses a cloud API', (config, usesCloudApi) => {
   expect(readVirtualIps(config)).toMatchObject([{ usesCloudApi }]);
 });

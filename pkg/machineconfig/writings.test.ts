@@ -14,10 +14,10 @@ import { type Change, openMachineConfig, renderStage } from './index.ts';
 const TALOS = { talosVersion: 'v1.14.1' };
 const STAGES = ['Accepting', 'Issuing', 'Dropping'] as const;
 
-/** Targets whose old fields move to a document while both are accepted. */
+/** Targets whose rotation may move or restructure their legacy fields. */
 const MOVING: ReadonlySet<string> = new Set(['kubernetes-aggregator', 'etcd-encryption', 'service-account']);
 
-/** One way to write a configuration; the laws go through thousands (`laws.test.ts`), these stand for each difference. */
+/** A config style. Each one here covers one variation; `laws.test.ts` tests random combinations. */
 type Writing = Omit<MachineConfigOptions, 'material' | 'style'> & {
   readonly style?: Partial<WritingStyle>;
   readonly accepts?: 'others';
@@ -25,7 +25,7 @@ type Writing = Omit<MachineConfigOptions, 'material' | 'style'> & {
 
 const WRITINGS: readonly [string, Writing][] = [
   ['as talosctl writes it', {}],
-  ['with two blanks, CRLF and quotes', { style: { indent: 2, eol: '\r\n', quote: '"' } }],
+  ['with two-space indents, CRLF and quotes', { style: { indent: 2, eol: '\r\n', quote: '"' } }],
   ['without its last newline', { style: { hasLastNewline: false, quote: "'" } }],
   ['with other CAs accepted', { accepts: 'others' }],
   ['with other CAs accepted in brackets', { accepts: 'others', style: { list: 'flow', hasComments: false } }],
@@ -59,13 +59,13 @@ function written({ accepts, style, ...options }: Writing, material: ClusterMater
   return aMachineConfig({ ...options, material, style: { ...style, foreign: accepts === 'others' ? others : [] } });
 }
 
-/** The changes whose material stays where it is written. */
+/** The changes that are made in place, without moving a field. */
 function staying({ shape }: Writing): Change[] {
   return changes.filter(({ target }) => shape === 'typed' || !MOVING.has(target));
 }
 
-describe.each(WRITINGS)('a configuration written %s', (_how, writing) => {
-  it('stands at every stage that it is rendered for, and is rendered once', () => {
+describe.each(WRITINGS)('a machine config (%s)', (_how, writing) => {
+  it('reaches each rendered stage without drift, and rendering it again changes nothing', () => {
     let text = written(writing, before);
     for (const stage of STAGES) {
       text = renderStage(text, changes, stage, TALOS);
@@ -80,7 +80,7 @@ describe.each(WRITINGS)('a configuration written %s', (_how, writing) => {
     }
   });
 
-  it('is in Dropping, byte for byte, what it would be with the new material in the first place', () => {
+  it('ends up byte for byte as if it had been generated from the new secrets', () => {
     const wanted = staying(writing).filter(({ target }) => target !== 'etcd-encryption');
     const { encryption } = before;
     const kept =
@@ -93,7 +93,7 @@ describe.each(WRITINGS)('a configuration written %s', (_how, writing) => {
     expect(passed === expected || writing.style?.hasLastNewline === false).toBe(true);
   });
 
-  it('is again what it was, byte for byte, when a change is undone', () => {
+  it('is restored byte for byte when a change is rolled back', () => {
     const wanted = staying(writing);
     const undo = wanted.map((change) => ({ ...change, old: change.new, new: change.old }) as Change);
     const config = written(writing, before);
@@ -105,7 +105,7 @@ describe.each(WRITINGS)('a configuration written %s', (_how, writing) => {
     }
   });
 
-  it('loses no line that is somebody else’s', () => {
+  it('keeps its unrelated lines in every stage', () => {
     const theirs = (text: string) =>
       text.split(/\r?\n/).filter((line) => /kept|certSANs|token|kubelet|hostname/.test(line));
     const config = written(writing, before);

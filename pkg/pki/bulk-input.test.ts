@@ -3,7 +3,7 @@ import { oneSecond, timed } from '../../test/support/one-second.ts';
 import { parsePem, writePemBlock } from './pem.ts';
 
 describe('large input', () => {
-  it('four megabytes of PEM take less than a second', () => {
+  it('parses four megabytes of PEM in less than a second', () => {
     const bytes = new Uint8Array(3 << 20).fill(7);
     const text = writePemBlock('CERTIFICATE', bytes);
     const oneLine = `-----BEGIN X-----\n${Buffer.from(bytes).toString('base64')}\n-----END X-----\n`;

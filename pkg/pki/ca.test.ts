@@ -75,7 +75,7 @@ describe('creating a CA', () => {
     expect(new x509.X509Certificate(certificate.pem).serialNumber).toBe('85');
   });
 
-  it('gives two CAs nothing in common but their name', async () => {
+  it('gives two CAs the same subject but different keys and serial numbers', async () => {
     const [one, two] = [(await aCa('talos')).certificate, (await aCa('talos')).certificate];
 
     expect(one.subject).toBe(two.subject);
@@ -84,7 +84,7 @@ describe('creating a CA', () => {
     expect(one.serial).not.toBe(two.serial);
   });
 
-  it('takes another validity, also one beyond 2050, and begins earlier when asked to', async () => {
+  it('supports a custom validity that ends after 2050, and backdating', async () => {
     const { certificate } = await aCa('kubernetes', { validityMs: 30 * 8_766 * HOUR, backdateMs: 5 * 60_000 });
 
     expect(certificate.notBefore).toBe(MADE_AT - 300_000);
@@ -92,7 +92,7 @@ describe('creating a CA', () => {
     expect(new Date(certificate.notAfter).getUTCFullYear()).toBe(2056);
   });
 
-  it('cuts a time to the second it is in', async () => {
+  it('rounds the start time down to a whole second', async () => {
     const { certificate } = await aCa('talos', { now: MADE_AT + 999 });
 
     expect(certificate.notBefore).toBe(MADE_AT);
@@ -105,7 +105,7 @@ describe('creating a CA', () => {
     ['ecdsa-p521', { name: 'ECDSA', hash: { name: 'SHA-512' } }],
     ['rsa-2048', { name: 'RSASSA-PKCS1-v1_5', hash: { name: 'SHA-512' } }],
   ] as const) {
-    it(`takes ${algorithm} when asked to`, async () => {
+    it(`uses ${algorithm} when requested`, async () => {
       const { certificate, key } = await aCa('kubernetes', { algorithm });
 
       expect(certificate.algorithm).toBe(algorithm);
@@ -114,7 +114,7 @@ describe('creating a CA', () => {
     });
   }
 
-  it('in RSA is read and verified by node-forge, too', async () => {
+  it('with RSA gives a certificate that node-forge can also parse and verify', async () => {
     const { certificate } = await aCa('kubernetes', { algorithm: 'rsa-2048' });
 
     const second = forge.pki.certificateFromPem(certificate.pem);
@@ -125,12 +125,12 @@ describe('creating a CA', () => {
   });
 });
 
-describe('the successor of a CA', () => {
+describe('the key algorithm for a replacement CA', () => {
   it.each([
     ['ecdsa-p384', 'ecdsa-p384'],
     ['rsa-3072', 'rsa-3072'],
     ['other:rsa-1024', 'rsa-4096'],
-  ])('with a key of the type %s gets %s', (algorithm, expected) => {
+  ])('follows a current key of type %s with %s', (algorithm, expected) => {
     expect(successorAlgorithm({ algorithm })).toBe(expected);
   });
 

@@ -23,7 +23,7 @@ const [os, kubernetes, etcd, aggregator, admin] = ['os', 'k8s', 'etcd', 'k8saggr
 ];
 
 describe('reading a certificate that Talos made', () => {
-  it('gives the Talos CA', () => {
+  it('parses every field of the Talos CA', () => {
     const { der, ...read } = parseCertificate(os);
 
     expect(read).toEqual({
@@ -41,7 +41,7 @@ describe('reading a certificate that Talos made', () => {
     expect(der).toHaveLength(323);
   });
 
-  it('gives the aggregator CA, which has no name', () => {
+  it('parses the aggregator CA, which has an empty subject', () => {
     expect(parseCertificate(aggregator)).toMatchObject({
       fingerprint: '3aae1b625c94dc80506071e9734c0e507d2cdfa344d4069d8f799e464c4169be',
       publicKeyFingerprint: 'd3a8ee10d657388c574164206b440647ad8dd8e13cc7e784a08a5ae0c84ebce3',
@@ -53,7 +53,7 @@ describe('reading a certificate that Talos made', () => {
     });
   });
 
-  it('gives the administrator, who is no CA', () => {
+  it('parses the admin certificate, which is not a CA', () => {
     expect(parseCertificate(admin)).toMatchObject({
       subject: 'O=os:admin',
       issuer: 'O=talos',
@@ -76,7 +76,7 @@ describe('reading a certificate that Talos made', () => {
 });
 
 describe('reading one certificate', () => {
-  it('refuses two', () => {
+  it('refuses PEM text with two certificates', () => {
     expect(() => parseCertificate(os + etcd, 'ca.crt')).toThrow(
       expect.objectContaining({
         kind: 'invalid-certificate',
@@ -85,13 +85,13 @@ describe('reading one certificate', () => {
     );
   });
 
-  it('refuses bytes that are no certificate', () => {
+  it('refuses a PEM block that is not an X.509 certificate', () => {
     expect(() => parseCertificate(writePemBlock('CERTIFICATE', Buffer.from('nonsense')), 'ca.crt')).toThrow(
       /^ca\.crt, line 1: not an X\.509 certificate: /,
     );
   });
 
-  it('refuses bytes behind the certificate, as Go does', () => {
+  it('refuses trailing bytes after the certificate, as Go does', () => {
     const { der } = parseCertificate(os);
     const longer = writePemBlock('CERTIFICATE', new Uint8Array([...der, 5, 0]));
 
@@ -105,7 +105,7 @@ describe('reading one certificate', () => {
     }
   });
 
-  it('never fails otherwise than by name when a byte is changed', () => {
+  it('returns a certificate or a problem, and never throws, when any byte is corrupted', () => {
     const { der } = parseCertificate(etcd);
     for (let index = 0; index < der.length; index += 1) {
       const changed = der.map((octet, at) => (at === index ? octet ^ 0xff : octet));
@@ -116,7 +116,7 @@ describe('reading one certificate', () => {
 });
 
 describe('reading a certificate from its DER', () => {
-  it('says why it is none, and keeps what its reader said', () => {
+  it('explains why the bytes are invalid, and keeps the parser error as the cause', () => {
     expect(() => certificateFromDer(new Uint8Array([0x30, 0x00]))).toThrow(
       expect.objectContaining({
         name: 'PkiError',
@@ -146,12 +146,12 @@ describe('the algorithm of a key', () => {
     ['other:secp256k1', generateKeyPairSync('ec', { namedCurve: 'secp256k1' }).publicKey],
     ['ed25519', generateKeyPairSync('ed25519').publicKey],
     ['other:ed448', generateKeyPairSync('ed448').publicKey],
-  ])('is %s', (name, key) => {
+  ])('is detected as %s', (name, key) => {
     expect(algorithmOf(key)).toBe(name);
   });
 });
 
-describe('reading a bundle', () => {
+describe('reading a PEM certificate bundle', () => {
   it('gives every certificate in order and writes the same bytes', () => {
     const text = os + aggregator + etcd + kubernetes;
 
@@ -216,7 +216,7 @@ describe('reading a bundle', () => {
     });
   }
 
-  it('says of what kind each problem is', () => {
+  it('reports the kind of each problem', () => {
     const key = '-----BEGIN EC PRIVATE KEY-----\nAAEC\n-----END EC PRIVATE KEY-----\n';
     const nonsense = writePemBlock('CERTIFICATE', Buffer.from('nonsense'));
     const kinds = (text: string) => scanCertificates(text).problems.map(({ kind }) => kind);
@@ -225,7 +225,7 @@ describe('reading a bundle', () => {
     expect(kinds('# nothing but a remark\n')).toEqual(['empty']);
   });
 
-  it('can be looked at leniently: duplicates are kept and named', () => {
+  it('keeps and reports duplicates when scanning leniently', () => {
     const { certificates, problems } = scanCertificates(etcd + etcd);
 
     expect(certificates.map(({ subject }) => subject)).toEqual(['O=etcd', 'O=etcd']);
@@ -249,18 +249,18 @@ describe('comparing bundles', () => {
     });
   });
 
-  it('names what is there twice and nothing else', () => {
+  it('reports a duplicate only as repeated', () => {
     expect(compareBundles([a], [a, a])).toEqual({ missing: [], unexpected: [], repeated: [a], reordered: false });
   });
 
-  it('sees another order of the common ones only', () => {
+  it('detects reordering among the certificates that both bundles have', () => {
     expect(compareBundles([a, b], [b, a]).reordered).toBe(true);
     expect(compareBundles([a, b], [b, c, a]).reordered).toBe(true);
     expect(compareBundles([a, b, c], [b, a, c]).reordered).toBe(true);
     expect(compareBundles([a, b, c], [a, c]).reordered).toBe(false);
   });
 
-  it('finds equal bundles equal whatever their text', () => {
+  it('treats bundles as equal only if they have the same certificates in the same order', () => {
     expect(sameBundle([a, b], [parseCertificate(os.trimEnd()), b])).toBe(true);
     expect(sameBundle([a, b], [b, a])).toBe(false);
     expect(sameBundle([a, b], [a, c])).toBe(false);
@@ -268,7 +268,7 @@ describe('comparing bundles', () => {
     expect(sameBundle([a, a], [a])).toBe(false);
   });
 
-  it('knows a subset in any order', () => {
+  it('detects a subset in any order', () => {
     expect(isSubset([c, a], [a, b, c])).toBe(true);
     expect(isSubset([], [a])).toBe(true);
     expect(isSubset([a, b], [a])).toBe(false);

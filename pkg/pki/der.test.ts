@@ -4,7 +4,7 @@ import { childrenOf, dottedOid, readDer } from './der.ts';
 const bytes = (hex: string) => new Uint8Array(Buffer.from(hex, 'hex'));
 
 describe('reading DER', () => {
-  it('gives tag, content and the whole of values in a row', () => {
+  it('returns the tag, content and full encoding of each consecutive value', () => {
     expect(readDer(bytes('0201050500'))).toEqual([
       { tag: 0x02, content: bytes('05'), whole: bytes('020105') },
       { tag: 0x05, content: bytes(''), whole: bytes('0500') },
@@ -41,7 +41,7 @@ describe('reading DER', () => {
     ['a tag of several octets', '05001f8101', 'a multi-octet DER tag at offset 2'],
   ];
   for (const [what, hex, message] of refused) {
-    it(`refuses ${what}, by its place`, () => {
+    it(`refuses ${what} and reports the offset`, () => {
       expect(() => readDer(bytes(hex))).toThrow(new RangeError(message));
     });
   }

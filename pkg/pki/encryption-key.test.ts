@@ -44,14 +44,14 @@ describe('an encryption key', () => {
     });
   }
 
-  it('is taken out of a secret as well', () => {
+  it('can be parsed from a Secret, and stays redacted', () => {
     const secret = Secret.of('encryption-key', bytes(32));
 
     expect(parseEncryptionKey('secretbox', 'key1', secret).secret.equals(secret)).toBe(true);
     expect(`${parseEncryptionKey('secretbox', 'key1', secret).secret}`).toBe('[encryption-key redacted]');
   });
 
-  it('is refused with one kind of error', () => {
+  it('fails with invalid-key for a bad name, encoding or length', () => {
     const invalid = expect.objectContaining({ name: 'PkiError', kind: 'invalid-key' });
 
     expect(() => createEncryptionKey('secretbox', 'a:b')).toThrow(invalid);
@@ -60,7 +60,7 @@ describe('an encryption key', () => {
     expect(() => parseEncryptionKey('secretbox', 'key1', bytes(20))).toThrow(invalid);
   });
 
-  it('is refused by name, length, alphabet and place, never by its value', () => {
+  it('is refused with a message that gives the location and cause, but never the key', () => {
     expect(() => parseEncryptionKey('aescbc', 'key1', bytes(20), 'cp-1.yaml')).toThrow(
       'cp-1.yaml: aescbc key key1: expected 16, 24, or 32 bytes, found 20',
     );

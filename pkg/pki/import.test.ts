@@ -16,7 +16,7 @@ function pkcs12(ca: CertificateAndKey, others: readonly CertificateAndKey[] = []
   const certificates = [...others, ca].map(({ certificate }) => forge.pki.certificateFromPem(certificate.pem));
   const store = forge.pkcs12.toPkcs12Asn1(forge.pki.privateKeyFromPem(pkcs1), certificates, passphrase.expose(), {
     useMac: keys === 1,
-    // These protect nobody.
+    // One iteration is enough for test data.
     count: 1,
   });
   // PFX { version, authSafe { data, [0] { octets } } }; the octets are the parts, the last of which holds the key (RFC 7292, 4).
@@ -32,14 +32,14 @@ function inside(value: forge.asn1.Asn1 | undefined): forge.asn1.Asn1[] {
 }
 
 describe('importing a CA as PEM', () => {
-  it('gives it as it was written', async () => {
+  it('returns the certificate and key unchanged', async () => {
     const ca = await aCa('etcd');
     const source = { kind: 'pem', certificate: ca.certificate.pem, key: ca.key } as const;
 
     expect(await importCa(source, OPTIONS)).toEqual(ca);
   });
 
-  it('takes the key under a general label, too', async () => {
+  it('accepts a key with the generic PRIVATE KEY label', async () => {
     const ca = await anOddCertificate();
     const source = { kind: 'pem', certificate: ca.certificate.pem, key: ca.key.expose() } as const;
 
@@ -48,7 +48,7 @@ describe('importing a CA as PEM', () => {
     expect(imported.key.expose()).toMatch(/^-----BEGIN PRIVATE KEY-----\n/);
   });
 
-  it('holds it to the rules of the lint and reports all that is wrong', async () => {
+  it('lints the CA and reports every problem', async () => {
     const { certificate } = await anOddCertificate({ notAfter: MADE_AT, keyUsages: 1 });
     const { key } = await anOddCertificate();
     const title = `the imported CA (${certificate.fingerprint})`;
@@ -59,7 +59,7 @@ describe('importing a CA as PEM', () => {
     });
   });
 
-  it('refuses a leaf, two certificates and a missing key by name', async () => {
+  it('refuses a leaf, two certificates or a missing key, and says which', async () => {
     const ca = await aCa('etcd');
     const leaf = await aLeaf(ca);
     const { pem } = ca.certificate;
@@ -77,7 +77,7 @@ describe('importing a CA as PEM', () => {
 });
 
 describe('importing a CA as PKCS#12', () => {
-  it('gives the same certificate and key, the key under the label of Talos', async () => {
+  it('returns the same certificate and key, with the PEM label that Talos uses', async () => {
     const ca = await aCa('kubernetes', { algorithm: 'rsa-2048' });
 
     const imported = await importCa({ kind: 'pkcs12', bytes: pkcs12(ca), passphrase }, OPTIONS);
@@ -87,7 +87,7 @@ describe('importing a CA as PKCS#12', () => {
     expect(parsePem(imported.key.expose()).map((block) => block.label)).toEqual(['RSA PRIVATE KEY']);
   });
 
-  it('finds the certificate of the key among others', async () => {
+  it('picks the certificate that matches the key when the file has several', async () => {
     const ca = await aCa('kubernetes', { algorithm: 'rsa-2048' });
     const other = await aCa('etcd', { algorithm: 'rsa-2048' });
 
@@ -157,7 +157,7 @@ describe('importing a CA as PKCS#12', () => {
     });
   });
 
-  it('refuses a file with two keys: nobody knows which is meant', async () => {
+  it('refuses a file with two private keys', async () => {
     const keys = await oddKeys({
       name: 'RSASSA-PKCS1-v1_5',
       modulusLength: 1024,
@@ -172,7 +172,7 @@ describe('importing a CA as PKCS#12', () => {
     });
   });
 
-  it('holds it to the rules of the lint', async () => {
+  it('refuses a certificate that is not a CA', async () => {
     const keys = await oddKeys({
       name: 'RSASSA-PKCS1-v1_5',
       modulusLength: 2048,

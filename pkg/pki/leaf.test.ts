@@ -21,7 +21,7 @@ const CLIENT = '1.3.6.1.5.5.7.3.2';
 const SERVER = '1.3.6.1.5.5.7.3.1';
 
 describe('issuing a leaf', () => {
-  it('copies the authority key identifier from the CA and writes no identifier or constraints of its own', async () => {
+  it('sets the authority key identifier from the CA, but no subject key identifier or constraints', async () => {
     const ca = await aCa('etcd');
 
     const { certificate, key } = await aLeaf(ca);
@@ -55,7 +55,7 @@ describe('issuing a leaf', () => {
     expect(readX509(certificate.der).issuer).toEqual(readX509(ca.certificate.der).subject);
   });
 
-  it('takes Ed25519 under Ed25519, the same curve under ECDSA, RSA 4096 under RSA', async () => {
+  it('uses Ed25519 for an Ed25519 CA, the same curve for an ECDSA CA, and RSA 4096 for an RSA CA', async () => {
     const under = async (algorithm: 'ed25519' | 'ecdsa-p256' | 'ecdsa-p384' | 'rsa-2048') => {
       const { certificate, key } = await aLeaf(await aCa('kubernetes', { algorithm }));
       return [certificate.algorithm, parsePem(key.expose())[0]?.label];
@@ -67,7 +67,7 @@ describe('issuing a leaf', () => {
     expect(await under('rsa-2048')).toEqual(['rsa-4096', 'RSA PRIVATE KEY']);
   });
 
-  it('writes names of hosts and addresses, critical only where there is no subject', async () => {
+  it('writes DNS and IP SANs, marked critical only if the subject is empty', async () => {
     const ca = await aCa('etcd');
     const sans = { dns: ['cp-1', 'localhost'], ips: ['10.5.0.2', '::1', 'fd00::5'] };
 
@@ -88,14 +88,14 @@ describe('issuing a leaf', () => {
     expect(read(organized.certificate.pem)?.critical).toBe(false);
   });
 
-  it('writes no empty set into a name for a list without organizations', async () => {
+  it('omits the organization from the subject if the list is empty', async () => {
     const { certificate } = await aLeaf(await aCa('etcd'), { subject: { o: [], cn: 'x' } });
 
     // SEQUENCE { SET { SEQUENCE { 2.5.4.3, PrintableString x } } }
     expect(Buffer.from(readX509(certificate.der).subject).toString('hex')).toBe('300c310a30080603550403130178');
   });
 
-  it('begins five minutes early for a client, at once for a server, and otherwise as asked', async () => {
+  it('backdates a client certificate by five minutes and a server certificate not at all, by default', async () => {
     const ca = await aCa('talos', { now: MADE_AT - HOUR });
 
     expect((await aLeaf(ca, { usages: ['client'] })).certificate.notBefore).toBe(MADE_AT - 300_000);
@@ -110,7 +110,7 @@ describe('issuing a leaf', () => {
     expect((await aLeaf(ca, { validityMs: 8_760 * HOUR })).certificate.notAfter).toBe(MADE_AT + 48 * HOUR);
   });
 
-  it('signs with any CA what is made to be refused, up to the end of that CA', async () => {
+  it('signs with an expired CA if anySigner is set, and caps the validity at that of the CA', async () => {
     const expired = await aCa('talos', { now: MADE_AT - 20 * 365 * 86_400_000 });
 
     const { certificate } = await aLeaf(expired, { anySigner: true });
@@ -119,7 +119,7 @@ describe('issuing a leaf', () => {
     expect(certificate.notAfter).toBe(expired.certificate.notAfter);
   });
 
-  it('signs nothing with a CA that the lint refuses', async () => {
+  it('refuses to sign with an expired CA', async () => {
     const expired = await aCa('etcd', { validityMs: HOUR });
     const later = MADE_AT + 2 * HOUR;
 
@@ -130,7 +130,7 @@ describe('issuing a leaf', () => {
     });
   });
 
-  it('names everything that the lint refuses', async () => {
+  it('lists every lint problem of the CA when it refuses to sign', async () => {
     const { certificate, key } = await anOddCertificate({ notAfter: MADE_AT - HOUR, keyUsages: 1 });
     const ca = `the signing CA (${certificate.fingerprint})`;
 
@@ -139,7 +139,7 @@ describe('issuing a leaf', () => {
     );
   });
 
-  it('signs nothing with a key that is not the CA certificate’s', async () => {
+  it('refuses to sign with a key that does not match the CA certificate', async () => {
     const [one, two] = [await aCa('etcd'), await aCa('etcd')];
 
     await expect(aLeaf({ certificate: one.certificate, key: two.key })).rejects.toThrow(
@@ -194,9 +194,9 @@ const PROFILES: readonly (readonly [string, LeafProfile, string, number, string[
   ['a server probe', probeProfile({ now: MADE_AT, usage: 'server' }), 'CN=ichor-probe', DIGITAL_SIGNATURE, [SERVER], 1],
 ];
 
-describe('the profile of', () => {
+describe('leaf certificate profiles', () => {
   for (const [who, profile, subject, keyUsages, extended, hours] of PROFILES) {
-    it(`${who} is ${subject}`, async () => {
+    it(`gives ${who} the subject ${subject} and the expected usages and lifetime`, async () => {
       const { certificate } = await issueLeaf(await aCa('etcd'), profile);
 
       const second = new x509.X509Certificate(certificate.pem);
@@ -208,7 +208,7 @@ describe('the profile of', () => {
     });
   }
 
-  it('an administrator with several roles puts them into one set in the order of DER, as Go does', async () => {
+  it('puts several admin roles in one set, in DER order, as Go does', async () => {
     const profile = talosAdminProfile({ now: MADE_AT, roles: ['os:reader', 'os:operator', 'os:admin', 'os:backup'] });
 
     const { certificate } = await issueLeaf(await aCa('talos'), profile);
@@ -218,7 +218,7 @@ describe('the profile of', () => {
     ]);
   });
 
-  it('one of roles with letters that no PrintableString has, too: its type stands before its length', async () => {
+  it('sorts a UTF8String role before a PrintableString role of the same length', async () => {
     const { certificate } = await issueLeaf(
       await aCa('talos'),
       talosAdminProfile({ now: MADE_AT, roles: ['b-', 'z_'] }),

@@ -7,8 +7,8 @@ const HOUR = 3_600_000;
 const AT = { now: MADE_AT };
 const TARGETS: readonly CaTarget[] = ['talos', 'kubernetes', 'etcd', 'kubernetes-aggregator'];
 
-describe('the lint of a rotation', () => {
-  it('has nothing against replacing all four CAs by new ones of the same names', async () => {
+describe('linting a CA rotation', () => {
+  it('accepts replacing all four CAs with new ones that have the same subjects', async () => {
     const changes = await Promise.all(
       TARGETS.map(async (target) => ({ target, old: await aCa(target), new: await aCa(target) })),
     );
@@ -16,13 +16,13 @@ describe('the lint of a rotation', () => {
     expect(lintRotation(changes, AT)).toEqual([]);
   });
 
-  it('takes an old CA without its key, expired or of a forbidden kind', async () => {
+  it('accepts an old CA that has no key, has expired and may not sign certificates', async () => {
     const old = { certificate: (await anOddCertificate({ notAfter: MADE_AT - HOUR, keyUsages: 1 })).certificate };
 
     expect(lintRotation([{ target: 'etcd', old, new: await aCa('etcd') }], AT)).toEqual([]);
   });
 
-  it('holds the new CA to every rule', async () => {
+  it('refuses a new CA that has expired', async () => {
     const change = { target: 'etcd', old: await aCa('etcd'), new: await aCa('etcd', { validityMs: HOUR }) } as const;
 
     expect(lintRotation([change], { now: MADE_AT + 2 * HOUR })).toEqual([
@@ -34,7 +34,7 @@ describe('the lint of a rotation', () => {
     ]);
   });
 
-  it('wants 64 bits of serial number of the new CA', async () => {
+  it('requires a serial number of at least 64 bits for the new CA', async () => {
     const withSerial = (octets: number) => anOddCertificate({ serial: '11'.repeat(octets) });
     const old = await aCa('etcd');
 
@@ -44,14 +44,14 @@ describe('the lint of a rotation', () => {
     ]);
   });
 
-  it('states and uses the clock skew', async () => {
+  it('accepts a new CA that is not yet valid only within the allowed clock skew', async () => {
     const change = { target: 'etcd', old: await aCa('etcd'), new: await aCa('etcd', { now: MADE_AT + HOUR }) } as const;
 
     expect(lintRotation([change], AT).map(({ rule }) => rule)).toEqual(['not-yet-valid']);
     expect(lintRotation([change], { ...AT, clockSkewMs: HOUR })).toEqual([]);
   });
 
-  it('wants the old key to fit, too', async () => {
+  it('refuses an old CA whose key does not match its certificate', async () => {
     const [one, two] = [await aCa('etcd'), await aCa('etcd')];
     const old = { certificate: one.certificate, key: two.key };
 
@@ -114,7 +114,7 @@ describe('the lint of a rotation', () => {
     expect(lintRotation([...changes].reverse(), AT).map(({ rule }) => rule)).toEqual(['same-certificate']);
   });
 
-  it('refuses what the CA of a target that is not rotated has', async () => {
+  it('refuses a new CA that is already the CA of a target that is not rotated', async () => {
     const talos = await aCa('talos');
     const change = { target: 'etcd', old: await aCa('etcd'), new: talos } as const;
     const others = [{ name: 'the talos CA', certificate: talos.certificate }];
@@ -124,7 +124,7 @@ describe('the lint of a rotation', () => {
     ]);
   });
 
-  it('lets old CAs share what they like: kubeadm numbers all of its CAs 0', async () => {
+  it('lets old CAs share a serial number, because kubeadm gives all its CAs serial 0', async () => {
     const olds = [await anOddCertificate({ serial: '01' }), await anOddCertificate({ serial: '01', subject: 'O=k' })];
     const changes = [
       { target: 'etcd', old: olds[0] ?? (await aCa()), new: await aCa('etcd') },
@@ -134,7 +134,7 @@ describe('the lint of a rotation', () => {
     expect(lintRotation(changes, AT)).toEqual([]);
   });
 
-  it('lets CAs that are not rotated share what they like, with each other and with old ones', async () => {
+  it('lets CAs that are not rotated share a serial number with each other and with old CAs', async () => {
     const [one, two, old] = [
       await anOddCertificate({ serial: '01', subject: 'O=a' }),
       await anOddCertificate({ serial: '01', subject: 'O=b' }),
@@ -148,7 +148,7 @@ describe('the lint of a rotation', () => {
     expect(lintRotation([{ target: 'etcd', old, new: await aCa('etcd') }], { ...AT, others })).toEqual([]);
   });
 
-  it('wants distinct key identifiers where the names are the same, for the sake of OpenSSL', async () => {
+  it('requires subject key identifiers if the subjects are equal, so that OpenSSL can tell the CAs apart', async () => {
     const old = await aCa('etcd');
     const without = await anOddCertificate({ subjectKeyId: false });
     const elsewhere = await anOddCertificate({ subjectKeyId: false, subject: 'O=etcd-2' });

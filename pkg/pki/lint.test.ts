@@ -21,14 +21,14 @@ async function problemsOf(odd: OddOptions, overrides: Partial<LintCaOptions> = {
   });
 }
 
-describe('the lint of a CA', () => {
-  it('has nothing against a CA as Talos makes it', async () => {
+describe('linting a CA', () => {
+  it('accepts a CA with the Talos profile', async () => {
     for (const target of ['talos', 'kubernetes', 'etcd', 'kubernetes-aggregator'] as const) {
       expect(lintCa(await aCa(target), options())).toEqual([]);
     }
   });
 
-  it('has nothing against a sound CA of another make', async () => {
+  it('accepts valid CAs from other tools', async () => {
     expect(await problemsOf({})).toEqual([]);
     expect(await problemsOf({ pathLength: 0 })).toEqual([]);
     expect(await problemsOf({ pathLength: 3 })).toEqual([]);
@@ -39,7 +39,7 @@ describe('the lint of a CA', () => {
     expect(await problemsOf({ extra: [new Extension('1.2.3.4', false, new Uint8Array([5, 0]))] })).toEqual([]);
   });
 
-  it('looks at a certificate alone, too', async () => {
+  it('accepts a certificate without its key', async () => {
     const { certificate } = await aCa('etcd');
 
     expect(lintCa({ certificate }, options())).toEqual([]);
@@ -57,7 +57,7 @@ describe('the lint of a CA', () => {
     ]);
   });
 
-  it('refuses a leaf: no CA, no right to sign, no root', async () => {
+  it('refuses a leaf certificate and reports each rule that it breaks', async () => {
     const leaf = await aLeaf(await aCa('etcd'));
 
     expect(lintCa(leaf, options()).map(({ rule }) => rule)).toEqual([
@@ -70,37 +70,37 @@ describe('the lint of a CA', () => {
 
   const refused: readonly (readonly [string, OddOptions, string])[] = [
     [
-      'no basic constraints',
+      'a certificate without basic constraints',
       { isCa: false },
       'not-a-ca: the new etcd CA is not a CA: its basic constraints lack CA:TRUE',
     ],
     [
-      'an end in the past',
+      'an expired CA',
       { notAfter: MADE_AT },
       'expired: the new etcd CA expired at 2026-11-30T00:53:20.000Z; it is 2026-11-30T00:53:20.000Z',
     ],
     [
-      'a beginning beyond the allowed skew',
+      'a start time beyond the allowed clock skew',
       { notBefore: MADE_AT + 301_000 },
       'not-yet-valid: the new etcd CA is valid from 2026-11-30T00:58:21.000Z only; it is 2026-11-30T00:53:20.000Z, a skew of 300 s allowed',
     ],
     [
-      'no right to sign certificates',
+      'a CA without keyCertSign',
       { keyUsages: 1 },
       'key-usage: the new etcd CA may not sign certificates: its key usages are digitalSignature, keyCertSign is missing',
     ],
     [
-      'the right to sign for servers only',
+      'a CA limited to server authentication',
       { extendedKeyUsages: ['1.3.6.1.5.5.7.3.1'] },
       'extended-key-usage: the new etcd CA may not sign for client authentication: its extended key usages are 1.3.6.1.5.5.7.3.1',
     ],
     [
-      'the right to sign for e-mail only',
+      'a CA limited to e-mail protection',
       { extendedKeyUsages: ['1.3.6.1.5.5.7.3.4'] },
       'extended-key-usage: the new etcd CA may not sign for server and client authentication: its extended key usages are 1.3.6.1.5.5.7.3.4',
     ],
     [
-      'an issuer above it',
+      'an intermediate CA',
       { issuer: 'CN=Corporate Root' },
       'self-signed: the new etcd CA is not a root: its issuer is CN=Corporate Root',
     ],
@@ -121,7 +121,7 @@ describe('the lint of a CA', () => {
     });
   }
 
-  it('refuses a path length in what is no CA', async () => {
+  it('refuses a path length on a certificate that is not a CA', async () => {
     expect(await problemsOf({ isCa: false, pathLength: 2 })).toEqual([
       'not-a-ca: the new etcd CA is not a CA: its basic constraints lack CA:TRUE',
       'path-length: the new etcd CA states a path length of 2 without being a CA',
@@ -135,13 +135,13 @@ describe('the lint of a CA', () => {
     expect((await aLeaf(ca)).certificate.issuer).toBe('O=etcd');
   });
 
-  it('names an issuer that has no name', async () => {
+  it('describes an empty issuer as "an empty name"', async () => {
     expect(await problemsOf({ issuer: '' })).toEqual([
       'self-signed: the new etcd CA is not a root: its issuer is an empty name',
     ]);
   });
 
-  it('refuses a signature of its own name by another key', async () => {
+  it('refuses a self-issued certificate that another key signed', async () => {
     expect(await problemsOf({ signer: await oddKeys() })).toEqual([
       'self-signed: the new etcd CA is not signed by its own key',
     ]);
@@ -161,13 +161,13 @@ describe('the lint of a CA', () => {
     expect(await problemsOf({ keys: await rsa(2048, 'SHA-256'), signingAlgorithm })).toEqual([]);
   });
 
-  it('allows the algorithms that the caller allows', async () => {
+  it('refuses an algorithm that is not in the allowed list of the caller', async () => {
     expect(await problemsOf({}, { algorithms: ['ed25519'] })).toEqual([
       'algorithm: the new etcd CA has a key of algorithm ecdsa-p256; allowed: ed25519',
     ]);
   });
 
-  it('allows a beginning within the stated skew, and never stretches an end', async () => {
+  it('allows clock skew for the start time, but never for the expiry', async () => {
     expect(await problemsOf({ notBefore: MADE_AT + 300_000 })).toEqual([]);
     expect(await problemsOf({ notBefore: MADE_AT + HOUR }, { clockSkewMs: HOUR })).toEqual([]);
     expect(await problemsOf({ notBefore: MADE_AT + 1_000 }, { clockSkewMs: 0 })).toHaveLength(1);
@@ -175,9 +175,9 @@ describe('the lint of a CA', () => {
     expect(await problemsOf({ notAfter: MADE_AT - 1_000 }, { clockSkewMs: HOUR })).toHaveLength(1);
   });
 
-  it('takes a serial number of 20 octets', async () => {
+  it('accepts a serial number of 20 octets', async () => {
     expect(await problemsOf({ serial: '7f'.repeat(20) })).toEqual([]);
-    // Written with a zero octet in front, which says that it is positive.
+    // DER adds a leading zero octet to keep the number positive.
     expect(await problemsOf({ serial: 'ff'.repeat(20) })).toEqual([]);
   });
 

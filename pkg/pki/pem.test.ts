@@ -113,7 +113,7 @@ describe('reading PEM', () => {
     });
   }
 
-  it('lists all problems and still gives the sound blocks', () => {
+  it('lists all problems and still returns the valid blocks', () => {
     const text = `${block()}-----END X-----\n${block('A')}-----BEGIN B-----\nAAAA`;
 
     const { blocks, problems } = scanPem(text);
@@ -128,7 +128,7 @@ describe('reading PEM', () => {
     ]);
   });
 
-  it('names a block that lost its BEGIN once, and goes on behind it', () => {
+  it('reports a broken BEGIN marker once, and continues after that block', () => {
     const body = `${'QUJD'.repeat(16)}\n`.repeat(3);
 
     const { blocks, problems } = scanPem(`----BEGIN A-----\n${body}QUJD\n-----END A-----\n-----END B-----\n${block()}`);
@@ -161,7 +161,7 @@ describe('writing PEM', () => {
     );
   });
 
-  it('is undone by reading, for any blocks in any order', () => {
+  it('round-trips any sequence of blocks', () => {
     const anyBlock = fc.record({
       label: fc.constantFrom('CERTIFICATE', 'PRIVATE KEY', 'ED25519 PRIVATE KEY'),
       bytes: fc.uint8Array({ minLength: 1, maxLength: 300 }),
@@ -178,13 +178,13 @@ describe('writing PEM', () => {
     );
   });
 
-  it('never reads damaged text as something else: a cut is refused, or whole blocks are missing at the end', () => {
+  it('reports a problem for truncated text, unless the cut falls between blocks', () => {
     const text = block() + block('A', 'AAEC') + block('B', 'AwQF');
     for (let cut = 0; cut < text.length; cut += 1) {
       const { blocks, problems } = scanPem(text.slice(0, cut));
       const whole = blocks.map((found) => found.text).join('');
       expect(text.startsWith(whole)).toBe(true);
-      // Where nothing is named, whole blocks are all there is, but for the newline of the last one.
+      // If no problem is reported, the text has only complete blocks, except perhaps for the last newline.
       if (problems.length === 0) expect([0, 1]).toContain(whole.length - cut);
     }
   });

@@ -39,7 +39,7 @@ describe('a private key', () => {
       expect(verify(digest, Buffer.from('x'), createPublicKey(keyObjectOf(key)), signature)).toBe(true);
     });
 
-    it(`of ${algorithm} is the same key as PKCS#8, which Node takes`, async () => {
+    it(`of ${algorithm} converts to PKCS#8, which Node accepts`, async () => {
       const key = writePrivateKey(await generatePrivateKey(algorithm));
 
       const pkcs8 = toPkcs8(key);
@@ -58,14 +58,14 @@ describe('a private key', () => {
     expect(createPrivateKey(text).asymmetricKeyType).toBe('ed448');
   });
 
-  it('under the label of Talos is read where Node itself refuses it', async () => {
+  it('with the Ed25519 label of Talos works in Node only after conversion to PKCS#8', async () => {
     const { certificate, key } = await aCa('talos');
 
     expect(() => createSecureContext({ cert: certificate.pem, key: key.expose() })).toThrow();
     expect(() => createSecureContext({ cert: certificate.pem, key: toPkcs8(key).expose() })).not.toThrow();
   });
 
-  it('keeps its text as it was written, but for the line ends', () => {
+  it('keeps its PEM text when parsed, except that line endings are normalized', () => {
     const text = `-----BEGIN ED25519 PRIVATE KEY-----\r\n${RFC_8410}\r\n-----END ED25519 PRIVATE KEY-----`;
 
     expect(parsePrivateKey(text).expose()).toBe(
@@ -73,7 +73,7 @@ describe('a private key', () => {
     );
   });
 
-  it('has the fingerprint of its public half', () => {
+  it('has a SHA-256 fingerprint and keeps its public key when written', () => {
     const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
     const certificateLike = publicKey.export({ type: 'spki', format: 'der' });
 
@@ -83,7 +83,7 @@ describe('a private key', () => {
     );
   });
 
-  it('fits its own certificate and no other', async () => {
+  it('matches its own certificate and no other', async () => {
     const [one, two] = [await aCa('etcd'), await aCa('etcd')];
 
     expect(keyFits(one.certificate, one.key)).toBe(true);
@@ -99,9 +99,9 @@ describe('reading a private key refuses', () => {
     format: 'der',
   });
   const refused: Readonly<Record<string, readonly [text: string, message: string]>> = {
-    'a redacted one': ['******', 's.yaml: the private key is redacted ("******"): read it from the original'],
-    nothing: ['', 's.yaml: expected exactly one private key, found no PEM block'],
-    two: [
+    'a redacted key': ['******', 's.yaml: the private key is redacted ("******"): read it from the original'],
+    'empty text': ['', 's.yaml: expected exactly one private key, found no PEM block'],
+    'two keys': [
       writePemBlock('EC PRIVATE KEY', sec1).repeat(2),
       's.yaml: expected exactly one private key, found a second block (EC PRIVATE KEY) at line 6',
     ],
@@ -121,7 +121,7 @@ describe('reading a private key refuses', () => {
       writePemBlock('ED25519 PRIVATE KEY', rsaPkcs8),
       's.yaml: the ED25519 PRIVATE KEY block holds a key of another algorithm: rsa-2048',
     ],
-    'bytes behind the key': [
+    'trailing bytes after the key': [
       writePemBlock('EC PRIVATE KEY', Buffer.concat([sec1, Buffer.from([5, 0])])),
       's.yaml: the EC PRIVATE KEY block holds no SEC1 private key',
     ],

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { parseCertificates, scanCertificates } from './index.ts';
 import { remembered } from './remember.ts';
 
-describe('a remembered reading', () => {
+describe('the parse cache', () => {
   function counted(limit: number) {
     const reads: string[] = [];
     const read = remembered((text) => {
@@ -13,14 +13,14 @@ describe('a remembered reading', () => {
     return { read, reads };
   }
 
-  it('is made once for the same text', () => {
+  it('parses the same text only once', () => {
     const { read, reads } = counted(100);
 
     expect(read('a')).toBe(read('a'));
     expect(reads).toEqual(['a']);
   });
 
-  it('forgets what was not asked for longest, as soon as there is too much', () => {
+  it('evicts the least recently used entry when it is full', () => {
     const { read, reads } = counted(8);
 
     for (const text of ['aa', 'bb', 'cc', 'dd', 'aa', 'ee', 'aa', 'bb']) read(text);
@@ -28,7 +28,7 @@ describe('a remembered reading', () => {
     expect(reads).toEqual(['aa', 'bb', 'cc', 'dd', 'ee', 'bb']);
   });
 
-  it('keeps no text that would push out everything else', () => {
+  it('does not store a text that is too large for its size limit', () => {
     const { read, reads } = counted(8);
 
     for (const text of ['a', 'long', 'long', 'a']) read(text);
@@ -36,7 +36,7 @@ describe('a remembered reading', () => {
     expect(reads).toEqual(['a', 'long', 'long']);
   });
 
-  it('is not made of a text that holds a private key', () => {
+  it('does not store a text that contains a private key', () => {
     const certificate = readFileSync(new URL('testdata/os.crt', import.meta.url), 'utf8');
     const withKey = `${certificate}-----BEGIN ED25519 PRIVATE KEY-----\nAA==\n-----END ED25519 PRIVATE KEY-----\n`;
 
@@ -44,7 +44,7 @@ describe('a remembered reading', () => {
     expect(scanCertificates(withKey)).not.toBe(scanCertificates(withKey));
   });
 
-  it('gives every reader of a bundle a list of its own', () => {
+  it('returns a separate array to each caller of parseCertificates', () => {
     const pem = readFileSync(new URL('testdata/os.crt', import.meta.url), 'utf8');
 
     const first = parseCertificates(pem);

@@ -6,7 +6,7 @@ import { readRequest } from './request.ts';
 
 const NOW = Date.UTC(2026, 10, 29);
 
-describe('signing a request', () => {
+describe('signing a CSR', () => {
   let ca: CertificateAndKey;
   beforeAll(async () => {
     ca = await createCa('talos', { now: NOW });
@@ -18,7 +18,7 @@ describe('signing a request', () => {
       (error: unknown) => (error instanceof PkiError ? error.kind : error),
     );
 
-  it('gives a server certificate to its key and names, without the organization that it asks for', async () => {
+  it('issues a server certificate for the requested key and names, without the requested organization', async () => {
     const keys = await aKeyPair();
 
     const leaf = await signRequest(ca, await aSigningRequest(keys), { now: NOW });
@@ -32,7 +32,7 @@ describe('signing a request', () => {
     expect(read.publicKey.export({ type: 'spki', format: 'der' })).toEqual(spki);
   });
 
-  it('takes one without any name', async () => {
+  it('parses a request that has no subject or SANs', async () => {
     const { Pkcs10CertificateRequestGenerator } = await import('@peculiar/x509');
     const request = await Pkcs10CertificateRequestGenerator.create({
       keys: await aKeyPair(),
@@ -42,7 +42,7 @@ describe('signing a request', () => {
     expect(await readRequest(request.toString('pem'))).toMatchObject({ commonName: '', dns: [], ips: [] });
   });
 
-  it('refuses one that is signed by another key than the one in it', async () => {
+  it('refuses a request whose signature does not match its public key', async () => {
     const [one, other] = [await aKeyPair(), await aKeyPair()];
 
     expect(await refusal(await aSigningRequest({ privateKey: one.privateKey, publicKey: other.publicKey }))).toBe(
@@ -50,12 +50,12 @@ describe('signing a request', () => {
     );
   });
 
-  it('refuses what is no request', async () => {
+  it('refuses input that is not a CSR', async () => {
     expect(await refusal(ca.certificate.pem)).toBe('invalid-certificate');
     expect(await refusal('hello')).toBe('invalid-certificate');
   });
 
-  it('signs nothing with a CA that is over', async () => {
+  it('refuses to sign with an expired CA', async () => {
     const over = await createCa('talos', { now: NOW - 86_400_000, validityMs: 1_000 });
 
     await expect(signRequest(over, await aSigningRequest(await aKeyPair()), { now: NOW })).rejects.toMatchObject({

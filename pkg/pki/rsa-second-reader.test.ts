@@ -14,13 +14,13 @@ const rsaKeys = () =>
   });
 const signingAlgorithm = { name: 'RSASSA-PKCS1-v1_5' };
 
-describe('the second reading of RSA material', () => {
+describe('cross-checking RSA material with node-forge', () => {
   let ca: CertificateAndKey;
   beforeAll(async () => {
     ca = await aCa('etcd', { algorithm: 'rsa-2048' });
   });
 
-  it('agrees with the first on what we make and on what others make', async () => {
+  it('accepts valid keys and certificates from Ichor and from other tools', async () => {
     const odd = await anOddCertificate({ keys: await rsaKeys(), signingAlgorithm });
 
     await expect(confirmRsa(ca)).resolves.toBeUndefined();
@@ -37,10 +37,10 @@ describe('the second reading of RSA material', () => {
     });
   });
 
-  it('refuses a key whose parts do not belong together: it signs what nobody can verify', async () => {
+  it('refuses a key with inconsistent parameters, whose signatures cannot be verified', async () => {
     const whole = keyObjectOf(ca.key);
     const read = forge.pki.privateKeyFromPem(whole.export({ type: 'pkcs1', format: 'pem' }).toString());
-    // OpenSSL loads it as it is, and its public half is that of the certificate.
+    // OpenSSL loads this key without complaint, and its public key matches the certificate.
     const broken = { ...read, dP: read.dP.add(new forge.jsbn.BigInteger('2', 10)) } as forge.pki.rsa.PrivateKey;
     const key = parsePrivateKey(forge.pki.privateKeyToPem(broken).replaceAll('\r', ''));
 
@@ -51,7 +51,7 @@ describe('the second reading of RSA material', () => {
     });
   });
 
-  it('leaves other algorithms alone', async () => {
+  it('skips keys that are not RSA', async () => {
     const ed25519 = await aCa('talos');
 
     await expect(confirmRsa(await aLeaf(ed25519))).resolves.toBeUndefined();

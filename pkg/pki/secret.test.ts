@@ -12,7 +12,7 @@ const VALUE = 'hunter2-the-key-bytes';
 const secret = Secret.of('private-key', VALUE);
 
 describe('a secret', () => {
-  it('gives its value to who asks for it by name', () => {
+  it('returns its value from expose()', () => {
     expect(secret.expose()).toBe('hunter2-the-key-bytes');
     expect(secret.kind).toBe('private-key');
   });
@@ -23,7 +23,7 @@ describe('a secret', () => {
     expect(secret.equals(Secret.of('private-key', ''))).toBe(false);
   });
 
-  it('is told apart from another one by deep equality, so that a test cannot pass by accident', () => {
+  it('differs from another secret under deep equality, so that a test cannot pass by accident', () => {
     const same = { key: Secret.of('private-key', VALUE) };
     const other = { key: Secret.of('private-key', 'another') };
 
@@ -38,7 +38,7 @@ describe('a secret', () => {
   });
 });
 
-/** Every way from an object to text or to another object that we know of. */
+/** Every known way to convert an object to text or to another object. */
 const WAYS_OUT: Readonly<Record<string, () => unknown>> = {
   'a template string': () => `${secret} ${{ secret }.secret}`,
   concatenation: () => `x${secret as unknown as string}`,
@@ -89,7 +89,7 @@ const WAYS_OUT: Readonly<Record<string, () => unknown>> = {
   'pino, as a binding': () => logged((logger) => logger.child({ secret }).info('hello')),
 };
 
-describe('a secret does not leave through', () => {
+describe('a secret does not leak through', () => {
   for (const [way, out] of Object.entries(WAYS_OUT)) {
     it(way, () => {
       const text = String(out());
@@ -100,7 +100,7 @@ describe('a secret does not leave through', () => {
     });
   }
 
-  it('a snapshot of vitest', () => {
+  it('a vitest snapshot', () => {
     expect({ secret }).toMatchInlineSnapshot(`
       {
         "secret": "[private-key redacted]",
@@ -108,7 +108,7 @@ describe('a secret does not leave through', () => {
     `);
   });
 
-  it('its text form, which names the kind', () => {
+  it('its string form, which shows only its kind', () => {
     expect(`${secret}`).toBe('[private-key redacted]');
     expect(Object.prototype.toString.call(secret)).toBe('[object Secret]');
     expect(inspect(secret)).toBe('[private-key redacted]');
@@ -134,7 +134,7 @@ function collected(write: (sink: Writable) => void): string {
       },
     }),
   );
-  // A way out that wrote nothing would prove nothing.
+  // Empty output would make the test pass without checking anything.
   expect(chunks.join('')).not.toBe('');
   return chunks.join('');
 }

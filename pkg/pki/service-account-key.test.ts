@@ -22,7 +22,7 @@ describe('a service-account key', () => {
     expect(secondPublic.verify(digest.digest().getBytes(), second.sign(digest))).toBe(true);
   });
 
-  it('signs with one half what the other half accepts', async () => {
+  it('signs with the private key and verifies with the public key', async () => {
     const key = await createServiceAccountKey({ algorithm: 'ecdsa-p256' });
 
     const signature = sign('sha256', Buffer.from('a token'), keyObjectOf(key.privateKey));
@@ -33,7 +33,7 @@ describe('a service-account key', () => {
     expect(verify('sha256', Buffer.from('a token'), publicKey, signature)).toBe(true);
   });
 
-  it('is read back from its private half alone', async () => {
+  it('can be rebuilt from the private key alone', async () => {
     const key = await createServiceAccountKey({ algorithm: 'rsa-2048' });
 
     expect(parseServiceAccountKey(key.privateKey)).toEqual(key);
@@ -56,7 +56,7 @@ describe('a service-account key', () => {
 });
 
 describe('reading public keys', () => {
-  it('keeps their order and refuses other blocks, an empty text and damage', async () => {
+  it('keeps their order, and refuses other block types, empty text and corrupt keys', async () => {
     const [a, b] = [
       await createServiceAccountKey({ algorithm: 'ecdsa-p256' }),
       await createServiceAccountKey({ algorithm: 'rsa-2048' }),

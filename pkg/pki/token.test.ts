@@ -6,7 +6,7 @@ import { createServiceAccountKey } from './service-account-key.ts';
 import { claimsOf, isTokenOf, jwkFingerprint, signToken } from './token.ts';
 
 it.each(['rsa-2048', 'ecdsa-p256', 'ecdsa-p384'] as const)(
-  'tells the tokens of an %s key from all others',
+  'recognizes only the tokens that a given %s key signed',
   async (algorithm) => {
     const key = await createServiceAccountKey({ algorithm });
     const other = await createServiceAccountKey({ algorithm: 'ecdsa-p256' });

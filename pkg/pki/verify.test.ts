@@ -65,7 +65,7 @@ describe('verifying a leaf', () => {
     });
   }
 
-  it('says what is trusted instead when the name is unknown', async () => {
+  it('lists the trusted CAs when the issuer is unknown', async () => {
     const leaf = (await aLeaf(await aCa('etcd'))).certificate;
     const roots = [await aCa('kubernetes-aggregator'), await aCa('talos'), await aCa('talos')].map(
       (ca) => ca.certificate,
@@ -88,7 +88,7 @@ describe('verifying a leaf', () => {
     });
   });
 
-  it('names every CA of the right name that did not sign', async () => {
+  it('lists each CA that it tried when the issuer name matches but the signature does not', async () => {
     const leaf = (await aLeaf(await aCa('etcd'))).certificate;
     const [one, two] = [(await aCa('etcd')).certificate, (await aCa('etcd')).certificate];
 
@@ -99,7 +99,7 @@ describe('verifying a leaf', () => {
     });
   });
 
-  it('takes names as equal only when their bytes are, as Go does', async () => {
+  it('compares issuer names byte by byte, as Go does', async () => {
     const printable = await anOddCertificate({ subject: 'O=etcd' });
     const { Name } = await import('@peculiar/x509');
     const utf8 = new Name([{ O: [{ utf8String: 'etcd' }] }]) as unknown as string;
@@ -109,7 +109,7 @@ describe('verifying a leaf', () => {
     expect(verifyChain(leaf.certificate, [printable.certificate], AT)).toMatchObject({ reason: 'unknown-issuer' });
   });
 
-  it('refuses a leaf before and behind its validity, with the times', async () => {
+  it('refuses a leaf outside its validity period, and reports the times', async () => {
     const ca = await aCa('talos', { now: MADE_AT - 48 * HOUR });
     const leaf = (await aLeaf(ca)).certificate;
     const at = (now: number, clockSkewMs = 0) =>
@@ -138,7 +138,7 @@ describe('verifying a leaf', () => {
     });
   });
 
-  it('refuses another use than the leaf or its CA allows', async () => {
+  it('refuses a usage that the leaf or its CA does not allow', async () => {
     const ca = await aCa('talos');
     const client = (await aLeaf(ca)).certificate;
     const server = (await aLeaf(ca, { usages: ['server'] })).certificate;
@@ -165,7 +165,7 @@ describe('verifying a leaf', () => {
     });
   });
 
-  it('takes a missing list of uses, and "any", for all of them', async () => {
+  it('allows every usage if the extended key usage is missing or is "any"', async () => {
     for (const extendedKeyUsages of [false, ['2.5.29.37.0']] as const) {
       const ca = await anOddCertificate({ extendedKeyUsages });
       const options = { subject: 'CN=leaf', issuer: 'O=etcd', isCa: false, extendedKeyUsages, ...(await signedBy(ca)) };
@@ -176,7 +176,7 @@ describe('verifying a leaf', () => {
     }
   });
 
-  it('takes what a CA signed that lists no key usages, as Go does', async () => {
+  it('accepts a leaf whose CA lists no key usages, as Go does', async () => {
     const ca = await anOddCertificate({ keyUsages: false });
     const options = { subject: 'CN=leaf', issuer: 'O=etcd', isCa: false, ...(await signedBy(ca)) };
     const leaf = await anOddCertificate(options);
@@ -184,7 +184,7 @@ describe('verifying a leaf', () => {
     expect(verifyChain(leaf.certificate, [ca.certificate], AT).ok).toBe(true);
   });
 
-  it('refuses what a certificate signed that is no CA or may not sign', async () => {
+  it('refuses a leaf whose issuer is not a CA or may not sign certificates', async () => {
     for (const options of [{ isCa: false }, { keyUsages: 1 }] as const) {
       const ca = await anOddCertificate(options);
       const leaf = await anOddCertificate({
@@ -214,7 +214,7 @@ describe('verifying a leaf', () => {
     expect(verifyChain(changed, [ca.certificate], AT)).toMatchObject({ ok: false, reason: 'bad-signature' });
   });
 
-  it('uses the certificate of a renewed CA that may still be used, in both orders', async () => {
+  it('picks the unexpired certificate of a renewed CA, in both orders', async () => {
     const keys = await oddKeys();
     const lapsed = (await anOddCertificate({ keys, notAfter: MADE_AT })).certificate;
     const renewed = (await anOddCertificate({ keys, subjectKeyId: '22'.repeat(20) })).certificate;
@@ -243,7 +243,7 @@ describe('verifying a leaf', () => {
     }
   });
 
-  it('uses one that not every verifier accepts before one that nobody does, in both orders', async () => {
+  it('prefers a valid CA with a mismatched key identifier to an expired CA, in both orders', async () => {
     const keys = await oddKeys();
     const lapsed = (await anOddCertificate({ keys, subjectKeyId: '22'.repeat(20), notAfter: MADE_AT })).certificate;
     const other = (await anOddCertificate({ keys, subjectKeyId: '11'.repeat(20) })).certificate;
@@ -254,7 +254,7 @@ describe('verifying a leaf', () => {
     }
   });
 
-  it('does not stumble over a CA of the same name with a key of another algorithm', async () => {
+  it('skips a CA with the same name but another key algorithm', async () => {
     const [old, fresh] = [await aCa('talos', { algorithm: 'rsa-2048' }), await aCa('talos')];
     const leaf = (await aLeaf(fresh)).certificate;
 
@@ -287,7 +287,7 @@ async function oddPair(oldId: string | false, freshId: string | false, authority
   return { old, fresh, leaf };
 }
 
-/** Lets an odd certificate be signed by the key of another one. */
+/** Options for `anOddCertificate` that sign the certificate with the key of `ca`. */
 async function signedBy(ca: { readonly key: import('./secret.ts').PrivateKeyPem }) {
   const { keyObjectOf } = await import('./private-key.ts');
   const pkcs8 = keyObjectOf(ca.key).export({ type: 'pkcs8', format: 'der' });
@@ -296,7 +296,7 @@ async function signedBy(ca: { readonly key: import('./secret.ts').PrivateKeyPem 
   return { signer: { privateKey, publicKey: privateKey } };
 }
 
-/** A leaf by the CA of these keys that names the one with this key identifier, of several that have them. */
+/** A leaf signed by `signer`, whose authority key identifier selects one of the CA certificates for that key. */
 async function leafNaming(authorityKeyId: string, signer: Awaited<ReturnType<typeof oddKeys>>): Promise<Certificate> {
   const options = { subject: 'CN=leaf', issuer: 'O=etcd', isCa: false, signer, authorityKeyId };
   return (await anOddCertificate(options)).certificate;

@@ -22,7 +22,7 @@ beforeAll(async () => {
   other = await someMaterial('key4');
 });
 
-describe('the key that encrypts objects in etcd', () => {
+describe('rotating the etcd encryption key in a config', () => {
   const change = (): Change => ({ target: 'etcd-encryption', old: before.encryption, new: after.encryption });
   const entry = (...keys: EncryptionKey[]) => ({
     [keys[0]?.provider ?? 'secretbox']: { keys: keys.map(({ name, secret }) => ({ name, secret: secret.expose() })) },
@@ -43,7 +43,7 @@ describe('the key that encrypts objects in etcd', () => {
   const render = (config: string, stage: RenderStage, changes = [change()]) =>
     renderStage(config, changes, stage, TALOS);
 
-  it('stands where every rule does, and is Foreign where they differ', () => {
+  it('reports the stage that all rules share, or Foreign if they differ', () => {
     const [old, fresh] = [before.encryption, after.encryption];
 
     expect(stageOf(withRules([entry(old)], [entry(old)]), change())).toBe('Before');
@@ -57,7 +57,7 @@ describe('the key that encrypts objects in etcd', () => {
     });
   });
 
-  it.each(['old', 'new'] as const)('is Foreign where another secret bears the name of the %s key', (which) => {
+  it.each(['old', 'new'] as const)('reports Foreign if a different secret has the name of the %s key', (which) => {
     const { name } = which === 'old' ? before.encryption : after.encryption;
     const twin = createEncryptionKey('secretbox', name);
 
@@ -67,13 +67,13 @@ describe('the key that encrypts objects in etcd', () => {
     });
   });
 
-  it('is another one under another provider, whatever its name', () => {
+  it('ignores a key with the same name under another provider', () => {
     const twin = createEncryptionKey('aescbc', after.encryption.name);
 
     expect(stageOf(withRules([entry(before.encryption), entry(twin)]), change())).toBe('Before');
   });
 
-  it('keeps keys of others between, before and behind, in each stage and back', () => {
+  it('keeps unrelated keys through every stage, and refuses to rotate a read key', () => {
     const config = withRules([entry(other.encryption, before.encryption), { identity: {} }]);
     const writing = withRules([entry(before.encryption, other.encryption), { identity: {} }]);
 
@@ -96,7 +96,7 @@ describe('the key that encrypts objects in etcd', () => {
     });
   });
 
-  it('does not write behind identity either', () => {
+  it('refuses to rotate a key that is listed after the identity provider', () => {
     const config = withRules([{ identity: {} }, entry(before.encryption)]);
 
     expect(configRefusal(() => render(config, 'Accepting'))?.message).toContain(
@@ -104,7 +104,7 @@ describe('the key that encrypts objects in etcd', () => {
     );
   });
 
-  it('goes from one provider to another and back, with what else the old one holds', () => {
+  it('switches providers and rolls back, keeping the other keys of the old provider', () => {
     const older = createEncryptionKey('aescbc', 'key1');
     const reading = createEncryptionKey('aescbc', 'key0');
     const switching: Change[] = [{ target: 'etcd-encryption', old: older, new: after.encryption }];
@@ -129,7 +129,7 @@ describe('the key that encrypts objects in etcd', () => {
     ]);
   });
 
-  it('comes back beside the new one, of another provider, when a rotation goes back', () => {
+  it('restores the old key and its provider when rolling back from Dropping', () => {
     const older = createEncryptionKey('aescbc', 'key1');
     const switching: Change[] = [{ target: 'etcd-encryption', old: older, new: after.encryption }];
     const dropped = withRules([entry(after.encryption), { identity: {} }]);
@@ -138,7 +138,7 @@ describe('the key that encrypts objects in etcd', () => {
     expect(named(render(dropped, 'Accepting', switching))[0]).toEqual(['aescbc key1', 'secretbox key3', 'identity']);
   });
 
-  it('moves from the old fields with both keys of its provider, or with one of each of two', () => {
+  it('migrates the legacy fields to a document, whether or not the provider changes', () => {
     const [accepting, issuing, dropping] = STAGES.map(
       (stage) => named(render(aMachineConfig({ material: before }), stage))[0],
     );
@@ -164,7 +164,7 @@ describe('the key that encrypts objects in etcd', () => {
     ]);
   });
 
-  it('is Foreign, and drifts, where nothing is encrypted at all', () => {
+  it('reports Foreign and drift if the config has no encryption key', () => {
     const config = aMachineConfig({ material: before }).replace(/ {4}secretboxEncryptionSecret: .*\n/, '');
 
     expect(explainStage(config, change())).toEqual({
@@ -181,7 +181,7 @@ describe('the key that encrypts objects in etcd', () => {
     ]);
   });
 
-  it('does not concern workers', () => {
+  it('leaves worker configs unchanged', () => {
     const worker = aMachineConfig({ material: before, role: 'worker' });
 
     expect(explainStage(worker, change())).toEqual({ stage: 'NotConcerned' });
@@ -189,7 +189,7 @@ describe('the key that encrypts objects in etcd', () => {
     expect(drift(worker, [change()], 'Issuing')).toEqual([]);
   });
 
-  it('is refused under the name of the old one, with its place', () => {
+  it('refuses a new key with the provider and name of the old key, and names the rule', () => {
     const config = aMachineConfig({ material: before, shape: 'typed' });
     const same: Change[] = [{ target: 'etcd-encryption', old: before.encryption, new: before.encryption }];
 
@@ -201,7 +201,7 @@ describe('the key that encrypts objects in etcd', () => {
     });
   });
 
-  it('drifts by rule, with keys by name and never by their bytes', () => {
+  it('reports drift for each rule, with key names but no key bytes', () => {
     const field = 'KubeEtcdEncryptionConfig.config.resources[0]';
     const items = (config: string, stage: RenderStage) =>
       drift(config, [change()], stage).map((item) => `${item.field}: ${item.found}; ${item.expected}`);

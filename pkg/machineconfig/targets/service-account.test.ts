@@ -15,13 +15,13 @@ beforeAll(async () => {
   other = await someMaterial('key4');
 });
 
-describe('the service-account key', () => {
+describe('rotating the service-account key in a config', () => {
   const typed = () => aMachineConfig({ material: before, shape: 'typed' });
   const change = (): Change => ({ target: 'service-account', old: before.serviceAccount, new: after.serviceAccount });
   const print = (material: ClusterMaterial) => `sha256:${material.serviceAccount.fingerprint.slice(0, 16)}`;
   const render = (config: string, stage: RenderStage) => renderStage(config, [change()], stage, TALOS);
 
-  it('is Foreign where it is neither of the two, in each shape, and where there is none', () => {
+  it('reports Foreign if the key is missing or is neither the old nor the new one', () => {
     const expected = `expected the old ${print(before)} or the new ${print(after)}`;
 
     expect(explainStage(aMachineConfig({ material: other, shape: 'typed' }), change())).toEqual({
@@ -42,8 +42,8 @@ describe('the service-account key', () => {
   it.each<[string, () => string]>([
     ['an issuer without a key', () => typed().replace(/ {4}privateKey: .*\n(?: {8}.*\n)+/, '')],
     ['a document without an issuer', () => typed().replace(/issuer:\n(?: .*\n)+/, '')],
-    ['no field at all', () => aMachineConfig({ material: before }).replace(/ {4}serviceAccount:\n.*\n/, '')],
-  ])('is Foreign and drifts where there is none: %s', (_what, bend) => {
+    ['no serviceAccount field', () => aMachineConfig({ material: before }).replace(/ {4}serviceAccount:\n.*\n/, '')],
+  ])('reports Foreign and drift for a config with %s', (_what, bend) => {
     const config = bend();
 
     expect(explainStage(config, change())).toEqual({
@@ -66,7 +66,7 @@ describe('the service-account key', () => {
     ]);
   });
 
-  it('does not concern workers', () => {
+  it('leaves worker configs unchanged', () => {
     const worker = aMachineConfig({ material: before, role: 'worker' });
 
     expect(explainStage(worker, change())).toEqual({ stage: 'NotConcerned' });
@@ -74,14 +74,14 @@ describe('the service-account key', () => {
     expect(drift(worker, [change()], 'Issuing')).toEqual([]);
   });
 
-  it('stays in its old field in Dropping, where one key is all there is', () => {
+  it('keeps the legacy field when rendering Dropping directly, which needs only one key', () => {
     const dropped = documentsOf(render(aMachineConfig({ material: before }), 'Dropping'));
 
     expect(dropped.old.cluster.serviceAccount).toEqual({ key: base64(after.serviceAccount.privateKey.expose()) });
     expect(dropped).not.toHaveProperty('KubeServiceAccountConfig');
   });
 
-  it('keeps the bytes of its old field where the new one is there', () => {
+  it('keeps the formatting of a legacy field that already has the new key', () => {
     const lines = base64(after.serviceAccount.privateKey.expose()).match(/.{1,76}/g) ?? [];
     const config = aMachineConfig({ material: before }).replace(
       `key: ${base64(before.serviceAccount.privateKey.expose())}`,
@@ -91,7 +91,7 @@ describe('the service-account key', () => {
     expect(render(config, 'Dropping')).toBe(config);
   });
 
-  it('that is accepted stands right behind the one that signs', () => {
+  it('inserts the accepted field directly after the issuer field', () => {
     const document = /^(apiVersion: v1alpha1\nkind: KubeServiceAccountConfig\n)(issuer:\n(?: .*\n)+)/m;
     const config = typed().replace(document, '$2$1');
     expect(config).not.toBe(typed());
@@ -104,7 +104,7 @@ describe('the service-account key', () => {
     ]);
   });
 
-  it('that signs in Issuing is not listed besides, also where somebody listed it', () => {
+  it('removes the new key from the accepted list in Issuing, even if the user listed it', () => {
     const publicKey = (material: ClusterMaterial) =>
       `        - |\n${material.serviceAccount.publicKey.trimEnd().replaceAll(/^/gm, '            ')}\n`;
     const config = aMachineConfig({ material: after, shape: 'typed' }).replace(
@@ -117,13 +117,13 @@ describe('the service-account key', () => {
     });
   });
 
-  it('keeps its bytes in the document while it signs', () => {
+  it('keeps the formatting of the private key while it still signs', () => {
     const config = typed().replace(/privateKey: \|.*\n/, 'privateKey: |-\n');
 
     expect(render(config, 'Accepting')).toContain('privateKey: |-\n');
   });
 
-  it('is refused to move where the endpoint, which issues the tokens, is empty', () => {
+  it('refuses to migrate the legacy field if the endpoint, which is the token issuer, is empty', () => {
     const config = aMachineConfig({ material: before }).replace(/endpoint: .*/, 'endpoint:');
 
     expect(configRefusal(() => render(config, 'Accepting'))).toEqual({
@@ -165,13 +165,13 @@ describe('the service-account key', () => {
       () => aMachineConfig({ material: before }).replace(/serviceAccount:\n.*\n/, 'serviceAccount: {key: []}\n'),
       'cluster.serviceAccount.key: expected a single value',
     ],
-  ])('is refused by the name of its field: %s', (_field, config, message) => {
+  ])('names the field when %s has the wrong type', (_field, config, message) => {
     expect(configRefusal(() => explainStage(config(), change(), 'cp-1'))?.message).toMatch(
       new RegExp(`^cp-1, line \\d+, ${message.replaceAll('.', '\\.')}$`),
     );
   });
 
-  it('moves to the document in Accepting with the old key, which still signs', () => {
+  it('migrates the legacy field to a document in Accepting, with the old key still signing', () => {
     expect(
       documentsOf(render(aMachineConfig({ material: before }), 'Accepting')).KubeServiceAccountConfig,
     ).toMatchObject({
@@ -180,7 +180,7 @@ describe('the service-account key', () => {
     });
   });
 
-  it('keeps public keys that somebody else accepts', () => {
+  it('keeps unrelated accepted public keys', () => {
     const theirs = JSON.stringify(other.serviceAccount.publicKey);
     const config = `${typed().trimEnd()}\n`.replace(
       /(kind: KubeServiceAccountConfig\n)/,
@@ -202,7 +202,7 @@ describe('the service-account key', () => {
     ['accepted:\n    publicKeys:', ''],
     ['accepted:\n    later: x', 'accepted:\n    later: x'],
     ['accepted:\n    publicKeys:\n    later: x', 'accepted:\n    later: x'],
-  ])('takes "%s" for an empty list, of which "%s" is left', (written, left) => {
+  ])('treats "%s" as an empty list, and leaves "%s" after Dropping', (written, left) => {
     const configWith = (text: string, material: ClusterMaterial) =>
       aMachineConfig({ material: { ...before, serviceAccount: material.serviceAccount }, shape: 'typed' }).replace(
         /(kind: KubeServiceAccountConfig\n)/,
@@ -219,7 +219,7 @@ describe('the service-account key', () => {
     expect(passed).toBe(configWith(left, after));
   });
 
-  it('leaves nothing behind in a document in brackets', () => {
+  it('leaves no accepted field in a flow-style document after Dropping', () => {
     const pem = (material: ClusterMaterial) => JSON.stringify(material.serviceAccount.privateKey.expose());
     const inBrackets = (material: ClusterMaterial) =>
       typed().replace(
@@ -234,14 +234,14 @@ describe('the service-account key', () => {
     expect(render(render(accepting, 'Issuing'), 'Dropping')).toBe(inBrackets(after));
   });
 
-  it('comes to the same list from every stage', () => {
+  it('gives the same config when moving between Accepting and Issuing as when rendering directly', () => {
     const [accepting, issuing] = [render(typed(), 'Accepting'), render(typed(), 'Issuing')];
 
     expect(render(accepting, 'Issuing')).toBe(issuing);
     expect(render(issuing, 'Accepting')).toBe(accepting);
   });
 
-  it('stays in the list, where somebody put it, while it signs', () => {
+  it('keeps the old key in the accepted list during Accepting if the user listed it', () => {
     const listed = typed().replace(
       /(kind: KubeServiceAccountConfig\n)/,
       `$1accepted: {publicKeys: [${JSON.stringify(before.serviceAccount.publicKey)}]}\n`,
@@ -257,13 +257,13 @@ describe('the service-account key', () => {
     );
   });
 
-  it('cannot move where no endpoint says who issues the tokens', () => {
+  it('refuses to migrate the legacy field if cluster.controlPlane is missing', () => {
     const config = aMachineConfig({ material: before }).replace(/ {4}controlPlane:\n.*\n/, '');
 
     expect(configRefusal(() => render(config, 'Accepting'))?.kind).toBe('half-migrated');
   });
 
-  it('drifts by the key that signs and by the ones that are accepted', () => {
+  it('reports drift for both the signing key and the accepted keys', () => {
     const items = (config: string, stage: RenderStage) =>
       drift(config, [change()], stage).map(({ field, found, expected }) => `${field}: ${found}; ${expected}`);
     const key = 'KubeServiceAccountConfig.issuer.privateKey';

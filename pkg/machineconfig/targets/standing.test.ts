@@ -57,8 +57,8 @@ function withEtcd(certificates: readonly CertificateAndKey[], key: CertificateAn
 // biome-ignore lint/suspicious/noExplicitAny: a test reads whatever fields it names
 const etcdOf = (config: string): any => parse(config.split('\n---\n')[0] ?? '', { intAsBigInt: true }).cluster.etcd.ca;
 
-describe('where the etcd CA stands', () => {
-  it('is told by the order of its certificates and by whose key is there', () => {
+describe('detecting the rotation stage of the etcd CA', () => {
+  it('uses the order of the certificates and the private key', () => {
     const { etcd: older } = before;
     const { etcd: newer } = after;
     const stage = (certificates: readonly CertificateAndKey[], key: CertificateAndKey) =>
@@ -73,7 +73,7 @@ describe('where the etcd CA stands', () => {
     expect(stage([older, other.etcd, newer], older)).toBe('Accepting');
   });
 
-  it('is Foreign, with what was found, where somebody else changed it', () => {
+  it('reports Foreign, with what it found, for an unknown CA or a missing or mismatched key', () => {
     const reason = (config: string) => foreignReason(config, 'etcd');
     const withoutKey = withEtcd([before.etcd], before.etcd).replace(base64(before.etcd.key.expose()), '""');
     const withoutCa = without(before.etcd);
@@ -91,7 +91,7 @@ describe('where the etcd CA stands', () => {
     expect(reason(withoutCa.replace(/ {4}etcd:\n[\s\S]*?(?=\n---)/, '    x: y'))).toBe('cluster.etcd.ca holds no CA');
   });
 
-  it('does not concern workers', () => {
+  it('reports NotConcerned for a worker, whose config is left unchanged', () => {
     const worker = aMachineConfig({ material: before, role: 'worker' });
 
     expect(explainStage(worker, change('etcd'))).toEqual({ stage: 'NotConcerned' });
@@ -101,7 +101,7 @@ describe('where the etcd CA stands', () => {
 });
 
 describe('rendering the etcd CA', () => {
-  it('keeps a CA that somebody else trusts besides, behind ours', () => {
+  it('keeps an unrelated trusted CA after the old and new ones', () => {
     const config = withEtcd([before.etcd, other.etcd], before.etcd);
     const field = (stage: (typeof STAGES)[number]) => etcdOf(renderStage(config, [change('etcd')], stage, TALOS)).crt;
     const all = (...cas: CertificateAndKey[]) => base64(cas.map(({ certificate }) => certificate.pem).join(''));
@@ -111,7 +111,7 @@ describe('rendering the etcd CA', () => {
     expect(field('Dropping')).toBe(all(after.etcd, other.etcd));
   });
 
-  it('writes the key only where another one signs', () => {
+  it('replaces the key only when the signing CA changes', () => {
     const accepting = renderStage(withEtcd([before.etcd], before.etcd), [change('etcd')], 'Accepting', TALOS);
 
     expect(etcdOf(accepting).key).toBe(base64(before.etcd.key.expose()));
@@ -120,13 +120,13 @@ describe('rendering the etcd CA', () => {
     );
   });
 
-  it('gives back the same text where it is at the stage already', () => {
+  it('returns the same text if the config is already at that stage', () => {
     const config = withEtcd([after.etcd, before.etcd], after.etcd);
 
     expect(renderStage(config, [change('etcd')], 'Issuing', TALOS)).toBe(config);
   });
 
-  it('ends a certificate that is there with a newline: Talos puts the next one right behind it', () => {
+  it('adds a missing final newline to a certificate, because Talos concatenates them', () => {
     const config = withEtcd([before.etcd], before.etcd).replace(
       crt(before.etcd),
       base64(before.etcd.certificate.pem.trimEnd()),
@@ -149,7 +149,7 @@ describe('drift of the etcd CA', () => {
     ]);
   });
 
-  it('is none where somebody trusts another CA behind ours, and names one that signs', () => {
+  it('ignores an unrelated trusted CA, but reports an unrelated signing CA', () => {
     expect(items(withEtcd([before.etcd, after.etcd, other.etcd], before.etcd), 'Accepting')).toEqual([]);
     expect(items(withEtcd([other.etcd, after.etcd], other.etcd), 'Dropping')).toEqual([
       `cluster.etcd.ca.crt: other CA ${print(other.etcd)}, then new CA ${print(after.etcd)}; new CA ${print(after.etcd)}`,
@@ -157,7 +157,7 @@ describe('drift of the etcd CA', () => {
     ]);
   });
 
-  it('says that nothing is there', () => {
+  it('reports a missing certificate and key', () => {
     const withoutCa = without(before.etcd);
 
     expect(items(withoutCa, 'Dropping')).toEqual([
@@ -167,17 +167,17 @@ describe('drift of the etcd CA', () => {
   });
 });
 
-describe('where a CA with a list of accepted ones stands', () => {
+describe('the rotation stage of a CA that has an acceptedCAs list', () => {
   const plain = () => aMachineConfig({ material: before });
   const reason = (config: string, target: Target = 'talos') => foreignReason(config, target);
 
-  it('is Foreign for two certificates in the place of one', () => {
+  it('is Foreign if the issuing CA field has two certificates', () => {
     const two = base64(before.talos.certificate.pem + after.talos.certificate.pem);
 
     expect(reason(plain().replace(crt(before.talos), two))).toBe('machine.ca holds 2 certificates, expected one');
   });
 
-  it('is Foreign for a certificate without its key, and with another one', () => {
+  it('is Foreign if the key is missing or does not match the certificate', () => {
     const key = base64(before.talos.key.expose());
 
     expect(reason(plain().replace(key, '""'))).toBe('machine.ca holds a certificate without its key');
@@ -192,7 +192,7 @@ describe('where a CA with a list of accepted ones stands', () => {
     expect(reason(config, 'kubernetes')).toBe('cluster.ca holds no CA');
   });
 
-  it('is Foreign, and not the end of reading, on a control plane without any cluster fields', () => {
+  it('is Foreign for a control plane without a cluster section, which can still be read', () => {
     const bare = `machine:\n  type: controlplane\n  ca:\n    crt: ${crt(before.talos)}\n    key: ${base64(before.talos.key.expose())}\n`;
     const view = readMachineConfig(bare);
 
@@ -212,7 +212,7 @@ describe('where a CA with a list of accepted ones stands', () => {
     expect(reason(bare, 'service-account')).toBe('no service-account key is set');
   });
 
-  it('is Foreign where somebody put in another aggregator CA, by the name of its field', () => {
+  it('is Foreign for an unknown aggregator CA, and the reason names the field', () => {
     const config = aMachineConfig({ material: other });
 
     expect(reason(config, 'kubernetes-aggregator')).toBe(
@@ -220,7 +220,7 @@ describe('where a CA with a list of accepted ones stands', () => {
     );
   });
 
-  it('is Foreign for the list of a worker that accepts neither, with what it accepts', () => {
+  it('is Foreign for a worker that accepts neither CA, and the reason lists what it accepts', () => {
     const worker = aMachineConfig({ material: other, role: 'worker', shape: 'typed' });
     const expected = `expected the old ${print(before.kubernetes)} or the new ${print(after.kubernetes)}`;
 
@@ -236,7 +236,7 @@ describe('where a CA with a list of accepted ones stands', () => {
     );
   });
 
-  it('is told in an entry of several certificates, too, which changes where one of them does', () => {
+  it('is detected and rendered when one list entry holds several certificates', () => {
     const entry = (...cas: CertificateAndKey[]) =>
       JSON.stringify(cas.map(({ certificate }) => certificate.pem).join(''));
     const worker = (...cas: CertificateAndKey[]) =>
@@ -252,7 +252,7 @@ describe('where a CA with a list of accepted ones stands', () => {
     expect(stageOf(rendered, change('kubernetes'))).toBe('Dropping');
   });
 
-  it('drifts by a key that is not there, and by every certificate where one should sign', () => {
+  it('shows drift for a missing key, and for extra certificates in the issuing CA field', () => {
     const key = base64(before.talos.key.expose());
     const two = base64(before.talos.certificate.pem + other.talos.certificate.pem);
     const items = (config: string) =>
@@ -267,7 +267,7 @@ describe('where a CA with a list of accepted ones stands', () => {
     );
   });
 
-  it('is the stage of the CA that signs, whatever else is accepted', () => {
+  it('is not affected by unrelated accepted CAs', () => {
     const list = (...cas: CertificateAndKey[]) =>
       plain().replace(
         '    certSANs',
@@ -287,7 +287,7 @@ describe('where a CA with a list of accepted ones stands', () => {
     ]);
   });
 
-  it('has the same list, from whichever stage it comes', () => {
+  it('renders the same whether it is reached directly or from another stage', () => {
     const render = (config: string, stage: (typeof STAGES)[number]) =>
       renderStage(config, [change('talos')], stage, TALOS);
     const [accepting, issuing] = [render(plain(), 'Accepting'), render(plain(), 'Issuing')];
@@ -296,7 +296,7 @@ describe('where a CA with a list of accepted ones stands', () => {
     expect(render(issuing, 'Accepting')).toBe(accepting);
   });
 
-  it('stays in the list, where somebody put it, while it signs', () => {
+  it('keeps the old CA in acceptedCAs until Dropping if the user listed it there', () => {
     const listed = plain().replace(
       '    certSANs',
       `    acceptedCAs:\n        - crt: ${crt(before.talos)}\n    certSANs`,

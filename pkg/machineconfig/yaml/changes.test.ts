@@ -4,14 +4,14 @@ import { type Changes, changesOf } from './change.ts';
 import { applyEdits, type Edit } from './edits.ts';
 import type { Value } from './emit.ts';
 
-/** What a change makes of a whole text. */
+/** Applies a change to the root mapping of `text`. */
 function changedWhole(text: string, change: (changes: Changes, root: YAMLMap) => Edit[]): string {
   const root = parseDocument(text, { keepSourceTokens: true }).contents;
   if (!isMap(root)) throw new Error('the text holds fields');
   return applyEdits(text, change(changesOf({ text, eol: '\n', where: undefined }), root));
 }
 
-/** What a change makes of the lines below `machine`. */
+/** Applies a change to the `machine` mapping and returns its lines. */
 function changed(lines: string, change: (changes: Changes, machine: YAMLMap) => Edit[]): string {
   const text = `machine:\n${lines}`;
   const machine = parseDocument(text, { keepSourceTokens: true }).get('machine');
@@ -30,71 +30,76 @@ function list(map: YAMLMap, key: string): YAMLSeq {
   return found;
 }
 
-describe('another text in a scalar', () => {
+describe('setting a YAML scalar', () => {
   const set = (lines: string, text: string) =>
     changed(lines, (changes, machine) => changes.setScalar(node(machine, 'ca') as Scalar.Parsed, text));
 
   it.each([
-    ['a plain one', '  ca: abc # kept\n', 'def', '  ca: def # kept\n'],
-    ['a plain one that would be a number', '  ca: abc\n', '1_000', '  ca: "1_000"\n'],
-    ['a plain one that would be a truth', '  ca: abc\n', 'Yes', '  ca: "Yes"\n'],
-    ['a plain one that would be nothing', '  ca: abc\n', 'null', '  ca: "null"\n'],
-    ['a plain one with an address', '  ca: abc\n', 'https://10.0.0.9:6443', '  ca: https://10.0.0.9:6443\n'],
-    ['a plain one with a colon at its end', '  ca: abc\n', 'https://host:', '  ca: "https://host:"\n'],
+    ['a plain scalar', '  ca: abc # kept\n', 'def', '  ca: def # kept\n'],
+    ['a value that looks like a number', '  ca: abc\n', '1_000', '  ca: "1_000"\n'],
+    ['a value that looks like a boolean', '  ca: abc\n', 'Yes', '  ca: "Yes"\n'],
+    ['a value that looks like null', '  ca: abc\n', 'null', '  ca: "null"\n'],
+    ['a URL', '  ca: abc\n', 'https://10.0.0.9:6443', '  ca: https://10.0.0.9:6443\n'],
+    ['a value that ends in a colon', '  ca: abc\n', 'https://host:', '  ca: "https://host:"\n'],
     ['single quotes', "  ca: 'abc' # kept\n", 'def', "  ca: 'def' # kept\n"],
-    ['single quotes, where they would end it', "  ca: 'abc'\n", "d'ef", '  ca: "d\'ef"\n'],
-    ['single quotes, over lines', "  ca: 'abc'\n", 'd\nef\n', '  ca: "d\\nef\\n"\n'],
+    ['a value with an apostrophe', "  ca: 'abc'\n", "d'ef", '  ca: "d\'ef"\n'],
+    ['a multi-line quoted value', "  ca: 'abc'\n", 'd\nef\n', '  ca: "d\\nef\\n"\n'],
     ['double quotes', '  ca: "abc"\n', 'def', '  ca: "def"\n'],
     ['a block', '  ca: | # kept\n    a\n    b\n  z: 1\n', 'c\nd\n', '  ca: | # kept\n    c\n    d\n  z: 1\n'],
     ['a block with its own indent', '  ca: |2\n     a\n  z: 1\n', 'c\n', '  ca: |2\n     c\n  z: 1\n'],
     ['a block that drops its newline', '  ca: |-\n    a\n  z: 1\n', 'c\nd\n', '  ca: |\n    c\n    d\n  z: 1\n'],
     ['a folded block', '  ca: >\n    a\n  z: 1\n', 'c\n\nd\n', '  ca: |\n    c\n\n    d\n  z: 1\n'],
-    ['a block at an end without a newline', '  ca: |\n    a', 'c\n', '  ca: |\n    c\n'],
-    ['a block at an end without a newline, for a text without one', '  ca: |\n    a', 'c', '  ca: |\n    c'],
+    ['a final block without a newline', '  ca: |\n    a', 'c\n', '  ca: |\n    c\n'],
+    ['a final block and a value that both lack a newline', '  ca: |\n    a', 'c', '  ca: |\n    c'],
     ['a block that begins with an empty line', '  ca: |\n\n    a\n  z: 1\n', 'c\n', '  ca: |\n    c\n  z: 1\n'],
     ['a block that keeps its newlines', '  ca: |2+ # kept\n    a\n  z: 1\n', 'c\n', '  ca: |2 # kept\n    c\n  z: 1\n'],
     ['an empty block', '  ca: | # kept\n  z: 1\n', 'c\nd\n', '  ca: "c\\nd\\n" # kept\n  z: 1\n'],
-    ['an empty block with all marks', '  ca: >2-\n\n  z: 1\n', 'c', '  ca: "c"\n\n  z: 1\n'],
-    ['a block below an empty line of blanks', '  ca: |\n   \n    a\n  z: 1\n', 'c\n', '  ca: |\n    c\n  z: 1\n'],
-    ['a block, its indent last', '  ca: |-2 # |4\n     a\n  z: 1\n', 'c\n', '  ca: |2 # |4\n     c\n  z: 1\n'],
-    ['a plain one, with a word that only begins like a truth', '  ca: abc\n', 'yesterday', '  ca: yesterday\n'],
-    ['a plain one, with a word that only ends like one', '  ca: abc\n', 'untrue', '  ca: untrue\n'],
-    ['a plain one, with what only begins like a number', '  ca: abc\n', '1kg', '  ca: 1kg\n'],
-    ['a plain one that would begin otherwise', '  ca: abc\n', '-abc', '  ca: "-abc"\n'],
+    ['an empty block with indicators', '  ca: >2-\n\n  z: 1\n', 'c', '  ca: "c"\n\n  z: 1\n'],
+    ['a block with a blank first line', '  ca: |\n   \n    a\n  z: 1\n', 'c\n', '  ca: |\n    c\n  z: 1\n'],
+    [
+      'a block whose indent indicator is last',
+      '  ca: |-2 # |4\n     a\n  z: 1\n',
+      'c\n',
+      '  ca: |2 # |4\n     c\n  z: 1\n',
+    ],
+    ['a word that only starts like a boolean', '  ca: abc\n', 'yesterday', '  ca: yesterday\n'],
+    ['a word that only ends like a boolean', '  ca: abc\n', 'untrue', '  ca: untrue\n'],
+    ['a word that only starts like a number', '  ca: abc\n', '1kg', '  ca: 1kg\n'],
+    ['a value that starts with a dash', '  ca: abc\n', '-abc', '  ca: "-abc"\n'],
     ['a block with CRLF', '  ca: |\r\n    a\r\n  z: 1\r\n', 'c\nd\n', '  ca: |\r\n    c\r\n    d\r\n  z: 1\r\n'],
-  ])('keeps the style of %s', (_what, lines, text, expected) => {
+  ])('picks the closest safe style for %s', (_what, lines, text, expected) => {
     expect(set(lines, text)).toBe(expected);
   });
 });
 
-describe('another field', () => {
+describe('adding a YAML field', () => {
   const add = (lines: string, value: Value, after = 'ca') =>
     changed(lines, (changes, machine) => changes.addField(machine, after, 'new', value));
 
   it.each<[string, string, Value, string]>([
-    ['behind its neighbour', '  ca: a\n  z: 1\n', 'x', '  ca: a\n  new: x\n  z: 1\n'],
+    ['after the given sibling', '  ca: a\n  z: 1\n', 'x', '  ca: a\n  new: x\n  z: 1\n'],
     [
-      'behind what its neighbour holds',
+      'after the nested content of the sibling',
       '  ca:\n      b: c\n  z: 1\n',
       ['x'],
       '  ca:\n      b: c\n  new:\n      - x\n  z: 1\n',
     ],
-    ['behind a neighbour without a value', '  ca:\n  z: 1\n', 'x', '  ca:\n  new: x\n  z: 1\n'],
-    ['behind a block of text', '  ca: |\n    b\n\n  z: 1\n', 'x', '  ca: |\n    b\n  new: x\n\n  z: 1\n'],
-    ['at the end, where there is no such neighbour', '  z: 1\n  y: 2\n', 'x', '  z: 1\n  y: 2\n  new: x\n'],
-    ['at an end without a newline', '  ca: a', 'x', '  ca: a\n  new: x'],
+    ['after a sibling without a value', '  ca:\n  z: 1\n', 'x', '  ca:\n  new: x\n  z: 1\n'],
+    ['after a block scalar', '  ca: |\n    b\n\n  z: 1\n', 'x', '  ca: |\n    b\n  new: x\n\n  z: 1\n'],
+    ['last if the sibling is missing', '  z: 1\n  y: 2\n', 'x', '  z: 1\n  y: 2\n  new: x\n'],
+    ['at the end of a file without a final newline', '  ca: a', 'x', '  ca: a\n  new: x'],
     ['with CRLF', '  ca: a\r\n', 'x', '  ca: a\r\n  new: x\r\n'],
     ['as an empty list', '  ca: a\n', [], '  ca: a\n  new: []\n'],
     ['as a block of text', '  ca: a\n', 'x\ny\n', '  ca: a\n  new: |\n    x\n    y\n'],
-    ['in quotes, where a block would end it with a newline', '  ca: a\n', 'x\nk', '  ca: a\n  new: "x\\nk"\n'],
-    ['as empty fields', '  ca: a\n', {}, '  ca: a\n  new: {}\n'],
-    ['in quotes, where a block would not say it', '  ca: a\n', ' x\ny\n', '  ca: a\n  new: " x\\ny\\n"\n'],
-    ['as fields in items', '  ca: a\n', [{ crt: 'x', key: 'k' }], '  ca: a\n  new:\n    - crt: x\n      key: k\n'],
-  ])('comes %s', (_where, lines, value, expected) => {
+    ['in quotes if a block would add a newline', '  ca: a\n', 'x\nk', '  ca: a\n  new: "x\\nk"\n'],
+    ['as an empty mapping', '  ca: a\n', {}, '  ca: a\n  new: {}\n'],
+    ['in quotes if it starts with a space', '  ca: a\n', ' x\ny\n', '  ca: a\n  new: " x\\ny\\n"\n'],
+    ['as a list of mappings', '  ca: a\n', [{ crt: 'x', key: 'k' }], '  ca: a\n  new:\n    - crt: x\n      key: k\n'],
+  ])('writes it %s', (_where, lines, value, expected) => {
     expect(add(lines, value)).toBe(expected);
   });
 
-  it('comes with the step of the fields beside it, or else with four blanks', () => {
+  it('uses the indentation of sibling fields, or four spaces by default', () => {
     const addWhole = (text: string) =>
       changedWhole(text, (changes, root) => changes.addField(root, 'ca', 'new', { l: ['x'] }));
 
@@ -103,7 +108,7 @@ describe('another field', () => {
     expect(addWhole('ca: a\nz: {y: 1}\n')).toBe('ca: a\nnew:\n    l:\n        - x\nz: {y: 1}\n');
   });
 
-  it('comes into brackets behind its neighbour, at the end, or alone', () => {
+  it('inserts into a flow mapping after the sibling, at the end, or as the only field', () => {
     const inBrackets = (lines: string) =>
       changed(lines, (changes, machine) => changes.addField(node(machine, 'm') as YAMLMap, 'ca', 'new', ['x']));
 
@@ -114,29 +119,29 @@ describe('another field', () => {
   });
 });
 
-describe('a field that goes', () => {
+describe('removing a YAML field', () => {
   const remove = (lines: string, key = 'ca') => changed(lines, (changes, machine) => changes.removeField(machine, key));
 
   it.each([
-    ['with its line', '  a: 1\n  ca: x # gone\n  z: 1\n', '  a: 1\n  z: 1\n'],
-    ['with what it holds', '  ca:\n    crt: x\n    key: |\n      y\n  z: 1\n', '  z: 1\n'],
+    ['with a trailing comment', '  a: 1\n  ca: x # gone\n  z: 1\n', '  a: 1\n  z: 1\n'],
+    ['with nested content', '  ca:\n    crt: x\n    key: |\n      y\n  z: 1\n', '  z: 1\n'],
     ['without a value', '  a: 1\n  ca:\n  z: 1\n', '  a: 1\n  z: 1\n'],
     ['with its list in brackets', '  a: 1\n  ca: [x,\n    y]\n  z: 1\n', '  a: 1\n  z: 1\n'],
     [
-      'and leaves comments of others between its items',
+      'with comments between its items, which are kept',
       '  ca:\n    # mine\n    - x\n    # yours\n    - y\n  z: 1\n',
       '    # mine\n    # yours\n  z: 1\n',
     ],
-    ['at an end without a newline', '  a: 1\n  ca: x', '  a: 1'],
-    ['at an end without a newline, with CRLF', '  a: 1\r\n  ca: x', '  a: 1'],
-    ['before an end without a newline', '  ca: x\n  z: 1', '  z: 1'],
+    ['at the end of a file without a final newline', '  a: 1\n  ca: x', '  a: 1'],
+    ['at the end of a CRLF file without a final newline', '  a: 1\r\n  ca: x', '  a: 1'],
+    ['before a last line that has no newline', '  ca: x\n  z: 1', '  z: 1'],
     ['at the end', '  a: 1\n  ca: x\n', '  a: 1\n'],
     ['that is not there', '  a: 1\n', '  a: 1\n'],
-  ])('goes %s', (_how, lines, expected) => {
+  ])('handles a field %s', (_how, lines, expected) => {
     expect(remove(lines)).toBe(expected);
   });
 
-  it('may be all that there is', () => {
+  it('can remove the only field of a document', () => {
     const removeWhole = (text: string) => changedWhole(text, (changes, root) => changes.removeField(root, 'ca'));
 
     expect(removeWhole('ca: x')).toBe('');
@@ -144,7 +149,7 @@ describe('a field that goes', () => {
     expect(removeWhole('ca:\n- x\n- y\nz: 1')).toBe('z: 1');
   });
 
-  it('goes out of brackets with one comma', () => {
+  it('removes one comma with a field of a flow mapping', () => {
     const inBrackets = (lines: string) =>
       changed(lines, (changes, machine) => changes.removeField(node(machine, 'm') as YAMLMap, 'ca'));
 
@@ -155,7 +160,7 @@ describe('a field that goes', () => {
   });
 });
 
-describe('items of a list', () => {
+describe('YAML list items', () => {
   const items = (lines: string, change: (changes: Changes, at: YAMLSeq) => Edit[]) =>
     changed(lines, (changes, machine) => change(changes, list(machine, 'l')));
   const add = (lines: string, at: number, ...values: Value[]) =>
@@ -164,7 +169,7 @@ describe('items of a list', () => {
     items(lines, (changes, of) => changes.removeItems(of, new Set(positions)));
   const block = '  l:\n    - a\n    # yours\n    - b\n    - c # kept\n  z: 1\n';
 
-  it('come before another, in the middle and at the end', () => {
+  it('can be inserted at the start, in the middle and at the end', () => {
     expect(add(block, 0, 'x')).toBe('  l:\n    - x\n    - a\n    # yours\n    - b\n    - c # kept\n  z: 1\n');
     expect(add(block, 2, 'x', 'k')).toBe(
       '  l:\n    - a\n    # yours\n    - b\n    - x\n    - k\n    - c # kept\n  z: 1\n',
@@ -182,7 +187,7 @@ describe('items of a list', () => {
     expect(add('  l:\n  -\n    a: b\n', 0, 'x')).toBe('  l:\n  - x\n  -\n    a: b\n');
   });
 
-  it('come with the step of the fields in other items, or else with four blanks', () => {
+  it('are added with the indentation of the other items, or four spaces by default', () => {
     const value = { p: { q: 'x' } };
 
     expect(add('  l:\n    - a\n', 1, value)).toBe('  l:\n    - a\n    - p:\n          q: x\n');
@@ -191,7 +196,7 @@ describe('items of a list', () => {
     );
   });
 
-  it('come into brackets', () => {
+  it('can be inserted into a flow list', () => {
     expect(add('  l: [a, b]\n', 0, 'x')).toBe('  l: ["x", a, b]\n');
     expect(add('  l: [a, b]\n', 1, 'x')).toBe('  l: [a, "x", b]\n');
     expect(add('  l: [ a ]\n', 1, { crt: 'x' })).toBe('  l: [ a, {"crt": "x"} ]\n');
@@ -201,7 +206,7 @@ describe('items of a list', () => {
     expect(add('  l: []\n', 0, 'x', 'y')).toBe('  l: ["x", "y"]\n');
   });
 
-  it('go, in whatever order they are named', () => {
+  it('can be removed by positions given in any order', () => {
     expect(remove(block, 2, 0)).toBe('  l:\n    # yours\n    - b\n  z: 1\n');
     expect(remove(block, 2, 1)).toBe('  l:\n    - a\n    # yours\n  z: 1\n');
     expect(remove('  l:\n    -\n    - b\n', 0)).toBe('  l:\n    - b\n');
@@ -214,7 +219,7 @@ describe('items of a list', () => {
     expect(remove('  l:\n    - a\n    - ~ # gone\n    - b\n', 1)).toBe('  l:\n    - a\n    - b\n');
   });
 
-  it('go out of brackets with their commas', () => {
+  it('are removed from a flow list with their commas', () => {
     expect(remove('  l: [a, b, c]\n', 0)).toBe('  l: [b, c]\n');
     expect(remove('  l: [a, b, c]\n', 2, 1)).toBe('  l: [a]\n');
     expect(remove('  l: [a, b, c]\n', 0, 2)).toBe('  l: [b]\n');
@@ -222,7 +227,7 @@ describe('items of a list', () => {
     expect(remove('  l: [a, b, c, d, e]\n', 0, 1, 3)).toBe('  l: [c, e]\n');
   });
 
-  it('are replaced in their place', () => {
+  it('can be replaced in place', () => {
     const replace = (lines: string, at: number, value: Value) =>
       items(lines, (changes, of) => changes.replaceItem(of, at, value));
 
@@ -232,8 +237,8 @@ describe('items of a list', () => {
   });
 });
 
-describe('edits', () => {
-  it('that overlap are a fault of the caller', () => {
+describe('applyEdits', () => {
+  it('throws if two edits overlap', () => {
     const edits = [
       { start: 0, end: 4, text: '' },
       { start: 3, end: 5, text: 'x' },
@@ -242,7 +247,7 @@ describe('edits', () => {
     expect(() => applyEdits('0123456789', edits)).toThrow(new RangeError('edits overlap at offset 3'));
   });
 
-  it('at one place are applied with what is put in before what goes', () => {
+  it('applies an insertion before a deletion at the same offset', () => {
     const edits = [
       { start: 1, end: 3, text: '' },
       { start: 1, end: 1, text: 'x' },
@@ -251,7 +256,7 @@ describe('edits', () => {
     expect(applyEdits('01234', edits)).toBe('0x34');
   });
 
-  it('are applied in the order of the text', () => {
+  it('applies edits in text order, whatever order they are given in', () => {
     const edits = [
       { start: 5, end: 5, text: 'b' },
       { start: 1, end: 2, text: 'a' },

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { fieldLines, flow, isSafePlain, itemLines, literalContent, plainOrQuoted } from './emit.ts';
 
-describe('a plain scalar', () => {
+describe('writing a YAML string', () => {
   it.each([
     ...['a', 'abc', 'A1', 'LS0tLS1CRUdJTg==', 'a+/=_.-b', '/path', '1kg', 'x1', 'yesterday', 'untrue', 'nullify'],
     ...['https://10.0.0.9:6443', 'https://host', 'https://h:1/p_q', '9007199254740993g'],
-  ])('"%s" means that very text to every reader', (text) => {
+  ])('leaves "%s" unquoted, because every parser reads it as a string', (text) => {
     expect(isSafePlain(text)).toBe(true);
     expect(plainOrQuoted(text)).toBe(text);
   });
@@ -49,16 +49,16 @@ describe('a plain scalar', () => {
       '10.0.0.1',
     ],
     ...['https://', 'https://host:', 'https://h?x', '://host', 'https:host', 'a\nb'],
-  ])('"%s" is quoted', (text) => {
+  ])('quotes "%s"', (text) => {
     expect(isSafePlain(text)).toBe(false);
     expect(plainOrQuoted(text)).toBe(JSON.stringify(text));
   });
 });
 
-describe('a value', () => {
+describe('writing a YAML value', () => {
   const value = { crt: 'x', list: ['a', { b: 'c' }], none: [], fields: {}, text: 'p\nq\n' };
 
-  it('is written as lines', () => {
+  it('writes nested mappings and lists in block style', () => {
     expect(fieldLines('new', value, { indent: 2, step: 3 })).toEqual([
       '  new:',
       '     crt: x',
@@ -85,7 +85,7 @@ describe('a value', () => {
     expect(itemLines(['a', 'b'], { indent: 0, step: 2 })).toEqual(['- - a', '  - b']);
   });
 
-  it('is written in brackets', () => {
+  it('writes nested mappings and lists in flow style', () => {
     expect(flow(value)).toBe('{"crt": "x", "list": ["a", {"b": "c"}], "none": [], "fields": {}, "text": "p\\nq\\n"}');
   });
 
@@ -98,11 +98,11 @@ describe('a value', () => {
     [' a\nb\n', ['k: " a\\nb\\n"']],
     ['\na\n', ['k: "\\na\\n"']],
     ['\n', ['k: "\\n"']],
-  ])('of several lines is a block where a block says it: %j', (text, lines) => {
+  ])('uses a literal block for a multi-line string only if that preserves it: %j', (text, lines) => {
     expect(fieldLines('k', text, { indent: 0, step: 2 })).toEqual(lines);
   });
 
-  it('in a block keeps empty lines empty, and loses no more than its last line end', () => {
+  it('keeps empty lines in a literal block, and strips only the final newline', () => {
     expect(literalContent('a\n\n  b\n', 3)).toEqual(['   a', '', '     b']);
     expect(literalContent('a\n\n', 1)).toEqual([' a', '']);
     expect(literalContent('a', 2)).toEqual(['  a']);

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { isMap, type ParsedNode, parseDocument, type YAMLMap } from 'yaml';
 import { contentEnd, createFieldReader, isNull, pairOf, scalarOf } from './nodes.ts';
 
-/** The fields of a text, read as configurations are. */
+/** Parses `text` into a mapping, with the options used for machine configs. */
 function fieldsOf(text: string): YAMLMap {
   const { contents } = parseDocument(text, { schema: 'failsafe', uniqueKeys: false, keepSourceTokens: true });
   if (!isMap(contents)) throw new Error('expected fields');
@@ -11,8 +11,8 @@ function fieldsOf(text: string): YAMLMap {
 
 const node = (text: string, key = 'a') => pairOf(fieldsOf(text), key)?.value ?? null;
 
-describe('a field', () => {
-  it.each(['a:', 'a: ~', 'a: null', 'a: Null', 'a: NULL', 'a: # nothing'])('"%s" is nothing', (text) => {
+describe('a YAML field', () => {
+  it.each(['a:', 'a: ~', 'a: null', 'a: Null', 'a: NULL', 'a: # nothing'])('is null when written as "%s"', (text) => {
     expect(isNull(node(text))).toBe(true);
     expect(scalarOf(fieldsOf(text), 'a')).toBeUndefined();
   });
@@ -26,12 +26,12 @@ describe('a field', () => {
     ['a: ""', ''],
     ['a: |\n  null\n', 'null\n'],
     ['a: 0x10', '0x10'],
-  ])('%j is text', (text, expected) => {
+  ])('is a string when written as %j', (text, expected) => {
     expect(isNull(node(text))).toBe(false);
     expect(scalarOf(fieldsOf(text), 'a')).toBe(expected);
   });
 
-  it('that holds fields, or a list, or is not there, is no text', () => {
+  it('has no scalar value if it is a mapping, a list or missing', () => {
     expect(scalarOf(fieldsOf('a: {b: c}'), 'a')).toBeUndefined();
     expect(scalarOf(fieldsOf('a: [b]'), 'a')).toBeUndefined();
     expect(scalarOf(fieldsOf('b: c'), 'a')).toBeUndefined();
@@ -39,7 +39,7 @@ describe('a field', () => {
     expect(isNull(null)).toBe(true);
   });
 
-  it('is found by its name alone, and not among keys that are no words', () => {
+  it('is looked up among scalar keys only, ignoring complex keys', () => {
     expect(pairOf(fieldsOf('? [a]\n: 1\nb: 2'), 'a')).toBeUndefined();
     expect(scalarOf(fieldsOf('? [x]\n: 1\na: 2'), 'a')).toBe('2');
   });
@@ -66,11 +66,11 @@ describe('reading a field', () => {
     ['scalar', 'a: !!str b'],
     ['map', 'a: !!map {}'],
     ['list', 'a: !!seq []'],
-  ] as const)('takes a %s: %j', (how, text) => {
+  ] as const)('accepts a %s: %j', (how, text) => {
     expect(read(text, how)).toBe('read');
   });
 
-  it.each(['map', 'list', 'scalar'] as const)('finds nothing where there is no %s', (how) => {
+  it.each(['map', 'list', 'scalar'] as const)('returns undefined for a missing or null %s', (how) => {
     expect(read('b: c', how)).toBe('nothing');
     expect(read('a:', how)).toBe('nothing');
     expect(read('a: ~', how)).toBe('nothing');
@@ -99,12 +99,12 @@ describe('reading a field', () => {
       'b: 1\n<<: {}',
       'indirect-value: cp-1, line 2, x.a: a merge key (<<) may bring in this field; write the fields out',
     ],
-  ] as const)('refuses what is no %s, or comes from elsewhere: %j', (how, text, message) => {
+  ] as const)('refuses a %s that has the wrong type, is duplicated or is indirect: %j', (how, text, message) => {
     expect(read(text, how)).toBe(message);
   });
 });
 
-describe('a node that is no field', () => {
+describe('reading a YAML node directly', () => {
   const fault = (text: string, how: 'asMap' | 'asScalar') => {
     try {
       createFieldReader({ text, where: 'cp-1', eol: '\n' })[how](node(text), 'x[0]');
@@ -126,12 +126,12 @@ describe('a node that is no field', () => {
       'b: &b c\na: *b',
       'cp-1, line 2, x[0]: the value is a YAML alias, so an edit would change other fields; replace it with its value',
     ],
-  ] as const)('is refused like one: %s of %j', (how, text, message) => {
+  ] as const)('applies the same checks as for a field: %s of %j', (how, text, message) => {
     expect(fault(text, how)).toBe(message);
   });
 });
 
-describe('the end of what a field holds', () => {
+describe('contentEnd', () => {
   const content = (text: string) => {
     const value = node(text) as ParsedNode;
     return text.slice(value.range[0], contentEnd(text, value));
@@ -160,7 +160,7 @@ describe('the end of what a field holds', () => {
     ['a: |\n  b |+\n\n\nz: 1\n', '|\n  b |+'],
     ['a: |+\n  b', '|+\n  b'],
     ['a: "b |+\n\n  c"\nz: 1\n', '"b |+\n\n  c"'],
-  ])('of %j', (text, expected) => {
+  ])('finds the end of the first value in %j', (text, expected) => {
     expect(content(text)).toBe(expected);
   });
 });

@@ -3,7 +3,7 @@ import { documentOf, parseMachineConfig } from './parse.ts';
 
 const MACHINE = 'machine:\n  type: worker\n';
 
-/** What is wrong with a text. */
+/** The error from parsing `text`, if any. */
 function fault(text: string): string | undefined {
   try {
     parseMachineConfig(text, 'w');
@@ -15,7 +15,7 @@ function fault(text: string): string | undefined {
 }
 
 describe('the documents of a configuration', () => {
-  it('are found by kind, each where it begins', () => {
+  it('are found by kind, with their start offsets', () => {
     const config = parseMachineConfig(
       `# head\nkind: A\n---\n${MACHINE}other:\n  x: y\n---\n# c\nkind: B\nname: b\n`,
       'w',
@@ -32,7 +32,7 @@ describe('the documents of a configuration', () => {
     expect({ where: config.where, eol: config.eol }).toEqual({ where: 'w', eol: '\n' });
   });
 
-  it('may be empty, or nothing', () => {
+  it('are skipped if they are empty or null', () => {
     expect(parseMachineConfig(`---\n---\nnull\n---\n~\n---\n${MACHINE}---\n# tail\n`).documents).toHaveLength(1);
   });
 
@@ -41,11 +41,11 @@ describe('the documents of a configuration', () => {
     [`${MACHINE}---\nkind\n`, 'w, line 4: expected a document of fields, found a list or a single value'],
     ['kind: A\n', 'w: has no v1alpha1 document (machine: and cluster:); expected a whole Talos machine configuration'],
     ['', 'w: has no v1alpha1 document (machine: and cluster:); expected a whole Talos machine configuration'],
-  ])('are fields, one of them the old one: %j', (text, message) => {
+  ])('must be mappings and include a v1alpha1 document: %j', (text, message) => {
     expect(fault(text)).toBe(`not-a-machine-configuration: ${message}`);
   });
 
-  it('are there once by kind and name', () => {
+  it('must be unique by kind and name', () => {
     const one = (name: string) => `---\nkind: A\n${name}`;
 
     expect(fault(`${MACHINE}${one('name: a\n')}${one('name: b\n')}${one('')}`)).toBeUndefined();
@@ -75,7 +75,7 @@ describe('keys of a configuration', () => {
       `${MACHINE}  <<: {}\n`,
       'indirect-value: w, line 3, machine.<<: a merge key can bring in certificates and keys from elsewhere; write the fields out',
     ],
-  ])('that are there twice, or elsewhere, are refused: %j', (text, message) => {
+  ])('are refused if they are duplicates or merge keys: %j', (text, message) => {
     expect(fault(text)).toBe(message);
   });
 
@@ -83,24 +83,24 @@ describe('keys of a configuration', () => {
     `${MACHINE}---\nkind: A\nx: 1\n---\nkind: B\nx: 1\n`,
     `${MACHINE}  x: 1\ncluster:\n  x: 1\n`,
     `${MACHINE}other:\n  a: 1\n  a: 2\n  <<: {}\n`,
-  ])('may have one name in two places: %j', (text) => {
+  ])('may repeat across mappings or inside a section that is not read: %j', (text) => {
     expect(fault(text)).toBeUndefined();
   });
 });
 
-describe('a text that is no YAML', () => {
+describe('a config that is not valid YAML', () => {
   it.each([
     ['cluster: {\n', 'line 4: Flow map in block collection must be sufficiently indented and end with a }'],
     ['  ca: "a" b\n', 'line 3: Unexpected scalar at node end'],
     ['other: [a,\ncluster: {}\n', 'line 4: Unexpected flow-error-end at node end'],
-  ])('is refused with the words of the reader: %j', (text, message) => {
+  ])('is refused with the message from the YAML parser: %j', (text, message) => {
     expect(fault(`${MACHINE}${text}`)).toBe(`not-yaml: w, ${message}`);
   });
 });
 
 describe('aliases of a document', () => {
-  it('may stand for 200000 words and no more, read or not', () => {
-    // 312 words with their commas and brackets are 625.
+  it('may expand to at most 200000 tokens, even in sections that are not read', () => {
+    // A list of 312 items is 625 tokens with its commas and brackets.
     const bomb = (aliases: number) =>
       `a: &a [${Array(312).fill('x').join()}]\nb: [${Array(aliases).fill('*a').join()}]\n`;
 
@@ -111,18 +111,18 @@ describe('aliases of a document', () => {
   });
 });
 
-describe('what is left out of reading', () => {
+describe('a config section that the parser skips', () => {
   const skipped = (written: string) => fault(`${MACHINE}other: ${written}\ncluster: {}\n`);
 
   it.each(["''", "'a'", "'it''s'", "''''", "'it'''", '""', '"a"', '"\\""', '"a\\\\"', '"\\\\\\""', '"a\\\\b"'])(
-    'may be the quoted word %s',
+    'may contain the quoted string %s',
     (word) => {
       expect(skipped(word)).toBeUndefined();
     },
   );
 
   it.each(["'", "'a", "'it''", "'''", "'a''''", '"', '"a', '"\\"', '"a\\"', '"a\\\\\\"'])(
-    'may not end in the open quote %s',
+    'is refused if it has the unclosed quote %s',
     (word) => {
       const message = 'not-yaml: w, line 3: unterminated quoted string';
 
@@ -132,7 +132,7 @@ describe('what is left out of reading', () => {
     },
   );
 
-  it('does not move the lines of what is read', () => {
+  it('does not shift the line numbers in later errors', () => {
     const left = '  files:\n    - a\n\n    # b\n    - c\n';
 
     expect(fault(`${MACHINE}${left}  ca: {\ncluster: {}\n`)).toMatch(/^not-yaml: w, line (?:8|9): /);
@@ -142,7 +142,7 @@ describe('what is left out of reading', () => {
     );
   });
 
-  it('may be nested a hundred levels deep and no more, read or not', () => {
+  it('may be nested at most 100 levels deep, like a parsed section', () => {
     const brackets = (depth: number) => '['.repeat(depth) + ']'.repeat(depth);
     const tooDeep = 'nesting: w, line 3: is nested more than 100 levels deep';
 
@@ -151,7 +151,7 @@ describe('what is left out of reading', () => {
     expect(fault(`${MACHINE}config: ${brackets(110)}\n`)).toBe(tooDeep);
   });
 
-  it('is read no further than brackets in blocks allow', () => {
+  it('shares the nesting limit with block mappings in parsed sections', () => {
     const levels = (depth: number) =>
       Array.from({ length: depth }, (_, level) => `${' '.repeat(level + 1)}a:\n`).join('');
 

@@ -6,14 +6,14 @@ const INTEREST = { whole: new Set(['kind', 'list']), partial: new Map([['machine
 
 const MARKS: readonly string[] = [CST.DOCUMENT, CST.FLOW_END, CST.SCALAR];
 
-/** What a reader is given: what is left to parse, with `…` for what is left out, and the keys, and where documents begin. */
+/** Skims `text`. Returns the text left to parse (`…` marks skipped parts), the keys and the document starts. */
 function skimmed(text: string) {
   let read = '';
   let length = 0;
   const keys: string[] = [];
   const sink: SkimSink = {
     lexeme: (lexeme) => {
-      // Marks of the lexer for scalars, documents and ends of brackets.
+      // The lexer's control characters for scalars, documents and the ends of flow collections.
       const isMark = lexeme.length === 1 && MARKS.includes(lexeme);
       read += isMark ? '' : lexeme;
       length += isMark ? 0 : lexeme.length;
@@ -35,7 +35,7 @@ function skimmed(text: string) {
 }
 
 describe('skimming a document', () => {
-  it('reads keys that matter whole, some of what is below others, and the rest not at all', () => {
+  it('passes on the requested keys and subkeys, and skips the rest', () => {
     expect(
       skimmed('kind: x\nmachine:\n  ca:\n    crt: y\n  files:\n    - a\n  end: 1\nother:\n  ca: z\nlist:\n- a\n- b\n'),
     ).toEqual({
@@ -44,7 +44,7 @@ describe('skimming a document', () => {
     });
   });
 
-  it('takes items at the indent of their key for part of it', () => {
+  it('treats unindented list items as part of their key', () => {
     expect(skimmed('other:\n- machine: 1\n- kind: 2\nkind: x\n')).toEqual({
       read: '…kind: x\n',
       keys: ['---', 'other', 'kind'],
@@ -52,7 +52,7 @@ describe('skimming a document', () => {
     expect(skimmed('machine:\n  files:\n  - ca: 1\n  ca: 2\n').read).toBe('machine:\n…  ca: 2\n');
   });
 
-  it('takes keys deeper than the second level for nothing of its own', () => {
+  it('does not report keys below the second level', () => {
     expect(skimmed('machine:\n  ca:\n    files: 1\n    ca: 2\n').keys).toEqual(['---', 'machine', 'machine.ca']);
     expect(skimmed('machine:\n    files:\n      ca: 1\n    ca: 2\n')).toEqual({
       read: 'machine:\n…    ca: 2\n',
@@ -60,14 +60,14 @@ describe('skimming a document', () => {
     });
   });
 
-  it('begins anew with every document', () => {
+  it('resets its state at each document', () => {
     expect(skimmed('machine:\n  ca: 1\n---\nother: 1\n---\nmachine:\n    ca: 2\n---\nkind: x\n')).toEqual({
       read: 'machine:\n  ca: 1\n---\n…---\nmachine:\n    ca: 2\n---\nkind: x\n',
       keys: ['---', 'machine', 'machine.ca', '---', 'other', '---', 'machine', 'machine.ca', '---', 'kind'],
     });
   });
 
-  it('is not led astray by text that looks like fields', () => {
+  it('ignores strings and flow items that look like keys', () => {
     expect(skimmed('other: |\n  machine:\n    ca: 1\nkind: x\n').keys).toEqual(['---', 'other', 'kind']);
     expect(skimmed('machine:\n  files: |\n    ca: 1\n  ca: 2\n').read).toBe('machine:\n…  ca: 2\n');
     expect(skimmed('other: "a\n kind: b"\nkind: x\n').keys).toEqual(['---', 'other', 'kind']);
@@ -80,7 +80,7 @@ describe('skimming a document', () => {
     ["'machine':\n  'ca': 1\n  'it''s': 2\n", ['---', 'machine', 'machine.ca', "machine.it's"]],
     ['"mach\\u0069ne":\n  ca: 1\n', ['---']],
     ['? machine\n: x\n', ['---']],
-  ])('knows keys in quotes, and others not: %j', (text, keys) => {
+  ])('recognizes simple quoted keys, but not escaped or explicit keys: %j', (text, keys) => {
     expect(skimmed(text).keys).toEqual(keys);
   });
 
@@ -89,11 +89,11 @@ describe('skimming a document', () => {
     ['machine:\n     !!map\n  ca:\n     crt: 1\n     key: 2\n  files: 3\n', ['---', 'machine']],
     ['{a: 1,\nother: 2,\nmachine: {files: 3}}\n', ['---']],
     ['  machine:\n    files: 1\n  other: 2\n', ['---']],
-  ])('reads all that stands where it cannot tell the key: %j', (text, keys) => {
+  ])('skips nothing when it cannot identify the key: %j', (text, keys) => {
     expect(skimmed(text)).toEqual({ read: text, keys });
   });
 
-  it('knows no keys but the given ones, whatever objects of JavaScript have', () => {
+  it('does not mistake the key constructor for a requested key', () => {
     expect(skimmed('constructor:\n  a: 1\nkind: x\n')).toEqual({
       read: '…kind: x\n',
       keys: ['---', 'constructor', 'kind'],
@@ -101,7 +101,7 @@ describe('skimming a document', () => {
     expect(skimmed('other: | constructor\n  a\nkind: x\n').keys).toEqual(['---', 'other', 'kind']);
   });
 
-  it('begins anew behind markers and directives, whatever stood before them', () => {
+  it('resets its state after document markers and directives', () => {
     expect(skimmed('machine:\n  ca: 1\n---\n  ca: 2\n  other: 3\n').keys).toEqual([
       ...['---', 'machine', 'machine.ca'],
       '---',
@@ -112,17 +112,17 @@ describe('skimming a document', () => {
     });
   });
 
-  it('ends what it leaves out with the bracket that was forgotten, and with items that are none of it', () => {
+  it('stops skipping at the next key after an unclosed bracket, and at an outdented list item', () => {
     expect(skimmed('other: [a,\nkind: x\nother: y\nkind: z\n').read).toBe('…kind: x\n…kind: z\n');
     expect(skimmed('machine:\n  files: 1\n- a\nkind: x\n').read).toBe('machine:\n…- a\nkind: x\n');
   });
 
-  it('gives blanks and comments at the end, too', () => {
+  it('passes on trailing spaces and comments', () => {
     expect(skimmed('kind: x\n  ').read).toBe('kind: x\n  ');
     expect(skimmed('kind: x\n  # c').read).toBe('kind: x\n  # c');
   });
 
-  it('leaves comments and empty lines with what stands before them', () => {
+  it('keeps or skips comments and empty lines together with the preceding key', () => {
     expect(skimmed('# head\nkind: x\n\n# of other\nother:\n  # in other\n  a: 1\n\nlist: []\n').read).toBe(
       '# head\nkind: x\n\n# of other\n…list: []\n',
     );
@@ -130,7 +130,7 @@ describe('skimming a document', () => {
   });
 });
 
-describe('the words of a document', () => {
+describe('the tokens that skim reports', () => {
   function wordsOf(yaml: string): string[] {
     const words: string[] = [];
     skim(yaml, INTEREST, {
@@ -144,7 +144,7 @@ describe('the words of a document', () => {
     return words;
   }
 
-  it('come with their place, the indent and number of their line, and the brackets around them', () => {
+  it('include their offset, indent, line number and flow depth', () => {
     expect(wordsOf('a: |\n  x\n  y\nother:\n  - [b, {c: "d"}]\n')).toEqual([
       'scalar "a" @0 indent 0 line 0 depth 0',
       'map-value-ind ":" @1 indent 0 line 0 depth 0',
@@ -165,7 +165,7 @@ describe('the words of a document', () => {
     ]);
   });
 
-  it('are no markers, comments and blanks; a tab is no indent', () => {
+  it('exclude markers, comments and whitespace, and tabs do not count as indentation', () => {
     expect(wordsOf('\uFEFF%YAML 1.2\n---\n# c\n  \ta # d\n...\n"{"\n')).toEqual([
       'scalar "a" @22 indent 2 line 3 depth 0',
       'double-quoted-scalar "\\"{\\"" @32 indent 0 line 5 depth 0',

@@ -18,11 +18,11 @@ describe('the text of a configuration', () => {
     ['\na: 1\r\n', '\n'],
     ['a: 1', '\n'],
     ['', '\n'],
-  ])('%j ends its lines as its first one does', (text, eol) => {
+  ])('takes its line ending from the first line of %j', (text, eol) => {
     expect(sourceText(text, 'cp-1')).toEqual({ text, where: 'cp-1', eol });
   });
 
-  it('may have 16 MiB and no more', () => {
+  it('may be at most 16 MiB', () => {
     const limit = 16 * 1024 * 1024;
 
     expect(sourceText('#'.repeat(limit)).text).toHaveLength(limit);
@@ -43,14 +43,14 @@ describe('the text of a configuration', () => {
     ['a: \r\n\nb: \u009f', '009F'],
     ['a: \r\n\nb: \u2028', '2028'],
     ['a: \r\n\nb: \u2029', '2029'],
-  ])('%j holds what readers take differently', (text, code) => {
+  ])('is refused if it has a character that YAML parsers disagree on: %j', (text, code) => {
     expect(fault(() => sourceText(text, 'cp-1'))).toMatchObject({
       kind: 'not-yaml',
       message: `cp-1, line 3: holds the character U+${code}, which YAML parsers disagree on`,
     });
   });
 
-  it('may hold any other character, whole', () => {
+  it('may contain other Unicode characters, but not half of a surrogate pair', () => {
     expect(sourceText('a: \t\u0020\u007e\u00a0\u2027\u202a😀').eol).toBe('\n');
     expect(fault(() => sourceText('a:\n  b: \ud83d', 'cp-1'))).toMatchObject({
       kind: 'not-utf8',
@@ -58,7 +58,7 @@ describe('the text of a configuration', () => {
     });
   });
 
-  it('comes out of bytes with its byte order mark, and not out of others than UTF-8', () => {
+  it('is decoded from UTF-8 with its byte order mark, and invalid bytes are refused', () => {
     const bytes = (text: string, ...rest: number[]) => new Uint8Array([...new TextEncoder().encode(text), ...rest]);
 
     expect(decodeMachineConfig(bytes('\uFEFFä: 1\n'))).toBe('\uFEFFä: 1\n');
@@ -70,10 +70,10 @@ describe('the text of a configuration', () => {
   });
 });
 
-describe('places in a text', () => {
+describe('text offsets', () => {
   const text = 'ab\n\ncd';
 
-  it('count lines from one, a line end being part of its line', () => {
+  it('map to 1-based line numbers, with a newline counted as part of its line', () => {
     expect([0, 1, 2, 3, 4, 5, 6].map((offset) => lineAt(text, offset))).toEqual([1, 1, 1, 2, 3, 3, 3]);
     expect(placeAt({ text, where: 'cp-1', eol: '\n' }, 4, 'machine.ca')).toEqual({
       where: 'cp-1',
@@ -82,7 +82,7 @@ describe('places in a text', () => {
     });
   });
 
-  it('know where their line begins and ends', () => {
+  it('map to the start and end of their line', () => {
     expect([0, 1, 2, 3, 4, 5, 6].map((offset) => lineStart(text, offset))).toEqual([0, 0, 0, 3, 4, 4, 4]);
     expect([0, 1, 2, 3, 4, 5, 6].map((offset) => lineEnd(text, offset))).toEqual([3, 3, 3, 4, 6, 6, 6]);
     expect([0, 1].map((offset) => lineStart('\na', offset))).toEqual([0, 1]);
