@@ -1,6 +1,6 @@
 import { BundleError } from './error.ts';
 
-/** What can be read of a file encrypted with age without opening it (the format: age-encryption.org/v1). */
+/** The header of an age file, which can be read without decrypting it (format: age-encryption.org/v1). */
 export interface AgeHeader {
   /** True for the text form, false for the binary one. */
   readonly armored: boolean;
@@ -12,7 +12,7 @@ const INTRO = 'age-encryption.org/v1';
 const ARMOR_BEGIN = '-----BEGIN AGE ENCRYPTED FILE-----';
 const ARMOR_END = '-----END AGE ENCRYPTED FILE-----';
 
-/** The header of a file encrypted with age, or nothing when the bytes are something else. */
+/** Reads the header of an age file. Returns `undefined` if the bytes are not an age file. */
 export function readAgeHeader(bytes: Uint8Array, path: string): AgeHeader | undefined {
   const start = Buffer.from(bytes.subarray(0, 64)).toString('latin1');
   const armored = start.trimStart().startsWith(ARMOR_BEGIN);
@@ -24,7 +24,7 @@ export function readAgeHeader(bytes: Uint8Array, path: string): AgeHeader | unde
   return { armored, stanzas: stanzas.filter((name) => !name.endsWith('-grease')) };
 }
 
-/** The binary file inside the text form. Lines have 64 characters (RFC 7468); white space around them is ignored. */
+/** Decodes an armored age file. Lines have 64 characters (RFC 7468); surrounding white space is ignored. */
 export function decodeArmor(bytes: Uint8Array, path: string): Uint8Array {
   const lines = Buffer.from(bytes)
     .toString('latin1')
@@ -43,7 +43,7 @@ export function decodeArmor(bytes: Uint8Array, path: string): Uint8Array {
   return Buffer.from(body.join(''), 'base64');
 }
 
-/** The text form of a binary file. */
+/** Encodes a binary age file in the armored text form. */
 export function encodeArmor(bytes: Uint8Array): Uint8Array {
   const lines =
     Buffer.from(bytes)

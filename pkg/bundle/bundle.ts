@@ -11,10 +11,10 @@ import {
 /** The order in which targets are written, listed and hashed. */
 export const CA_TARGETS: readonly CaTarget[] = ['talos', 'kubernetes', 'etcd', 'kubernetes-aggregator'];
 
-/** The keys of a cluster that are no certificate authority. */
+/** The rotation targets that are keys rather than certificate authorities. */
 export type KeyTarget = 'etcd-encryption' | 'service-account';
 
-/** Every secret of a Talos cluster: what `talosctl gen secrets` makes, read and checked. */
+/** Every secret of a Talos cluster, as `talosctl gen secrets` generates them, parsed and validated. */
 export interface SecretsBundle {
   /** An opaque text: base64 of 32 bytes, URL-safe before Talos 1.14. */
   readonly clusterId: string;
@@ -22,11 +22,11 @@ export interface SecretsBundle {
   readonly clusterSecret: Secret<'cluster-secret'>;
   /** The token with which a kubelet joins: `abcdef.0123456789abcdef`. */
   readonly bootstrapToken: Secret<'token'>;
-  /** The token with which a worker asks trustd for a certificate; the same form. */
+  /** The token with which a worker asks trustd for a certificate. Talos generates it in the same form. */
   readonly trustdToken: Secret<'token'>;
   /** Base64 of the key that encrypts Secrets in etcd, provider secretbox. */
   readonly secretboxEncryptionSecret?: Secret<'encryption-key'>;
-  /** Base64 of the key that encrypts Secrets in etcd, provider aescbc (clusters born before Talos 1.3). */
+  /** Base64 of the key that encrypts Secrets in etcd, provider aescbc (clusters created before Talos 1.3). */
   readonly aescbcEncryptionSecret?: Secret<'encryption-key'>;
   /** The CA of the Talos API (`certs.os`). */
   readonly talos: CertificateAndKey;
@@ -40,11 +40,11 @@ export interface SecretsBundle {
   readonly serviceAccount: ServiceAccountKey;
 }
 
-/** New material for a bundle; what is absent stays as it is. */
+/** New secrets for a bundle. A secret that is not listed stays unchanged. */
 export type BundleReplacements = {
   readonly [Target in CaTarget]?: CertificateAndKey;
 } & {
-  /** Provider secretbox or aescbc: a bundle has no field for another. The name is not stored: Talos derives it. */
+  /** The provider must be secretbox or aescbc, the only two with a bundle field. Talos derives the key's name. */
   readonly 'etcd-encryption'?: EncryptionKey;
   readonly 'service-account'?: ServiceAccountKey;
   readonly join?: JoinSecrets;
@@ -68,7 +68,7 @@ export function caOf(bundle: SecretsBundle, target: CaTarget): CertificateAndKey
   return target === 'kubernetes-aggregator' ? bundle.aggregator : bundle[target];
 }
 
-/** The bundle that a replacement leads to, in memory only. */
+/** Returns the bundle with the replacements applied. Writes nothing. */
 export function withReplacements(bundle: SecretsBundle, replacements: BundleReplacements): SecretsBundle {
   const { secretboxEncryptionSecret, aescbcEncryptionSecret, ...rest } = bundle;
   const { talosToken, bootstrapToken, clusterIdentity } = replacements.join ?? {};

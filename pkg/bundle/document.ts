@@ -10,25 +10,25 @@ import { replacementEdits } from './replace.ts';
 import { decodeFile, parseSource } from './source.ts';
 import { splice } from './splice.ts';
 
-/** A bundle together with the text that it came from: comments, order and unknown fields are part of it. */
+/** A bundle together with its source text, so that comments, field order and unknown fields are preserved. */
 export interface BundleDocument {
   readonly path: string;
   readonly format: BundleFormat;
-  /** True when the file is encrypted; then `write` encrypts it again for the same people. */
+  /** True if the file is encrypted. `write` then encrypts it again for the same recipients. */
   readonly encrypted: boolean;
   readonly encryption: Encryption | undefined;
-  /** True when it is encrypted with a passphrase: whoever opened it can close it again. */
+  /** True if it is encrypted with a passphrase, so anyone who could decrypt it can encrypt it again. */
   readonly byPassphrase: boolean;
   readonly bundle: SecretsBundle;
   /**
-   * The same document with other material. Only the replaced values change; every other byte stays.
-   * Errors: `unchanged` where the new material equals the old, `mismatch` where a key does not fit its certificate,
-   * `unsupported` where the format has no place for it.
+   * Returns the document with some secrets replaced. Every other byte is preserved.
+   * Errors: `unchanged` if a new secret equals the old one, `mismatch` if a key does not match its certificate,
+   * `unsupported` if the format has no field for it.
    */
   replace(replacements: BundleReplacements): BundleDocument;
-  /** The same file with another text, such as the same without a comment. */
+  /** Returns the same file with different content, for example with a comment removed. */
   withText(plain: Uint8Array): BundleDocument;
-  /** The bytes of the file. Without a replacement exactly the bytes that were opened, encrypted ones too. */
+  /** The bytes to write. If nothing was replaced, these are exactly the original bytes, even if encrypted. */
   write(): Promise<Uint8Array>;
   /** The decrypted bytes of the file. */
   expose(): Uint8Array;
@@ -37,28 +37,28 @@ export interface BundleDocument {
    * the YAML documents themselves, though perhaps formatted differently.
    */
   seal(plain: Uint8Array, path: string, form?: 'bytes' | 'yaml'): Promise<Uint8Array>;
-  /** Opens what `seal` made. A plain file beside an encrypted bundle is refused: it should not be there. */
+  /** Decrypts the output of `seal`. Refuses a plain file if the bundle is encrypted. */
   unseal(bytes: Uint8Array, path: string): Promise<Uint8Array>;
 }
 
-/** The text of an open document and how it is closed again. */
+/** The decrypted text of a document, and how to encrypt it again. */
 interface Content extends Opened {
   readonly path: string;
-  /** The bytes as they were opened; nothing once something was replaced. */
+  /** The original bytes of the file; `undefined` once something was replaced. */
   readonly original: Uint8Array | undefined;
 }
 
 /**
  * Opens a bundle in any form: the `secrets.yaml` of `talosctl gen secrets`, talhelper's `talsecret.yaml`, the JSON of
  * Terraform's `talos_machine_secrets` (alone, in `terraform output -json`, or in a state), plain or encrypted with age
- * or SOPS. Every certificate and key is read and checked: a bundle that opens is whole.
+ * or SOPS. Every certificate and key is validated, so a bundle that opens is complete.
  * Errors: {@link BundleError} with file, line and field.
  */
 export async function openBundle(bytes: Uint8Array, options: OpenBundleOptions): Promise<BundleDocument> {
   return documentOf({ ...(await openFile(bytes, options)), path: options.path, original: bytes });
 }
 
-/** A document around a text; used for texts that are made here too. */
+/** Builds a document from decrypted text, whether it was read from a file or generated. */
 export function documentOf(content: Content): BundleDocument {
   const { path, plain, protection, original } = content;
   const text = decodeFile(plain, path);
@@ -104,7 +104,7 @@ function describe(encryption: Encryption | undefined): string {
   return encryption === undefined ? 'not encrypted' : `encrypted with ${encryption}`;
 }
 
-/** Our own mistake, were it ever to happen: the text after a replacement says something else than was asked. */
+/** Guards against a bug in Ichor: after a replacement, the text must hold exactly the expected secrets. */
 function assertOnlyReplaced(expected: SecretsBundle, found: SecretsBundle): void {
   const values = new Map(comparable(found));
   for (const [name, value] of comparable(expected)) {

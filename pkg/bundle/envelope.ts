@@ -3,29 +3,29 @@ import { Secret } from '../pki/index.ts';
 import { type AgeHeader, decodeArmor, encodeArmor, readAgeHeader } from './age-file.ts';
 import { BundleError } from './error.ts';
 
-/** What opens a file encrypted with age, and for whom it is encrypted again. */
+/** The credentials that decrypt an age file, and the recipients to encrypt it for again. */
 export interface AgeCredentials {
   readonly passphrase?: Secret<'passphrase'>;
   /** The text of an identity file: lines `AGE-SECRET-KEY-…`, comments allowed. */
   readonly identity?: Secret<'age-identity'>;
   /** Public keys `age1…`. Needed only where the file has more recipients than `identity` accounts for. */
   readonly recipients?: readonly string[];
-  /** Base-2 logarithm of the work of a passphrase; 18 as the age command has it. */
+  /** The base-2 logarithm of the scrypt work factor. The default is 18, as in the age CLI. */
   readonly scryptWorkFactor?: number;
 }
 
-/** Encrypts and opens files in one form, for one set of people. Holds the credentials; prints none. */
+/** Encrypts and decrypts files in one age format for one set of recipients. Never prints its credentials. */
 export interface Envelope {
   readonly armored: boolean;
-  /** Whether a passphrase closes it, and nobody else's key. */
+  /** Whether it encrypts with a passphrase rather than for recipients. */
   readonly byPassphrase: boolean;
-  /** Encrypts, opens the result again with the same credentials, and compares before it returns. */
+  /** Encrypts, then verifies the result by decrypting it, if there is a passphrase or an identity. */
   seal(plain: Uint8Array, path: string): Promise<Uint8Array>;
-  /** Opens a file that is encrypted with age, in either form. */
+  /** Decrypts an age file, binary or armored. */
   open(sealed: Uint8Array, path: string): Promise<Uint8Array>;
 }
 
-/** The names of stanzas that a passphrase, and that an identity, opens. */
+/** The stanza types that a passphrase can decrypt, and those that an identity can. */
 const PASSPHRASE_STANZA = 'scrypt';
 const IDENTITY_STANZAS = ['X25519', 'mlkem768x25519'];
 
@@ -34,7 +34,7 @@ export function isAgeEncrypted(bytes: Uint8Array, path: string): boolean {
   return readAgeHeader(bytes, path) !== undefined;
 }
 
-/** An envelope of the kind that `credentials` describe. Errors: neither a passphrase nor an identity nor a recipient. */
+/** Creates an envelope for `credentials`. Sealing fails without a passphrase, an identity or a recipient. */
 export function createEnvelope(credentials: AgeCredentials, options: { armored: boolean }): Envelope {
   return {
     armored: options.armored,
@@ -43,7 +43,7 @@ export function createEnvelope(credentials: AgeCredentials, options: { armored: 
     async seal(plain, path) {
       const binary = await sealFile(plain, credentials, path);
       const sealed = options.armored ? encodeArmor(binary) : binary;
-      // Only who can open it may check it; a file for other people's recipients is taken on trust.
+      // Verifying needs a passphrase or an identity. A file for other recipients only cannot be checked.
       if (credentials.passphrase !== undefined || credentials.identity !== undefined) {
         const opened = await openFile(sealed, credentials, path);
         if (!Buffer.from(opened).equals(plain)) {
@@ -56,9 +56,9 @@ export function createEnvelope(credentials: AgeCredentials, options: { armored: 
 }
 
 /**
- * Opens a file and returns, beside its content, the envelope that closes it again for the same people. An age file does
- * not say who its recipients are, only how many: with more than the identity accounts for, sealing is refused until
- * `recipients` names them all, so that nobody is locked out.
+ * Decrypts a file and returns its content, with an envelope that encrypts for the same recipients.
+ * An age file reveals only how many recipients it has. If the identity does not account for all of them, sealing is
+ * refused until `recipients` lists them all, so that nobody is locked out.
  */
 export async function openEnvelope(
   sealed: Uint8Array,
@@ -82,7 +82,7 @@ export async function openEnvelope(
   };
 }
 
-/** Whether as many people are known as the file is encrypted for, and whoever opened it is one of them. */
+/** Throws unless the recipient list is as long as the file's and includes every identity that decrypted it. */
 async function checkRecipients(owners: AgeCredentials, header: AgeHeader, path: string): Promise<void> {
   const age = await import('age-encryption');
   const opening = await Promise.all(identitiesOf(owners).map((identity) => age.identityToRecipient(identity)));
@@ -105,8 +105,9 @@ async function checkRecipients(owners: AgeCredentials, header: AgeHeader, path: 
 }
 
 /**
- * Only what this file was closed with: a passphrase file is closed with the passphrase again, whatever else is known,
- * and an identity file may hold keys for other files, which are to open neither this one nor what is made of it.
+ * Keeps only the credentials that this file was encrypted with. A passphrase file keeps its passphrase, even if an
+ * identity is known. An identity file may hold keys for other files, and those must not gain access to this one or to
+ * files derived from it.
  */
 async function ownersOf(
   header: AgeHeader,
@@ -171,7 +172,7 @@ function addIdentity(decrypter: Decrypter, identity: string, path: string): void
   try {
     decrypter.addIdentity(identity);
   } catch {
-    // Not the library's message: it may quote the identity.
+    // Omit the library's message, which may quote the identity.
     throw new BundleError('unsupported', { path }, 'the age identity is not valid; expected lines AGE-SECRET-KEY-…');
   }
 }

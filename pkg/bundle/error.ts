@@ -1,16 +1,16 @@
-/** What kind of thing is wrong with a bundle or a record; a caller may decide by it. */
+/** The category of a problem with a bundle or a record. Callers can branch on it. */
 export type BundleErrorKind =
   /** The file or a field that it needs is not there. */
   | 'missing'
-  /** The text is not what the format says. */
+  /** The text does not follow the format. */
   | 'malformed'
-  /** Encrypted in a way that is not opened here, or where it must not be. */
+  /** The file's encryption cannot be handled here, or the file must not be encrypted. */
   | 'encrypted'
   /** Encrypted with a passphrase, and none was given. */
   | 'passphrase'
   /** Encrypted for an age identity, and none was given. */
   | 'identity'
-  /** Encrypted, and what was given does not open it. */
+  /** The file is encrypted, and the given credentials do not decrypt it. */
   | 'wrong-key'
   /** A key was masked (`******`) or is a reference for another tool to fill in. */
   | 'redacted'
@@ -20,22 +20,22 @@ export type BundleErrorKind =
   | 'newer-version'
   /** New material that equals the old. */
   | 'unchanged'
-  /** Somebody for whom a file was to be encrypted is no age recipient. */
+  /** A recipient to encrypt for is not a valid age recipient. */
   | 'recipient'
-  /** Understood, and not done here. */
+  /** The input is understood, but Ichor does not support it. */
   | 'unsupported';
 
-/** Where in a file something stands. */
+/** A location in a file. */
 export interface Place {
   /** The file, or a name that a person recognises. */
   readonly path: string;
-  /** Counted from one. */
+  /** 1-based. */
   readonly line?: number | undefined;
   /** Dotted, as the file writes it: `certs.k8s.key`. */
   readonly field?: string | undefined;
 }
 
-/** Anything wrong with a bundle or a record. The message names the file, the line and the field, and never holds a value of it. */
+/** An error in a bundle or a record. The message names the file, line and field, and never contains a secret. */
 export class BundleError extends Error {
   override readonly name = 'BundleError';
   readonly kind: BundleErrorKind;

@@ -105,7 +105,7 @@ function manifestsIn(text: string): unknown[] {
   try {
     return parseDocuments(separateObjects(text), 'failsafe').map(plainValue);
   } catch (error) {
-    // The bundle reader reports it, and also recognises masked values and templates.
+    // The bundle reader reports the syntax error, and also recognises masked values and templates.
     if (error instanceof YamlError) return [];
     throw error;
   }
@@ -158,12 +158,12 @@ function fromSavedConfigs(saved: readonly SavedConfig[], path: string): Candidat
   return [...Map.groupBy(found, ({ bundle }) => secretsFingerprint(bundle)).values()].flatMap((same) => same[0] ?? []);
 }
 
-/** A bundle that must be written again: one in Pulumi's names, or one that lacks a cluster identity. */
+/** Finds a bundle that must be rewritten: one with Pulumi's field names, or one without a cluster identity. */
 function fromOtherBundle(text: string, { path, successorOf }: ExtractOptions): Candidate[] {
   const place = locateBundle(parseSource(text, path));
   const isPulumi = place.layout.format === 'pulumi';
   if (!isPulumi && !lacksIdentity(place)) return [];
-  // A rotation must end on the secrets that the user gave.
+  // A bundle to rotate to gets no placeholder, because the rotation must end on the user's own secrets.
   return [{ kind: isPulumi ? 'pulumi' : 'bundle', bundle: readBundle(place, { fillsIdentity: !successorOf }) }];
 }
 

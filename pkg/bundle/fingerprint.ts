@@ -3,8 +3,9 @@ import { type CaTarget, type Fingerprint, Secret } from '../pki/index.ts';
 import { CA_TARGETS, caOf, type SecretsBundle } from './bundle.ts';
 
 /**
- * Names the Talos and Kubernetes CAs of a bundle: what an operator's credentials depend on. Two bundles have the same
- * one exactly when both certificates are the same. SHA-256, lower-case hex, over one line `target fingerprint` for each.
+ * Identifies the Talos and Kubernetes CAs of a bundle, on which an operator's credentials depend. Two bundles have the
+ * same fingerprint exactly when both certificates are the same. It is the SHA-256, in lower-case hex, of one `target
+ * fingerprint` line per CA.
  */
 export function bundleFingerprint(bundle: SecretsBundle): Fingerprint {
   return fingerprintOf(bundle, ['talos', 'kubernetes']);

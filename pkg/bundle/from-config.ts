@@ -16,13 +16,14 @@ import { readingYaml } from './source.ts';
 type Tree = Readonly<Record<string, unknown>>;
 
 /**
- * Takes the bundle out of a control plane's config, in the single-document shape, the typed documents of Talos 1.14 and
- * 1.15, or a mix of both. It takes only what the config signs with, never what it merely accepts. A field that talosctl
- * requires and the cluster does not use gets a placeholder.
+ * Extracts the bundle from a control plane's config, in the single-document shape, the typed documents of Talos 1.14
+ * and 1.15, or a mix of both. It takes only the CAs and keys that sign, never those that are only accepted. A field
+ * that talosctl requires and the cluster does not use gets a placeholder.
  *
- * @param path what people call the configuration, for messages: `the configuration of cp1`
- * @param midRotation takes the CA that signs from a field that holds several
- * @throws {BundleError} naming the field: `missing`, `malformed`, or `unsupported` for a worker and in the middle of a rotation
+ * @param path the name of the config in messages, such as `the configuration of cp1`
+ * @param midRotation takes the signing CA from a field that holds several
+ * @throws {BundleError} naming the field: `missing`, `malformed`, or `unsupported` for a worker and in the middle of a
+ *   rotation
  */
 export function bundlePartsOf(config: string, path: string, { midRotation = false } = {}): BundleParts {
   const source = createSource(config, path, midRotation);
@@ -62,12 +63,12 @@ export function bundlePartsOf(config: string, path: string, { midRotation = fals
 interface Source {
   /** The text at a dotted path, whose first part is `machine`, `cluster` or the kind of a document. */
   text(path: string): string | undefined;
-  /** The first of the paths that holds a text. */
+  /** The value at the first of the paths that is set. Throws if none is. */
   need(...paths: readonly string[]): string;
-  /** A base64 field of the old shape, decoded. */
+  /** Decodes a base64 field of the v1alpha1 document. */
   pem(path: string): string | undefined;
   readonly root: Tree;
-  /** Certificate and key at the first of the paths that is there: `crt` in base64, or `cert` as text. */
+  /** The certificate and key at the first path that has both: `crt` in base64, or `cert` as plain PEM. */
   authority(...paths: readonly string[]): CertificateAndKey;
 }
 
@@ -127,7 +128,7 @@ function unknownHomes(root: Tree): string {
   return kinds.length === 0 ? '' : `; it may be in ${kinds.join(' or ')}, which this version of Ichor cannot read`;
 }
 
-/** All documents as one tree: the old one at its top, each typed one below its kind. */
+/** Merges all documents into one tree: the v1alpha1 fields at the top, and each typed document under its kind. */
 function readDocuments(config: string, path: string): Tree {
   const root: Record<string, unknown> = {};
   for (const value of readingYaml(path, () => parseDocuments(config, 'failsafe').map(plainValue))) {

@@ -1,4 +1,4 @@
-// Public.
+// The public API of this package.
 export {
   type BundleReplacements,
   CA_TARGETS,

@@ -23,13 +23,16 @@ import {
   writeRecordFile,
 } from './record-file.ts';
 
-/** `keyrotation.yaml`: the new keys of a rotation, durable before any machine is told anything. The keys present are the targets. */
+/**
+ * `keyrotation.yaml`: the new keys of a rotation, stored durably before any node is changed. The keys that it contains
+ * define the rotation's targets.
+ */
 export interface KeyRotationRecord {
   readonly version: 1;
   /** The uid of the operation that this record belongs to. */
   readonly operation?: string;
   readonly targets: { readonly 'etcd-encryption'?: EncryptionKey; readonly 'service-account'?: ServiceAccountKey };
-  /** What each new key takes the place of: SHA-256 of the old key (encryption) or of the old public key (service account). */
+  /** The key that each new key replaces: SHA-256 of the old encryption key or service-account public key. */
   readonly replaces: Readonly<Partial<Record<KeyTarget, Fingerprint>>>;
   /** The encryption configs that the nodes pass through, old keys included. The engine defines the format. */
   readonly plan?: Secret<'encryption-plan'>;
@@ -39,7 +42,7 @@ export interface KeyRotationRecord {
 
 const KEY_TARGETS: readonly KeyTarget[] = ['etcd-encryption', 'service-account'];
 
-/** What the first encryption key of a bundle replaces. */
+/** The value of `replaces` when the bundle has no encryption key yet. */
 const NO_KEY = '0'.repeat(64) as Fingerprint;
 
 const FRAME: RecordFrame = {
@@ -51,8 +54,9 @@ const FRAME: RecordFrame = {
 };
 
 /**
- * Makes the record of a key rotation of `bundle`; the encryption key that the bundle writes with is the one replaced
- * (secretbox where there is one). Errors: {@link BundleError} where a new key equals a key of the bundle.
+ * Creates the record for a key rotation of `bundle`. The encryption key that it replaces is the bundle's write key
+ * (secretbox, if there is one).
+ * Errors: {@link BundleError} if a new key equals a key of the bundle.
  */
 export function createKeyRotationRecord(
   bundle: SecretsBundle,
@@ -97,7 +101,7 @@ export function writeKeyRotationRecord(record: KeyRotationRecord): string {
   return writeRecordFile(FRAME, { operation: record.operation, checksumLines: checksumLines(record) }, entries);
 }
 
-/** Reads and checks `keyrotation.yaml` against the bundle beside it; the same rules and errors as for `rotation.yaml`. */
+/** Parses `keyrotation.yaml` and validates it against the bundle, with the rules and errors of `rotation.yaml`. */
 export function parseKeyRotationRecord(text: string, where: string, bundle: SecretsBundle): KeyRotationRecord {
   const file = parseRecordFile(text, where, FRAME);
   const targets: { 'etcd-encryption'?: EncryptionKey; 'service-account'?: ServiceAccountKey } = {};
@@ -193,7 +197,7 @@ function checksumLines(record: KeyRotationRecord): string[] {
   });
 }
 
-/** SHA-256 of the 32 random bytes of a key: names it and gives nothing away. */
+/** SHA-256 of a key's 32 random bytes. It identifies the key without revealing it. */
 function secretFingerprint(secret: Secret): Fingerprint {
   return createHash('sha256').update(Buffer.from(secret.expose(), 'base64')).digest('hex') as Fingerprint;
 }

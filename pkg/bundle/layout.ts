@@ -83,11 +83,11 @@ export const PULUMI_LAYOUT: Layout = {
   },
 };
 
-/** A bundle inside a text: where it stands and how it is laid out. */
+/** The position and layout of a bundle inside a file. */
 export interface BundlePlace {
   readonly source: Source;
   readonly map: YAMLMap;
   readonly layout: Layout;
-  /** What stands before a field's path in messages; empty where the file is the bundle. */
+  /** The prefix for field paths in messages. Empty if the bundle is the whole file. */
   readonly prefix: string;
 }

@@ -3,12 +3,12 @@ import { BundleError } from './error.ts';
 import { type BundlePlace, type Layout, PULUMI_LAYOUT, TALOSCTL_LAYOUT, TERRAFORM_LAYOUT } from './layout.ts';
 import { mapAt, type Source } from './source.ts';
 
-/** How deep a bundle may stand in a Terraform document: a state has it at depth 6. */
+/** The maximum depth at which to look for a bundle in a Terraform document. A state has it at depth 6. */
 const DEEPEST = 12;
 
 /**
- * Finds the one bundle in a document and its layout. Anything else that people have at hand is recognised and named:
- * an encrypted talm file, a machine configuration, a talosconfig, a rotation record.
+ * Finds the single bundle in a document, and its layout. The error names files that users may pass by mistake: an
+ * encrypted talm file, a machine config, a talosconfig or a rotation record.
  */
 export function locateBundle(source: Source): BundlePlace {
   const { root, path } = source;

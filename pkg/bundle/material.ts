@@ -17,8 +17,8 @@ export interface PlacedPem {
 }
 
 /**
- * A CA from its two texts: one certificate that is a CA, one private key, and the one fits the other.
- * Errors: {@link BundleError} `malformed`, `mismatch` or `unsupported` at the text that is wrong.
+ * Parses a CA, which must be exactly one CA certificate and the matching private key.
+ * Errors: {@link BundleError} `malformed`, `mismatch` or `unsupported`, at the location of the invalid text.
  */
 export function readCa(texts: { readonly certificate: PlacedPem; readonly key: PlacedPem }): CertificateAndKey {
   const [certificate, ...chain] = placed(texts.certificate.at, () => parseCertificates(texts.certificate.pem));
@@ -43,7 +43,7 @@ export function readCa(texts: { readonly certificate: PlacedPem; readonly key: P
   return ca;
 }
 
-/** Refuses a key that is not the one of its certificate. */
+/** Throws if the key does not match its certificate. */
 export function checkFits(ca: CertificateAndKey, at: Place): void {
   if (placed(at, () => keyFits(ca.certificate, ca.key))) return;
   throw new BundleError(
@@ -58,7 +58,7 @@ export function readServiceAccountKey({ pem, at }: PlacedPem): ServiceAccountKey
   return placed(at, () => parseServiceAccountKey(pem));
 }
 
-/** What every new CA must be before it takes the place of `old`: a CA, whole, and with another certificate and another key. */
+/** Throws unless `fresh` is a CA with a matching key, and both its certificate and key differ from `old`. */
 export function checkReplacement(target: string, old: CertificateAndKey, fresh: CertificateAndKey, at: Place): void {
   if (!fresh.certificate.isCa) {
     throw new BundleError(
@@ -89,7 +89,7 @@ export function encodePem(pem: string): string {
   return Buffer.from(pem, 'utf8').toString('base64');
 }
 
-/** Gives an error of the PKI package its file, line and field. */
+/** Runs `read`, and adds the file, line and field to a PKI error. */
 function placed<T>(at: Place, read: () => T): T {
   try {
     return read();

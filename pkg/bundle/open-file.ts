@@ -23,8 +23,8 @@ export function encryptionOf(bytes: Uint8Array, path: string): Encryption | unde
 }
 
 /**
- * Equal for two files that the same people can open, as far as the files show that: age tells only the number and the
- * type of its recipients. Decrypts nothing.
+ * A summary of who can decrypt a file, for comparing two files. For age, the header reveals only the number and types
+ * of the recipients. Decrypts nothing.
  */
 export function readersOf(bytes: Uint8Array, path: string): string {
   if (encryptionOf(bytes, path) !== 'sops') return readAgeHeader(bytes, path)?.stanzas.toSorted().join() ?? '';

@@ -3,13 +3,13 @@ import { type BundleDocument, documentOf } from './document.ts';
 import { CAS_IN_FILE_ORDER, type FieldPath, TALOSCTL_LAYOUT } from './layout.ts';
 import { checkFits, encodePem } from './material.ts';
 
-/** A bundle that is put together here: from a control-plane configuration, or from another tool's material. */
+/** The secrets for a new bundle, taken from a control plane config or from another tool's files. */
 export type BundleParts = SecretsBundle;
 
 /**
- * Writes a bundle from its parts, in the layout and order of `talosctl gen secrets`, and opens it again, so that parts
- * that do not make a whole bundle are refused like a broken file. Who reads a machine configuration fills in the parts:
- * only what the configuration signs with belongs here, never what it merely accepts.
+ * Writes a bundle in the layout and order of `talosctl gen secrets`, then parses it, so that incomplete parts are
+ * refused like a broken file. A caller that takes the parts from a machine config must pass only the CAs and keys that
+ * sign, never those that are only accepted.
  */
 export function bundleFromParts(parts: BundleParts, { path }: { readonly path: string }): BundleDocument {
   for (const target of CA_TARGETS)
@@ -22,7 +22,7 @@ export function bundleFromParts(parts: BundleParts, { path }: { readonly path: s
   });
 }
 
-/** Every field of a bundle, in the layout and order of `talosctl gen secrets`. The values are plain keys. */
+/** Every field of a bundle, in the layout and order of `talosctl gen secrets`. Exposes the keys. */
 export function bundleFields(parts: BundleParts): [FieldPath, string][] {
   const layout = TALOSCTL_LAYOUT;
   const values: [FieldPath, string | undefined][] = [
@@ -44,7 +44,7 @@ export function bundleFields(parts: BundleParts): [FieldPath, string][] {
   return values.filter((entry): entry is [FieldPath, string] => entry[1] !== undefined);
 }
 
-/** Four spaces a level and no quotes, as talosctl writes it. */
+/** Writes YAML as talosctl does, with four-space indents and no unnecessary quotes. */
 function renderTree(values: readonly (readonly [FieldPath, string])[]): string {
   const lines: string[] = [];
   let open: FieldPath = [];
@@ -59,7 +59,7 @@ function renderTree(values: readonly (readonly [FieldPath, string])[]): string {
   return `${lines.join('\n')}\n`;
 }
 
-/** Everything that Talos makes is safe without quotes; a cluster ID that somebody chose need not be. */
+/** Values that Talos generates need no quotes, but a user-chosen cluster ID may. */
 function scalar(value: string): string {
   return /^[A-Za-z0-9+/_][A-Za-z0-9+/=_.-]*$/.test(value) ? value : JSON.stringify(value);
 }

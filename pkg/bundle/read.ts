@@ -7,7 +7,7 @@ import { identityOr } from './placeholders.ts';
 import { lineNear, maskedValue, type Value } from './source.ts';
 import { decodeBase64, optionalValue, requiredValue } from './values.ts';
 
-/** Kubernetes' bootstrap tokens: `abcdef.0123456789abcdef`. Talos makes trustd's alike, and takes any text for it. */
+/** The Kubernetes bootstrap token format. Talos generates the trustd token in it too, but accepts any text there. */
 const TOKEN = /^[0-9a-z]{6}\.[0-9a-z]{16}$/;
 
 /**

@@ -9,7 +9,7 @@ import { decodeBase64 } from './values.ts';
 /** The version of the record formats that is written, and the newest that is read. */
 export const RECORD_VERSION = 1;
 
-/** A record as text, before its entries mean anything. */
+/** A parsed record file whose entries have not been interpreted yet. */
 export interface RecordFile {
   readonly source: Source;
   readonly operation: string | undefined;
@@ -18,19 +18,19 @@ export interface RecordFile {
   readonly entries: ReadonlyMap<string, YAMLMap>;
 }
 
-/** The frame that every kind of record has around its entries. */
+/** The header comment and the schema of one kind of record. */
 export interface RecordFrame {
-  /** A comment for the person who finds the file. */
+  /** The comment at the top of the file, which explains it to a reader. */
   readonly about: string;
-  /** The keys that may stand at the top besides version, operation and checksum, with the fields of each. */
+  /** The allowed top-level keys besides version, operation and checksum, with the fields of each. */
   readonly entries: Readonly<Record<string, readonly string[]>>;
 }
 
 const FRAME_KEYS = ['version', 'operation', 'checksum'];
 
 /**
- * Reads the frame of a record. The schema is closed: a key that is not known is refused, because a record that means
- * more than is understood must not be acted on. The version is looked at first.
+ * Parses the fields that all records share, starting with the version. Unknown keys are refused, because Ichor must not
+ * act on a record that it only partly understands.
  */
 export function parseRecordFile(text: string, where: string, frame: RecordFrame): RecordFile {
   const source = parseSource(text, where);
@@ -65,7 +65,7 @@ export function parseRecordFile(text: string, where: string, frame: RecordFrame)
   return { source, operation, checksum: required(source, ['checksum']), entries };
 }
 
-/** One field of an entry, which must be there. */
+/** Reads a required field of an entry. */
 export function entryField(file: RecordFile, entry: string, field: string): Value {
   const map = file.entries.get(entry);
   const value = map === undefined ? undefined : valueAt(file.source, map, [field], `${entry}.`);
@@ -88,12 +88,12 @@ export function fingerprintField(file: RecordFile, entry: string, field: string)
   throw new BundleError('malformed', placeOfValue(file, value), 'is not a fingerprint; expected 64 hexadecimal digits');
 }
 
-/** The place of a value, for an error. */
+/** The location of a value, for an error. */
 export function placeOfValue(file: RecordFile, value: Value): Place {
   return { path: file.source.path, line: value.line, field: value.field };
 }
 
-/** Refuses a record whose public parts do not add up to its checksum: an entry was lost, added or exchanged. */
+/** Throws if the record's public values do not match its checksum: an entry was lost, added or replaced. */
 export function checkChecksum(file: RecordFile, lines: readonly string[]): void {
   if (file.checksum.text === checksumOf(file.operation, lines)) return;
   throw refuse(

@@ -43,7 +43,7 @@ function joinEdits(place: BundlePlace, bundle: SecretsBundle, next: JoinSecrets)
   );
 }
 
-/** Errors: `unchanged` if a new value, or a half of one, equals the old one. */
+/** Throws `unchanged` if a new token, bootstrap token ID, cluster ID or cluster secret equals the old one. */
 export function checkJoinReplacement(old: ReturnType<typeof joinSecretsOf>, next: JoinSecrets, path: string): void {
   const { talosToken, bootstrapToken, clusterIdentity } = next;
   const same = {

@@ -14,13 +14,16 @@ import {
   writeRecordFile,
 } from './record-file.ts';
 
-/** `rotation.yaml`: the new CAs of a rotation, durable before any machine is told anything. The targets present are the targets. */
+/**
+ * `rotation.yaml`: the new CAs of a rotation, stored durably before any node is changed. The CAs that it contains
+ * define the rotation's targets.
+ */
 export interface RotationRecord {
   readonly version: 1;
-  /** The uid of the operation that this record belongs to; the record of one that is under way must not be taken up by another (ADR 0002). */
+  /** The UID of the operation that owns this record. No other may adopt it while that one runs (ADR 0002). */
   readonly operation?: string;
   readonly targets: Readonly<Partial<Record<CaTarget, CertificateAndKey>>>;
-  /** The certificate that each new CA takes the place of: what the bundle holds until the rotation finalizes. */
+  /** The certificate that each new CA replaces. The bundle keeps it until the rotation finalizes. */
   readonly replaces: Readonly<Partial<Record<CaTarget, Fingerprint>>>;
   /** The nodes that accepted a new CA before the rotation started. An abort leaves it on them. */
   readonly acceptedBy?: Readonly<Partial<Record<CaTarget, readonly string[]>>>;
@@ -41,8 +44,9 @@ const FRAME: RecordFrame = {
 };
 
 /**
- * Makes the record of a rotation of `bundle`. Errors: {@link BundleError} where a new CA is none, does not fit its key,
- * equals the old one in certificate or key, or shares its key with another CA of the bundle or of the record.
+ * Creates the record for a CA rotation of `bundle`. Errors: {@link BundleError} if a new certificate is not a CA, does
+ * not match its key, has the certificate or key of the old CA, or shares its key with another CA in the bundle or the
+ * record.
  */
 export function createRotationRecord(
   bundle: SecretsBundle,
@@ -57,7 +61,7 @@ export function createRotationRecord(
   return record;
 }
 
-/** The text of a record. Deterministic: what is read back and written again is the same. */
+/** Serializes a record. Parsing and serializing it again gives the same text. */
 export function writeRotationRecord(record: RotationRecord): string {
   const entries = targetsOf(record.targets).map((target) => {
     const { ca, replaces } = entryOf(record, target);
@@ -74,8 +78,8 @@ export function writeRotationRecord(record: RotationRecord): string {
 }
 
 /**
- * Reads and checks `rotation.yaml` against the bundle beside it. Accepted both before the bundle was replaced (the bundle
- * holds what the record `replaces`) and after (the bundle holds the new CA): a crash can fall between the two.
+ * Parses `rotation.yaml` and validates it against the bundle. The bundle may hold either the CA that the record
+ * `replaces` or the new CA, because a crash can leave the record in place on either side of that update.
  * Errors: {@link BundleError} `newer-version`, `missing`, `malformed`, `mismatch` (key and certificate, checksum, or a
  * bundle that holds neither the old nor the new CA), `unchanged`.
  */
@@ -177,7 +181,7 @@ function entryOf(record: RotationRecord, target: CaTarget): { ca: CertificateAnd
   return { ca, replaces };
 }
 
-/** Public values only. The private key needs no line: it must fit its certificate. */
+/** The checksum covers public values only. The private key is checked against its certificate instead. */
 function checksumLines(record: RotationRecord): string[] {
   return targetsOf(record.targets).map((target) => {
     const { ca, replaces } = entryOf(record, target);

@@ -21,14 +21,14 @@ export function savedConfigs(documents: readonly unknown[]): SavedConfig[] {
   });
 }
 
-/** talosctl up to 1.11 encodes the text of a later Talos as a YAML string once more. */
+/** Undoes the extra YAML string encoding that talosctl 1.11 and older apply to the config of a newer Talos. */
 function unwrapped(spec: string): string {
   if (!/^[|>"']/.test(spec)) return spec;
   try {
     const [text, ...others] = parseDocuments(spec, 'failsafe').map(plainValue);
     return typeof text === 'string' && others.length === 0 ? text : spec;
   } catch (error) {
-    // The config reader reports it, with its place.
+    // The config reader reports the syntax error with its location.
     if (error instanceof YamlError) return spec;
     throw error;
   }

@@ -7,11 +7,11 @@ export interface Source {
   readonly path: string;
   readonly text: string;
   readonly root: YAMLMap;
-  /** The line of a character offset, counted from one. */
+  /** The 1-based line of a character offset. */
   lineOf(offset: number): number;
 }
 
-/** One string value and where it stands in the text. */
+/** A string value and its position in the text. */
 export interface Value {
   readonly text: string;
   readonly field: string;
@@ -33,9 +33,9 @@ export function decodeFile(bytes: Uint8Array, path: string): string {
 }
 
 /**
- * Reads one mapping. Every scalar stays a text, as Talos reads these files (a token of digits is no number).
- * Refused, with the line: syntax errors, duplicate keys, a second document, anchors, aliases and tags, because a value
- * that is written once and used twice cannot be replaced in one place.
+ * Parses one YAML mapping. Every scalar stays a string, as in Talos, so a token of digits is not a number.
+ * Refuses syntax errors, duplicate keys, a second document, anchors, aliases and tags, with the line. A value that is
+ * written once and used twice could not be replaced in one place only.
  */
 export function parseSource(text: string, path: string): Source {
   if (text.trim() === '' || text.trim() === '\uFEFF') throw new BundleError('missing', { path }, 'is empty');
@@ -69,7 +69,7 @@ function refuseSharing(root: YAMLMap, path: string, lineOf: (offset: number) => 
   });
 }
 
-/** The mapping at `path` below `map`, or nothing. */
+/** The mapping at `path` below `map`, or `undefined`. */
 export function mapAt(map: YAMLMap, path: readonly string[]): YAMLMap | undefined {
   let at: YAMLMap = map;
   for (const key of path) {
@@ -80,15 +80,15 @@ export function mapAt(map: YAMLMap, path: readonly string[]): YAMLMap | undefine
   return at;
 }
 
-/** The line where the value at `path` stands or would have to stand: that of its nearest parent that exists. */
+/** The line to report for a missing value at `path`: that of its nearest existing parent. */
 export function lineNear(source: Source, map: YAMLMap, path: readonly string[]): number {
   const parents = path.map((_key, index) => mapAt(map, path.slice(0, index))).filter((parent) => parent !== undefined);
   return source.lineOf(parents.at(-1)?.range?.[0] ?? 0);
 }
 
 /**
- * The text at `path` below `map`. Nothing when the field is absent, empty or null: Go's decoder, which Talos and
- * Terraform use, makes no difference between them. `prefix` is what stands before `path` in messages.
+ * The string at `path` below `map`. Returns `undefined` if the field is absent, empty or null, because Go's decoder,
+ * which Talos and Terraform use, treats them alike. `prefix` is prepended to `path` in messages.
  */
 export function valueAt(source: Source, map: YAMLMap, path: readonly string[], prefix = ''): Value | undefined {
   const field = prefix + path.join('.');
@@ -106,7 +106,7 @@ export function valueAt(source: Source, map: YAMLMap, path: readonly string[], p
   return { text, field, line, start, end, style };
 }
 
-/** The refusal of a value that a tool has masked before it showed the file. */
+/** The error for a value that a tool masked when it printed the file. */
 export function maskedValue(place: Place): BundleError {
   return new BundleError(
     'redacted',

@@ -1,11 +1,11 @@
-/** Puts `text` in the place of the characters from `start` up to `end`. */
+/** Replaces the characters from `start` up to `end` with `text`. */
 export interface Edit {
   readonly start: number;
   readonly end: number;
   readonly text: string;
 }
 
-/** Applies edits that do not overlap; every character outside them stays. */
+/** Applies non-overlapping edits and preserves every other character. */
 export function splice(source: string, edits: readonly Edit[]): string {
   const parts: string[] = [];
   let from = 0;

@@ -42,7 +42,7 @@ export function fieldOf(target: BundleTarget): string {
   return fields[target].join('.');
 }
 
-/** Checks the secrets in which `next` differs from `current`, as far as that needs no node. */
+/** Validates each secret in which `next` differs from `current`, without contacting any node. */
 export function successorProblems(current: SecretsBundle, next: SecretsBundle, now: number): SuccessorProblem[] {
   return differingTargets(current, next).flatMap((target) =>
     problemsOf(target, { current, next, now })
@@ -109,7 +109,7 @@ function caProblems(target: CaTarget, { current, next, now }: Change): Found[] {
   ];
 }
 
-/** An intermediate is accepted only for the CAs that `test/e2e/own-bundle.test.ts` runs it as. */
+/** CAs that must not be intermediates. `test/e2e/own-bundle.test.ts` covers the ones that may be. */
 const REFUSED_INTERMEDIATES: Readonly<Partial<Record<CaTarget, string>>> = {
   'kubernetes-aggregator':
     'is an intermediate. Every extension API server would have to accept it without its root, and Ichor cannot verify that. Use a self-signed CA',

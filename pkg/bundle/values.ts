@@ -2,7 +2,7 @@ import { BundleError } from './error.ts';
 import type { BundlePlace, FieldPath } from './layout.ts';
 import { lineNear, maskedValue, templateValue, type Value, valueAt } from './source.ts';
 
-/** The value of a field that must be there. Errors: `missing`, and `redacted` for a masked or templated value. */
+/** Reads a required field. Errors: `missing`, and `redacted` for a masked or templated value. */
 export function requiredValue(place: BundlePlace, field: FieldPath): Value {
   const value = optionalValue(place, field);
   if (value !== undefined) return value;
@@ -20,12 +20,12 @@ export function optionalValue(place: BundlePlace, field: FieldPath): Value | und
   if (value === undefined) return undefined;
   const at = { path: place.source.path, line: value.line, field: value.field };
   if (/^\*+$/.test(value.text)) throw maskedValue(at);
-  // vals, envsubst, templates and 1Password: people keep bundles as references in Git.
+  // Bundles kept in Git often contain references for vals, envsubst, a template engine or 1Password.
   if (/^(ref\+|\$\{|\{\{|vault:|op:\/\/)/.test(value.text)) throw templateValue(at);
   return value;
 }
 
-/** Decodes standard base64 as strictly as Go does: line ends are skipped, anything else is refused. */
+/** Decodes standard base64 as strictly as Go does: line breaks are skipped, and other stray characters refused. */
 export function decodeBase64(text: string, fail: (problem: string) => BundleError): Buffer {
   const compact = text.replace(/[\r\n]/g, '');
   if (compact.length % 4 !== 0 || !/^[A-Za-z0-9+/]*={0,2}$/.test(compact)) {

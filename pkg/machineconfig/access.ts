@@ -3,13 +3,13 @@ import { type Changes, changesOf } from './yaml/change.ts';
 import { createFieldReader, type FieldReader } from './yaml/nodes.ts';
 import { type ParsedMachineConfig, parseMachineConfig } from './yaml/parse.ts';
 
-/** One parsed configuration with what reads and changes its fields. */
+/** A parsed machine config, with helpers to read and edit its fields. */
 export interface Access {
   readonly config: ParsedMachineConfig;
   readonly fields: FieldReader;
   readonly changes: Changes;
   readonly known: Known;
-  /** What `read` gives, read once for this text: certificates and keys are costly to parse. */
+  /** Caches the result of `read` under `name` for this config, because certificates and keys are slow to parse. */
   once<T>(name: string, read: () => T): T;
 }
 

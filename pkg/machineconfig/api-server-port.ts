@@ -11,14 +11,13 @@ const USUAL_PORT = 6443;
 const DOCUMENT = 'KubeAPIServerConfig';
 
 /**
- * The port that kube-apiserver listens on, on a control plane with this configuration.
- * A `KubeAPIServerConfig` document replaces the old fields as a whole: its `apiPort`,
- * and 6443 where it has none. Without one it is `cluster.controlPlane.localAPIServerPort`,
- * where 0 counts as not set (talos `config/container/container.go`,
+ * The port that kube-apiserver listens on, on a control plane with this configuration. A `KubeAPIServerConfig` document
+ * overrides all the legacy fields: the port is its `apiPort`, or 6443 if that is unset. Without the document it is
+ * `cluster.controlPlane.localAPIServerPort`, where 0 means unset (talos `config/container/container.go`,
  * `config/types/k8s/apiserver.go`, `config/types/v1alpha1/v1alpha1_clusterconfig.go`).
  *
- * @throws {MachineConfigError} `bad-value` for what is no port. Talos takes any number,
- *   and kube-apiserver does not start with one that is none.
+ * @throws {MachineConfigError} `bad-value` for an invalid port. Talos accepts any number, but kube-apiserver would not
+ *   start.
  */
 export function apiServerPortOf(access: Access): number {
   const document = documentOf(access.config, DOCUMENT);
@@ -36,7 +35,7 @@ export function apiServerPortOf(access: Access): number {
 function portIn(access: Access, scalar: Scalar.Parsed | undefined, path: string): number {
   if (scalar === undefined) return USUAL_PORT;
   const text = String(scalar.value);
-  // Digits alone: what else Go reads as a number (0o17, 0x1F, 1_000) it may read as another one than we would.
+  // Accept plain digits only. Go may parse other number formats (0o17, 0x1F, 1_000) differently from Ichor.
   const port = scalar.type === 'PLAIN' && /^[1-9]\d{0,4}$/.test(text) ? Number(text) : 0;
   if (port >= 1 && port <= 65_535) return port;
   const found = scalar.type === 'PLAIN' ? text : 'a string instead of a number';

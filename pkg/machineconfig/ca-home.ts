@@ -8,7 +8,7 @@ import type { Arrangement, Block, Entries } from './trust-list.ts';
 import type { Edit } from './yaml/edits.ts';
 import { placeAt } from './yaml/source.ts';
 
-/** Where one CA lives in one configuration. */
+/** The fields that hold one CA in a machine config. */
 export interface CaHome {
   readonly shape: Shape['name'];
   /** Such as `machine.ca` or `KubeAPIServerCAConfig.issuingCA`. */
@@ -18,46 +18,46 @@ export interface CaHome {
   readonly accepted: AcceptedList | undefined;
 }
 
-/** The CA that signs, or on a worker the one whose signatures are trusted first. */
+/** The signing CA. On a worker, the CA that is trusted first. */
 export interface IssuingCa {
   readonly certificates: readonly Certificate[];
-  /** False where the field is absent or empty, as on workers. */
+  /** False if the key field is absent or empty, as on workers. */
   readonly hasKey: boolean;
   /** 1-based line of the certificate. */
   readonly line: number;
   /**
-   * Of the public half of the key, or undefined where there is none.
+   * The fingerprint of the key's public half, or undefined if there is no key.
    *
-   * @throws {MachineConfigError} `bad-value` for what is no private key.
+   * @throws {MachineConfigError} `bad-value` if the field is not a private key.
    */
   keyFingerprint(): Fingerprint | undefined;
-  /** Puts a certificate, and a key where the machine holds one, in place. */
+  /** Replaces the certificate, and also the key if the config has one. */
   set(pem: string, key: PrivateKeyPem | undefined): Edit[];
-  /** Ends the certificate with a newline where it lacks one. */
+  /** Adds a final newline to the certificate if it is missing. */
   terminate(): Edit[];
 }
 
-/** A list of accepted certificates or keys, present or not. */
+/** A list of accepted certificates or keys, which may not exist in the config yet. */
 export interface AcceptedList {
   readonly path: string;
   readonly entries: Entries;
-  /** Makes the list hold what is arranged; entries that stay keep their bytes. */
+  /** Edits the list to match `arrangement`. Unchanged entries keep their bytes. */
   arrange(arrangement: Arrangement): Edit[];
 }
 
 /** Where to look for a CA. */
 export interface CaLocation {
   readonly shape: Shape;
-  /** The mapping that holds both fields. */
+  /** The mapping that holds the issuing CA and the accepted list. */
   readonly map: YAMLMap;
-  /** Its name, such as `machine`. */
+  /** The path of that mapping, such as `machine`. */
   readonly path: string;
   readonly issuingKey: string;
   /** Undefined where the shape has no accepted list. */
   readonly acceptedKey: string | undefined;
 }
 
-/** Reads a CA where it lives. @throws {MachineConfigError} for values that are not what belongs there. */
+/** Reads the CA at `location`. @throws {MachineConfigError} for an invalid value. */
 export function readCaHome(access: Access, location: CaLocation): CaHome {
   const { shape, map, path, issuingKey, acceptedKey } = location;
   return {
@@ -78,7 +78,7 @@ export function readCaHome(access: Access, location: CaLocation): CaHome {
   };
 }
 
-/** A certificate as a block of a list. */
+/** Converts a certificate to a trust list block. */
 export function blockOf(certificate: Certificate): Block {
   return { id: certificate.fingerprint, pem: certificate.pem, certificate };
 }
@@ -120,14 +120,14 @@ function readIssuing(access: Access, { shape, map, path, issuingKey }: CaLocatio
 /** Where to look for a list. */
 export interface ListLocation {
   readonly shape: Shape;
-  /** The mapping that holds the list; undefined where it is not there yet. */
+  /** The mapping that holds the list; undefined if it does not exist yet. */
   readonly map: YAMLMap | undefined;
   readonly key: string;
   readonly path: string;
-  /** The field behind which the list is made where there is none. */
+  /** The field after which the list is inserted if it does not exist. */
   readonly after: string;
   readonly blocksOf: (field: ScalarField, pem: string) => Block[];
-  /** Replaces the ways to create and remove the list, for one that lives a level deeper. */
+  /** Override how the list is created and removed, for a list that is nested one level deeper. */
   readonly create?: (values: readonly ReturnType<Shape['item']>[]) => Edit[];
   readonly remove?: () => Edit[];
 }
@@ -174,9 +174,9 @@ function arrange(
     }
   }
   const remaining = entries.length - removed.size + added.length;
-  // An empty list in brackets that someone wrote stays an empty list; one without brackets cannot be written.
+  // A user's flow list stays as `[]` when it is emptied. An empty block list cannot be written in YAML.
   const keepsBrackets = list?.flow === true && map?.flow !== true;
-  // A field with nothing behind its colon is no list yet.
+  // The field may exist with a null value, so remove it before creating the list.
   const clear = map === undefined ? [] : changes.removeField(map, key);
   if (remaining === 0 && !keepsBrackets) return location.remove?.() ?? clear;
   if (list === undefined) {

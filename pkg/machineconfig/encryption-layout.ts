@@ -46,7 +46,7 @@ export function cipherFingerprint(cipher: Cipher): string {
   return found;
 }
 
-// Every decision compares each node with each step.
+// Cached, because every rotation decision compares the layout of each node with that of each step.
 const fingerprints = new WeakMap<EncryptionKey['secret'], string>();
 const digests = new WeakMap<EncryptionLayout, string>();
 

@@ -8,7 +8,7 @@ import { type AnyPair, isNull } from './yaml/nodes.ts';
 import { documentOf } from './yaml/parse.ts';
 import { placeAt } from './yaml/source.ts';
 
-/** The encryption of stored objects, as kube-apiserver will be told. */
+/** The encryption-at-rest rules that Talos passes to kube-apiserver. */
 export interface EncryptionRules {
   readonly shape: 'legacy' | 'typed';
   readonly rules: readonly EncryptionRule[];
@@ -20,39 +20,42 @@ export interface EncryptionRule {
   readonly path: string;
   readonly resources: readonly string[];
   readonly providers: readonly EncryptionProviderEntry[];
-  /** Where its providers are written; undefined for the rule that the old fields stand for. */
+  /** The YAML list of its providers; undefined for the rule that the legacy fields imply. */
   readonly list: YAMLSeq | undefined;
 }
 
-/** One provider of a rule: one with keys of its own, `identity`, or one that is only carried along, such as `kms`. */
+/** One provider of a rule: one with local keys, `identity`, or one that is only preserved, such as `kms`. */
 export interface EncryptionProviderEntry {
   readonly name: string;
   readonly keys: readonly EncryptionSlot[];
-  /** Where its keys are written. */
+  /** The YAML list of its keys. */
   readonly list: YAMLSeq | undefined;
 }
 
-/** A key where it stands. */
+/** An encryption key and its position in the config. */
 export interface EncryptionSlot {
   readonly key: EncryptionKey;
-  /** Where it is written; undefined for the old fields. */
+  /** The YAML fields of the key; undefined for a legacy key. */
   readonly fields: { readonly name: ScalarField; readonly secret: ScalarField } | undefined;
 }
 
 const KEYED: ReadonlySet<string> = new Set<EncryptionProvider>(['secretbox', 'aescbc', 'aesgcm']);
 const KIND = 'KubeEtcdEncryptionConfig';
 
-/** Provider and key name that Talos gives the old fields (`k8stemplates/apiserver.go`), in its order; identity follows. */
+/**
+ * The provider and key name that Talos gives each legacy field (`k8stemplates/apiserver.go`), in Talos's order. The
+ * identity provider follows them.
+ */
 export const LEGACY_KEYS = [
   { field: 'secretboxEncryptionSecret', provider: 'secretbox', name: 'key2' },
   { field: 'aescbcEncryptionSecret', provider: 'aescbc', name: 'key1' },
 ] as const;
 
 /**
- * Reads the encryption of a control plane: the typed document, or what the old
- * fields stand for. Undefined where neither is there.
+ * Reads the encryption rules of a control plane from the typed document or the legacy fields. Returns undefined if it
+ * has neither.
  *
- * @throws {MachineConfigError} for a rule that is not of the form that kube-apiserver reads.
+ * @throws {MachineConfigError} for a rule that kube-apiserver could not read.
  */
 export function readEncryption(access: Access): EncryptionRules | undefined {
   return access.once('etcd-encryption', () => readRules(access));

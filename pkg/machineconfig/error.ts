@@ -1,15 +1,14 @@
 /**
  * Why a machine configuration was refused.
  *
- * The text itself: `not-utf8`, `not-yaml`, `too-large`, `nesting`, `aliases`,
- * `duplicate-key`, `duplicate-document`, `not-a-machine-configuration`.
- * One field: `bad-value`, `indirect-value` (an alias, a merge key or a tag where
- * a certificate or key belongs), `missing-value`.
- * The whole: `two-homes` (one field in both shapes), `half-migrated` (a
- * combination that Talos or Kubernetes does not survive), `worker-holds-key`,
- * `trusts-nothing`.
- * A request: `foreign-edit` (the fields match no stage of the change),
- * `needs-newer-talos`, `bad-change`.
+ * - Problems with the text: `not-utf8`, `not-yaml`, `too-large`, `nesting`, `aliases`, `duplicate-key`,
+ *   `duplicate-document`, `not-a-machine-configuration`.
+ * - Problems with one field: `bad-value`, `indirect-value` (an alias, a merge key or a tag instead of a certificate or
+ *   key), `missing-value`.
+ * - Problems with the config as a whole: `two-homes` (one field in both shapes), `half-migrated` (a combination that
+ *   breaks Talos or Kubernetes), `worker-holds-key`, `trusts-nothing`.
+ * - Problems with the requested change: `foreign-edit` (the fields match no stage of the change), `needs-newer-talos`,
+ *   `bad-change`.
  */
 export type MachineConfigErrorKind =
   | 'not-utf8'
@@ -31,7 +30,7 @@ export type MachineConfigErrorKind =
   | 'needs-newer-talos'
   | 'bad-change';
 
-/** Where in a configuration something is. */
+/** A location in a machine config. */
 export interface Place {
   /** The machine or file, as the caller named it. */
   readonly where?: string | undefined;

@@ -1,6 +1,6 @@
 import { parseAllDocuments } from 'yaml';
 
-/** Flags by name, without dashes in front. A flag that is given several times has several values. */
+/** Flags by name, without the leading dashes. A repeated flag has several values. */
 export type Args = ReadonlyMap<string, readonly string[]>;
 
 /** The flags that a control plane's config sets on top of those of Talos. */
@@ -21,7 +21,7 @@ export function readExtraArgs(config: string): ExtraArgs {
   return { apiServer: argsOf(apiServer?.extraArgs), etcd: argsOf(etcd?.extraArgs) };
 }
 
-/** Kubernetes takes underscores for dashes in a flag's name. Talos passes no flag for an empty value. */
+/** Kubernetes treats underscores in a flag name as dashes. Talos omits a flag whose value is empty. */
 function argsOf(mapping: unknown): Args {
   const entries = Object.entries(typeof mapping === 'object' ? (mapping ?? {}) : {});
   return new Map(

@@ -1,4 +1,4 @@
-// Public: what other parts of Ichor build on.
+// The public API of this package.
 
 export {
   type Cipher,

@@ -20,9 +20,9 @@ interface Home {
 }
 
 /**
- * The join secrets in a config. A value that the config lacks is absent, and so is half an identity.
+ * Reads the join secrets in a config. Omits missing values, and an identity that lacks its ID or its secret.
  *
- * @throws {MachineConfigError} for text that is not a machine config, or a value behind a YAML alias.
+ * @throws {MachineConfigError} for text that is not a machine config, or a value that is a YAML alias.
  */
 export function readJoinSecrets(config: string, where?: string): JoinSecrets {
   return joinSecretsIn(accessOf(config, where));

@@ -2,9 +2,8 @@ import type { Certificate, Fingerprint, PrivateKeyPem, PublicKey } from '../pki/
 import type { Change } from './model.ts';
 
 /**
- * Material that a caller has read already. Most of the certificates and keys of a
- * configuration are those of the changes, and comparing text is hundreds of times
- * cheaper than parsing it.
+ * Certificates and keys that the caller has already parsed. Most of those in a config belong to the changes being
+ * rendered, and comparing text is hundreds of times cheaper than parsing it.
  */
 export interface Known {
   /** By PEM text. */
@@ -14,7 +13,7 @@ export interface Known {
   readonly keys: readonly { readonly key: PrivateKeyPem; readonly fingerprint: Fingerprint }[];
 }
 
-/** The material of some changes. */
+/** Collects the old and new certificates and keys of `changes`. */
 export function knownOf(changes: readonly Change[]): Known {
   const certificates = new Map<string, Certificate>();
   const publicKeys = new Map<string, PublicKey>();

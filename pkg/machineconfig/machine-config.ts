@@ -6,12 +6,12 @@ import { type RenderOptions, render } from './render.ts';
 import { inRenderingOrder, rendererOf } from './targets/index.ts';
 import { type MachineConfigView, viewOf } from './view.ts';
 
-/** A configuration, parsed once, for several questions. */
+/** A machine config that is parsed once and can be queried several times. */
 export interface OpenMachineConfig {
   readonly text: string;
   /** See {@link readMachineConfig}. */
   view(): MachineConfigView;
-  /** See {@link stageOf}; with the reason where it is `Foreign`. */
+  /** See {@link stageOf}. Includes the reason if the stage is `Foreign`. */
   standing(change: Change): Standing;
   /** See {@link drift}. */
   drift(changes: readonly Change[], stage: RenderStage): DriftItem[];
@@ -22,8 +22,8 @@ export interface OpenMachineConfig {
 /**
  * Parses a machine configuration.
  *
- * @param where the machine or file, for errors.
- * @throws {MachineConfigError} for text that is no machine configuration.
+ * @param where the node or file, for errors.
+ * @throws {MachineConfigError} for text that is not a machine configuration.
  */
 export function openMachineConfig(config: string, where?: string): OpenMachineConfig {
   const access = accessOf(config, where);
@@ -37,36 +37,33 @@ export function openMachineConfig(config: string, where?: string): OpenMachineCo
 }
 
 /**
- * Everything about keys and trust in a configuration. What makes it unfit to be
- * rendered is listed in `problems`, not thrown.
+ * Reads the keys and trust settings of a configuration. Anything that prevents rendering it is listed in `problems`,
+ * not thrown.
  *
- * @throws {MachineConfigError} for text that is no machine configuration, and for broken certificates and keys.
+ * @throws {MachineConfigError} for text that is not a machine configuration, and for broken certificates and keys.
  */
 export function readMachineConfig(config: string, where?: string): MachineConfigView {
   return viewOf(accessOf(config, where));
 }
 
 /**
- * The port of kube-apiserver alone, for who must find it first: what else is broken in
- * the configuration is no reason not to.
+ * Reads only the port of kube-apiserver, so that an invalid value elsewhere in the config does not prevent it.
  *
- * @throws {MachineConfigError} for text that is no machine configuration; `bad-value` for what is no port.
+ * @throws {MachineConfigError} for text that is not a machine configuration; `bad-value` for an invalid port.
  */
 export function readApiServerPort(config: string, where?: string): number {
   return apiServerPortOf(accessOf(config, where));
 }
 
 /**
- * The configuration at a stage: only the fields of the changes differ, every other
- * byte stays. Idempotent, and the same from every stage that it may stand at;
- * targets may be rendered together or one after the other. `Dropping` is the
- * configuration with the new material in the place of the old. Gives back the
- * same string where nothing changes.
+ * Renders the configuration for a rotation stage. Only the fields of `changes` are edited, and every other byte is
+ * preserved. Rendering is idempotent and gives the same result from any starting stage, and targets may be rendered
+ * together or one at a time. In `Dropping`, the new secrets have replaced the old ones. Returns the same string if
+ * nothing changes.
  *
- * @throws {MachineConfigError} `foreign-edit` where the fields of a change match
- *   no stage; `needs-newer-talos` where the version has no way to do it;
- *   `two-homes`, `half-migrated`, `worker-holds-key` or `trusts-nothing` for a
- *   configuration that may not be touched; `bad-change` for changes that make no sense.
+ * @throws {MachineConfigError} `foreign-edit` if the fields of a change match no stage; `needs-newer-talos` if the
+ *   Talos version does not support the change; `two-homes`, `half-migrated`, `worker-holds-key` or `trusts-nothing` for
+ *   a configuration that is unsafe to edit; `bad-change` for invalid changes.
  */
 export function renderStage(
   config: string,
@@ -77,24 +74,23 @@ export function renderStage(
   return render(accessOf(config, options.where, knownOf(changes)), changes, stage, options);
 }
 
-/** Where a configuration stands for one change; {@link explainStage} gives the reason for `Foreign`. */
+/** The stage that a configuration has reached for one change. {@link explainStage} gives the reason for `Foreign`. */
 export function stageOf(config: string, change: Change, where?: string): StageName {
   return explainStage(config, change, where).stage;
 }
 
 /**
- * Where a configuration stands for one change, with the reason where it is `Foreign`.
+ * The stage that a configuration has reached for one change, with the reason if it is `Foreign`.
  *
- * @throws {MachineConfigError} for text that is no machine configuration, and for broken certificates and keys.
+ * @throws {MachineConfigError} for text that is not a machine configuration, and for broken certificates and keys.
  */
 export function explainStage(config: string, change: Change, where?: string): Standing {
   return rendererOf(change).stand(accessOf(config, where, knownOf([change])), change);
 }
 
 /**
- * What in a configuration differs from what a stage of these changes expects,
- * field by field, for people: fingerprints and names, never key bytes. Empty
- * where the configuration is at the stage.
+ * Lists the fields that differ from what `stage` expects for these changes. The descriptions are meant for people and
+ * contain fingerprints and names, never key bytes. Empty if the configuration is at that stage.
  */
 export function drift(config: string, changes: readonly Change[], stage: RenderStage, where?: string): DriftItem[] {
   return driftOf(accessOf(config, where, knownOf(changes)), changes, stage);

@@ -14,19 +14,19 @@ import type { Access } from './access.ts';
 import { MachineConfigError } from './error.ts';
 import { placeAt } from './yaml/source.ts';
 
-/** A scalar with the name that errors show. */
+/** A YAML scalar with its field path, for errors. */
 export interface ScalarField {
   readonly scalar: Scalar.Parsed;
   readonly path: string;
 }
 
-/** The error for a value that is not what belongs in its field. */
+/** The error for an invalid field value. */
 export function badValue(access: Access, { scalar, path }: ScalarField, message: string): MachineConfigError {
   return new MachineConfigError('bad-value', message, placeAt(access.config, scalar.range[0], path));
 }
 
 /**
- * Text out of a base64 field, as Go decodes it: line breaks inside are ignored, nothing else is.
+ * Decodes a base64 field as Go does: line breaks are ignored, and other stray characters are refused.
  *
  * @throws {MachineConfigError} `bad-value`.
  */
@@ -41,8 +41,8 @@ export function fromBase64(access: Access, field: ScalarField): string {
 }
 
 /**
- * Every certificate of a field, in order. A duplicate is only noise; a broken or
- * foreign block is refused, because Go drops such a block without a word.
+ * Every certificate in a field, in order. Duplicates are allowed. A broken block or one of another type is refused,
+ * because Go would drop it silently.
  *
  * @throws {MachineConfigError} `bad-value` with the line of the field.
  */
@@ -58,7 +58,7 @@ export function certificatesIn(access: Access, field: ScalarField, pem: string):
 /**
  * The fingerprint of the public half of a private key.
  *
- * @throws {MachineConfigError} `bad-value` for what is no private key; nothing in it holds key bytes.
+ * @throws {MachineConfigError} `bad-value` if the text is not a private key. The error contains no key bytes.
  */
 export function keyFingerprintIn(access: Access, field: ScalarField, pem: string): Fingerprint {
   const held = Secret.of('private-key', pem);
@@ -76,7 +76,7 @@ export function publicKeysIn(access: Access, field: ScalarField, pem: string): P
   return known === undefined ? translated(access, field, () => parsePublicKeys(pem, 'its text')) : [known];
 }
 
-/** Runs a reader of `pkg/pki` and gives its refusal the place in the configuration. */
+/** Runs a parser from `pkg/pki`, and adds the field's location to its error. */
 export function translated<T>(access: Access, field: ScalarField, read: () => T): T {
   try {
     return read();

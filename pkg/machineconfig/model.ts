@@ -9,13 +9,13 @@ export type CaTargetName = 'talos' | 'kubernetes' | 'etcd' | 'kubernetes-aggrega
 /** Anything that Ichor replaces in a machine configuration. */
 export type Target = CaTargetName | 'etcd-encryption' | 'service-account';
 
-/** What a configuration is rendered for. `Finalizing` renders as `Dropping`, `Rewriting` as `Issuing`. */
+/** The stages that a config can be rendered for. `Finalizing` renders as `Dropping`, `Rewriting` as `Issuing`. */
 export type RenderStage = 'Accepting' | 'Issuing' | 'Dropping';
 
-/** Where a configuration stands for one change. */
+/** The stage that a configuration has reached for one change. */
 export type StageName = 'Before' | RenderStage | 'NotConcerned' | 'Foreign';
 
-/** Where a configuration stands, and why where it is nowhere. */
+/** The stage of a configuration, with the reason if it matches none. */
 export interface Standing {
   readonly stage: StageName;
   /** With `Foreign`: what was found and expected, with fingerprints, never key bytes. */
@@ -29,7 +29,7 @@ export interface CaChange {
   readonly new: CertificateAndKey;
 }
 
-/** One encryption key to replace. The names are part of every stored value: they are never changed. */
+/** One encryption key to replace. Key names are part of every stored value, so they must never change. */
 export interface EncryptionChange {
   readonly target: 'etcd-encryption';
   readonly old: EncryptionKey;
@@ -43,7 +43,7 @@ export interface ServiceAccountChange {
   readonly new: ServiceAccountKey;
 }
 
-/** One thing to replace: the material before and after. */
+/** One secret to replace, with its old and new value. */
 export type Change = CaChange | EncryptionChange | ServiceAccountChange;
 
 /** One difference between what a stage expects and what a configuration holds. */
@@ -51,22 +51,22 @@ export interface DriftItem {
   readonly target: Target;
   /** Such as `machine.ca` or `KubeAPIServerCAConfig.acceptedCAs`. */
   readonly field: string;
-  /** Texts with fingerprints and names, never key bytes. */
+  /** Descriptions with fingerprints and names, never key bytes. */
   readonly expected: string;
   readonly found: string;
 }
 
-/** Everything that is particular to one target; one per file under `targets/`. */
+/** The logic specific to one target. Each target has its own file under `targets/`. */
 export interface TargetRenderer<C extends Change> {
-  /** Where the configuration stands for the change. */
+  /** The stage that the configuration has reached for the change. */
   stand(access: Access, change: C): Standing;
-  /** The edits that bring a configuration, which stands somewhere, to a stage. Empty where it is there. */
+  /** The edits that take a configuration from any recognized stage to the requested one. Empty if it is there. */
   render(access: Access, change: C, request: RenderRequest): Edit[];
   /** What differs from the stage, field by field. */
   drift(access: Access, change: C, stage: RenderStage): Omit<DriftItem, 'target'>[];
 }
 
-/** What a renderer is asked for. */
+/** The stage and Talos version to render for. */
 export interface RenderRequest {
   readonly stage: RenderStage;
   readonly version: TalosVersion;

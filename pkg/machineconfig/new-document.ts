@@ -2,10 +2,10 @@ import type { Access } from './access.ts';
 import type { Edit } from './yaml/edits.ts';
 import { fieldLines, type Value } from './yaml/emit.ts';
 
-/** The documents that a move may create, in the order in which Talos itself writes them. */
+/** The documents that can replace legacy fields, in the order in which Talos writes them. */
 const ORDER = ['KubeEtcdEncryptionConfig', 'KubeServiceAccountConfig'] as const;
 
-/** A kind of document that can take over fields of the old document. */
+/** A kind of document that can replace fields of the v1alpha1 document. */
 export type MovableKind = (typeof ORDER)[number];
 
 /** Marks a document that Ichor added. It is stored on the nodes, so its text must not change. */
@@ -17,8 +17,8 @@ export function isAppendedDocument({ start, text }: Edit, length: number): boole
 }
 
 /**
- * Adds a typed document: before the first existing one that Talos writes later,
- * else at the end, so that several moves give the same text in any order.
+ * Adds a typed document before the first one that Talos would write after it, or else at the end. Adding several
+ * documents therefore gives the same text in any order.
  */
 export function addDocument({ config }: Access, kind: MovableKind, fields: Readonly<Record<string, Value>>): Edit {
   const { text, eol } = config;

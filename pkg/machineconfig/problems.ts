@@ -10,13 +10,13 @@ import { type AnyPair, isNull, pairOf } from './yaml/nodes.ts';
 import { documentOf } from './yaml/parse.ts';
 import { placeAt } from './yaml/source.ts';
 
-/** A reason not to touch a configuration, found before anything is rendered. */
+/** A reason why a configuration is unsafe to edit, found before rendering. */
 export interface ConfigProblem {
   readonly kind: MachineConfigErrorKind;
   readonly field: string;
   /** 1-based. */
   readonly line: number;
-  /** What is there, what it leads to and what to do. */
+  /** What was found, its consequence, and how to fix it. */
   readonly message: string;
 }
 
@@ -41,7 +41,7 @@ const CONTROL_PLANE_KINDS = [
   'KubeEtcdEncryptionConfig',
 ] as const;
 
-/** One field in both shapes: the document and the old field that it replaces. */
+/** Pairs of a typed document and the legacy `cluster` field that it replaces. */
 const HOMES = [
   { kind: 'KubeAPIServerCAConfig', field: 'ca' },
   { kind: 'KubeAggregatorCAConfig', field: 'aggregatorCA' },
@@ -53,9 +53,8 @@ const HOMES = [
 ] as const;
 
 /**
- * Everything that makes a configuration unfit to be rendered: combinations that
- * Talos refuses, or that it takes and does not survive (talos
- * `config/container/validate.go`, `v1alpha1_validation.go`, issues 14338 and 14279).
+ * Lists what makes a configuration unsafe to render: combinations that Talos refuses, or accepts and then fails on
+ * (talos `config/container/validate.go`, `v1alpha1_validation.go`, issues 14338 and 14279).
  */
 export function problemsOf(access: Access, version?: TalosVersion): ConfigProblem[] {
   const role = roleOf(access);
@@ -71,7 +70,7 @@ export function newestKind(access: Access): { readonly kind: string; readonly si
   return kubernetes && { kind: kubernetes, since: 'v1.14' };
 }
 
-/** The refusal of a machine whose version cannot know the documents it is given. */
+/** Throws if the config has a document kind that this Talos version does not support. */
 export function refuseUnknownKinds(access: Access, version: TalosVersion): void {
   const { kind, since } = newestKind(access) ?? {};
   if (talosHas(version.text, since === 'v1.15' ? 'etcdDocuments' : 'kubernetesDocuments')) return;
@@ -90,7 +89,7 @@ function problem(
   return { kind, field, line: placeAt(access.config, at.offset).line ?? 1, message: at.message };
 }
 
-/** A field of `cluster` that Talos takes as set. */
+/** A field of `cluster`, if Talos would consider it set. */
 function clusterField(access: Access, field: string): AnyPair | undefined {
   const cluster = clusterOf(access);
   const pair = cluster && pairOf(cluster, field);

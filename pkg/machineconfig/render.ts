@@ -8,11 +8,11 @@ import { inRenderingOrder, rendererOf } from './targets/index.ts';
 import { parseTalosVersion } from './version.ts';
 import { applyEdits, type Edit } from './yaml/edits.ts';
 
-/** What a rendering depends on besides the configuration and the changes. */
+/** Options for rendering a configuration. */
 export interface RenderOptions {
-  /** The version that the machine runs, such as `v1.14.1`: it decides which documents it knows. */
+  /** The node's Talos version, such as `v1.14.1`. It determines which documents the node supports. */
   readonly talosVersion: string;
-  /** The machine or file, for errors. */
+  /** The node or file, for errors. */
   readonly where?: string;
 }
 
@@ -24,8 +24,8 @@ export interface RenderOptions {
 export function render(access: Access, changes: readonly Change[], stage: RenderStage, options: RenderOptions): string {
   const { text, eol, where, documents, legacy } = access.config;
   const edits = editsFor(access, changes, stage, options);
-  // A literal block at the end of a file ends in a newline only if the file does, and a document
-  // begins on a line of its own: then the file gets its last newline before anything is written there.
+  // Add a missing final newline first. A literal block at the end of a file ends in a newline only if the file does,
+  // and an appended document must start on its own line.
   const isTypedLast = documents.at(-1) !== legacy;
   const needsNewline =
     !text.endsWith('\n') &&
@@ -58,7 +58,7 @@ function editsFor(access: Access, changes: readonly Change[], stage: RenderStage
   });
 }
 
-/** A splice gone wrong must never reach a machine: what was written is read back. */
+/** Verifies the rendered config by reading it back, so that a faulty edit never reaches a node. */
 function prove(written: Access, changes: readonly Change[], stage: RenderStage): void {
   refuseProblems(written);
   for (const change of changes) {

@@ -13,10 +13,10 @@ import { contentEnd, pairOf } from './yaml/nodes.ts';
 import { documentOf } from './yaml/parse.ts';
 import { lineEnd } from './yaml/source.ts';
 
-/** Fields of `cluster`, or undefined if they cannot say what the document says. */
+/** Converts a document to `cluster` fields. Returns undefined if those fields cannot express it. */
 type Conversion = (document: unknown, access: Access) => Readonly<Record<string, Value>> | undefined;
 
-/** `after` lists the fields to write behind, best first, so that the result is in the order of `talosctl gen config`. */
+/** `after` lists the fields to insert after, in order of preference, to match `talosctl gen config`. */
 const RETURNS: Readonly<Record<MovableKind, { readonly after: readonly string[]; readonly fieldsOf: Conversion }>> = {
   KubeEtcdEncryptionConfig: {
     after: ['token'],

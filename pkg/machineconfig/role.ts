@@ -3,7 +3,7 @@ import type { Access } from './access.ts';
 import { MachineConfigError } from './error.ts';
 import { placeAt } from './yaml/source.ts';
 
-/** What a machine is. Talos's `init` is a control plane, its `join` a worker. */
+/** The role of a node. Talos's type `init` is a control plane, and `join` is a worker. */
 export type Role = 'controlplane' | 'worker';
 
 const ROLES: Readonly<Record<string, Role>> = {

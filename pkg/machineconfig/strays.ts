@@ -13,7 +13,7 @@ function edited(config: string, where: string | undefined, editsOf: (access: Acc
   return edits.length === 0 ? config : applyEdits(terminated, edits);
 }
 
-/** Where one of the `strays` is the issuing CA, makes the current one issue instead. The stray stays trusted. */
+/** If one of the `strays` is the issuing CA, makes the current CA issue instead. The stray CA stays trusted. */
 export function demoteCas(
   config: string,
   current: readonly CurrentCa[],
@@ -35,7 +35,7 @@ export function demoteCas(
   );
 }
 
-/** The same for the service-account key. `stray` is the key that signs in this config. */
+/** Like {@link demoteCas}, for the service-account key. `stray` is the key that signs in this config. */
 export function demoteSigner(
   config: string,
   current: ServiceAccountKey,

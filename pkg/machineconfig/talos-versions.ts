@@ -1,7 +1,7 @@
 /** The minor versions of Talos 1 that the table covers, and the newest on which rotations have really run. */
 export const TALOS_MINORS = { oldest: 9, tested: 14, known: 15 } as const;
 
-/** The first and the last minor version of Talos 1 that has something. */
+/** The first and last minor versions of Talos 1 that have a feature. */
 interface Span {
   readonly since?: number;
   /** The first patch release of `since` that has it. */
@@ -12,8 +12,8 @@ interface Span {
 const ALL: Span = {};
 
 /**
- * Every call, resource and behaviour of Talos that Ichor relies on, by version. A field has a row only if it is younger
- * than its resource. Ichor, the simulator and the lab all ask this table (docs/reference/talos-versions.md).
+ * Every call, resource and behaviour of Talos that Ichor relies on, by version. A field has a row only if it was added
+ * after its resource. Ichor, the simulator and the lab all use this table (docs/reference/talos-versions.md).
  */
 export const TALOS_FEATURES = {
   // Calls
@@ -76,7 +76,7 @@ export const TALOS_FEATURES = {
   'VolumeStatuses.block.talos.dev': ALL,
 
   // Resource IDs and fields
-  /** The MachineConfig `persistent`. Before, a staged config shows only in the file on STATE. */
+  /** The MachineConfig `persistent`. In older versions, a staged config is visible only in the file on STATE. */
   persistentConfig: { since: 10 },
   /** The accepted aggregator CAs, accepted service-account keys and encryption config in KubernetesRootSecrets. */
   kubernetesRootLists: { since: 14 },
@@ -102,7 +102,7 @@ export const TALOS_FEATURES = {
   colouredLogLevels: { until: 13 },
   /** Talos does not recreate a bootstrap Secret that it has created once. */
   manifestInventory: { since: 13 },
-  /** trustd refuses a token with the status Unauthenticated. Before, that is only the message of a status Unknown. */
+  /** trustd refuses a token with the status Unauthenticated. Older versions use it as the message of Unknown. */
   trustdStatusCode: { since: 13 },
   /** The apply mode REBOOT, which a change of `machine.token` needs. */
   rebootMode: { until: 13 },

@@ -6,14 +6,14 @@ export interface Block {
   readonly id: string;
   /** One PEM block, ending in a newline. */
   readonly pem: string;
-  /** The certificate, where it is one. */
+  /** The parsed certificate, if the block is one. */
   readonly certificate?: Certificate;
 }
 
 /** The blocks of every entry of a list: normally one each. */
 export type Entries = readonly (readonly Block[])[];
 
-/** What a list shall hold: each old entry (emptied ones go), then what is added. */
+/** The desired content of a list: the blocks of each existing entry (empty ones are removed), and new blocks. */
 export interface Arrangement {
   readonly entries: Entries;
   readonly added: readonly Block[];
@@ -25,9 +25,8 @@ export function holds(entries: Entries, block: Pick<Block, 'id'>): boolean {
 }
 
 /**
- * The list beside an issuing CA: it holds `wanted`, and not `unwanted` where one
- * is given. `wanted` takes the place of `unwanted`, so that a stage and the next
- * one touch one entry, and otherwise comes last.
+ * Arranges an accepted list to include `wanted` and exclude `unwanted`, if given. `wanted` replaces `unwanted` in
+ * place, so that consecutive stages edit the same entry. Otherwise it is appended.
  */
 export function withBlock(entries: Entries, wanted: Block, unwanted: Block | undefined): Arrangement {
   let isPlaced = false;
@@ -55,9 +54,8 @@ export function withoutBlocks(entries: Entries, unwanted: readonly Block[]): Arr
 }
 
 /**
- * A list in which order says who issues, where no issuing CA is written: `first`
- * stands where the first of the two stood, `second`, if any, where the other one
- * did or at the end.
+ * Arranges a list whose order shows which CA issues, for a config without an issuing CA. `first` takes the position of
+ * the earlier of the two blocks. `second`, if given, takes that of the later one or is appended.
  */
 export function inOrder(entries: Entries, first: Block, second: Block | undefined, gone?: Block): Arrangement {
   const ours = new Set([first.id, second?.id, gone?.id]);

@@ -36,7 +36,7 @@ export function secretInUnknownPlace(
   return undefined;
 }
 
-/** The text without its layout, followed by each PEM that it holds in base64. */
+/** The text without white space, followed by the decoded form of each base64-encoded PEM in it. */
 function withDecoded(text: string): string {
   const encoded = text.match(/LS0tLS1CRUdJT[\w+/=]+/g) ?? [];
   return compact([text, ...encoded.map((each) => Buffer.from(each, 'base64').toString('latin1'))].join('|'));

@@ -1,7 +1,7 @@
 import { MachineConfigError } from './error.ts';
 import { talosHas } from './talos-versions.ts';
 
-/** The part of a Talos version that decides what a machine understands. */
+/** The parts of a Talos version that determine what a node supports. */
 export interface TalosVersion {
   readonly major: number;
   readonly minor: number;
@@ -26,9 +26,8 @@ export function parseTalosVersion(text: string, where?: string): TalosVersion {
 }
 
 /**
- * Whether the machine knows the typed Kubernetes documents, and with them accepted
- * lists for the aggregator CA and for service-account keys, and more than one
- * encryption key (Talos 1.14; an older one refuses the kinds as "not registered").
+ * Whether the node supports the typed Kubernetes documents, which allow accepted lists for the aggregator CA and for
+ * service-account keys, and more than one encryption key. Talos before 1.14 refuses these kinds as "not registered".
  */
 export function knowsTypedDocuments({ text }: TalosVersion): boolean {
   return talosHas(text, 'kubernetesDocuments');

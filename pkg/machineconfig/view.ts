@@ -13,24 +13,24 @@ import { talosHome } from './targets/talos.ts';
 import { scalarOf } from './yaml/nodes.ts';
 import { documentOf } from './yaml/parse.ts';
 
-/** Which documents hold the Kubernetes material: the old one, the typed ones of Talos 1.14, or both. */
+/** Which documents hold the Kubernetes secrets: v1alpha1, the typed documents of Talos 1.14, or both. */
 export type ConfigShape = 'legacy' | 'typed' | 'mixed';
 
-/** What a configuration says about one CA. */
+/** The settings of one CA in a machine config. */
 export interface CaView {
   readonly shape: 'legacy' | 'typed';
-  /** The CA that signs; on workers the one that is trusted first, if it is written apart from the list. */
+  /** The signing CA. On a worker, the CA that is trusted first, if it is set outside the accepted list. */
   readonly issuing: Certificate | undefined;
-  /** Certificates behind it in the same field: they sign nothing, and kube-controller-manager exits over them. */
+  /** Further certificates in the issuing CA's field. They do not sign, and make kube-controller-manager exit. */
   readonly besideIssuing: readonly Certificate[];
   readonly hasKey: boolean;
-  /** Of the public half; equals the issuing certificate's where the two fit. */
+  /** The fingerprint of the key's public half. It equals that of the issuing certificate if the two match. */
   readonly keyFingerprint: Fingerprint | undefined;
-  /** The accepted list as written, in order; the issuing CA is accepted besides. */
+  /** The accepted list as written, in order. The issuing CA is trusted even if it is not listed. */
   readonly accepted: readonly Certificate[];
 }
 
-/** What a configuration says about etcd's CA. */
+/** The settings of the etcd CA in a machine config. */
 export interface EtcdView {
   /** Every CA that etcd trusts, in the order of its trust file. The first signs. */
   readonly bundle: readonly Certificate[];
@@ -39,21 +39,21 @@ export interface EtcdView {
   readonly keyFingerprint: Fingerprint | undefined;
 }
 
-/** One rule of the encryption at rest, names only. */
+/** One encryption-at-rest rule, with key names but no secrets. */
 export interface EncryptionRuleView {
   readonly resources: readonly string[];
-  /** In order: the first key of the first provider writes; `identity` and foreign providers have no keys. */
+  /** In order. The first key of the first provider writes. `identity` and providers such as `kms` have no keys. */
   readonly providers: readonly { readonly provider: string; readonly keys: readonly string[] }[];
 }
 
-/** What a configuration says about the service-account key. */
+/** The settings of the service-account key in a machine config. */
 export interface ServiceAccountView {
   readonly shape: 'legacy' | 'typed';
-  /** The key that signs, by its public half; its own tokens are always accepted. */
+  /** The fingerprint of the signing key's public half. Tokens that it signed are always accepted. */
   readonly issuer: Fingerprint;
-  /** The public keys that are accepted besides, in order. */
+  /** The additional accepted public keys, in order. */
   readonly accepted: readonly Fingerprint[];
-  /** The issuer URL in tokens: written, or derived from the endpoint in the old shape. */
+  /** The issuer URL in tokens. The legacy shape derives it from the cluster endpoint. */
   readonly issuerUrl: string | undefined;
 }
 
@@ -61,11 +61,11 @@ export interface ServiceAccountView {
 export interface MachineConfigView {
   readonly role: Role;
   readonly shape: ConfigShape;
-  /** The oldest Talos that knows all of these documents: `undefined` if any does. */
+  /** The oldest Talos version that supports all documents in the config; `undefined` if every version does. */
   readonly minimumTalos: 'v1.14' | 'v1.15' | undefined;
   readonly talos: CaView;
   readonly kubernetes: CaView;
-  /** Control planes only, as the five below. */
+  /** Set on control planes only, like `etcd`, `encryption`, `serviceAccount` and `apiServerPort`. */
   readonly aggregator: CaView | undefined;
   readonly etcd: EtcdView | undefined;
   readonly encryption:
@@ -77,11 +77,11 @@ export interface MachineConfigView {
   readonly clusterName: string | undefined;
   readonly endpoint: string | undefined;
   readonly clusterId: string | undefined;
-  /** Why it would not be rendered; empty for a sound configuration. */
+  /** The reasons why rendering would be refused. Empty for a valid configuration. */
   readonly problems: readonly ConfigProblem[];
 }
 
-/** Reads the view. @throws {MachineConfigError} for values that are not what belongs in their field. */
+/** Builds the view of a parsed config. @throws {MachineConfigError} for an invalid field value. */
 export function viewOf(access: Access): MachineConfigView {
   const aggregator = aggregatorHome(access);
   const encryption = roleOf(access) === 'controlplane' ? readEncryption(access) : undefined;
@@ -151,7 +151,7 @@ function identityOf(access: Access): Pick<MachineConfigView, 'clusterName' | 'en
   return {
     clusterName: (document && scalarOf(document, 'clusterName')) ?? (cluster && scalarOf(cluster, 'clusterName')),
     endpoint: (document && scalarOf(document, 'endpoint')) ?? (controlPlane && scalarOf(controlPlane, 'endpoint')),
-    // Talos lets the old field win here, against its own rule for the other documents.
+    // Talos prefers the legacy field here, unlike for the other documents.
     clusterId: (cluster && scalarOf(cluster, 'id')) ?? (identity && scalarOf(identity, 'clusterID')),
   };
 }

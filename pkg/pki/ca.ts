@@ -9,7 +9,7 @@ import { type NameParts, signCertificate } from './sign.ts';
 /** The certificate authorities of a Talos cluster. */
 export type CaTarget = 'talos' | 'kubernetes' | 'etcd' | 'kubernetes-aggregator';
 
-/** How to create a CA; everything but the time has Talos's own default. */
+/** Options for creating a CA. All but `now` default to the values that Talos uses. */
 export interface CreateCaOptions {
   /** Milliseconds since the epoch. */
   readonly now: number;
@@ -18,19 +18,19 @@ export interface CreateCaOptions {
   /** Ed25519 for Talos, ECDSA P-256 for the others unless given. */
   readonly algorithm?: KeyAlgorithm;
   /**
-   * How long before `now` the validity begins; 0 unless given, as Talos does. With a
-   * few minutes, machines whose clock is a little behind accept the CA at once.
+   * How long before `now` the validity starts. The default is 0, as in Talos. With a few minutes, nodes whose clock is
+   * slightly behind accept the CA immediately.
    */
   readonly backdateMs?: number;
   /** Added to the subject of the profile. */
   readonly commonName?: string | undefined;
-  /** Serial number and subject key identifier; the system's generator unless given. */
+  /** The source of the serial number and subject key identifier. Defaults to the system's random generator. */
   readonly random?: (bytes: number) => Uint8Array;
 }
 
 const HOUR_MS = 3_600_000;
 
-/** What a CA of each target looks like when Talos 1.9 to 1.14 makes it; the aggregator's subject is empty. */
+/** The subject and algorithm that Talos 1.9 to 1.14 uses for each CA. The aggregator's subject is empty. */
 const PROFILES: Readonly<Record<CaTarget, { readonly subject: NameParts; readonly algorithm: KeyAlgorithm }>> = {
   talos: { subject: { o: ['talos'] }, algorithm: 'ed25519' },
   kubernetes: { subject: { o: ['kubernetes'] }, algorithm: 'ecdsa-p256' },

@@ -23,10 +23,10 @@ export type KeyAlgorithm =
   | 'rsa-3072'
   | 'rsa-4096';
 
-/** A certificate's key algorithm; what is none of ours is named after `other:`, such as `other:rsa-1024`. */
+/** A certificate's key algorithm. One that Ichor does not support has the prefix `other:`, as in `other:rsa-1024`. */
 export type CertificateAlgorithm = KeyAlgorithm | `other:${string}`;
 
-/** One X.509 certificate, read once; a plain value. */
+/** A parsed X.509 certificate, as plain data. */
 export interface Certificate {
   /** One block, as it was written, with LF line ends, ending in a newline. */
   readonly pem: string;
@@ -56,9 +56,8 @@ export interface CertificateAndKey {
 }
 
 /**
- * Something in a bundle that does not belong there: text that is no sound PEM
- * (`broken`), a block of another label, a block whose bytes are no certificate
- * (`unreadable`), one that was there before. `line` is 1-based.
+ * A problem in a certificate bundle: invalid PEM (`broken`), a block with another label (`foreign`), a block that is
+ * not a certificate (`unreadable`), a `duplicate`, or no certificate at all (`empty`). `line` is 1-based.
  */
 export interface BundleProblem {
   readonly kind: 'broken' | 'foreign' | 'unreadable' | 'duplicate' | 'empty';
@@ -110,12 +109,11 @@ export function parseCertificates(pem: string, where?: string): Certificate[] {
 }
 
 /**
- * Reads what can be read of a bundle and lists what is wrong with it: for showing
- * what a running machine trusts. Go's readers lose broken blocks silently, so a
- * bundle with `broken` or `unreadable` problems trusts less than it seems to.
+ * Reads the valid certificates of a bundle and lists its problems, to show what a running node trusts. Go silently
+ * drops broken blocks, so a bundle with `broken` or `unreadable` problems trusts fewer CAs than it seems to.
  */
 export function scanCertificates(pem: string): BundleScan {
-  // What is remembered outlives its caller: a text that holds a key is read anew.
+  // The cache outlives the caller, so text that contains a private key is never cached.
   return pem.includes('PRIVATE KEY') ? scanBundle(pem) : scanned(pem);
 }
 
@@ -153,9 +151,9 @@ export function writeCertificates(certificates: readonly Certificate[]): string 
 }
 
 /**
- * Reads one certificate from its DER.
+ * Parses one certificate from DER.
  *
- * @param pem its text, where it was read from one; else it is written afresh.
+ * @param pem its original PEM text, if there is one. Otherwise the PEM is generated.
  * @throws {PkiError} `invalid-certificate`.
  */
 export function certificateFromDer(der: Uint8Array, pem = writePemBlock('CERTIFICATE', der)): Certificate {
@@ -175,7 +173,7 @@ export function certificateFromDer(der: Uint8Array, pem = writePemBlock('CERTIFI
   };
 }
 
-/** The algorithm of a public or private key, in our names. */
+/** The algorithm of a public or private key, as Ichor names it. */
 export function algorithmOf(key: KeyObject): CertificateAlgorithm {
   const type = key.asymmetricKeyType ?? 'unknown';
   const { namedCurve, modulusLength } = key.asymmetricKeyDetails ?? {};
@@ -200,7 +198,7 @@ const RSA_SIZES: Readonly<Record<number, KeyAlgorithm>> = { 2048: 'rsa-2048', 30
 
 function decode(der: Uint8Array) {
   try {
-    // Node reads the meaning; our own reader insists on strict DER with nothing behind it, as Go does.
+    // Node interprets the fields. `readX509` also requires strict DER without trailing bytes, as Go does.
     const fields = readX509(der);
     const x509 = new X509Certificate(der);
     return { x509, fields, publicKey: x509.publicKey };

@@ -6,9 +6,9 @@ export interface BundleDifference {
   readonly missing: readonly Certificate[];
   /** Found, not expected; in the found order. */
   readonly unexpected: readonly Certificate[];
-  /** Found more than once, each once. */
+  /** Certificates that were found more than once, each listed once. */
   readonly repeated: readonly Certificate[];
-  /** The common certificates stand in another order. The first one signs in some places, so order can matter. */
+  /** The shared certificates are in a different order. That can matter, because in some fields the first signs. */
   readonly reordered: boolean;
 }
 

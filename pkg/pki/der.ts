@@ -4,14 +4,14 @@ export interface DerValue {
   readonly tag: number;
   /** The content octets. */
   readonly content: Uint8Array;
-  /** Identifier, length and content as they stand in the input. */
+  /** The complete encoding: identifier, length and content. */
   readonly whole: Uint8Array;
 }
 
 /**
- * Reads the values that stand one after the other in `bytes`.
+ * Reads the consecutive DER values in `bytes`.
  *
- * Only what X.509 needs: single-octet tags, definite and minimal lengths, as DER demands.
+ * Supports only what X.509 needs: single-octet tags, and the definite, minimal lengths that DER requires.
  * @throws {RangeError} on anything else, and on trailing or missing octets.
  */
 export function readDer(bytes: Uint8Array): readonly DerValue[] {

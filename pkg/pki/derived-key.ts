@@ -2,7 +2,7 @@ import { hkdfSync } from 'node:crypto';
 import { PkiError } from './errors.ts';
 import { Secret } from './secret.ts';
 
-/** The shortest root that keys are derived from. */
+/** The minimum length of the root secret that keys are derived from. */
 export const MIN_ROOT_BYTES = 32;
 
 /** The public inputs of a derived key. */

@@ -10,11 +10,11 @@ export interface EncryptionKey {
   readonly provider: EncryptionProvider;
   /** Stored with every value that the key encrypts, and not authenticated: never rename a key. */
   readonly name: string;
-  /** Standard base64, as it stands in the configuration. */
+  /** Standard base64, as written in the configuration. */
   readonly secret: Secret<'encryption-key'>;
 }
 
-/** Key lengths in bytes that kube-apiserver takes; another length makes it exit at start. */
+/** The key lengths in bytes that kube-apiserver accepts. With any other length, it exits at startup. */
 const LENGTHS: Readonly<Record<EncryptionProvider, readonly number[]>> = {
   secretbox: [32],
   aescbc: [16, 24, 32],
@@ -24,9 +24,9 @@ const LENGTHS: Readonly<Record<EncryptionProvider, readonly number[]>> = {
 /**
  * Creates a key of 32 random bytes.
  *
- * @param random where a caller must fix the bytes; the system's generator otherwise.
- * @throws {PkiError} `invalid-key` for a name that is empty or holds a colon: stored
- *   values begin with `k8s:enc:<provider>:v1:<name>:`.
+ * @param random the source of the bytes. Defaults to the system's random generator.
+ * @throws {PkiError} `invalid-key` for a name that is empty or contains a colon, because stored values begin with
+ *   `k8s:enc:<provider>:v1:<name>:`.
  */
 export function createEncryptionKey(
   provider: EncryptionProvider,
@@ -39,10 +39,10 @@ export function createEncryptionKey(
 }
 
 /**
- * Checks a key that was read somewhere.
+ * Validates an existing encryption key.
  *
  * @param where the file or field, for the error.
- * @throws {PkiError} `invalid-key` for bad base64, a length that the provider does not take, or a missing name.
+ * @throws {PkiError} `invalid-key` for bad base64, a length that the provider does not accept, or a missing name.
  */
 export function parseEncryptionKey(
   provider: EncryptionProvider,
@@ -53,7 +53,7 @@ export function parseEncryptionKey(
   const text = typeof base64 === 'string' ? base64 : base64.expose();
   if (name === '') throw new PkiError('invalid-key', `a ${provider} key has no name`, { where });
   const bytes = Buffer.from(text, 'base64');
-  // Node skips what is not base64; written back, the bytes must give the same text.
+  // Node ignores invalid base64 characters, so check that encoding the bytes again gives the same text.
   if (bytes.toString('base64') !== text) {
     throw new PkiError('invalid-key', `${provider} key ${name}: expected standard base64`, { where });
   }

@@ -1,4 +1,4 @@
-/** What kind of thing was wrong; `invalid-pem` is about text, the others about what the text says. */
+/** The category of a PKI error. `invalid-pem` concerns the PEM encoding, and the others its content. */
 export type PkiErrorKind =
   | 'invalid-pem'
   | 'invalid-certificate'
@@ -7,7 +7,7 @@ export type PkiErrorKind =
   | 'refused'
   | 'unsupported';
 
-/** Where and what, for a {@link PkiError}. */
+/** The location and cause of a {@link PkiError}. */
 export interface PkiErrorDetails {
   /** The file or field that was being read, such as `secrets.yaml: certs.os.crt`. */
   readonly where?: string | undefined;
@@ -17,8 +17,8 @@ export interface PkiErrorDetails {
 }
 
 /**
- * The one error of this package. Its message names the place, the line, what was
- * found and what was expected, and never holds key bytes.
+ * The error type of this package. Its message gives the location, what was found and what was expected, and never
+ * contains key bytes.
  */
 export class PkiError extends Error {
   override readonly name = 'PkiError';
@@ -37,5 +37,5 @@ export class PkiError extends Error {
   }
 }
 
-/** In the message of a refusal for a certificate's dates that only a wrong clock can cause. */
+/** Included in the error message when only a wrong clock can explain why a certificate's dates were refused. */
 export const CLOCKS_DIFFER = 'the clocks of this host and the node differ';

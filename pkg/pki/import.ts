@@ -6,25 +6,24 @@ import { keyFingerprint, parsePrivateKey } from './private-key.ts';
 import { confirmRsa } from './rsa-second-reader.ts';
 import type { Secret } from './secret.ts';
 
-/** Where a CA of the user's own comes from. */
+/** The files of a user-supplied CA. */
 export type CaSource =
   | { readonly kind: 'pem'; readonly certificate: string; readonly key: string | Secret }
   | { readonly kind: 'pkcs12'; readonly bytes: Uint8Array; readonly passphrase: Secret };
 
-/** How to check it. */
+/** Options for validating an imported CA. */
 export interface ImportCaOptions extends Omit<LintCaOptions, 'name'> {
   /** The file or field, for messages. */
   readonly where: string;
 }
 
 /**
- * Brings a CA of the user's own, held to the same rules as ours.
+ * Imports a user-supplied CA and validates it with the same rules as a generated one.
  *
- * The key keeps its bytes and label when it comes as PEM; from PKCS#12 it is
- * written under Talos's label.
+ * A PEM key keeps its bytes and label. A key from PKCS#12 is written with the label that Talos uses.
  *
- * @throws {PkiError} `invalid-pem`, `invalid-certificate`, `invalid-key`, `invalid-pkcs12`;
- *   `refused` with every problem of `lintCa`.
+ * @throws {PkiError} `invalid-pem`, `invalid-certificate`, `invalid-key`, `invalid-pkcs12`; `refused` with every
+ *   problem of `lintCa`.
  */
 export async function importCa(source: CaSource, options: ImportCaOptions): Promise<CertificateAndKey> {
   const { where } = options;

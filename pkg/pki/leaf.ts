@@ -8,7 +8,7 @@ import { readRequest } from './request.ts';
 import { type NameParts, signCertificate } from './sign.ts';
 import { type KeyUsageName, readX509 } from './x509-fields.ts';
 
-/** What a leaf says and how long. */
+/** The subject, usages and validity of a leaf certificate. */
 export interface LeafProfile {
   readonly subject: NameParts;
   readonly usages: readonly ('client' | 'server' | 'document')[];
@@ -18,17 +18,16 @@ export interface LeafProfile {
   readonly dns?: readonly string[];
   /** Milliseconds since the epoch. */
   readonly now: number;
-  /** From `now` on; 24 hours unless given, never beyond the CA's own end. */
+  /** Counted from `now`. The default is 24 hours, and the leaf never outlives its CA. */
   readonly validityMs?: number;
   /**
-   * How long before `now` the validity begins: 5 minutes unless given for a client
-   * certificate, 0 for others. Machines whose clock is behind refuse a certificate
-   * that begins this very second (siderolabs/talos#6462).
+   * How long before `now` the validity starts. The default is 5 minutes for a client certificate and 0 for others. A
+   * node whose clock is behind refuses a certificate that starts at the current second (siderolabs/talos#6462).
    */
   readonly backdateMs?: number;
-  /** Sign with a CA that {@link lintCa} refuses as well: for a certificate that is made to be refused. */
+  /** Signs even with a CA that {@link lintCa} refuses. For certificates that are meant to be rejected. */
   readonly anySigner?: boolean;
-  /** The serial number; the system's generator unless given. */
+  /** The source of the serial number. Defaults to the system's random generator. */
   readonly random?: (bytes: number) => Uint8Array;
 }
 
@@ -48,12 +47,11 @@ export async function issueLeaf(ca: CertificateAndKey, profile: LeafProfile): Pr
 }
 
 /**
- * Issues a server certificate for a signing request (PKCS #10) as Talos's trustd
- * does for workers: common name and names of the request, its key, no organization,
- * `digitalSignature`, server authentication.
+ * Issues a server certificate for a signing request (PKCS #10), as Talos's trustd does for workers. It has the
+ * request's common name, SANs and key, no organization, `digitalSignature` and server authentication.
  *
- * @throws {PkiError} `refused` as {@link issueLeaf}, and for a request whose signature is not by its own key;
- *   `invalid-certificate` for what is no request
+ * @throws {PkiError} `refused` as {@link issueLeaf}, and for a request that its own key did not sign;
+ *   `invalid-certificate` if the text is not a signing request
  */
 export async function signRequest(
   ca: CertificateAndKey,
@@ -98,7 +96,7 @@ function certify(ca: CertificateAndKey, profile: LeafProfile, key: KeyObject): P
   );
 }
 
-/** The administrator's certificate in a talosconfig: `O=` one or more roles, no name, a year. */
+/** The admin certificate in a talosconfig: one or more roles in `O=`, no common name, valid for a year. */
 export function talosAdminProfile(options: { readonly now: number; readonly roles?: readonly string[] }): LeafProfile {
   const subject = { o: options.roles ?? ['os:admin'] };
   return { subject, usages: ['client'], validityMs: 8_760 * HOUR_MS, now: options.now };
@@ -115,7 +113,9 @@ export function kubernetesAdminProfile(options: { readonly now: number; readonly
   };
 }
 
-/** A client of etcd; Talos calls its own `talos`, the API server's `kube-apiserver`. */
+/**
+ * An etcd client certificate. Talos uses the common name `talos` for itself and `kube-apiserver` for the API server.
+ */
 export function etcdClientProfile(options: { readonly now: number; readonly cn?: string }): LeafProfile {
   return clientProfile(options.cn ?? 'talos', options.now);
 }
@@ -126,9 +126,9 @@ export function frontProxyClientProfile(options: { readonly now: number }): Leaf
 }
 
 /**
- * A certificate that only proves which CA somebody trusts: valid for an hour and,
- * having no organization, without rights in Talos and in Kubernetes. etcd asks for
- * no more than its CA: there it opens everything, so keep its key in memory only.
+ * A certificate for probing which CA a server or client trusts. It is valid for an hour and has no organization, so it
+ * has no rights in Talos or Kubernetes. etcd grants full access to any certificate from its CA, so keep the key in
+ * memory only.
  */
 export function probeProfile(options: { readonly now: number; readonly usage: 'client' | 'server' }): LeafProfile {
   return { subject: { cn: 'ichor-probe' }, usages: [options.usage], validityMs: HOUR_MS, now: options.now };

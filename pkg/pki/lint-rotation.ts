@@ -11,7 +11,7 @@ export interface CaChange {
   readonly new: CertificateAndKey;
 }
 
-/** How strictly to look at a rotation. */
+/** Options for {@link lintRotation}. */
 export interface LintRotationOptions {
   /** Milliseconds since the epoch. */
   readonly now: number;
@@ -28,12 +28,11 @@ interface Named {
 }
 
 /**
- * Everything that speaks against a rotation, empty when it is sound.
+ * Lists every problem with a CA rotation. Empty if there is none.
  *
- * The new CAs are held to every rule; of an old one only its key must fit, since
- * being expired or weak may be why it is replaced. No new CA may share its key,
- * serial number or fingerprint with any other CA; old ones among themselves may
- * (kubeadm gives every CA the serial number 0).
+ * New CAs must pass every rule. An old CA only needs a matching key, because it may be replaced for being expired or
+ * weak. No new CA may share its key, serial number or fingerprint with any other CA. Old CAs may share them with each
+ * other (kubeadm gives every CA the serial number 0).
  */
 export function lintRotation(changes: readonly CaChange[], options: LintRotationOptions): LintProblem[] {
   const named: Named[] = [
@@ -62,7 +61,7 @@ function lintOld(name: string, old: CaChange['old']): LintProblem[] {
   return [problem(name, old.certificate, 'key-mismatch', 'does not match its private key')];
 }
 
-/** Of 128 random bits, so many are zero only where the generator is broken, and then the key is no secret either. */
+/** A 128-bit random serial is this short only if the random generator is broken, and then the key is unsafe too. */
 function lintSerialLength({ target, new: { certificate } }: CaChange): LintProblem[] {
   const { length } = fieldsOf(certificate).serial;
   if (length >= 8) return [];
@@ -86,9 +85,8 @@ function lintPair(ca: Named, other: Named): LintProblem[] {
 }
 
 /**
- * OpenSSL takes the first root of the issuer's name whose identifier does not
- * contradict the leaf's, without trying another: where two roots share their
- * name, only distinct identifiers let it choose rightly in both orders.
+ * OpenSSL tries only the first root whose name matches the issuer and whose key identifier does not contradict the
+ * leaf's. If two roots share a name, it needs distinct identifiers to pick the right one in either order.
  */
 function lintIdentifiers({ target, old, new: fresh }: CaChange): LintProblem[] {
   const oldFields = fieldsOf(old.certificate);

@@ -3,7 +3,7 @@ import type { Certificate, CertificateAndKey, KeyAlgorithm } from './certificate
 import { keyFits } from './private-key.ts';
 import { EXTENDED_KEY_USAGES, EXTENSIONS, readX509, type X509Fields } from './x509-fields.ts';
 
-/** What a certificate can break. */
+/** The rules that a certificate can violate. */
 export type LintRule =
   | 'key-mismatch'
   | 'not-a-ca'
@@ -21,30 +21,30 @@ export type LintRule =
   | 'same-certificate'
   | 'key-identifier';
 
-/** One reason not to sign with, or hand on, a CA. */
+/** One reason not to sign with or distribute a CA. */
 export interface LintProblem {
-  /** The certificate's name in the caller's words with its fingerprint. */
+  /** The caller's name for the certificate, followed by its fingerprint. */
   readonly certificate: string;
   readonly rule: LintRule;
   /** A sentence that names the certificate, what was found and what was expected. */
   readonly message: string;
 }
 
-/** How strictly to look at a CA. */
+/** Options for {@link lintCa}. */
 export interface LintCaOptions {
   /** Milliseconds since the epoch. */
   readonly now: number;
   /** Such as `the new etcd CA`. */
   readonly name: string;
-  /** Tolerated when a validity has not begun yet; 5 minutes unless given. An end is never stretched. */
+  /** The skew allowed for a CA that is not valid yet; 5 minutes by default. It never extends the expiry. */
   readonly clockSkewMs?: number;
-  /** All of ours unless given. */
+  /** The allowed key algorithms. Defaults to all that Ichor supports. */
   readonly algorithms?: readonly KeyAlgorithm[];
   /** Accepts a CA that another CA issued, if Talos can issue certificates with it. */
   readonly allowIntermediate?: boolean;
 }
 
-/** The signature algorithms after which Talos can issue leaves (siderolabs/crypto, x509/keypair.go). */
+/** The signature algorithms that a CA may have for Talos to issue with it (siderolabs/crypto, x509/keypair.go). */
 const SIGNATURES: Readonly<Record<string, string>> = {
   '1.3.101.112': 'Ed25519',
   '1.2.840.10045.4.3.2': 'ECDSA with SHA-256',
@@ -68,7 +68,7 @@ interface Subject {
 
 type Check = (subject: Subject) => string | undefined;
 
-/** Each rule about the certificate alone: what is wrong, or nothing. */
+/** The checks that need only the certificate. Each returns a description of the problem, or undefined. */
 const CHECKS: readonly (readonly [LintRule, Check])[] = [
   ['not-a-ca', ({ certificate }) => (certificate.isCa ? undefined : 'is not a CA: its basic constraints lack CA:TRUE')],
   ['path-length', checkPathLength],
@@ -83,9 +83,9 @@ const CHECKS: readonly (readonly [LintRule, Check])[] = [
 ];
 
 /**
- * Everything that speaks against signing with `ca`, in the order of the rules; empty when it is sound.
+ * Lists every reason not to sign with `ca`, in rule order. Empty if there is none.
  *
- * A CA without its key is looked at as a certificate only.
+ * If `ca` has no key, only its certificate is checked.
  */
 export function lintCa(
   ca: CertificateAndKey | { readonly certificate: Certificate; readonly key?: undefined },
@@ -112,10 +112,10 @@ export function fieldsOf(certificate: Certificate): X509Fields {
   return read;
 }
 
-/** As below: a running rotation is linted once a minute. */
+/** Cached, because a running rotation is linted once a minute. */
 const fields = new WeakMap<Certificate, X509Fields>();
 
-/** The sentence of one problem, the certificate named first. */
+/** Builds a lint problem whose message starts with the certificate's name. */
 export function problem(name: string, certificate: Certificate, rule: LintRule, found: string): LintProblem {
   const title = `${name} (${certificate.fingerprint})`;
   return { certificate: title, rule, message: `${title} ${found}` };
@@ -123,7 +123,7 @@ export function problem(name: string, certificate: Certificate, rule: LintRule, 
 
 function checkPathLength({ fields }: Subject): string | undefined {
   const length = fields.basicConstraints?.pathLength;
-  // Zero still allows leaves, and a CA of a cluster signs leaves only; more is harmless.
+  // Any path length is fine on a CA: zero still allows leaves, which are all that a cluster CA signs.
   if (length === undefined || fields.basicConstraints?.isCa) return undefined;
   return `states a path length of ${length} without being a CA`;
 }
@@ -204,7 +204,7 @@ function isSelfSigned(certificate: Certificate): boolean {
   return verdict;
 }
 
-/** A running rotation is linted once a minute; a signature is verified once, and forgotten with its certificate. */
+/** Caches the signature check for the life of each certificate, because a running rotation is linted once a minute. */
 const selfSigned = new WeakMap<Certificate, boolean>();
 
 function checkSerial({ fields }: Subject): string | undefined {

@@ -12,13 +12,13 @@ export interface PemBlock {
   readonly text: string;
 }
 
-/** Something in a PEM text that is not a sound block; `line` is 1-based. */
+/** A part of a PEM text that is not a valid block. `line` is 1-based. */
 export interface PemProblem {
   readonly line: number;
   readonly message: string;
 }
 
-/** Everything that a PEM text holds, the sound and the unsound. */
+/** The valid blocks and the problems in a PEM text. */
 export interface PemScan {
   readonly blocks: readonly PemBlock[];
   readonly problems: readonly PemProblem[];
@@ -33,13 +33,12 @@ const LOST_BODY = /^[A-Za-z0-9+/]{40,}={0,2}$/;
 const UNPRINTABLE = /[^\t\x20-\x7e\u00a0-\uffff]/;
 
 /**
- * Reads every block of a PEM text, in order, and names what is not sound.
+ * Reads every block of a PEM text, in order, and reports anything invalid.
  *
- * Lenient only where real etcd, Kubernetes and Talos are (measured with Go's
- * reader): CRLF, explanatory text between blocks, blanks at line ends, no last
- * newline. Everything that Go's reader skips *silently*, and so would lose a
- * trust anchor without a word, is a problem here: two blocks on one line,
- * truncated blocks, bad base64, marker-like lines, bodies without a marker.
+ * It tolerates only what etcd, Kubernetes and Talos do (measured with Go's parser): CRLF, explanatory text between
+ * blocks, trailing spaces and a missing final newline. It reports everything that Go skips *silently*, because that
+ * would lose a trust anchor unnoticed: two blocks on one line, truncated blocks, bad base64, marker-like lines and
+ * bodies without a marker.
  */
 export function scanPem(text: string): PemScan {
   const scan: Scanning = { blocks: [], problems: [], open: undefined, lost: false };
@@ -75,7 +74,7 @@ interface Scanning {
   readonly blocks: PemBlock[];
   readonly problems: PemProblem[];
   open: OpenBlock | undefined;
-  /** Behind a broken BEGIN marker: its body and END are no further problems. */
+  /** True after a broken BEGIN marker, so that the block's body and END are not reported again. */
   lost: boolean;
 }
 
@@ -133,7 +132,8 @@ function closeBlock(open: OpenBlock, line: string, number: number): PemBlock | P
   const body = open.body.join('');
   if (body === '') return { line: open.line, message: `the ${open.label} block is empty` };
   const bytes = Buffer.from(body, 'base64');
-  // Written back, the bytes give the same text: this refuses bad padding and stray bits, which readers judge differently.
+  // Encoding the bytes again must give the same text. This refuses bad padding and stray bits, on which parsers
+  // disagree.
   if (bytes.toString('base64') !== body) {
     return { line: open.line, message: `the body of the ${open.label} block is not base64: wrong length or padding` };
   }

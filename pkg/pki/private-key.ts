@@ -44,7 +44,7 @@ export function parsePrivateKey(pem: string | Secret, where?: string): PrivateKe
   return key;
 }
 
-/** Node's form of a key: for signing, for TLS contexts. Keep it as briefly as an exposed secret. */
+/** Converts a key to a Node `KeyObject`, for signing and TLS. Keep it no longer than an exposed secret. */
 export function keyObjectOf(key: PrivateKeyPem): KeyObject {
   const [block] = parsePem(key.expose());
   if (block === undefined) throw new PkiError('invalid-key', 'expected a private key, found no PEM block');
@@ -64,7 +64,7 @@ export function toPkcs8(key: PrivateKeyPem): PrivateKeyPem {
   return written;
 }
 
-/** A key is written once, though every connection shows it; forgotten together with it. */
+/** Caches the conversion for the life of each key, because every connection needs it. */
 const pkcs8 = new WeakMap<PrivateKeyPem, PrivateKeyPem>();
 
 /** Writes a key under Talos's own label: PKCS#8, SEC1 or PKCS#1, by its algorithm. */
@@ -97,7 +97,7 @@ export function keyFingerprint(key: PrivateKeyPem): Fingerprint {
   return fingerprint;
 }
 
-/** A key is decoded once; forgotten together with it. */
+/** Caches the fingerprint for the life of each key. */
 const fingerprints = new WeakMap<PrivateKeyPem, Fingerprint>();
 
 /** Whether `key` is the private half of the key in `certificate`. */
@@ -116,11 +116,11 @@ function decodeBlock(label: string, bytes: Uint8Array, where?: string): KeyObjec
   }
   let key: KeyObject;
   try {
-    // OpenSSL reads any form under any name; Go, and so Talos, only the one that the label stands for.
+    // OpenSSL accepts any encoding under any label. Go, and therefore Talos, requires the one that the label names.
     if (formOf(bytes) !== form.form) throw new RangeError('another form');
     key = createPrivateKey({ key: Buffer.from(bytes), format: 'der', type: form.form });
   } catch {
-    // The cause is left out on purpose: a foreign message could quote the input.
+    // Omit the cause, because the library's message could quote the key.
     throw new PkiError('invalid-key', `the ${label} block holds no ${form.form.toUpperCase()} private key`, { where });
   }
   const algorithm = algorithmOf(key);

@@ -1,8 +1,8 @@
 /**
- * Takes out of somebody else's text what may be key material: PEM of any kind, also one that does not end, and every
- * long run of base64, hex or token text.
+ * Redacts possible key material from untrusted text: any PEM block, even an unterminated one, and every long run of
+ * base64, hex or token characters.
  *
- * @param mark what stands there instead
+ * @param mark the replacement text
  */
 export function redactKeys(text: string, mark = '[redacted]'): string {
   return text

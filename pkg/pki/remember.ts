@@ -1,10 +1,9 @@
-/** Characters of text that one memory keeps; its oldest entries go first. Some 2,000 bundles of one certificate. */
+/** The characters that one cache holds before it evicts entries: about 2,000 single-certificate bundles. */
 const LIMIT = 4 * 1024 * 1024;
 
 /**
- * Reads each text once, for as long as it is asked for now and then. Watching a
- * cluster means reading the same few certificates off the same machines at every
- * look. Only for pure readings of public text: what is kept outlives its caller.
+ * Wraps a parser in a least-recently-used cache, because every observation of a cluster reads the same few certificates
+ * from the same nodes. Use it only for pure functions of public text, since entries outlive the caller.
  */
 export function remembered<T>(read: (text: string) => T, limit = LIMIT): (text: string) => T {
   const kept = new Map<string, T>();
@@ -12,7 +11,7 @@ export function remembered<T>(read: (text: string) => T, limit = LIMIT): (text: 
   return (text) => {
     const known = kept.get(text);
     if (known !== undefined) {
-      // The order of a Map is that of insertion: whatever is used again moves to its end.
+      // A Map keeps insertion order, so inserting again marks the entry as the most recently used.
       kept.delete(text);
       kept.set(text, known);
       return known;

@@ -14,9 +14,9 @@ export interface SigningRequest {
 }
 
 /**
- * Reads a signing request (PKCS #10, PEM) and checks that its own key signed it.
+ * Parses a signing request (PKCS #10, PEM) and checks that its own key signed it.
  *
- * @throws {PkiError} `invalid-certificate` for what is no request, `refused` for one that somebody else signed
+ * @throws {PkiError} `invalid-certificate` if the text is not a request, `refused` if another key signed it
  */
 export async function readRequest(pem: string): Promise<SigningRequest> {
   const x509 = await loadX509();

@@ -3,19 +3,18 @@ import { PkiError } from './errors.ts';
 import { keyAlgorithm, keyFingerprint, keyObjectOf } from './private-key.ts';
 import type { PrivateKeyPem } from './secret.ts';
 
-/** What node-forge is asked to read again. */
+/** The key and certificate to cross-check with node-forge. */
 export interface RsaMaterial {
   readonly key: PrivateKeyPem;
   readonly certificate?: Certificate;
 }
 
 /**
- * Has RSA material read by node-forge, whose arithmetic and encoding are
- * independent of OpenSSL's: the public half must be the same, a signature made
- * by one must satisfy the other, and a self-signed certificate must verify.
- * Material of other algorithms passes untouched; node-forge does not know them.
+ * Cross-checks RSA material with node-forge, whose arithmetic and encoding are independent of OpenSSL's. Both must
+ * derive the same public key, the key must verify its own signature, and a self-signed certificate must verify. Other
+ * algorithms are skipped, because node-forge does not support them.
  *
- * @throws {PkiError} `invalid-key` where the two readers disagree.
+ * @throws {PkiError} `invalid-key` if the two libraries disagree.
  */
 export async function confirmRsa({ key, certificate }: RsaMaterial, where?: string): Promise<void> {
   if (!keyAlgorithm(key).startsWith('rsa-')) return;
@@ -46,7 +45,7 @@ function confirmCertificate(forge: typeof import('node-forge'), certificate: Cer
   throw new PkiError('invalid-certificate', message, { where });
 }
 
-/** node-forge throws where a signature's padding does not come out: it does not verify. */
+/** Treats an exception as a failed verification, because node-forge throws on invalid signature padding. */
 function verifies(check: () => boolean): boolean {
   try {
     return check();

@@ -1,7 +1,7 @@
 import { hash, randomBytes, timingSafeEqual } from 'node:crypto';
 import { inspect } from 'node:util';
 
-/** Never stored and never printed: makes the identity below worthless outside this run of the program. */
+/** Never stored or printed, so that the `identity` digest is useless outside this process. */
 const salt = randomBytes(32).toString('hex');
 
 /** Lets deep equality of test runners and `node:assert` see two different secrets as different. */
@@ -20,7 +20,7 @@ const identity = Symbol('secret identity');
 export class Secret<Kind extends string = string> {
   readonly #kind: Kind;
   readonly #value: string;
-  /** A digest with a salt of this run in front: equal for equal secrets, tells nothing about them. */
+  /** A digest salted per process. It is equal for equal secrets and reveals nothing about them. */
   readonly [identity]: string;
 
   private constructor(kind: Kind, value: string) {
@@ -40,7 +40,7 @@ export class Secret<Kind extends string = string> {
     return this.#kind;
   }
 
-  /** The value itself. Only for the edge; never for a message, a log line or an error. */
+  /** The plain value. Use it only to write to a file, socket or cipher, never in a message, log or error. */
   expose(): string {
     return this.#value;
   }

@@ -15,7 +15,7 @@ export interface ServiceAccountKey {
   readonly fingerprint: Fingerprint;
 }
 
-/** A public key as it stands among the accepted keys of a configuration. */
+/** A public key from the list of accepted service-account keys in a machine config. */
 export interface PublicKey {
   /** One block, as it was written, ending in a newline. */
   readonly pem: string;

@@ -26,7 +26,7 @@ export interface CertificateTemplate {
   readonly ips?: readonly string[] | undefined;
 }
 
-/** The two keys of a signature: whose certificate it is, and whose signature. */
+/** The keys of a certificate's subject and of its issuer. */
 export interface SigningKeys {
   /** The subject's private (or public) key; only its public half is written. */
   readonly subject: KeyObject;
@@ -60,7 +60,7 @@ export async function signCertificate(template: CertificateTemplate, keys: Signi
 
 type X509 = typeof import('@peculiar/x509');
 
-/** Loaded when first needed: it takes as long to start as everything else together, and most commands only read. */
+/** Loads @peculiar/x509 on first use. It takes as long to load as everything else, and most commands sign nothing. */
 export async function loadX509(): Promise<X509> {
   await import('reflect-metadata');
   return import('@peculiar/x509');

@@ -12,34 +12,32 @@ export type VerifyReason =
   | 'not-yet-valid'
   | 'wrong-usage';
 
-/** The verdict on one leaf. */
+/** The result of verifying one leaf certificate. */
 export type VerifyResult =
   | {
       readonly ok: true;
       /** The root that signed the leaf. */
       readonly root: Certificate;
-      /** Set when some verifiers would still refuse: which, and why. */
+      /** Set if some verifiers would still refuse the leaf. Says which ones, and why. */
       readonly caution?: string;
     }
   | { readonly ok: false; readonly reason: VerifyReason; readonly message: string };
 
-/** Under which circumstances a leaf should be trusted. */
+/** The time and usage to verify a leaf for. */
 export interface VerifyOptions {
   /** Milliseconds since the epoch. */
   readonly now: number;
   readonly usage: 'client' | 'server';
-  /** Tolerated on both ends of both validities, in milliseconds; 0 unless given. */
+  /** The skew allowed at the start and end of the leaf's and the CA's validity, in milliseconds. Defaults to 0. */
   readonly clockSkewMs?: number;
 }
 
 /**
- * Whether one of `roots` signed `leaf`, and both may be used now.
+ * Checks that one of `roots` signed `leaf`, and that both are currently valid for the usage.
  *
- * During a rotation two roots share their subject, so names and key identifiers
- * only propose a root: every root of the issuer's name is tried, and the signature
- * alone decides. The order of the roots does not matter. Where the leaf's
- * authority key identifier contradicts the root that did sign it, Go accepts and
- * OpenSSL and Node refuse: trusted, with a caution.
+ * During a rotation two roots share a subject, so every root with the issuer's name is tried and only the signature
+ * decides. The order of the roots does not matter. If the leaf's authority key identifier contradicts the root that
+ * signed it, Go accepts the leaf but OpenSSL and Node refuse it, so the result is trusted with a caution.
  */
 export function verifyChain(leaf: Certificate, roots: readonly Certificate[], options: VerifyOptions): VerifyResult {
   if (roots.length === 0) return refuse('no-roots', leaf, 'there is no CA to trust');
@@ -51,7 +49,7 @@ export function verifyChain(leaf: Certificate, roots: readonly Certificate[], op
   }
   const parsed = new X509Certificate(leaf.der);
   const signers = candidates.filter((candidate) => signed(parsed, candidate));
-  // A renewed CA stands there twice with one key: one of its certificates that may be used is enough.
+  // A renewed CA may be listed twice with the same key. One usable certificate is enough.
   const verdicts = signers.map((root) => judge(leaf, root, { ...options, fields }));
   const best = verdicts.find(isPlain) ?? verdicts.find((verdict) => verdict.ok) ?? verdicts[0];
   if (best !== undefined) return best;
@@ -116,7 +114,7 @@ function allows(usages: readonly string[] | undefined, usage: 'client' | 'server
 }
 
 function signed(leaf: X509Certificate, root: Certificate): boolean {
-  // A key of another algorithm than the signature's did not sign, which is no error.
+  // If the key's algorithm differs from the signature's, this returns false and does not throw.
   return leaf.verify(new X509Certificate(root.der).publicKey);
 }
 

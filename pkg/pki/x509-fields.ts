@@ -1,6 +1,6 @@
 import { childrenOf, type DerValue, dottedOid, readDer } from './der.ts';
 
-/** One extension as it stands in the certificate. */
+/** One X.509 extension, with its value still encoded. */
 export interface ExtensionField {
   readonly oid: string;
   readonly critical: boolean;
@@ -8,7 +8,7 @@ export interface ExtensionField {
   readonly value: Uint8Array;
 }
 
-/** The parts of a certificate that Node's reader does not give, or gives only as text. */
+/** The parts of a certificate that Node's parser does not expose, or exposes only as text. */
 export interface X509Fields {
   /** The whole issuer Name, DER: Go and Kubernetes compare these bytes, not the text. */
   readonly issuer: Uint8Array;
@@ -68,7 +68,7 @@ export const EXTENDED_KEY_USAGES = {
 /**
  * Reads the fields of an X.509 v1 or v3 certificate (RFC 5280, 4.1) from strict DER.
  *
- * @throws {RangeError} where the bytes are not DER, not a certificate, or go on behind it.
+ * @throws {RangeError} if the bytes are not DER, are not a certificate, or continue after it.
  */
 export function readX509(der: Uint8Array): X509Fields {
   const outer = readDer(der);

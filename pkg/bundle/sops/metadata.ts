@@ -2,7 +2,7 @@ import { fieldAt, indentOf, isMapping, listAt, type Mapping, parseYaml, stringAt
 import { BundleError } from '../error.ts';
 import { readingYaml } from '../source.ts';
 
-/** What a SOPS file says about itself without being decrypted. */
+/** The metadata of a SOPS file, which can be read without decrypting it. */
 export interface SopsFile {
   readonly type: 'yaml' | 'json';
   /** The content is one opaque value under `data`. */

@@ -3,7 +3,7 @@ import { fromBase64 } from '../material.ts';
 import { placeAt } from '../yaml/source.ts';
 import type { Shape } from './shape.ts';
 
-/** The old single document: base64 of PEM; accepted CAs are `- crt: …`. */
+/** The v1alpha1 document stores PEM as base64, and each accepted CA as `- crt: …`. */
 export const legacyShape: Shape = {
   name: 'legacy',
   certificateKey: 'crt',

@@ -1,6 +1,6 @@
 import type { Shape } from './shape.ts';
 
-/** The typed documents of Talos 1.14: plain PEM text; accepted CAs are the items themselves. */
+/** The typed documents of Talos 1.14 store plain PEM, and each accepted CA is a string in a list. */
 export const typedShape: Shape = {
   name: 'typed',
   certificateKey: 'cert',

@@ -6,10 +6,10 @@ import { readDocumentHome, targetInEitherShape } from './either-shape.ts';
 
 const FIELD = 'cluster.etcd.ca';
 
-/** The etcd CA stays where it is: in `EtcdCAConfig` from Talos 1.15, or as a bundle in `cluster.etcd.ca`. */
+/** Renders the etcd CA in place: in `EtcdCAConfig` from Talos 1.15, or as a bundle in `cluster.etcd.ca`. */
 export const etcd = targetInEitherShape(FIELD, etcdHome);
 
-/** Where the etcd CA lives; undefined on workers. */
+/** Finds the fields of the etcd CA; undefined on workers. */
 export function etcdHome(access: Access): CaHome | undefined {
   return access.once('etcd', () => readHome(access));
 }

@@ -4,10 +4,13 @@ import { clusterOf, roleOf } from '../role.ts';
 import { legacyShape } from '../shapes/legacy.ts';
 import { readDocumentHome, targetInEitherShape } from './either-shape.ts';
 
-/** The aggregator (front-proxy) CA stays where it is: in `KubeAggregatorCAConfig`, or as a bundle in `cluster.aggregatorCA`. */
+/**
+ * Renders the aggregator (front-proxy) CA in place: in `KubeAggregatorCAConfig`, or as a bundle in
+ * `cluster.aggregatorCA`.
+ */
 export const kubernetesAggregator = targetInEitherShape('cluster.aggregatorCA', aggregatorHome);
 
-/** Where the aggregator CA lives; undefined on workers. */
+/** Finds the fields of the aggregator CA; undefined on workers. */
 export function aggregatorHome(access: Access): CaHome | undefined {
   return access.once('kubernetes-aggregator', () => readHome(access));
 }

@@ -9,7 +9,7 @@ import { caTarget } from './ca.ts';
 /** The CA of the Kubernetes API: `KubeAPIServerCAConfig` where there is one, else `cluster.ca` and `cluster.acceptedCAs`. */
 export const kubernetes = caTarget({ homeOf: kubernetesHome });
 
-/** Where the Kubernetes CA lives. The document has priority over the old fields, as in Talos's own accessors. */
+/** Finds the fields of the Kubernetes CA. The typed document overrides the legacy fields, as in Talos. */
 export function kubernetesHome(access: Access): CaHome {
   return access.once('kubernetes', () => readHome(access));
 }

@@ -7,7 +7,7 @@ import { caTarget } from './ca.ts';
 /** The CA of the Talos API: `machine.ca` and `machine.acceptedCAs`, in every version; workers have its certificate only. */
 export const talos = caTarget({ homeOf: talosHome });
 
-/** Where the Talos CA lives. */
+/** Finds the fields of the Talos CA. */
 export function talosHome(access: Access): CaHome {
   return access.once('talos', () =>
     readCaHome(access, {

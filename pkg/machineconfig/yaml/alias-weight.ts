@@ -6,14 +6,13 @@ interface OpenAnchor {
   readonly indent: number;
   readonly line: number;
   readonly flowDepth: number;
-  /** Whether its line begins with the dash of an item, so that the next item is not part of it. */
+  /** Whether the anchor's line starts a list item, in which case the next item ends the anchored node. */
   readonly isInItem: boolean;
 }
 
 /**
- * Counts what the aliases of a document would expand to, without expanding them.
- * Where an anchored node ends is taken from indents and brackets, a little too
- * late rather than too early, so the count is never too small.
+ * Counts the tokens that a document's aliases would expand to, without expanding them. The end of an anchored node is
+ * estimated from indents and brackets. The estimate errs on the late side, so the count is never too small.
  */
 export class AliasWeight {
   #words = 0;
@@ -21,19 +20,19 @@ export class AliasWeight {
   #line = -1;
   #isInItem = false;
   #previous: Word['type'] = null;
-  /** From the outside to the inside: whatever ends, ends from the inside. */
+  /** A stack of the anchors whose nodes have not ended, outermost first. */
   readonly #open: OpenAnchor[] = [];
-  /** Where the outermost open anchor of a name began. */
+  /** For each name, the token count at which its outermost open anchor began. */
   readonly #openSince = new Map<string, number>();
   readonly #closed = new Map<string, number>();
 
-  /** How many words the aliases up to this word stand for. */
+  /** Adds a token, and returns the number of tokens that all aliases so far expand to. */
   add(word: Readonly<Word>): number {
     if (word.line !== this.#line) {
       this.#line = word.line;
       this.#isInItem = word.type === 'seq-item-ind';
     }
-    // The text of a block belongs to its header, wherever it stands.
+    // The content of a block scalar belongs to its header, whatever its indent.
     if (this.#previous !== 'block-scalar-header') this.#closeBefore(word);
     this.#previous = word.type;
     this.#words++;
@@ -68,12 +67,12 @@ export class AliasWeight {
   }
 }
 
-/** Whether a word, on a line that may begin with the dash of an item, stands behind all that an anchor is for. */
+/** Whether a token comes after the end of an anchored node. `isInItem` is true if its line starts a list item. */
 function isBehind(word: Readonly<Word>, isInItem: boolean, anchor: OpenAnchor): boolean {
   if (word.flowDepth < anchor.flowDepth) return true;
   if (word.flowDepth > 0) return word.type === 'comma' && word.flowDepth === anchor.flowDepth;
   if (word.line === anchor.line || word.type === 'flow-seq-end' || word.type === 'flow-map-end') return false;
   if (word.indent !== anchor.indent) return word.indent < anchor.indent;
-  // The items of a list may stand at the indent of its key.
+  // List items may have the same indent as their parent key.
   return anchor.isInItem || !isInItem;
 }

@@ -14,25 +14,25 @@ import { type AnyNode, type AnyPair, contentEnd } from './nodes.ts';
 import { lineEnd, lineStart, type SourceText } from './source.ts';
 
 /**
- * Changes to single fields of a text, as edits. Each keeps the style it finds:
- * quotes, block or flow, indent, line ends; what is beside it stays.
+ * Builds text edits for single YAML fields. Each edit keeps the existing quoting, block or flow style, indentation and
+ * line endings, and leaves the surrounding text unchanged.
  */
 export interface Changes {
-  /** Puts another text into a scalar. */
+  /** Replaces the value of a scalar. */
   setScalar(node: Scalar.Parsed, text: string): Edit[];
-  /** Adds a field behind an existing one of the same mapping. */
+  /** Adds a field after an existing field of the same mapping. */
   addField(map: YAMLMap, after: string, key: string, value: Value): Edit[];
   /** Removes a field with its line. */
   removeField(map: YAMLMap, key: string): Edit[];
   /** Adds items to a list at a position: before item `at`, or at the end. */
   addItems(list: YAMLSeq, at: number, values: readonly Value[]): Edit[];
-  /** Removes items by position; removing all of a block list leaves nothing, so remove its field instead. */
+  /** Removes items by position. To empty a block list, remove its field instead. */
   removeItems(list: YAMLSeq, positions: ReadonlySet<number>): Edit[];
-  /** Writes another item in the place of one. */
+  /** Replaces the item at position `at`. */
   replaceItem(list: YAMLSeq, at: number, value: Value): Edit[];
 }
 
-/** Creates the changes for one source. */
+/** Creates the edit builders for one source text. */
 export function changesOf(source: SourceText): Changes {
   return {
     setScalar: (node, text) => setScalar(source, node, text),
@@ -58,7 +58,7 @@ function setBlock({ text: whole, eol }: SourceText, node: Scalar.Parsed, text: s
   const end = contentEnd(whole, node);
   const [header = '|', ...lines] = whole.slice(start, end).split(/\r?\n/);
   const first = lines.find((line) => line.trim() !== '');
-  // Nothing says how far in the content of an empty block would stand.
+  // An empty block has no indent to copy, so write a quoted string instead.
   if (first === undefined) {
     return [{ start, end, text: header.replace(/[|>][-+1-9]*/, () => JSON.stringify(text)) }];
   }
@@ -68,15 +68,15 @@ function setBlock({ text: whole, eol }: SourceText, node: Scalar.Parsed, text: s
   return [{ start, end, text: end === whole.length && text.endsWith('\n') ? written + eol : written }];
 }
 
-/** Whole lines at an offset where a line begins, or behind the last line of a file that lacks its newline. */
+/** Inserts whole lines at the start of a line, or after the last line of a file without a final newline. */
 function insertLines({ text, eol }: SourceText, at: number, lines: readonly string[]): Edit {
   const written = lines.join(eol);
   return { start: at, end: at, text: text[at - 1] === '\n' ? written + eol : eol + written };
 }
 
 /**
- * Whole lines out of the text, those that touch as one edit. Where they reach the
- * end of a file without a last newline, the newline before them goes too.
+ * Removes whole lines, merging adjacent ranges into one edit. If they end a file that has no final newline, the
+ * preceding newline is removed too.
  */
 function removeLines({ text }: SourceText, extents: readonly (readonly [number, number])[]): Edit[] {
   const merged: { start: number; end: number; readonly text: '' }[] = [];
@@ -96,7 +96,7 @@ function removeLines({ text }: SourceText, extents: readonly (readonly [number, 
 function addField(source: SourceText, map: YAMLMap, after: string, key: string, value: Value): Edit[] {
   const pairs = map.items as AnyPair[];
   const pair = pairs.find((each) => isScalar(each.key) && each.key.value === after) ?? pairs.at(-1);
-  // Only brackets can be without a field.
+  // Only a flow mapping can be empty.
   if (pair === undefined) {
     const inside = (map.range?.[0] ?? 0) + 1;
     return [{ start: inside, end: inside, text: flowField(key, value) }];
@@ -124,7 +124,7 @@ function removeField(source: SourceText, map: YAMLMap, key: string): Edit[] {
   if (!isSeq(value) || value.flow) {
     return removeLines(source, [[pair.key.range[0], pairContentEnd(source.text, pair)]]);
   }
-  // Comments between the items of a list are not ours: only the key and the items go.
+  // Keep the user's comments between list items. Remove only the key and the items.
   const items = value.items.map((_, position) => itemExtent(source.text, value, position));
   return removeLines(source, [[pair.key.range[0], pair.key.range[1]], ...items]);
 }
@@ -168,7 +168,7 @@ function replaceItem(source: SourceText, list: YAMLSeq, at: number, value: Value
   return [...addItems(source, list, at, [value]), ...removeItems(source, list, new Set([at]))];
 }
 
-/** Items of a flow collection go with the comma before them; leading ones with the comma behind. */
+/** Removes items from a flow collection, each with the comma before it. Leading items take the comma after. */
 function removeFlow(extents: readonly (readonly [number, number])[], positions: ReadonlySet<number>): Edit[] {
   let leading = 0;
   while (positions.has(leading)) leading++;
@@ -179,7 +179,7 @@ function removeFlow(extents: readonly (readonly [number, number])[], positions: 
   });
 }
 
-/** From the dash of a block list's item to the end of its content. */
+/** The range of a block list item, from its dash to the end of its content. */
 function itemExtent(text: string, list: YAMLSeq, position: number): readonly [number, number] {
   const token = (list as { srcToken?: CST.BlockSequence }).srcToken?.items[position];
   const dash = token?.start.find((each) => each.type === 'seq-item-ind');
@@ -188,12 +188,12 @@ function itemExtent(text: string, list: YAMLSeq, position: number): readonly [nu
   return [start, node === undefined ? start : contentEnd(text, node)];
 }
 
-/** The end of a pair's content, on the key's own line where nothing is written behind the colon. */
+/** The offset at which a pair's content ends. If it has no value, that is on the key's line. */
 function pairContentEnd(text: string, { key, value }: AnyPair): number {
   return contentEnd(text, value ?? key);
 }
 
-/** The indent of a block mapping's fields, and the step that its levels use. */
+/** The indent of a block mapping's fields, and the indent that each nested level adds. */
 function layoutOf(text: string, map: YAMLMap): Layout {
   const first = (map.items as AnyPair[])[0];
   const at = first?.key.range[0] ?? 0;

@@ -6,10 +6,9 @@ export interface Edit {
 }
 
 /**
- * Splices edits into a text; what no edit covers stays byte for byte. Insertions
- * at one offset keep the order in which they are given.
+ * Applies edits to a text and preserves every other byte. Insertions at the same offset keep their given order.
  *
- * @throws {RangeError} where two edits overlap: a fault of the caller.
+ * @throws {RangeError} if two edits overlap, which is a bug in the caller.
  */
 export function applyEdits(text: string, edits: readonly Edit[]): string {
   const ordered = [...edits].sort((a, b) => a.start - b.start || a.end - b.end);

@@ -1,11 +1,11 @@
-/** A value to write: text, a list or fields in order. */
+/** A value to write: a string, a list or an ordered mapping. */
 export type Value = string | readonly Value[] | { readonly [key: string]: Value };
 
 /** How block style is laid out. */
 export interface Layout {
-  /** Spaces before the lines. */
+  /** The number of spaces before each line. */
   readonly indent: number;
-  /** Spaces that a level adds. */
+  /** The number of spaces that each nested level adds. */
   readonly step: number;
 }
 
@@ -28,7 +28,7 @@ export function itemLines(value: Value, layout: Layout): string[] {
   return [`${pad}- ${first.trimStart()}`, ...rest];
 }
 
-/** A value in flow style, which is JSON: valid in every place that flow style can be in. */
+/** Writes a value in flow style, as JSON, which is valid wherever flow style is allowed. */
 export function flow(value: Value): string {
   if (typeof value === 'string') return JSON.stringify(value);
   if (isList(value)) return `[${value.map(flow).join(', ')}]`;
@@ -42,12 +42,12 @@ export function flowField(key: string, value: Value): string {
   return `${JSON.stringify(key)}: ${flow(value)}`;
 }
 
-/** One-line text as a plain scalar where every reader takes that for text, else quoted. */
+/** Writes a one-line string unquoted if every YAML parser would read it as a string, and quoted otherwise. */
 export function plainOrQuoted(text: string): string {
   return isSafePlain(text) ? text : JSON.stringify(text);
 }
 
-/** Whether a plain scalar means this very text to YAML 1.1 and 1.2 readers, in block and in flow style. */
+/** Whether YAML 1.1 and 1.2 parsers read this text unquoted as the same string, in block and in flow style. */
 export function isSafePlain(text: string): boolean {
   if (!/^[A-Za-z0-9+/][A-Za-z0-9+/=_.-]*(?::\/\/[A-Za-z0-9/][A-Za-z0-9:/=_.-]*[A-Za-z0-9/=_-])?$/.test(text))
     return false;
@@ -72,7 +72,7 @@ function valueLines(value: Exclude<Value, string>, layout: Layout): string[] {
 
 function scalarLines(before: string, text: string, indent: number): string[] {
   if (!text.includes('\n')) return [before + plainOrQuoted(text)];
-  // A literal block says "text with a newline at its end"; anything else is quoted.
+  // A literal block can only express text with one final newline and no leading white space. Quote the rest.
   if (!/[^\n]\n$/.test(text) || /^\s/.test(text)) return [before + JSON.stringify(text)];
   return [`${before}|`, ...literalContent(text, indent)];
 }

@@ -1,16 +1,14 @@
 import { type Interest, NEVER } from './skim.ts';
 
-/** Below this the lexer is fast enough by itself. */
+/** Below this size, the lexer is fast enough without masking. */
 const WORTH_MASKING = 256 * 1024;
 
 /**
- * Blanks what nobody will read in a very large text, so that the lexer passes over
- * it in one step: the lines below a key without interest become one comment of the
- * same length, and every offset stays.
+ * Blanks the unread parts of a very large text so that the lexer skips them in one step. The lines below a key that is
+ * not in `interest` become one comment of the same length, so all offsets are preserved.
  *
- * Indents alone tell where such lines end, unless a quote or bracket is still open;
- * so every line on the way must be one that surely leaves nothing open. At the first
- * line that is not, the rest stays as it is, and the lexer takes its time.
+ * Indentation shows where such a section ends only if no quote or bracket is open. Masking therefore stops at the first
+ * line that might leave one open, and the lexer reads the rest in full.
  */
 export function mask(text: string, interest: Interest): string {
   if (text.length < WORTH_MASKING) return text;
@@ -49,13 +47,13 @@ function idleRegions(text: string, interest: Interest): Region[] {
   return regions;
 }
 
-/** Follows the keys of the first two levels of block mappings. */
+/** Tracks the keys in the first two levels of block mappings. */
 class Levels {
   readonly #interest: Interest;
-  /** What is read below the key of the first level, where that is a part. */
+  /** The subkeys to read under the current top-level key, if only some are read. */
   #partial: ReadonlySet<string> | undefined;
   #second: number | undefined;
-  /** Lines deeper than this belong to a key without interest. */
+  /** Lines indented deeper than this belong to a key that is not read. */
   #idleBelow = NEVER;
 
   constructor(interest: Interest) {
@@ -83,7 +81,7 @@ class Levels {
   }
 
   #enterSecond(key: string | undefined, indent: number): void {
-    // Where a level begins with what cannot be told, its indent cannot be told either.
+    // If the first line of a level has no recognizable key, the level's indent is unknown too.
     this.#second ??= key === undefined ? NEVER : indent;
     if (indent === this.#second && key !== undefined && this.#partial?.has(key) === false) this.#idleBelow = indent;
   }
@@ -98,7 +96,7 @@ function keyAt(text: string, at: number): string | undefined {
 
 const BARE_KEY = /[A-Za-z0-9_./-]+: *(?:#.*)?\r?\n/y;
 
-/** Whether nothing stands behind a key, so that what is below is not the text of a block. */
+/** Whether a key has no value on its line, which means that the lines below are not a block scalar. */
 function holdsFields(text: string, at: number): boolean {
   BARE_KEY.lastIndex = at;
   return BARE_KEY.test(text);
@@ -114,18 +112,18 @@ function indentEnd(text: string, at: number): number {
 const DASHES = /^(?:-(?:--)? +)*/;
 /** A key in quotes with its colon. */
 const QUOTED_KEY = /^(?:"(?:[^"\\]|\\.)*"|'[^']*')[ \t]*: */;
-/** A tab where one separates, and a byte order mark: either may stand before anything. */
+/** A separating tab or a byte order mark. Either could hide an opening quote or bracket from the checks below. */
 const HIDING = /^\uFEFF|(?:^|[-:]) *\t/;
-/** Nothing, or quotes or brackets that end where they begin, and hold no others. */
+/** Matches an empty value, or quotes or brackets that close on the same line and contain no others. */
 const CLOSED = /^(?:"(?:[^"\\]|\\.)*"|'[^']*'|\[[^[\]{}"'&*!#]*\]|\{[^[\]{}"'&*!#]*\})?[ \t]*(?:#.*)?\r?$/;
-/** Text, or the header of a block of it. */
+/** Matches a plain scalar or the header of a block scalar. */
 const PLAIN = /^[^"'[{&*!?%@`#]/;
 
-/** Whether a line surely opens no quote and no bracket that it does not close, and no anchor, alias or tag. */
+/** Whether a line certainly has no unclosed quote or bracket, and no anchor, alias or tag. */
 function leavesNothingOpen(line: string): boolean {
   if (HIDING.test(line)) return false;
   const rest = line.replace(DASHES, '');
-  // The first colon of plain text that stands before a blank ends a key.
+  // In plain text, the first colon followed by a space ends the key.
   const value = PLAIN.test(rest) ? rest.slice(rest.indexOf(': ') + 1).trimStart() : rest.replace(QUOTED_KEY, '');
   return PLAIN.test(value) || CLOSED.test(value);
 }

@@ -12,18 +12,18 @@ import {
 import { MachineConfigError } from '../error.ts';
 import { placeAt, type SourceText } from './source.ts';
 
-/** A node as the parser gives it; `null` stands for a value that is not written at all. */
+/** A parsed YAML node; `null` for an omitted value. */
 export type AnyNode = ParsedNode | null;
 
 /** A key with its value. */
 export type AnyPair = Pair<ParsedNode, AnyNode>;
 
-/** The pair of a key, or undefined. The first one: duplicates are refused where material is read. */
+/** The first pair with this key, or undefined. `FieldReader` refuses duplicates when secrets are read. */
 export function pairOf(map: YAMLMap, key: string): AnyPair | undefined {
   return (map.items as AnyPair[]).find((pair) => isScalar(pair.key) && pair.key.value === key);
 }
 
-/** Whether a scalar is one of YAML's spellings of nothing. Quoted text never is. */
+/** Whether a node is a YAML null. A quoted string never is. */
 export function isNull(node: AnyNode): boolean {
   if (node === null) return true;
   return isScalar(node) && node.type === 'PLAIN' && /^(?:|~|null|Null|NULL)$/.test(node.source ?? '');
@@ -35,13 +35,13 @@ export function scalarOf(map: YAMLMap, key: string): string | undefined {
   return isScalar(value) && !isNull(value) ? String(value.value) : undefined;
 }
 
-/** A field on the way to material, with the name that errors show. */
+/** A field on the path to a secret, with its name for errors. */
 export interface Field {
   readonly path: string;
   readonly pair: AnyPair;
 }
 
-/** Reads fields of one document and refuses whatever would make an edit land somewhere else. */
+/** Reads the fields of a document. Refuses aliases and anything else that would make an edit affect other fields. */
 export interface FieldReader {
   /** The field, or undefined where it is absent. Refuses duplicates and merge keys. */
   field(map: YAMLMap, key: string, path: string): Field | undefined;
@@ -132,7 +132,7 @@ const PLAIN_TAGS: ReadonlySet<string> = new Set([
   'tag:yaml.org,2002:seq',
 ]);
 
-/** The offset behind the last character of a node's content; blank lines that follow it are not content. */
+/** The offset after the last character of a node's content, excluding trailing blank lines. */
 export function contentEnd(text: string, node: ParsedNode): number {
   const last = lastIn(node);
   if (last !== undefined) return contentEnd(text, last);
@@ -141,7 +141,7 @@ export function contentEnd(text: string, node: ParsedNode): number {
   return node.range[0] + (keepsBlankLines ? raw.replace(/\r?\n$/, '') : raw.trimEnd()).length;
 }
 
-/** What a block collection ends with: its last item, or what its last field holds, or the key of that where nothing is written. */
+/** The last node in a block collection: its last item, or its last field's value (the key if it has no value). */
 function lastIn(node: ParsedNode): ParsedNode | undefined {
   if (isMap(node) && !node.flow) {
     const pair = (node.items as AnyPair[]).at(-1);

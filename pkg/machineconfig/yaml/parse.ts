@@ -6,29 +6,29 @@ import { isNull, scalarOf } from './nodes.ts';
 import { type Interest, type SkimSink, skim, type Word } from './skim.ts';
 import { lineAt, placeAt, type SourceText, sourceText } from './source.ts';
 
-/** Deeper than any real configuration, far from the end of any stack. */
+/** Deeper than any real configuration, and far too shallow to overflow the stack. */
 const MAX_DEPTH = 100;
 
-/** How many words aliases may stand for in all. A real configuration has a handful. */
+/** The maximum number of tokens that all aliases may expand to. A real configuration has very few. */
 const MAX_ALIASED = 200_000;
 
-/** One document of a configuration that concerns us. */
+/** One YAML document of a machine config. */
 export interface ConfigDocument {
-  /** `v1alpha1` for the old single document, else the document's `kind`. */
+  /** `v1alpha1` for the legacy document, otherwise the document's `kind`. */
   readonly kind: string;
   readonly map: YAMLMap;
-  /** Where it begins: its `---`, or its first line where it has none. */
+  /** The offset of its `---`, or of its first line if it has no marker. */
   readonly start: number;
 }
 
 /** A configuration read far enough to find and replace its keys. */
 export interface ParsedMachineConfig extends SourceText {
   readonly documents: readonly ConfigDocument[];
-  /** The old document; every configuration that Talos accepts has one. */
+  /** The v1alpha1 document, which every config that Talos accepts has. */
   readonly legacy: ConfigDocument;
 }
 
-/** The keys that hold material, decide its shape, or are shown. */
+/** The keys to parse: those that hold secrets, determine the config's shape, or are reported. */
 const INTEREST: Interest = {
   whole: new Set([
     ...['version', 'apiVersion', 'kind', 'name', 'issuingCA', 'acceptedCAs', 'issuer', 'accepted', 'config'],
@@ -47,11 +47,11 @@ const INTEREST: Interest = {
 };
 
 /**
- * Reads a machine configuration: one or more YAML documents, one of them the
- * `v1alpha1` document, as Talos's own loader demands.
+ * Parses a machine configuration: one or more YAML documents, including the `v1alpha1` document that Talos's own loader
+ * requires.
  *
- * @param where the machine or file, for errors.
- * @throws {MachineConfigError} for text that is no such thing, with its line.
+ * @param where the node or file, for errors.
+ * @throws {MachineConfigError} with the line, for text that is not a machine configuration.
  */
 export function parseMachineConfig(text: string, where?: string): ParsedMachineConfig {
   const source = sourceText(text, where);
@@ -74,8 +74,8 @@ export function documentOf(config: ParsedMachineConfig, kind: string): ConfigDoc
 class Reader implements SkimSink {
   readonly #source: SourceText;
   readonly #parser = new Parser();
-  // Scalars stay text: numbers beyond 2^53 and the spellings of YAML 1.1 keep their digits and letters.
-  // Duplicates are looked for below: the library's own search takes quadratic time.
+  // Scalars stay strings, so that numbers beyond 2^53 and YAML 1.1 spellings are preserved. This class checks for
+  // duplicate keys itself, because the library's check takes quadratic time.
   readonly #composer = new Composer({
     schema: 'failsafe',
     uniqueKeys: false,
@@ -100,7 +100,7 @@ class Reader implements SkimSink {
     this.#skipped += length;
   }
 
-  /** To the parser, lines that are left out are a comment: it measures lengths from node to node. */
+  /** Passes skipped lines to the parser as a comment of the same length, so that its offsets stay correct. */
   #closeGap(): void {
     const length = this.#skipped;
     this.#skipped = 0;
@@ -188,9 +188,9 @@ class Reader implements SkimSink {
   }
 }
 
-/** Whether a quoted word runs to the end of the text. In a part that is not parsed nobody else would notice. */
+/** Whether a quoted string is never closed. In a skipped section, the parser would not detect this. */
 function isUnterminated({ type, text }: Readonly<Word>): boolean {
-  // A quote that is written twice, or behind a backslash, does not end it.
+  // A doubled or backslash-escaped quote does not close the string.
   if (type === 'single-quoted-scalar') return !/(?:^|[^'])(?:'')*'$/.test(text.slice(1));
   return type === 'double-quoted-scalar' && !/(?:^|[^\\])(?:\\\\)*"$/.test(text.slice(1));
 }

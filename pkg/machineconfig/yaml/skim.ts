@@ -1,36 +1,34 @@
 import { CST, Lexer } from 'yaml';
 
 /**
- * Decides which parts of a document are worth parsing.
+ * Selects the parts of a document to parse.
  *
- * Most of a configuration (kubelet arguments, files, manifests) has nothing to
- * do with keys. The lexer must see every byte, because only it knows where a
- * scalar ends, but the parser and composer, four fifths of the time, are given
- * only the keys that matter. What is left out keeps its bytes: edits are spliced
- * by offset.
+ * Most of a configuration (kubelet arguments, files, manifests) has nothing to do with secrets. The lexer must see
+ * every byte, because only it knows where a scalar ends. The parser and composer, which take four fifths of the time,
+ * get only the selected keys. Skipped parts keep their bytes, because edits are applied by offset.
  */
 export interface Interest {
-  /** Top-level keys that are read whole. */
+  /** Top-level keys that are parsed in full. */
   readonly whole: ReadonlySet<string>;
   /** Top-level keys of which only some second-level keys are read. */
   readonly partial: ReadonlyMap<string, ReadonlySet<string>>;
 }
 
-/** What the skimmer gives its reader. */
+/** The callbacks through which the skimmer reports what it finds. */
 export interface SkimSink {
   /** The next lexeme to parse. */
   lexeme(text: string): void;
-  /** So many characters were left out. */
+  /** Reports that `length` characters were skipped. */
   skip(length: number): void;
-  /** A key at the top (`parent` undefined) or second level, read or not. */
+  /** Reports a top-level key (`parent` undefined) or a second-level key, whether or not it is parsed. */
   key(parent: string | undefined, key: string, offset: number): void;
-  /** A document begins. */
+  /** Reports the start of a document. */
   document(): void;
-  /** Every word, read or not. The object is reused: copy what must outlive the call. */
+  /** Reports every token, whether or not it is parsed. The object is reused, so copy what must outlive the call. */
   word(word: Readonly<Word>): void;
 }
 
-/** What a lexeme is; null for what the lexer does not know. */
+/** The type of a lexeme; null if the lexer does not recognize it. */
 type WordType = ReturnType<typeof CST.tokenType> | 'scalar';
 
 /** A lexeme that is neither space nor comment. */
@@ -38,7 +36,7 @@ export interface Word {
   type: WordType;
   text: string;
   offset: number;
-  /** The spaces before the first word of its line, and that line's number among the lines outside scalars. */
+  /** The indent of the token's line, and the number of that line, not counting lines inside scalars. */
   indent: number;
   line: number;
   /** The flow collections (`[`, `{`) around it, itself included. */
@@ -71,12 +69,12 @@ class Walk {
   #atLineStart = true;
   #indent = 0;
   readonly #current: Word = { type: 'space', text: '', offset: 0, indent: 0, line: 0, flowDepth: 0 };
-  /** The lexeme behind a scalar mark is text, whatever it looks like. */
+  /** The lexeme after a scalar mark is text, whatever it looks like. */
   #textFollows = false;
   #blockScalar = false;
-  /** Spaces and the scalar mark of a line whose first word is not seen yet. */
+  /** Leading spaces and the scalar mark, held back until the first token of the line is seen. */
   #pending: string[] = [];
-  /** The indent whose key is being left out. */
+  /** The indent of the key that is being skipped. */
   #skippingAt = NEVER;
   #topKey: string | undefined;
   #secondIndent: number | undefined;
@@ -144,7 +142,7 @@ class Walk {
     this.#flowDepth = 0;
     this.#topKey = undefined;
     this.#secondIndent = undefined;
-    // A document with a marker is announced by it, one without by its first line.
+    // A document starts at its `---` marker, or at its first line if it has none.
     if (type === 'doc-start' || type === 'doc-mode') this.#sink.document();
     this.#emit(lexeme);
   }
@@ -169,7 +167,7 @@ class Walk {
     this.#emit(lexeme);
   }
 
-  /** A line begins with a word: is its key left out, read, or part of the key above? */
+  /** Handles the first token of a line: decides whether its key is skipped, parsed or part of the key above. */
   #firstWord(type: WordType, lexeme: string): void {
     if (this.#indent > this.#skippingAt || (this.#indent === this.#skippingAt && type === 'seq-item-ind')) return;
     this.#skippingAt = NEVER;
@@ -188,7 +186,7 @@ class Walk {
   #secondWord(key: string | undefined): void {
     const partial = this.#interest.partial.get(this.#topKey ?? '');
     if (partial === undefined) return;
-    // Where a level begins with what cannot be told (a tag on its own line), its indent cannot be told either.
+    // If a level starts with something other than a key, such as a tag on its own line, its indent is unknown.
     this.#secondIndent ??= key === undefined ? NEVER : this.#indent;
     if (this.#indent !== this.#secondIndent || key === undefined) return;
     this.#sink.key(this.#topKey, key, this.#offset + this.#indent);
@@ -208,7 +206,7 @@ function lengthOf(lexeme: string): number {
   return lexeme === SCALAR_MARK || lexeme === CST.DOCUMENT || lexeme === CST.FLOW_END ? 0 : lexeme.length;
 }
 
-/** The name of a key as far as a lexeme tells; undefined for what is no plain or simply quoted word. */
+/** The key name in a lexeme. Undefined unless the lexeme is a plain scalar or a quoted one without backslashes. */
 function keyText(type: WordType, lexeme: string): string | undefined {
   if (type === 'scalar') return lexeme;
   if (type === 'single-quoted-scalar') return lexeme.slice(1, -1).replaceAll("''", "'");

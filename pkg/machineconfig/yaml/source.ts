@@ -1,9 +1,9 @@
 import { MachineConfigError, type Place } from '../error.ts';
 
-/** 16 MiB: four times the largest configuration that Ichor promises to take. */
+/** 16 MiB: four times the largest configuration that Ichor promises to support. */
 const MAX_LENGTH = 16 * 1024 * 1024;
 
-/** The text of a configuration with what is needed to name and cut its lines. */
+/** The text of a configuration, with its name for errors and its line ending. */
 export interface SourceText {
   readonly text: string;
   readonly where: string | undefined;
@@ -12,7 +12,7 @@ export interface SourceText {
 }
 
 /**
- * Bytes of a configuration as text; a byte order mark stays part of the text.
+ * Decodes a configuration as UTF-8, keeping any byte order mark.
  *
  * @throws {MachineConfigError} `not-utf8` with the line of the first byte that is not UTF-8.
  */
@@ -27,7 +27,7 @@ export function decodeMachineConfig(bytes: Uint8Array, where?: string): string {
 }
 
 /**
- * Checks what no YAML reader agrees on before anything is parsed.
+ * Before parsing, refuses text that is too large or has characters that YAML parsers disagree on.
  *
  * @throws {MachineConfigError} `too-large`, `not-utf8` or `not-yaml`.
  */
@@ -42,7 +42,7 @@ export function sourceText(text: string, where?: string): SourceText {
       line,
     });
   }
-  // Go's reader breaks lines at some of these and ours does not: the two would see different documents.
+  // Go's parser treats some of these as line breaks and ours does not, so they would see different documents.
   const odd = ODD_CHARACTERS.exec(text);
   if (odd) {
     const code = odd[0].charCodeAt(0).toString(16).toUpperCase().padStart(4, '0');
@@ -64,7 +64,7 @@ export function lineAt(text: string, offset: number): number {
   return line;
 }
 
-/** The place of an offset, for an error. */
+/** The location of an offset, for an error. */
 export function placeAt(source: SourceText, offset: number, field?: string): Place {
   return { where: source.where, line: lineAt(source.text, offset), field };
 }
@@ -74,7 +74,7 @@ export function lineStart(text: string, offset: number): number {
   return offset === 0 ? 0 : text.lastIndexOf('\n', offset - 1) + 1;
 }
 
-/** The offset behind the line end of the line that `offset` is in; the end of the text where there is none. */
+/** The offset after the newline that ends the line of `offset`, or the end of the text if there is none. */
 export function lineEnd(text: string, offset: number): number {
   const end = text.indexOf('\n', offset);
   return end === -1 ? text.length : end + 1;
