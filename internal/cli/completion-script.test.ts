@@ -39,7 +39,7 @@ describe('completion in bash', () => {
     assert.deepEqual(await offered('lab', 'mend', 'power-'), ['power-loss']);
   });
 
-  it('offers the words of a list, after each comma anew', async () => {
+  it('completes each item of a comma-separated list', async () => {
     assert.deepEqual(await offered('cluster', 'rotate-ca', '--ca', ''), CA_TARGETS);
     assert.deepEqual(await offered('cluster', 'rotate-ca', '--ca', 'ku'), ['kubernetes', 'kubernetes-aggregator']);
     assert.deepEqual(await offered('cluster', 'rotate-ca', '--ca', 'talos,etcd,ku'), [
@@ -78,7 +78,7 @@ describe('completion in fish and zsh', () => {
     assert.match(zsh.stdout, /^autoload -U \+X bashcompinit && bashcompinit\n/);
   });
 
-  it('is refused for another shell', async () => {
+  it('is refused for an unsupported shell', async () => {
     assert.equal((await runInProcess(['completion', 'tcsh'])).code, 2);
   });
 });

@@ -17,7 +17,7 @@ async function refusalOf(path: string, directory: string): Promise<string | unde
   }
 }
 
-describe('a file of the cluster directory', () => {
+describe('the check for output paths that Ichor manages', () => {
   it.each([
     ...[
       'secrets.yaml',
@@ -29,7 +29,7 @@ describe('a file of the cluster directory', () => {
     ],
     ...['talosconfig', 'talosconfig.new', 'talosconfig.old', 'kubeconfig', 'kubeconfig.new', 'kubeconfig.old'],
     ...['operations', 'operations/rotate-1.yaml', 'archive/secrets-0123456789ab.yaml.age', 'lock/owner/1'],
-  ])('is refused though it is not there: %s', async (name) => {
+  ])('refuses %s even if the file does not exist', async (name) => {
     using folder = aFolder();
 
     assert.equal(
@@ -39,7 +39,7 @@ describe('a file of the cluster directory', () => {
   });
 
   it.each(['copy.yaml', 'kubeconfig-prod', 'secrets.yaml.age', 'backup/secrets.yaml', 'talosconfig.bak'])(
-    'is none of another name: %s',
+    'allows the unrelated name %s',
     async (name) => {
       using folder = aFolder();
 
@@ -47,7 +47,7 @@ describe('a file of the cluster directory', () => {
     },
   );
 
-  it('is one of this directory, and none of another or of the one above', async () => {
+  it('allows a managed file name outside this cluster directory', async () => {
     using folder = aClusterFolder();
     using other = aClusterFolder();
     mkdirSync(join(folder.path, 'below'));
@@ -56,7 +56,7 @@ describe('a file of the cluster directory', () => {
     assert.equal(await refusalOf(join(folder.path, 'rotation.yaml'), join(folder.path, 'below')), undefined);
   });
 
-  it('is known through links to the directory and into it, from either side', async () => {
+  it('follows symlinks to and into the cluster directory', async () => {
     using folder = aClusterFolder();
     using elsewhere = aFolder();
     mkdirSync(join(folder.path, 'operations'));
@@ -80,7 +80,7 @@ describe('a file of the cluster directory', () => {
 });
 
 describe('ichor cluster rotate-ca', () => {
-  it.each(['--log', '--metrics-file'])('writes %s into no file that the rotation lives in', async (option) => {
+  it.each(['--log', '--metrics-file'])('refuses to write %s over secrets.yaml', async (option) => {
     using folder = aClusterFolder();
     const bundle = readFileSync(join(folder.path, 'secrets.yaml'));
 

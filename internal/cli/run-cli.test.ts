@@ -16,7 +16,7 @@ describe('runCli', () => {
     assert.equal(asYaml.stdout, `version: 1.2.3\nnode: ${process.version}\nplatform: ${platform}\n`);
   });
 
-  it('ends with 2 and says so on standard error for an option that is not there', async () => {
+  it('exits with code 2 and reports an unknown option on standard error', async () => {
     const run = await runInProcess(['cluster', 'rotate-ca', '--forever']);
 
     assert.deepEqual(
@@ -29,7 +29,7 @@ describe('runCli', () => {
     );
   });
 
-  it('knows --version', async () => {
+  it('supports --version', async () => {
     const run = await runInProcess(['--version']);
 
     assert.deepEqual([run.code, run.stdout], [0, 'ichor 1.2.3\n']);
@@ -41,7 +41,7 @@ describe('runCli', () => {
     [['cluster', 'status', ''], 'NAME'],
     [['lab', 'break', 'power-loss', ''], 'MACHINE'],
     [['lab', 'down', ''], 'DIR'],
-  ])('ends with 2 for the empty word of a variable that was not set: %j', async (argv, what) => {
+  ])('exits with code 2 for an empty argument, as from an unset variable: %j', async (argv, what) => {
     const run = await runInProcess(argv);
 
     assert.deepEqual(
@@ -54,7 +54,7 @@ describe('runCli', () => {
     ['--ca', 'nonsense', '--ca', 'talos'],
     ['--ca', 'talos', '--ca', 'nonsense'],
     ['--ca', 'talos,nonsense'],
-  ])('takes a list in one option or in several: %j', async (...options) => {
+  ])('reads a list from one option or from repeated options: %j', async (...options) => {
     const run = await runInProcess(['cluster', 'rotate-ca', ...options]);
 
     assert.equal(run.code, 2);
@@ -67,34 +67,34 @@ describe('runCli', () => {
     [['cluster', 'status', '--dir', 'here', '--dir', 'there'], '--dir is given twice'],
     [['cluster', 'status', '-o', 'json', '--output', 'yaml'], '--output is given twice'],
     [['cluster', 'rotate-ca', '--previous-bundle', 'remove', '--previous-bundle', 'archive'], 'bundle is given twice'],
-  ])('drops no value without a word: %j', async (argv, found) => {
+  ])('rejects a repeated option instead of silently dropping a value: %j', async (argv, found) => {
     const run = await runInProcess(argv);
 
     assert.equal(run.code, 2);
     assert.ok(run.stderr.includes(found), run.stderr);
   });
 
-  it('ends with 2 for a list of nothing', async () => {
+  it('exits with code 2 for an empty list', async () => {
     const run = await runInProcess(['cluster', 'rotate-ca', '--ca', ' , ']);
 
     assert.deepEqual([run.code, run.stderr], [2, 'error: --ca is an empty list\n']);
   });
 
-  it('ends with 2 for a format that is not there', async () => {
+  it('exits with code 2 for an unknown output format', async () => {
     const run = await runInProcess(['operation', 'list', '-o', 'xml']);
 
     assert.equal(run.code, 2);
     assert.match(run.stderr, /argument 'xml' is invalid. Allowed choices are text, json, yaml/);
   });
 
-  it('shows the help of a command of two words', async () => {
+  it('shows the help of a subcommand', async () => {
     const run = await runInProcess(['help', 'cluster', 'rotate-ca']);
 
     assert.equal(run.code, 0);
     assert.match(run.stdout, /^Usage: ichor cluster rotate-ca /);
   });
 
-  it.each([['nonsense'], ['cluster', 'nonsense']])('has no help for what is no command: %s %s', async (...words) => {
+  it.each([['nonsense'], ['cluster', 'nonsense']])('rejects help for an unknown command: %s %s', async (...words) => {
     const run = await runInProcess(['help', ...words.filter((word) => word !== undefined)]);
 
     assert.deepEqual(
@@ -115,7 +115,7 @@ describe('runCli', () => {
     assert.match(run.stdout, /\n 130 {2}interrupted \(Ctrl-C\)/);
   });
 
-  it('lists them as JSON', async () => {
+  it('lists the exit codes as JSON', async () => {
     const run = await runInProcess(['help', 'exit-codes', '-o', 'json']);
 
     assert.equal(run.code, 0);
@@ -126,7 +126,7 @@ describe('runCli', () => {
     });
   });
 
-  it('has an option for the format wherever something is printed', async () => {
+  it('offers --output on every command that prints a result', async () => {
     const without = COMMANDS.filter(({ options }) => !options.some(({ flags }) => flags === '-o, --output <format>'));
 
     // These print no result, or a signed document that has its own --format.
@@ -145,7 +145,7 @@ describe('runCli', () => {
     }
   });
 
-  it('names the directory and what to do where there is no bundle', async () => {
+  it('names the directory and says what to do if it has no bundle', async () => {
     using folder = aFolder();
 
     const run = await runInProcess(['cluster', 'rotate-ca', '--yes'], { directory: folder.path });

@@ -19,7 +19,7 @@ function begunWith(argv: readonly string[], overrides: Partial<Host> = {}): read
 }
 
 describe('beginWithSmallHeap', () => {
-  it('begins a rotation anew with a small young generation and the same arguments', () => {
+  it('re-executes a rotation with a small young generation and the same arguments', () => {
     assert.deepEqual(begunWith(['cluster', 'rotate-ca', '--all'], { execArgv: ['--no-warnings'] }), [
       process.execPath,
       '--max-semi-space-size=4',
@@ -34,26 +34,26 @@ describe('beginWithSmallHeap', () => {
     ]);
   });
 
-  it.each(['cluster rotate', 'cluster clients', 'config apply'])('does so for %s', (command) => {
+  it.each(['cluster rotate', 'cluster clients', 'config apply'])('re-executes %s with a small heap', (command) => {
     assert.ok(begunWith(command.split(' '))?.includes('--max-semi-space-size=4'));
   });
 
-  it('does so once', () => {
+  it('does not re-execute a second time', () => {
     assert.equal(begunWith(['cluster', 'rotate-ca'], { execArgv: ['--max-semi-space-size=4'] }), undefined);
   });
 
-  it('leaves a size alone that somebody chose', () => {
+  it('respects a heap size that is set in NODE_OPTIONS', () => {
     const env = { NODE_OPTIONS: '--max-semi-space-size=32' };
 
     assert.equal(begunWith(['cluster', 'rotate-ca'], { env }), undefined);
   });
 
-  it('leaves short commands as they start', () => {
+  it('does not re-execute short commands', () => {
     assert.equal(begunWith(['cluster', 'status']), undefined);
     assert.equal(begunWith(['version']), undefined);
   });
 
-  it('goes on where a process cannot be replaced, or its program is gone', () => {
+  it('continues if the process cannot be replaced or the Node.js binary is gone', () => {
     assert.doesNotThrow(() =>
       beginWithSmallHeap({ argv: ['', '', 'cluster', 'rotate-ca'], env: {}, execArgv: [], execPath: process.execPath }),
     );

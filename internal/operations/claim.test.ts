@@ -21,7 +21,7 @@ it.each([
   [`${CONTROLLER} a`, CLAIM_MS, 'directory b there a', undefined],
   [`${CONTROLLER} a`, 0, 'TalosCluster/ichor/prod@2 a', 'being rotated'],
   ['directory a', CLAIM_MS, `${CONTROLLER} a`, 'unfinished rotation from a cluster directory'],
-])('a claim of "%s", %i ms old, asked for by "%s"', (holder, age, claimant, expected) => {
+])('decides whether a claim of "%s", %i ms old, can be taken by "%s"', (holder, age, claimant, expected) => {
   const [owner = '', rotation = '', copy, ...replaces] = claimant.split(' ');
 
   expect(claimRefusal({ holder, renewedAt: 0, annotations: NOTE }, { owner, rotation, copy, replaces }, age)).toEqual(
@@ -39,7 +39,7 @@ it.each([
   ['has expired', -CLAIM_MS, undefined],
   ['is dated far ahead', 365 * 86_400_000, undefined],
   ['is being renewed', 0, expect.stringContaining('being rotated')],
-])('after a leak, a claim of another rotation that %s', (_what, renewedAt, expected) => {
+])('decides whether a leak response can take over another rotation’s claim that %s', (_what, renewedAt, expected) => {
   const claimant = { owner: 'directory', rotation: 'b', copy: 'here', isAfterLeak: true };
 
   expect(claimRefusal({ holder: `${CONTROLLER} a`, renewedAt, annotations: NOTE }, claimant, 0)).toEqual(expected);

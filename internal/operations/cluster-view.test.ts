@@ -4,7 +4,7 @@ import { MADE_AT } from '../../test/builders/certificates.ts';
 import { aClusterFolder, runInProcess } from '../../test/builders/cli.ts';
 
 describe('the view of a cluster', () => {
-  it('asks at the address of an endpoint that is given with the port of the Talos API, or in brackets', async () => {
+  it('strips the Talos API port and brackets from an endpoint before it connects', async () => {
     using folder = aClusterFolder();
     const asked = new Set<string>();
     const connect = ({ address }: { readonly address: string }): never => {

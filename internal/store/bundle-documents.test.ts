@@ -51,7 +51,7 @@ async function aDirectory(bundle) {
   };
 }
 
-describe('an export in the place of the bundle', () => {
+describe('an export that is used as the bundle file', () => {
   it('is read whole, with both of its blocks, and reading writes nothing', async () => {
     const text = attach(attach(BUNDLE, await documentsWith('first')), await documentsWith('second'));
     const { store, read, path } = await aDirectory(text);
@@ -79,7 +79,7 @@ describe('an export in the place of the bundle', () => {
         store.replaceBundle(bundleFingerprint((await store.readBundle()).bundle), { etcd: await aNewCa('etcd') }),
       { backups: 1, hasPatch: true },
     ],
-  ])('hands its documents to the store when %s', async (_situation, change, expected) => {
+  ])('moves its attached documents into the store when %s', async (_situation, change, expected) => {
     const { store, read } = await aDirectory(attach(BUNDLE, (await documentsWith('attached')).set(PATCH, aPatch('a'))));
     await store.acquireLock({ purpose: 'a test' });
 
@@ -111,7 +111,7 @@ describe('an export in the place of the bundle', () => {
 });
 
 describe('the encryption patch of another cluster', () => {
-  it('does not count until its bundle returns', async () => {
+  it('is ignored until the bundle of that cluster is back', async () => {
     const { store, put } = await aDirectory(BUNDLE);
     const patch = aPatch('a');
     await store.writeDocument(PATCH, patch);
@@ -124,7 +124,7 @@ describe('the encryption patch of another cluster', () => {
     expect(await store.readDocument(PATCH)).toBe(patch);
   });
 
-  it('leaves its key behind when the new cluster gets a patch', async () => {
+  it('has its key retired when the current cluster gets a patch', async () => {
     const { store, put } = await aDirectory(BUNDLE);
     await store.writeDocument(PATCH, aPatch('earlier'));
     put(OTHER_CLUSTER);

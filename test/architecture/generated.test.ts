@@ -16,7 +16,7 @@ function filesIn(folder: string): Record<string, string> {
 }
 
 describe('generated code', () => {
-  it('is what the .proto files generate today; run "npm run generate" and commit the result when this fails', () => {
+  it('matches the .proto files; run "npm run generate" and commit the result if this fails', () => {
     const fresh = mkdtempSync(join(tmpdir(), 'ichor-generated-'));
     try {
       generate(fresh);

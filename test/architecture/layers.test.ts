@@ -42,7 +42,7 @@ describe('layers', () => {
     ]);
   });
 
-  it('nobody in the product imports test helpers', () => {
+  it('no product code imports test helpers', () => {
     expect(
       layerViolations([aFile('internal/store/x.ts', "import { aCluster } from '../../test/builders/cluster.ts';")]),
     ).toHaveLength(1);
@@ -50,7 +50,7 @@ describe('layers', () => {
 });
 
 describe('import cycles', () => {
-  it('there is none in the CLI, the engine, the use cases, the controller or the server', () => {
+  it('do not exist in the CLI, the engine, the use cases, the controller or the server', () => {
     const sources = readSources(['internal']).filter(({ path }) =>
       /^internal\/(cli|engine|operations|controller|server)\//.test(path),
     );
@@ -58,7 +58,7 @@ describe('import cycles', () => {
     expect(importCycles(sources)).toEqual([]);
   });
 
-  it('names the files of a cycle that only a type import closes', () => {
+  it('are reported with their files, even if only a type import closes the cycle', () => {
     const found = importCycles([
       aFile('x/a.ts', "import { b } from './b.ts';"),
       aFile('x/b.ts', "import type { A } from './a.ts';"),
@@ -94,7 +94,7 @@ describe('the pure core', () => {
     ]);
   });
 
-  it('does not mind the words in comments and strings', () => {
+  it('ignores forbidden words in comments and strings', () => {
     const text = "// the process waits\nconst message = 'the process of fetch';";
 
     expect(purityViolations([aFile('internal/rotation/x.ts', text)])).toEqual([]);

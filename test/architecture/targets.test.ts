@@ -18,11 +18,11 @@ function targetNamesOutside(sources: readonly Source[]): string[] {
 }
 
 describe('targets are data', () => {
-  it('nothing in the engine outside targets/ asks which target it has', () => {
+  it('no engine code outside targets/ branches on the name of a target', () => {
     expect(targetNamesOutside(readSources(['internal/rotation']))).toEqual([]);
   });
 
-  it('finds a comparison with a target name', () => {
+  it('the check detects a comparison with a target name', () => {
     const found = targetNamesOutside([
       { path: 'internal/rotation/pass.ts', text: "if (target.name === 'etcd') return;" },
     ]);

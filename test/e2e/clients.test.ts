@@ -24,7 +24,7 @@ const NEEDS = { tools: ['machined', 'talosctl', 'kubectl'], root: true, linux: t
 const LONG_MS = 900_000;
 
 describeReal('clients outside a 1+1 cluster', NEEDS, () => {
-  it('names them, waits until they switch or are waived, and lists planted access', async () => {
+  it('are named and waited for until they switch or are waived, and planted access is listed', async () => {
     await using cluster = await talosCluster({ controlPlanes: 1, workers: 1, name: 'clients' });
     await using directory = await operatorDirectory(cluster);
     const home = directory.path;

@@ -81,7 +81,7 @@ function keysIn(config: string): string[] {
   );
 }
 
-describeReal('a 1+0 cluster with a past', { tools: RIG_TOOLS, root: true, linux: true }, () => {
+describeReal('a 1+0 cluster with older settings', { tools: RIG_TOOLS, root: true, linux: true }, () => {
   it('from Talos 1.2, with aescbc and no identity, is imported, rotated and regenerated', async () => {
     await using stack = new AsyncDisposableStack();
     const { cluster, config, ichor, takeOver, expectToApply } = await aCluster(stack, {

@@ -45,7 +45,7 @@ describe('the scan of a cluster directory', () => {
     return { key: key.expose(), ended: startIchor([], { home: folder, program }).ended };
   }
 
-  it('knows keys by the files that hold them, and what is written for people', async () => {
+  it('finds the keys in key files, and collects the files meant for people to read', async () => {
     await using folder = await folderOf({});
     const { key, ended } = await leaking(folder.path, 'process.exitCode = 3;');
 

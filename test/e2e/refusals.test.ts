@@ -7,7 +7,7 @@ import { describeReal } from '../support/real.ts';
 import { etcdHealth, TLS_REFUSAL, tryEtcdClient, tryFrontProxy } from './refusals.ts';
 
 // What proves the end of a rotation must itself be able to tell the two apart.
-describeReal('the trials of old certificates, at one etcd', { tools: ['etcd', 'etcdctl'] }, () => {
+describeReal('the probe with an old client certificate, against one etcd', { tools: ['etcd', 'etcdctl'] }, () => {
   let old: CertificateAndKey;
   let present: CertificateAndKey;
 
@@ -16,7 +16,7 @@ describeReal('the trials of old certificates, at one etcd', { tools: ['etcd', 'e
     present = await createCa('etcd', { now: Date.now() });
   });
 
-  it('tell an etcd that dropped the old CA from one that still trusts it', async () => {
+  it('distinguishes an etcd that dropped the old CA from one that still trusts it', async () => {
     for (const [trusted, oldAccepted] of [
       [[present], false],
       [[present, old], true],
@@ -31,7 +31,7 @@ describeReal('the trials of old certificates, at one etcd', { tools: ['etcd', 'e
     }
   }, 300_000);
 
-  it('read the health of a member, and see one that is not there', async () => {
+  it('passes the health check for a running member, and fails it for an absent one', async () => {
     await using etcd = await etcdTrusting([present], present);
     await untilServing(etcd.url, present);
     const nobody = `https://127.0.0.1:${await freePort()}`;
@@ -44,10 +44,10 @@ describeReal('the trials of old certificates, at one etcd', { tools: ['etcd', 'e
 });
 
 describeReal(
-  'the trial of a front-proxy certificate, at one kube-apiserver',
+  'the probe with a front-proxy certificate, against one kube-apiserver',
   { tools: ['etcd', 'kube-apiserver'] },
   () => {
-    it('is 200 for the CA that the server trusts and 401 for another of the same name', async () => {
+    it('gets 200 with the trusted CA, and 401 with another CA of the same name', async () => {
       await using plane = await startControlPlane();
       const other = await createCa('kubernetes-aggregator', { now: Date.now() });
       const server = plane.apiServers[0]?.url ?? '';

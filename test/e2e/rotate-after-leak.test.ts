@@ -113,7 +113,7 @@ describeReal('ichor cluster rotate --all --compromised', { tools: RIG_TOOLS, roo
     expect((await workloads.client('once')).caFingerprints).toHaveLength(1);
   });
 
-  it('still decrypts a backup from before', async () => {
+  it('still decrypts a backup from before the rotation', async () => {
     const file = join(directory.path, 'before.db');
 
     await run(`etcd backup decrypt ${backup} --to ${file}`);

@@ -28,7 +28,7 @@ import { summaryOf } from './summary.ts';
  * the files in its directory.
  */
 export function rotateAllSuite(given: () => TalosCluster): void {
-  describe('four CAs of a 3+1 cluster of real Talos machines, with traffic', () => {
+  describe('a rotation of four CAs on a real 3+1 Talos cluster under traffic', () => {
     let cluster: TalosCluster;
     let directory: OperatorDirectory;
     let before: Before;
@@ -61,7 +61,7 @@ export function rotateAllSuite(given: () => TalosCluster): void {
       if (workloads !== undefined) await removeWorkloads(cluster);
     });
 
-    it('ends with exit code 0', () => {
+    it('exits with code 0', () => {
       expect(rotation.exitCode, rotation.output.slice(-3_000)).toBe(0);
     });
 
@@ -77,11 +77,11 @@ export function rotateAllSuite(given: () => TalosCluster): void {
       expectNothingLeft(directory.path);
     });
 
-    it('leaves a cluster that Talos, Kubernetes and etcd call healthy, and nothing cordoned', async () => {
+    it('leaves Talos, Kubernetes and etcd healthy, and no node cordoned', async () => {
       await expectHealthy(cluster);
     }, 900_000);
 
-    it('loses no request, no write and no moment', () => {
+    it('fails no request, loses no write and has no API outage', () => {
       const { traffic } = rotation;
       console.info(`traffic: ${JSON.stringify({ ...traffic, examples: undefined })}`);
 
@@ -94,7 +94,7 @@ export function rotateAllSuite(given: () => TalosCluster): void {
       expect(Object.fromEntries(reboots())).toEqual({ cp1: 2, cp2: 2, cp3: 2, w1: 0 });
     });
 
-    it('tells the cluster what was done to each control plane, and which stage it is in', async () => {
+    it('records Kubernetes events for each node and for the stages', async () => {
       const { stdout } = await cluster.kubectl(['get', 'events', '-n', 'default', '-o', 'json']);
       const { items } = JSON.parse(stdout) as {
         items: { involvedObject: { name: string }; action?: string; message: string }[];
@@ -111,19 +111,19 @@ export function rotateAllSuite(given: () => TalosCluster): void {
       );
     });
 
-    it('leaves machines whose configuration talosctl accepts', async () => {
+    it('leaves node configs that talosctl validates', async () => {
       await expectValidConfigurations(cluster);
     });
 
-    it('has the old talosconfig, kubeconfig, etcd client and front-proxy certificate refused everywhere', async () => {
+    it('makes every node refuse the old talosconfig, kubeconfig, etcd and front-proxy certificates', async () => {
       await expectOldRefused(cluster, before, CA_TARGETS);
     });
 
-    it('keeps the aggregated API of a server that reloads its trust', async () => {
+    it('keeps an aggregated API working if its server reloads its CAs', async () => {
       expect(await workloads.pings('reload')).toBe(true);
     });
 
-    it('leaves the in-cluster client that reloads its trust served', async () => {
+    it('keeps an in-cluster client working if it reloads its CAs', async () => {
       await waitFor('a request that succeeds', 60_000, async () => {
         return (await workloads.client('reload')).failuresInARow === 0;
       });
@@ -138,7 +138,7 @@ export function rotateAllSuite(given: () => TalosCluster): void {
       expect(findKeyBytes({ output: rotation.output, audit: operation }, keys)).toEqual([]);
     });
 
-    it('keeps the engine small, and says what it cost', () => {
+    it('stays below 200 MB of memory, and logs its resource use', () => {
       console.info(
         `engine: ${rotation.cpuMs} ms CPU, ${Math.round(rotation.peakRssBytes / 1e6)} MB, wall ${Math.round(rotation.wallMs / 1000)} s`,
       );

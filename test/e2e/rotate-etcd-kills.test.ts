@@ -41,8 +41,8 @@ const MOMENTS: readonly Moment[] = [
   { entry: { effect: 'complete', phase: 'before' } },
 ];
 
-describeReal('the etcd CA of three control planes, with the process killed again and again', NEEDS, () => {
-  it(`ends as if it had not been killed ${MOMENTS.length} times: one set of keys, six reboots, no lost write`, async () => {
+describeReal('a rotation of the etcd CA on three control planes, with the process killed repeatedly', NEEDS, () => {
+  it(`completes after ${MOMENTS.length} kills with one set of keys, six reboots and no lost write`, async () => {
     using _turn = await lockThreeControlPlanes('rotating the etcd CA of three control planes');
     await using cluster = await talosCluster({ controlPlanes: 3, workers: 0, name: 'kills30' });
     await using directory = await operatorDirectory(cluster);

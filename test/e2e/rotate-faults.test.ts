@@ -30,7 +30,7 @@ const NEEDS = { tools: ['machined', 'talosctl', 'kubectl', 'etcdctl'], root: tru
 const PATIENT = { timeout: 900_000 };
 
 // One rotation from the first test to the last: each waits for its own moment in it.
-describeReal('one rotation of four CAs of 3+1 through every fault of the harness', NEEDS, () => {
+describeReal('a rotation of four CAs on a 3+1 cluster, with every fault of the harness', NEEDS, () => {
   let cluster: TalosCluster;
   let directory: OperatorDirectory;
   let before: Before;
@@ -70,7 +70,7 @@ describeReal('one rotation of four CAs of 3+1 through every fault of the harness
     return status.memberId;
   }
 
-  it('a frozen kube-apiserver on another machine: the next control plane is not told', PATIENT, async () => {
+  it('does not apply to the next control plane while another kube-apiserver is frozen', PATIENT, async () => {
     await rotation.moment({
       effect: 'apply-config',
       phase: 'after',
@@ -93,7 +93,7 @@ describeReal('one rotation of four CAs of 3+1 through every fault of the harness
     });
   });
 
-  it('an alarm of etcd: no control plane is rebooted before it is disarmed', PATIENT, async () => {
+  it('reboots no control plane until an etcd alarm is disarmed', PATIENT, async () => {
     await rotation.moment({ effect: 'apply-config', phase: 'after', outcome: 'ok', stage: 'Accepting', machine: 'w1' });
     const cp2 = cluster.machine('cp2');
     await raiseNoSpace({ address: cp2.address, memberId: await etcdMember('cp2'), bundle: before.bundle });
@@ -105,7 +105,7 @@ describeReal('one rotation of four CAs of 3+1 through every fault of the harness
     await rotation.moment({ effect: 'reboot', phase: 'before', stage: 'Accepting' });
   });
 
-  it('a power loss of one control plane between two reboots: the other one stays up', PATIENT, async () => {
+  it('reboots no control plane while another has lost power', PATIENT, async () => {
     await rotation.moment({ effect: 'uncordon', phase: 'after', outcome: 'ok', stage: 'Accepting' });
     const first = rotation.touched().find(({ effect }) => effect === 'reboot')?.machine ?? '';
     // Not one that is still to be rebooted: that boot would be the one that it needs.
@@ -119,7 +119,7 @@ describeReal('one rotation of four CAs of 3+1 through every fault of the harness
     await rotation.moment({ effect: 'uncordon', phase: 'after', outcome: 'ok', stage: 'Accepting' });
   });
 
-  it('a control plane that was replaced by an empty one is told and rebooted again', PATIENT, async () => {
+  it('applies the config again to a control plane that was wiped, and reboots it', PATIENT, async () => {
     await rotation.moment({ effect: 'uncordon', phase: 'after', outcome: 'ok', stage: 'Accepting' });
     const member = await etcdMember('cp3');
     await cluster.machine('cp3').replace();
@@ -141,7 +141,7 @@ describeReal('one rotation of four CAs of 3+1 through every fault of the harness
     await rotation.moment({ effect: 'reboot', phase: 'before', stage: 'Accepting', machine: 'cp3' });
   });
 
-  it('a cut network: a machine that was told and does not answer is not done', PATIENT, async () => {
+  it('waits for a node that got the config and then lost its network', PATIENT, async () => {
     await rotation.moment({ effect: 'apply-config', phase: 'after', outcome: 'ok', stage: 'Issuing', machine: 'cp2' });
     const touched = rotation.touched().length;
     await cluster.machine('cp2').cutNetwork();
@@ -153,7 +153,7 @@ describeReal('one rotation of four CAs of 3+1 through every fault of the harness
     await rotation.moment({ effect: 'apply-config', phase: 'after', outcome: 'ok', stage: 'Issuing', machine: 'cp3' });
   });
 
-  it('a foreign edit: it is shown, and not overwritten', PATIENT, async () => {
+  it('reports a config edit by someone else, and does not overwrite it', PATIENT, async () => {
     // While cp3, which was told last, is being proved.
     const touched = rotation.touched().length;
     const w1 = cluster.machine('w1');
@@ -166,7 +166,7 @@ describeReal('one rotation of four CAs of 3+1 through every fault of the harness
     await rotation.moment({ effect: 'apply-config', phase: 'after', outcome: 'ok', stage: 'Issuing', machine: 'w1' });
   });
 
-  it('a foreign reboot: nobody else is touched until the machine is back', PATIENT, async () => {
+  it('changes no other node while one that someone else rebooted is down', PATIENT, async () => {
     // The worker is told first, and then control planes in an order that depends on who leads kube-controller-manager.
     const dropped = { effect: 'apply-config', phase: 'after', outcome: 'ok', stage: 'Dropping' } as const;
     await rotation.moment({ ...dropped, machine: 'w1' });
@@ -181,7 +181,7 @@ describeReal('one rotation of four CAs of 3+1 through every fault of the harness
     await rotation.moment(dropped);
   });
 
-  it('is completed all the same, with nothing lost and nothing left', { timeout: 1_800_000 }, async () => {
+  it('completes despite the faults, with no lost write and no old CA accepted', { timeout: 1_800_000 }, async () => {
     const code = await rotation.ichor.ended;
 
     expect(code, rotation.ichor.output().slice(-3_000)).toBe(0);

@@ -64,8 +64,8 @@ const MOMENTS: readonly Moment[] = [
   { entry: { effect: 'complete', phase: 'before' } },
 ];
 
-describeReal('four CAs of 3+1, with the process killed again and again', NEEDS, () => {
-  it(`ends as if it had not been killed ${MOMENTS.length} times`, async () => {
+describeReal('a rotation of four CAs on a 3+1 cluster, with the process killed repeatedly', NEEDS, () => {
+  it(`completes normally after ${MOMENTS.length} kills`, async () => {
     const program = await buildIchor();
     await using cluster = await talosCluster({ controlPlanes: 3, workers: 1, name: 'kills31' });
     for (const { name } of cluster.controlPlanes) await pinPod(cluster, name);

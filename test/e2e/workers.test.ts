@@ -11,7 +11,7 @@ import { type OperatorDirectory, operatorDirectory } from './cluster-directory.t
 import { expectHealthy, expectOldRefused, takeBefore } from './end-state.ts';
 import { readAudit, startIchor, untilAudit } from './ichor-process.ts';
 
-describeReal('a worker that is away, on nodes that hide STATE', { tools: RIG_TOOLS, root: true, linux: true }, () => {
+describeReal('an unavailable worker, on nodes that hide STATE', { tools: RIG_TOOLS, root: true, linux: true }, () => {
   let cluster: TalosCluster;
   let directory: OperatorDirectory;
 
@@ -65,7 +65,7 @@ describeReal('a worker that is away, on nodes that hide STATE', { tools: RIG_TOO
     await expectOldRefused(cluster, before, ['talos']);
   }
 
-  it('keeps a trial config a trial', async () => {
+  it('refuses to rotate while it runs a trial config', async () => {
     await cluster.machine('w1').powerOff();
     await cluster.start();
     const config = await workerConfig();

@@ -31,7 +31,7 @@ describeReal('the ports of an etcd that runs as Talos runs it', { tools: ['etcd'
     return Object.fromEntries(Object.entries(facts).filter(([name]) => name.startsWith('etcd')));
   };
 
-  it('let in both CAs while both are trusted, and a recorder and the proof of refusal see it', async () => {
+  it('accept clients of both CAs while both are trusted, as the recorder and the probe confirm', async () => {
     const { old, next, state } = await aRotation();
     await using etcd = await startTalosLikeEtcd('127.83.0.1', { signer: next, trusted: [old, next] });
 
@@ -47,7 +47,7 @@ describeReal('the ports of an etcd that runs as Talos runs it', { tools: ['etcd'
     });
   });
 
-  it('refuse the old CA when it is trusted no more', async () => {
+  it('refuse the old CA once it is no longer trusted', async () => {
     const { next, state } = await aRotation();
     await using etcd = await startTalosLikeEtcd('127.83.0.2', { signer: next, trusted: [next] });
 

@@ -13,7 +13,7 @@ describe('the recorder over real sockets', () => {
     mint = await createMint(2);
   });
 
-  it('records what the built ichor does to a lab, and the same rotation in the world is the same', async () => {
+  it('records a rotation of a lab by the built ichor, and the simulator replays it identically', async () => {
     await using target = await labTarget({ controlPlanes: 1, workers: 1 });
     const { directory, world } = target.lab;
     using recorder = await recordDirectory({ directory, machines: world.machines(), cluster: 'lab' });

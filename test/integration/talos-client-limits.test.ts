@@ -39,7 +39,7 @@ async function runClients(server: TalosServer, work: Pick<ClientOrder, 'idle' | 
   });
 }
 
-describe('resources of the client', () => {
+describe('resource use of the Talos client', () => {
   it('1,000 idle connections take less than 250 MB', async () => {
     const server = await aServer();
 
@@ -52,7 +52,7 @@ describe('resources of the client', () => {
     expect(megabytes).toBeLessThan(250);
   }, 300_000);
 
-  it('10,000 calls, some refused, cancelled or over connections of their own, leave nothing behind', async () => {
+  it('10,000 calls, some refused, cancelled or on new connections, leak no sockets or memory', async () => {
     const server = await aServer({
       machine: { etcdStatus: (_call, reply) => reply({ code: status.UNIMPLEMENTED }) },
     });
@@ -65,7 +65,7 @@ describe('resources of the client', () => {
 });
 
 describe('a machine that loses its power', () => {
-  it('ends a silent watch within 20 seconds, though no connection is closed', async () => {
+  it('causes a watch to fail within 20 seconds, although the connection is never closed', async () => {
     const server = await aServer({ state: { watch: (call) => call.write(WatchResponse.fromPartial({})) } });
     const proxy = await lossyProxy({ host: server.address, port: server.port });
     const machine = createTalosMachine({ name: 'cp1', address: '127.0.0.1', port: proxy.port, ...server.identity });

@@ -37,7 +37,7 @@ describeReal('talosctl and our talosconfig', { tools: ['talosctl'] }, () => {
     };
   };
 
-  it('it reads what we write, two CAs and the key with its own label included', async () => {
+  it('talosctl reads a talosconfig that Ichor wrote, with two CAs and its key', async () => {
     await writeTalosconfigFile(join(folder, 'ours'), { context: 'prod', contexts: { prod: await aContext() } });
 
     const info = await talosctl('ours', 'config', 'info');
@@ -48,7 +48,7 @@ describeReal('talosctl and our talosconfig', { tools: ['talosctl'] }, () => {
     expect(info).toMatch(/^Roles:\s+os:admin$/m);
   });
 
-  it('what it writes back reads as the same', async () => {
+  it('a talosconfig that talosctl rewrites is read back unchanged', async () => {
     const config = { context: 'prod', contexts: { prod: await aContext() } };
     await writeTalosconfigFile(join(folder, 'ours'), config);
 
@@ -57,7 +57,7 @@ describeReal('talosctl and our talosconfig', { tools: ['talosctl'] }, () => {
     expect(await readTalosconfigFile(join(folder, 'ours'))).toEqual(config);
   });
 
-  it('it and we merge to the same contexts', async () => {
+  it('talosctl and Ichor merge contexts in the same way', async () => {
     const first = { context: 'prod', contexts: { prod: await aContext() } };
     const second = { context: 'prod', contexts: { prod: await aContext(), lab: await aContext() } };
     await writeTalosconfigFile(join(folder, 'theirs'), first);

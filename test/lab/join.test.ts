@@ -53,7 +53,7 @@ describe.each(['1.14.1', '1.12.11'])('the join secrets of a lab on Talos %s', (t
     home[Symbol.dispose]();
   });
 
-  it('tells an accepted trustd token from a refused one, and from no answer', async () => {
+  it('distinguishes an accepted trustd token from a refused one and from no answer', async () => {
     const { trustdToken: token, talos: ca, etcd } = lab.world.bundle;
     const good = { host, trust: [ca.certificate], token };
     const changes = [{}, { token: OTHER }, { trust: [etcd.certificate] }, { port: 50_002 }];

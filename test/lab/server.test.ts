@@ -133,7 +133,7 @@ describe('the local server', () => {
       await expect.poll(() => unfinished(session), PATIENT).toBe(401);
     });
 
-    it('bounds those of one user, and frees their slots when the client leaves', async () => {
+    it('bounds the requests of one user, and frees their slots when the client disconnects', async () => {
       await api.getSession({});
       const session = open();
 

@@ -21,7 +21,7 @@ const aRotation = (targets: Scenario['targets'], afterwards: readonly Happening[
   afterwards,
 });
 
-describe('a machine that goes back to an old disk when the rotation is done', () => {
+describe('a node that returns to an old config after a rotation', () => {
   const simulate = simulations();
 
   it.each([
@@ -31,7 +31,7 @@ describe('a machine that goes back to an old disk when the rotation is done', ()
     ['kubernetes', 'w1'],
     ['etcd', 'cp1'],
     ['kubernetes-aggregator', 'cp2'],
-  ] as const)('%s: the next operation does not begin, and it and the status name %s', async (target, machine) => {
+  ] as const)('of %s stops the next operation, and both it and the status name %s', async (target, machine) => {
     const scenario = aRotation([target], [{ at: 1_000, what: 'restore', machine }]);
 
     const result = await simulate(scenario);
@@ -41,7 +41,7 @@ describe('a machine that goes back to an old disk when the rotation is done', ()
     expect((await driftIn(result)).join('\n')).toContain(machine);
   });
 
-  it('so does one that was replaced by an empty machine with its first configuration', async () => {
+  it('stops the next operation if it was reinstalled with its original config', async () => {
     const scenario = aRotation(CA_TARGETS, [
       { at: 1_000, what: 'replace', machine: 'cp1', with: 'born', forMs: 5_000 },
     ]);
@@ -54,8 +54,8 @@ describe('a machine that goes back to an old disk when the rotation is done', ()
 
   it.each<[string, Happening]>([
     ['rebooted', { at: 1_000, what: 'reboot', machine: 'cp1' }],
-    ['replaced with what it had at last', { at: 1_000, what: 'replace', machine: 'cp3', with: 'last', forMs: 5_000 }],
-  ])("one that was only %s is in nobody's way", async (_what, happening) => {
+    ['reinstalled with its latest config', { at: 1_000, what: 'replace', machine: 'cp3', with: 'last', forMs: 5_000 }],
+  ])('does not stop the next operation if it was only %s', async (_what, happening) => {
     const scenario = aRotation(['etcd'], [happening]);
 
     const result = await simulate(scenario);

@@ -19,9 +19,12 @@ describe('API servers on other ports than 6443', () => {
 
   it.each<[string, Scenario]>([
     ['in the typed shape', all],
-    ['in the old shape', { ...all, targets: ['talos', 'kubernetes', 'etcd'], shape: 'legacy', talosVersion: '1.13.2' }],
+    [
+      'in the legacy shape',
+      { ...all, targets: ['talos', 'kubernetes', 'etcd'], shape: 'legacy', talosVersion: '1.13.2' },
+    ],
     ['of a single control plane', { ...all, controlPlanes: 1 }],
-  ])('serve through a whole rotation %s', async (_what, scenario) => {
+  ])('keep serving through a whole rotation %s', async (_what, scenario) => {
     const result = await simulate(scenario);
 
     expect(failuresOf(scenario, result)).toEqual([]);
@@ -31,7 +34,7 @@ describe('API servers on other ports than 6443', () => {
     );
   });
 
-  it('are tried with old credentials where they listen: the rotation is held where that port is closed', async () => {
+  it('are probed with old credentials on their own port, and Hold blocks if that port is closed', async () => {
     const result = await simulate({
       ...all,
       targets: ['kubernetes'],
@@ -44,7 +47,7 @@ describe('API servers on other ports than 6443', () => {
     expect(status?.message).toContain('kube-apiserver of cp1 (10.5.0.1:7443)');
   });
 
-  it('are asked for by the plan where they listen', async () => {
+  it('are checked for reachability on their own port by the plan', async () => {
     const scenario = { ...all, closedPorts: [7443, 6443] };
     const world = createWorld({ ...scenario, mint: simulate.mint() });
     const connections = createSimConnections(world, createProcess('plan'), createFaultPlan(world, []));

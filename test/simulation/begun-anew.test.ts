@@ -4,11 +4,11 @@ import { simulations } from './one-world.ts';
 import { plain } from './scenarios.ts';
 import { failuresOf } from './verdict.ts';
 
-describe('an operation that is removed by force, with its record left, and begun anew', () => {
+describe('an operation that is force-removed and recreated from its record', () => {
   const simulate = simulations();
   const base = plain('3+1', CA_TARGETS);
 
-  it('goes on where the machines stand, with the same keys, whenever that was', async () => {
+  it('resumes from the state of the nodes with the same keys, in any stage', async () => {
     const { took, calls } = await simulate(base);
     const moments = Array.from({ length: 16 }, (_, index) => Math.floor((took * (index + 1)) / 17));
     // Finalizing takes no virtual time, so a crash keeps the operation there for the last moment.
@@ -34,7 +34,7 @@ describe('an operation that is removed by force, with its record left, and begun
     expect([...resumedIn]).toEqual(['Accepting', 'Issuing', 'Dropping', 'Finalizing']);
   });
 
-  it('takes nothing back that the one before did, and leaves its record, when it is deleted before it went on', async () => {
+  it('rolls nothing back and keeps the record if it is deleted before it resumes', async () => {
     const { took } = await simulate(base);
 
     for (const share of [0.1, 0.4, 0.6, 0.8, 0.95]) {

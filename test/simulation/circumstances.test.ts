@@ -20,7 +20,7 @@ describe('a rotation in unusual circumstances', () => {
     { foreignRecordMs: 10_000 },
     { happenings: [{ at: 5_000, what: 'swap-record', forMs: 30_000 }] },
     { happenings: [{ at: 5_000, what: 'add-name', machine: 'cp1' }] },
-  ])('is done with %j', async (more) => {
+  ])('completes with %j', async (more) => {
     const { end, violations } = await rotate(more);
 
     expect({ end, violations }).toEqual({ end: 'done', violations: [] });
@@ -33,20 +33,20 @@ describe('a rotation in unusual circumstances', () => {
     [{ skew: { machine: 'cp1', aheadMs: -3_600_000 } }, 'expired certificate'],
     [{ targets: ['etcd'], etcdBundle: 'twice' }, 'expected what secrets.yaml holds'],
     [{ recordLimitBytes: 512 }, 'file too large'],
-  ])('does not begin with %j, and says why', async (more, why) => {
+  ])('does not start with %j, and says why', async (more, why) => {
     const { end, violations, operation, store } = await rotate(more);
 
     expect({ end, violations, record: store.record }).toEqual({ end: 'blocked', violations: [], record: undefined });
     expect(operation?.status).toMatchObject({ stage: 'Pending', message: expect.stringContaining(why) });
   });
 
-  it('is blocked where the Talos CA expires before Issuing', async () => {
+  it('is blocked if the Talos CA expires before Issuing', async () => {
     const { end, operation } = await rotate({ expiry: { target: 'talos', inMs: 5_000 } });
 
     expect([end, operation?.status.message]).toEqual(['blocked', expect.stringContaining('certificate has expired')]);
   });
 
-  it('is done ten times in a row, and ends with the configuration that the machine was born with', async () => {
+  it('completes ten times in a row, and leaves the node with its original config', async () => {
     const { violations, store, world } = await rotate({ earlier: [1, 2, 3, 4, 5, 6, 7, 8, 9] });
 
     expect(violations).toEqual([]);

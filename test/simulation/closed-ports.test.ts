@@ -9,14 +9,14 @@ import { failuresOf } from './verdict.ts';
 /** Talos's own advice for a firewall: etcd, trustd and kubelets are for the cluster alone. */
 const FIREWALL = [2379, 2380, 10_250, 50_001];
 
-describe('a firewall that lets operators reach the Talos and the Kubernetes API alone', () => {
+describe('a firewall that allows only the Talos and Kubernetes APIs', () => {
   const simulate = simulations();
   const everything = {
     ...plain('3+1', ['talos', 'kubernetes', 'etcd', 'kubernetes-aggregator']),
     closedPorts: FIREWALL,
   };
 
-  it('is said before the start, port by port', async () => {
+  it('is reported before the start, port by port', async () => {
     const world = createWorld({ ...everything, mint: simulate.mint() });
     const connections = createSimConnections(world, createProcess('plan'), createFaultPlan(world, []));
     const machines = world.machines().map((machine) => ({ ...machine, apiServerPort: machine.view.apiServerPort }));

@@ -6,8 +6,8 @@ import type { EnumerationEnd } from './enumeration-beside.ts';
 /** Longer than the enumeration may take, ms. */
 const PATIENCE_MS = 7_500_000;
 
-describe('the enumeration', () => {
-  it('breaks nothing, and every fault that was planned has happened', { timeout: PATIENCE_MS }, async () => {
+describe('the complete fault enumeration', () => {
+  it('violates no invariant, and injects every planned fault', { timeout: PATIENCE_MS }, async () => {
     const path = inject('enumerationEnd');
     await vi.waitFor(() => expect(existsSync(path)).toBe(true), { timeout: PATIENCE_MS, interval: 500 });
 

@@ -159,7 +159,7 @@ describe('a config-apply.yaml that 049db94 left in mid-repair', () => {
     ['before the reboot', {}, false, 1],
     ['after requesting the reboot', { sentAt: 1 }, false, 1],
     ['before the reboot, resumed with --skip-reboots', {}, true, 0],
-  ])('%s', async (_name, sent, skipReboots, reboots) => {
+  ])('is finished if it stopped %s', async (_name, sent, skipReboots, reboots) => {
     const cluster = new RepairWorld(mint);
     const [boots, bootId] = [cluster.boots(), await cluster.bootId('cp2')];
     await cluster.kube((client) => cordonNode(client, { node: 'cp2', owner: 'config-apply' }));
@@ -173,7 +173,7 @@ describe('a config-apply.yaml that 049db94 left in mid-repair', () => {
     expect(await cordoned(cluster)).toEqual([]);
   });
 
-  it('after sending the config to a node whose etcd started with the retired CA', async () => {
+  it('is finished if it stopped after an apply to a node whose etcd started with the retired CA', async () => {
     const cluster = new RepairWorld(mint);
     await cluster.rotate(['etcd']);
     await cluster.applyStale(['cp2'], { reboot: true, thenRestore: true });

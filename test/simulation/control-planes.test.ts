@@ -26,7 +26,7 @@ function rebootsBetween({ world }: RunResult, from: string, until: string): numb
 describe('a control plane that leaves in mid-rotation', () => {
   const simulate = simulations();
 
-  it('in order: no other one is rebooted while two are left, and it goes on when there are three again', async () => {
+  it('gracefully stops all reboots while two are left, until there are three again', async () => {
     const scenario = aRotation('3+0', [
       { at: 10_000, what: 'leave', machine: 'cp1', how: 'reset', forMs: 10_000 },
       { at: 5 * MINUTE_MS, what: 'join', name: 'joined-cp', role: 'controlplane' },
@@ -41,7 +41,7 @@ describe('a control plane that leaves in mid-rotation', () => {
     expect(result.world.etcd.members.map(({ name }) => name)).toEqual(['cp2', 'cp3', 'joined-cp']);
   });
 
-  it('and nobody takes its place: it says how many there are and how many there should be', async () => {
+  it('without a replacement blocks the rotation, which reports the even count', async () => {
     const scenario = {
       ...aRotation('3+0', [{ at: 10_000, what: 'leave', machine: 'cp2', how: 'reset', forMs: 10_000 }]),
       operator: 'none',
@@ -57,7 +57,7 @@ describe('a control plane that leaves in mid-rotation', () => {
     });
   });
 
-  it('without a word: its member of etcd holds everything until somebody removes it', async () => {
+  it('abruptly blocks the rotation until its etcd member is removed', async () => {
     const scenario = aRotation('3+0', [
       { at: 1_000, what: 'leave', machine: 'cp3', how: 'lost', forMs: 5 * MINUTE_MS },
       { at: 7 * MINUTE_MS, what: 'join', name: 'joined-cp', role: 'controlplane' },
@@ -71,7 +71,7 @@ describe('a control plane that leaves in mid-rotation', () => {
     expect(rebootsBetween(result, 'cp3 down', 'joined-cp votes in etcd')).toBe(0);
   });
 
-  it('and another one after it: five become four, which waits, and three, which goes on', async () => {
+  it('from five makes the rotation wait at four, and continue when a second one leaves', async () => {
     const scenario = aRotation('5+0', [
       { at: 10_000, what: 'leave', machine: 'cp1', how: 'reset', forMs: 5_000 },
       { at: 5 * MINUTE_MS, what: 'leave', machine: 'cp4', how: 'lost', forMs: 5_000 },
@@ -87,7 +87,7 @@ describe('a control plane that leaves in mid-rotation', () => {
   });
 
   it.each(['born', 'last'] as const)(
-    'all of them, one by one replaced by empty ones with their %s configuration',
+    'can be followed by all others, each reinstalled with its %s config',
     async (which) => {
       const replace = (machine: string, minutes: number): Happening => ({
         at: minutes * MINUTE_MS,
@@ -110,10 +110,10 @@ describe('a control plane that leaves in mid-rotation', () => {
   );
 });
 
-describe('a control plane that was replaced while another one was rebooting for us', () => {
+describe('a control plane that is replaced while Ichor reboots another', () => {
   const simulate = simulations();
 
-  it('is told although nothing of it is well: the marker of the other one does not wait for it', async () => {
+  it('gets the config although it is unhealthy, without a deadlock with the pending reboot', async () => {
     // It boots with its first configuration when nobody trusts the old CA any more.
     const replaced: Happening = { at: 73_000, what: 'replace', machine: 'cp3', with: 'born', forMs: 6_000 };
     const scenario = { ...aRotation('3+1', [replaced], 205), settings: { aggregatorSettleMs: 20_000 } };
@@ -124,7 +124,7 @@ describe('a control plane that was replaced while another one was rebooting for 
     expect(result.end).toBe('done');
   });
 
-  it('is told although the other one was not heard: that reboot is taken back, and asked for anew', async () => {
+  it('gets the config although the reboot request was dropped, and the rotation completes', async () => {
     const free = aRotation('3+0', []);
     const { calls, world } = await simulate(free);
     const at = calls.lastIndexOf('Reboot cp2');

@@ -3,7 +3,7 @@ import { describe, it } from 'vitest';
 import { demoSummary, runDemo } from '../../internal/lab/index.ts';
 
 describe('the demo', () => {
-  it('replaces all nine secrets of a lab under traffic, without a request that fails', async () => {
+  it('replaces all nine secrets of a lab under traffic without a failed request', async () => {
     const result = await runDemo({
       program: [process.execPath, 'cmd/ichor/main.ts'],
       controlPlanes: 3,

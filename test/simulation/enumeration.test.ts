@@ -5,7 +5,7 @@ import { COMPLETE, enumeration, partsOf } from './enumeration.ts';
 import { run, type Scenario } from './harness/index.ts';
 import { plain, TARGET_SETS } from './scenarios.ts';
 
-describe('the enumeration', () => {
+describe('the fault enumeration', () => {
   it('gives every plan to exactly one process, and the same plans for the same seed', async () => {
     const mint = await createMint(2);
     const parts = [{ topology: '1+0', share: 0.05, of: 'calls', targets: [['talos'], ['etcd']] }] as const;
@@ -23,7 +23,7 @@ describe('the enumeration', () => {
     expect(halves.toSorted()).toEqual(whole.toSorted());
   });
 
-  it('has another program take over at every call of the world that it runs in', async () => {
+  it('plans a takeover by another process at every call of a run', async () => {
     const mint = await createMint(2);
     const parts = [{ topology: '1+0', share: 1, of: 'calls', targets: [['etcd']] }] as const;
     const scenarios: Scenario[] = [];
@@ -36,7 +36,7 @@ describe('the enumeration', () => {
     expect(scenarios.map(({ faults }) => faults?.[0]?.at)).toEqual([...calls.keys()]);
   });
 
-  it('takes all of a topology that is asked for by name, its pairs of reboots included', () => {
+  it('covers all of a topology that is requested by name, including its pairs of reboots', () => {
     const targets = TARGET_SETS;
     expect(partsOf('1+1,5+0')).toEqual([
       { topology: '1+1', share: 1, of: 'calls', targets },
@@ -48,7 +48,7 @@ describe('the enumeration', () => {
     expect(() => partsOf('1+1,2+0')).toThrow('--topology: found "2+0"; expected some of 1+0, 1+1, 3+0, 3+2, 5+0');
   });
 
-  it('has every set of targets, some of them by request', () => {
+  it('covers every set of targets with --target-sets every', () => {
     const setsOf = (sets: string) => partsOf('1+1', sets).flatMap(({ targets }) => targets ?? []);
     const names = (sets: string) => setsOf(sets).map((targets) => targets.toSorted().join());
 
@@ -59,7 +59,7 @@ describe('the enumeration', () => {
   });
 });
 
-describe('an enumeration whose time is over', () => {
+describe('an enumeration that runs out of time', () => {
   const part = { topology: '1+0', share: 0.05, of: 'calls', targets: [['talos']] } as const;
   const rest = { ...part, mayEndEarly: true } as const;
   const shard = { index: 0, of: 8 };
@@ -70,7 +70,7 @@ describe('an enumeration whose time is over', () => {
     expect(await scoreOf({ seconds: 0 })).toMatchObject({ plans: 0, isCut: true, endedEarly: false });
   });
 
-  it('leaves out the rest of what may end early alone, where there is a time for that', async () => {
+  it('skips only its optional plans if they have their own time limit', async () => {
     const whole = await scoreOf({ seconds: 600 });
     const early = await scoreOf({ seconds: 600, secondsForTheRest: 0 });
 

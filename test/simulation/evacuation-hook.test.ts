@@ -22,7 +22,7 @@ function around({ store }: RunResult, machine: string): string[] {
 describe('an evacuation hook', () => {
   const simulate = simulations();
 
-  it('is asked around each reboot, in the order of the contract', async () => {
+  it('is called around each reboot in the documented order', async () => {
     const scenario = { ...plain('3+1', ['etcd']), spec: SPEC };
     const result = await simulate(scenario);
 
@@ -33,13 +33,13 @@ describe('an evacuation hook', () => {
     for (const machine of ['cp2', 'cp3']) expect(around(result, machine)).toEqual([...once, ...once]);
   });
 
-  it('is asked for nothing where none is set', async () => {
+  it('is not called if none is configured', async () => {
     const { calls } = await simulate(plain('1+0', ['etcd']));
 
     expect(calls.filter((call) => call.startsWith('hook '))).toEqual([]);
   });
 
-  it('holds no storage back where our program dies at any of its calls, or the answer of any is lost', async () => {
+  it('leaves no node evacuated if Ichor crashes or loses the reply at any hook call', async () => {
     const base = shortened({ ...plain('1+0', ['etcd']), spec: SPEC });
     const { calls } = await simulate(base);
     const outcomes = ['refused', 'lost', 'crash-before', 'crash-after', 'taken-over'] as const;
@@ -56,7 +56,7 @@ describe('an evacuation hook', () => {
     expect(failed).toEqual([]);
   });
 
-  it('gets it back where the rotation is abandoned at any moment', async () => {
+  it('is called to readmit the node whenever the rotation is aborted', async () => {
     const base = shortened({ ...plain('3+0', ['etcd']), spec: SPEC });
     const { took } = await simulate(base);
     const failed: unknown[] = [];
@@ -76,7 +76,7 @@ describe('an evacuation hook', () => {
     expect(readmitted).toBeGreaterThan(2);
   });
 
-  it('keeps its promises in worlds with faults, and people who disturb', async () => {
+  it('keeps its invariants under random faults and outside interference', async () => {
     const failed: unknown[] = [];
     let reboots = 0;
     for (let seed = 1; seed <= SWARM; seed += 1) {

@@ -16,7 +16,7 @@ async function anExpiredCluster(targets: readonly string[], controlPlanes: numbe
 }
 
 describe('an expired Kubernetes CA', () => {
-  it('is named by other commands, and by a rotation of more than it', async () => {
+  it('is reported by status, by config apply and by a rotation of more targets', async () => {
     const { ichor, read } = await anExpiredCluster(['kubernetes'], 1);
     const before = read('secrets.yaml');
 

@@ -8,7 +8,7 @@ describe('a rotation without any fault', () => {
 
   for (const topology of TOPOLOGIES) {
     for (const targets of topology === '3+1' || topology === '1+0' ? TARGET_SETS : TARGET_SETS.slice(-1)) {
-      it(`of ${targets.join(', ')} on ${topology} is done, and breaks no property on the way`, async () => {
+      it(`of ${targets.join(', ')} on ${topology} completes and violates no invariant`, async () => {
         const scenario = plain(topology, targets);
 
         const result = await simulate(scenario);
@@ -19,7 +19,7 @@ describe('a rotation without any fault', () => {
     }
   }
 
-  it.each(['1.9.6', '1.13.2'])('works on the old shape of Talos %s', async (talosVersion) => {
+  it.each(['1.9.6', '1.13.2'])('completes with the legacy config shape of Talos %s', async (talosVersion) => {
     const scenario = {
       ...plain('3+1', ['talos', 'kubernetes', 'etcd', 'kubernetes-aggregator']),
       talosVersion,
@@ -31,7 +31,7 @@ describe('a rotation without any fault', () => {
     expect(failuresOf(scenario, result)).toEqual([]);
   });
 
-  it('does not wait for workers whose kubelets no API server takes any more', async () => {
+  it('does not wait for workers whose kubelets no API server accepts any more', async () => {
     const scenario = plain('3+12', ['kubernetes'], 3);
 
     const result = await simulate(scenario);
@@ -39,7 +39,7 @@ describe('a rotation without any fault', () => {
     expect(failuresOf(scenario, result)).toEqual([]);
   });
 
-  it('is the same twice, to the last line', async () => {
+  it('produces an identical trace with the same seed', async () => {
     const scenario = plain('3+1', ['talos', 'etcd'], 7);
 
     const first = await simulate(scenario);
@@ -49,14 +49,14 @@ describe('a rotation without any fault', () => {
     expect(second.world.lines).toEqual(first.world.lines);
   });
 
-  it('is another story with another seed', async () => {
+  it('produces a different trace with another seed', async () => {
     const first = await simulate(plain('1+0', ['etcd'], 7));
     const second = await simulate(plain('1+0', ['etcd'], 8));
 
     expect(second.hash).not.toBe(first.hash);
   });
 
-  it('reboots each of three control planes twice for the etcd CA, because the middle roll is proved needless', async () => {
+  it('reboots each of three control planes only twice for the etcd CA', async () => {
     const { calls } = await simulate(plain('3+0', ['etcd']));
 
     expect(calls.filter((call) => call.startsWith('Reboot')).sort()).toEqual([

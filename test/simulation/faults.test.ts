@@ -10,7 +10,7 @@ function some<T>(plans: readonly T[], every: number): T[] {
   return plans.filter((_, index) => index % every === 0);
 }
 
-describe('every fault of every call', () => {
+describe('fault injection at every call', () => {
   const simulate = simulations();
 
   it.each([
@@ -18,7 +18,7 @@ describe('every fault of every call', () => {
     ['1+0', 'etcd', 23],
     ['3+1', 'talos', 29],
     ['3+0', 'etcd', 119],
-  ] as const)('on %s of %s, one plan of %s, ends well', async (topology, target, every) => {
+  ] as const)('on %s with target %s violates no invariant (one plan in %s)', async (topology, target, every) => {
     const base = plain(topology, [target]);
     const { calls } = await simulate(base);
     const plans: Fault[][] = some([...singleFaults(calls), ...recoveryFaults(calls)], every);
@@ -34,7 +34,7 @@ describe('every fault of every call', () => {
     expect(failed).toEqual([]);
   });
 
-  it('has every outcome in a plan for every call that goes over a network', () => {
+  it('plans every applicable outcome for store calls and node calls', () => {
     const plans = singleFaults(['store status', 'Reboot cp1']);
 
     expect(plans.filter(([fault]) => fault?.at === 0).map(([fault]) => fault?.outcome)).toEqual([
@@ -59,10 +59,10 @@ describe('every fault of every call', () => {
   });
 });
 
-describe('a program that dies and stays away for half an hour', () => {
+describe('a process that crashes and is restarted after half an hour', () => {
   const simulate = simulations();
 
-  it.each(['crash-before', 'crash-after'] as const)('goes on where it was: %s of a reboot', async (outcome) => {
+  it.each(['crash-before', 'crash-after'] as const)('resumes after a %s at a reboot', async (outcome) => {
     const base = plain('3+0', ['etcd']);
     const { calls } = await simulate(base);
     const scenario = { ...base, faults: [{ at: calls.indexOf('Reboot cp2'), outcome }], awayMs: 1_800_000 };
@@ -70,7 +70,7 @@ describe('a program that dies and stays away for half an hour', () => {
     expect(failuresOf(scenario, await simulate(scenario))).toEqual([]);
   });
 
-  it('shuts no kubelet out, whichever machine it told last', async () => {
+  it('locks no kubelet out, whichever apply came last', async () => {
     const base = plain('3+2', ['talos', 'kubernetes']);
     const { calls } = await simulate(base);
     const applies = calls.flatMap((call, at) => (call.startsWith('ApplyConfiguration') ? [at] : []));
@@ -87,10 +87,10 @@ describe('a program that dies and stays away for half an hour', () => {
   });
 });
 
-describe('a swarm of anything', () => {
+describe('the random fault search', () => {
   const simulate = simulations();
 
-  it('ends well for the first seeds', async () => {
+  it('passes for the first eight seeds', async () => {
     const failed: unknown[] = [];
     for (let seed = 1; seed <= 8; seed += 1) {
       const scenario = swarm(seed);
@@ -102,10 +102,10 @@ describe('a swarm of anything', () => {
   });
 });
 
-describe('a wall clock that is put back while a rotation runs', () => {
+describe('a wall clock that is set back during a rotation', () => {
   const simulate = simulations();
 
-  it('has no workload restarted more often, although its new pods seem to be older than the new root CA', async () => {
+  it('causes no extra workload restart, although new pods appear older than the new root CA', async () => {
     const scenario = {
       ...shortened(swarm(4_214)),
       ...{ ambush: undefined, awayMs: undefined, virtualIp: undefined },

@@ -395,7 +395,7 @@ const FOUND: readonly (readonly [string, string, Scenario])[] = [
   ],
 ];
 
-describe('what the swarm found', () => {
+describe('regressions from the random fault search', () => {
   const { mint } = simulations();
 
   it.each(FOUND)('%s: %s', async (_story, end, scenario) => {
@@ -414,7 +414,7 @@ describe('what the swarm found', () => {
       1,
       'taken-over',
     ],
-  ] as const)('%s: done', async (_story, undisturbed, call, nth, outcome) => {
+  ] as const)('the rotation completes if %s', async (_story, undisturbed, call, nth, outcome) => {
     const { calls } = await run(undisturbed, { mint: mint(), checkers: [] });
     const at = calls.flatMap((name, index) => (call.test(name) ? index : []))[nth - 1];
     const scenario = { ...undisturbed, faults: [{ at, outcome, delayMs: 25_000 }] };
@@ -424,7 +424,7 @@ describe('what the swarm found', () => {
     expect(result.end).toBe('done');
   });
 
-  it('the only control plane is reverted while the new keys are saved: done', async () => {
+  it('the rotation completes if the only control plane is reverted while the new keys are saved', async () => {
     const undisturbed = keyRotation('1+0', { targets: ['etcd-encryption'] });
     const { world } = await run(undisturbed, { mint: mint(), checkers: [] });
     const saving = world.lines.find(({ what }) => what.endsWith('store bundle'));

@@ -57,7 +57,7 @@ describe('nodes that hide STATE', () => {
     expect(result.reboots).toBe(2);
   });
 
-  it('keep a trial a trial, and need one apply after it', async () => {
+  it('do not make a trial config permanent, and need one apply after it', async () => {
     let seen: unknown;
     const result = await onMetal(TALOS, {}, ({ world, store, node }) => {
       const w1 = node('w1');
@@ -74,7 +74,7 @@ describe('nodes that hide STATE', () => {
     expect(result.world.find('w1')?.persistent).not.toContain(TRIAL);
   });
 
-  it.each(['goes on', 'is aborted'])('keep a trial that starts after a reboot, while the rotation %s', async (how) => {
+  it.each(['goes on', 'is aborted'])('do not persist a trial begun after a reboot as the rotation %s', async (how) => {
     const result = await onMetal(
       { ...TALOS, happenings: how === 'is aborted' ? [{ what: 'delete', at: 1.5 * MINUTE }] : [] },
       {},
@@ -125,7 +125,7 @@ describe('a reboot', () => {
     expect((await onMetal(TALOS, hardware)).end).toBe('done');
   });
 
-  it('waits while the time server is away in mid-rotation', async () => {
+  it('waits while the time server is unreachable in mid-rotation', async () => {
     const result = await onMetal(
       { ...ETCD, targets: ['talos', 'kubernetes', 'etcd'] },
       { timeServers: { ntp: true } },

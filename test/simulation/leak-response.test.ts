@@ -19,7 +19,7 @@ const TO = { to: { secretRef: { name: 'own-1' } } };
 const ENCRYPTION = 'etcd-encryption';
 
 describe('a leak during another operation', () => {
-  it('ends nothing while it is refused, and remembers the source if the user aborts', async () => {
+  it('aborts nothing while its response is refused, and lists the source as leaked on an abort', async () => {
     const cluster = await aManagedCluster();
     await cluster.rotate('planned', { targets: ['talos'], ...TO });
     await cluster.until('planned', 'AwaitingCredentials');
@@ -54,7 +54,7 @@ describe('a leak during another operation', () => {
   });
 });
 
-it('ends the operation that the server of a directory is running, and then responds', async () => {
+it('aborts the operation that the local server is running, and then starts the response', async () => {
   const world = await aWorld();
   const witness = createWitness(world);
   using folder = aFolder();
@@ -88,7 +88,7 @@ it('ends the operation that the server of a directory is running, and then respo
   await witness.time.during(Promise.resolve(fleet[Symbol.asyncDispose]()));
 });
 
-it('leaves the key of a pair to its policy', async () => {
+it('leaves the encryption key of a pair to its RotationPolicy', async () => {
   const cluster = await aManagedCluster();
   const deterministic = { rootSecretRef: { name: 'root' }, replicationGroupID: '3f0c1d6a9b7e4852a1c4e07d5b92f638' };
   await cluster.policy({ etcdEncryption: { interval: '168h', deterministic } });

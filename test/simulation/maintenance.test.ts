@@ -18,7 +18,7 @@ describe('a rotation beside other work on the cluster', () => {
     return world.lines.map(({ what }) => what).filter((what) => form.test(what));
   }
 
-  it('is searched on every version of Talos, and on 1.14 in both shapes', () => {
+  it('is covered by the random search on every Talos version, and on 1.14 in both config shapes', () => {
     const drawn = Array.from({ length: 300 }, (_, seed) => swarm(seed));
 
     expect(
@@ -26,7 +26,7 @@ describe('a rotation beside other work on the cluster', () => {
     ).toEqual(new Set(['9 legacy', '10 legacy', '11 legacy', '12 legacy', '13 legacy', '14 legacy', '14 typed']));
   });
 
-  it('ends on machines of two versions when one is upgraded', async () => {
+  it('completes on mixed Talos versions if a node is upgraded', async () => {
     const happenings = [{ at: 5_000, what: 'upgrade', machine: 'cp2', to: '1.14.1' }] as const;
 
     const result = await survived(
@@ -42,7 +42,7 @@ describe('a rotation beside other work on the cluster', () => {
     ]);
   });
 
-  it('keeps the encryption key that a person brings in', async () => {
+  it('keeps an encryption key that the user rotates by hand in the meantime', async () => {
     const happenings = [
       { at: 2_000, what: 'pause', forMs: 170_000 },
       { at: 3_000, what: 'rotate-key' },
@@ -58,7 +58,7 @@ describe('a rotation beside other work on the cluster', () => {
     ]);
   });
 
-  it.each(['approval-pending', 'node-status-lag'] as const)('waits for the end of %s', async (what) => {
+  it.each(['approval-pending', 'node-status-lag'] as const)('waits until the fault %s ends', async (what) => {
     const { took } = await survived(
       brisk('1+0', ['kubernetes', 'etcd'], { happenings: [{ at: 1_000, what, forMs: 200_000 }] }),
     );
@@ -66,7 +66,7 @@ describe('a rotation beside other work on the cluster', () => {
     expect(took).toBeGreaterThan(200_000);
   });
 
-  it('leaves a cordon whose annotation somebody has removed', async () => {
+  it('leaves a cordon in place if someone has removed its owner annotation', async () => {
     const { world } = await survived(
       brisk('1+0', ['etcd'], { happenings: [{ at: 2_200, what: 'cordon', node: 'cp1', forMs: 600_000 }] }),
     );
@@ -74,7 +74,7 @@ describe('a rotation beside other work on the cluster', () => {
     expect(world.find('cp1')?.node?.unschedulable).toBe(true);
   });
 
-  it('cordons and drains again before it repeats a reboot, where pods were let back meanwhile', async () => {
+  it('cordons again before it repeats a reboot if the Node was recreated in the meantime', async () => {
     const base = brisk('1+0', ['etcd']);
     const { calls } = await simulate(base);
 

@@ -99,7 +99,7 @@ describe('the only control plane is destroyed', () => {
     await cluster.ok('cluster status --check --dir imported');
   });
 
-  it('and a config of another cluster is refused', async () => {
+  it('and the config of another cluster is refused for its replacement', async () => {
     const cluster = await aBackedUpCluster();
     await cluster.stopIn('Accepting', 'cluster rotate --only talos-token');
     cluster.destroy();

@@ -12,7 +12,7 @@ const short = (topology: string, targets: Scenario['targets'], more: Partial<Sce
   ...more,
 });
 
-describe('a rotation that is blocked, by what only hands can mend', () => {
+describe('a blocked rotation that needs manual action', () => {
   const simulate = simulations();
 
   /** Says what a person did; the rest of the run has to be as good as any. */
@@ -24,7 +24,7 @@ describe('a rotation that is blocked, by what only hands can mend', () => {
     return result.helped;
   }
 
-  it('goes on when a control plane is rebooted that was replaced two stages behind the leader of etcd', async () => {
+  it('continues after a reboot of a control plane that was replaced two stages behind', async () => {
     const base = short('3+0', ['etcd']);
     const { world } = await simulate(base);
     const [, issuing] = world.lines.filter(({ what }) => /^call \d+ ApplyConfiguration cp1$/.test(what));
@@ -34,13 +34,13 @@ describe('a rotation that is blocked, by what only hands can mend', () => {
     expect(await helped({ ...base, happenings })).toBe('reboot cp2 (ProvingMachine)');
   });
 
-  it('goes on when a worker is rebooted that asked a replaced control plane before that was told', async () => {
+  it('continues after a reboot of a worker that got its certificate from an outdated control plane', async () => {
     const happenings = [{ at: 10_000, what: 'replace' as const, machine: 'cp2', with: 'born' as const, forMs: 6_000 }];
 
     expect(await helped(short('3+1', ['talos'], { seed: 657, happenings }))).toBe('reboot w1 (ProvingMachine)');
   });
 
-  it('needs nobody where nothing is wrong', async () => {
+  it('does not occur in a run without faults', async () => {
     expect(await helped(short('3+1', ['talos', 'etcd']))).toBeUndefined();
   });
 });

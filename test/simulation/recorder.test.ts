@@ -10,7 +10,7 @@ describe('a recorded rotation', () => {
   const recorded = async (topology: string, targets: (typeof TARGET_SETS)[number], seed = 1) =>
     (await record(plain(topology, targets, seed), simulate.mint())).recording;
 
-  it('is the same from every seed, although everything takes another time', async () => {
+  it('is the same for every seed, although the timing differs', async () => {
     const first = await recorded('1+1', ['kubernetes', 'etcd'], 1);
     const second = await recorded('1+1', ['kubernetes', 'etcd'], 2);
 
@@ -18,7 +18,7 @@ describe('a recorded rotation', () => {
     expect(first.steps.map(({ at }) => at)).not.toEqual(second.steps.map(({ at }) => at));
   });
 
-  it('is watched and not disturbed: machines and Nodes get the same calls in the same order', async () => {
+  it('makes the same calls in the same order as an unrecorded one', async () => {
     const scenario = plain('1+1', ['talos', 'etcd']);
 
     const watched = await record(scenario, simulate.mint());
@@ -30,7 +30,7 @@ describe('a recorded rotation', () => {
     expect(calls(alone).filter((call) => call.startsWith('Reboot'))).toHaveLength(2);
   });
 
-  it('tells of each worker of a batch what the batch moved on it', async () => {
+  it('records the changed resources of each worker in a batch', async () => {
     const { steps } = await recorded('1+3', ['talos']);
 
     expect(
@@ -43,7 +43,7 @@ describe('a recorded rotation', () => {
     ]);
   });
 
-  it('survives its file', async () => {
+  it('is unchanged after being written and parsed', async () => {
     const recording = await recorded('1+0', ['talos']);
 
     expect(parseRecording(writeRecording(recording), 'a file')).toEqual(recording);
@@ -56,7 +56,7 @@ describe('a recorded rotation', () => {
     expect(text).not.toMatch(/[A-Za-z0-9+/]{32}/);
   });
 
-  it('is compared in every fact but those that it says it lacks', async () => {
+  it('is compared on every fact except those that it declares missing', async () => {
     const whole = await recorded('1+0', ['talos']);
     const facts = { ...whole.before.cp1, 'etcd takes': '?' };
     const found = { ...whole, before: { cp1: facts } };
@@ -65,7 +65,7 @@ describe('a recorded rotation', () => {
     expect(differences({ ...found, lacks: { 'etcd takes': 'nobody listened' } }, whole)).toEqual([]);
   });
 
-  it('tells what a run of a scenario is made of', async () => {
+  it('yields the scenario that produced it', async () => {
     const scenario = { ...plain('3+1', ['talos']), talosVersion: '1.13.2', shape: 'legacy' as const };
     const { recording } = await record(scenario, simulate.mint());
 

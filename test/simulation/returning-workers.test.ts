@@ -17,7 +17,7 @@ async function withWorkerOff() {
 }
 
 describe('an excluded worker that returns', () => {
-  it('two rotations of the Kubernetes CA later is repaired as advised', async () => {
+  it('is repaired as advised after missing two rotations of the Kubernetes CA', async () => {
     const cluster = await withWorkerOff();
     await cluster.finish(`cluster rotate-ca --ca kubernetes ${WITHOUT}`);
     expect(await cluster.finish(`cluster rotate-ca --ca kubernetes ${WITHOUT}`)).toContain('run ichor config apply');
@@ -31,7 +31,7 @@ describe('an excluded worker that returns', () => {
   it.each([
     [0, 'kubernetes,bootstrap-token'],
     [2, 'kubernetes'],
-  ])('after it left a response to a leak with %i configs is repaired as advised', async (applies, targets) => {
+  ])('is repaired as advised if it dropped out of a leak response after %i configs', async (applies, targets) => {
     const cluster = await aTroubledCluster(1, 2);
     const { world, ok, sleep } = cluster;
     const command = `cluster rotate --only ${targets} --compromised`;
@@ -49,7 +49,7 @@ describe('an excluded worker that returns', () => {
     await cluster.expectRotated(['cp1', 'w1', 'w2']);
   });
 
-  it('two rotations of the Talos CA later, without a boot, is repaired with the archived CA', async () => {
+  it('is repaired with the archived CA after missing two Talos CA rotations without a reboot', async () => {
     const cluster = await aTroubledCluster(1, 2);
     const w1 = cluster.world.find('w1');
     setCutOff(cluster.world, w1, true);
@@ -64,7 +64,7 @@ describe('an excluded worker that returns', () => {
     await cluster.expectRotated(['cp1', 'w1', 'w2']);
   });
 
-  it('is told to be reset if it has missed the replacement of a leaked Talos CA', async () => {
+  it('must be reset, as Ichor advises, if it missed the replacement of a leaked Talos CA', async () => {
     const cluster = await withWorkerOff();
 
     const printed = await cluster.finish('cluster rotate --only talos --compromised --exclude-node w1');
@@ -72,7 +72,7 @@ describe('an excluded worker that returns', () => {
     expect(printed).toContain('To bring such a node back: reset it at its console');
   });
 
-  it('is told to be reset if an earlier rotation replaced its Talos token', async () => {
+  it('must be reset, as Ichor advises, if an earlier rotation replaced its Talos token', async () => {
     const cluster = await withWorkerOff();
     await cluster.finish(`cluster rotate --only talos-token ${WITHOUT}`);
     await cluster.finish(`cluster rotate --only bootstrap-token ${WITHOUT}`);
@@ -80,7 +80,7 @@ describe('an excluded worker that returns', () => {
     expect(await cluster.ok('cluster status')).toMatch(/w1 was left out.*reset it at its console/);
   });
 
-  it('after an abort that kept the new Talos token has no Talos API, and Ichor says so', async () => {
+  it('has no Talos API after an abort that kept the new Talos token, and Ichor says so', async () => {
     const cluster = await withWorkerOff();
     const { world, w1, ichor, ok } = cluster;
     exited(await ichor(`cluster rotate --only talos,talos-token ${WITHOUT} --yes --settle 1s`), 'handoff');

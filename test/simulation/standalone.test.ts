@@ -5,7 +5,7 @@ import { plain } from './scenarios.ts';
 describe('a worker whose kubelet does not register (skipNodeRegistration)', () => {
   const simulate = simulations();
 
-  it('keeps the rotation from its start: it is in no list, and would be cut off in Dropping', async () => {
+  it('blocks the start of a rotation, because it would lose access in Dropping', async () => {
     const result = await simulate({ ...plain('3+2', ['talos']), standalone: ['w2'], expect: 'blocked' });
     const { status } = result.operation ?? {};
 
@@ -18,7 +18,7 @@ describe('a worker whose kubelet does not register (skipNodeRegistration)', () =
     expect(result.violations).toEqual([]);
   });
 
-  it('does not keep one that no worker is told of', async () => {
+  it('does not block a rotation that changes no worker', async () => {
     const result = await simulate({ ...plain('3+2', ['etcd']), standalone: ['w2'] });
 
     expect(result.violations).toEqual([]);

@@ -14,7 +14,7 @@ function entry(second: number, phase: 'before' | 'after', more: Partial<AuditEnt
 }
 
 describe('the steps of an audit trail', () => {
-  it('are the effects in their order, each with how it ended', () => {
+  it('list the effects in order, each with its outcome', () => {
     const steps = stepsOf(
       [
         entry(0, 'before', { machine: 'cp1' }),
@@ -31,7 +31,7 @@ describe('the steps of an audit trail', () => {
     ]);
   });
 
-  it('are one for each machine that is told at once', () => {
+  it('have one entry for each node of a batch', () => {
     const machines = ['w2', 'w3'];
     const steps = stepsOf(
       [
@@ -51,7 +51,7 @@ describe('the steps of an audit trail', () => {
     expect(stepsOf([entry(0, 'before', { operation: 'another' })], 'rotate')).toEqual([]);
   });
 
-  it('are one for tries in a row, and as many as were done for rounds', () => {
+  it('merge the retries of an effect, but not repeats after a success', () => {
     const tried = [entry(0, 'before'), entry(1, 'after', { outcome: 'refused' }), entry(3, 'before')];
     const rounds = [...tried, entry(4, 'after', { outcome: 'ok' }), entry(9, 'before')];
 
@@ -63,7 +63,7 @@ describe('the steps of an audit trail', () => {
   });
 });
 
-describe('what was seen of a machine', () => {
+describe('an observed change of a node', () => {
   const step = (second: number, effect: string) => ({
     at: second,
     begunAt: START + second * 1_000,
@@ -79,7 +79,7 @@ describe('what was seen of a machine', () => {
     facts,
   });
 
-  it('is put to the effect before it; after a boot, only the boot and what it led to', () => {
+  it('is attributed to the preceding effect, and a reboot gets only the boot and its results', () => {
     const sights = [
       sight(0, [], { apid: 'old' }),
       sight(11, ['OSRoot'], { apid: 'old' }),
@@ -99,7 +99,7 @@ describe('what was seen of a machine', () => {
     ]);
   });
 
-  it('has no gap: a machine that was not seen between two effects cannot be recorded', () => {
+  it('cannot be recorded if the node was not observed between two effects', () => {
     const sights = [sight(0, [], {}), sight(30, ['OSRoot'], {})];
 
     expect(() => tell([step(10, 'apply-config'), step(20, 'apply-config')], new Map([['cp1', sights]]))).toThrow(
@@ -146,7 +146,7 @@ describe('two recordings', () => {
   it.each<[string, RecordedStep[]]>([
     ['how often a control plane is drained', [apply, of('cordon', 'cp1'), of('drain', 'cp1'), of('reboot', 'cp1')]],
     ['whether it led etcd', [apply, of('cordon', 'cp1'), of('forfeit-leadership', 'cp1'), of('reboot', 'cp1')]],
-    ['when it was', [{ ...apply, at: 7 }, of('cordon', 'cp1'), of('reboot', 'cp1')]],
+    ['timing', [{ ...apply, at: 7 }, of('cordon', 'cp1'), of('reboot', 'cp1')]],
     [
       'tries that were refused',
       [of('reboot', 'cp1', { outcome: 'refused' }), apply, of('cordon', 'cp1'), of('reboot', 'cp1')],
@@ -173,7 +173,7 @@ describe('two recordings', () => {
       'recorded: drain cp1 in Accepting is not between cordon and reboot of cp1',
     ],
     [
-      'what moved',
+      'the resources that changed',
       [{ ...apply, moved: [] }, of('cordon', 'cp1')],
       'apply-config cp1 in Accepting moved OSRoot in the replay alone',
     ],
@@ -183,7 +183,7 @@ describe('two recordings', () => {
       'apply-config cp1 in Accepting moved pod:kube-scheduler; not in the replay',
     ],
     [
-      'a fact',
+      'an observed fact',
       [{ ...apply, became: {} }, of('cordon', 'cp1')],
       'after apply-config cp1 in Accepting: apid takes: recorded as before, replayed old new',
     ],
@@ -205,9 +205,13 @@ describe('two recordings', () => {
     const inOrder = (...names: string[]) => names.map((name) => drop(name));
 
     it.each<[string, RecordedStep[], RecordedStep[]]>([
-      ['who is told last in Dropping', inOrder('cp2', 'cp3', 'cp1', 'w1'), inOrder('cp1', 'cp3', 'cp2', 'w1')],
       [
-        'when a worker had its certificate made anew',
+        'which node gets the config last in Dropping',
+        inOrder('cp2', 'cp3', 'cp1', 'w1'),
+        inOrder('cp1', 'cp3', 'cp2', 'w1'),
+      ],
+      [
+        'when a worker renewed its certificate',
         [...planes, drop('w1', { 'apid accepted': 'old new', 'talos accepted': 'new' })],
         [...planes, drop('w1', { 'apid accepted': 'new', 'talos accepted': 'new' })],
       ],
@@ -231,7 +235,7 @@ describe('two recordings', () => {
         'first: recorded apply-config cp3 in Dropping, replayed apply-config cp1 in Dropping',
       ],
       [
-        'what a worker was told',
+        'the config that a worker got',
         [drop('w1', { 'talos accepted': 'old new' })],
         [drop('w1', { 'talos accepted': 'new' })],
         'after apply-config w1 in Dropping: talos accepted: recorded old new, replayed new',
@@ -243,7 +247,7 @@ describe('two recordings', () => {
         'after apply-config cp1 in Dropping: apid accepted: recorded old new, replayed new',
       ],
       [
-        'what a kubelet shows that has a certificate',
+        'the certificate that a kubelet presents',
         [drop('cp1', { 'kubelet shows': 'old' })],
         [drop('cp1', { 'kubelet shows': 'new' })],
         'after apply-config cp1 in Dropping: kubelet shows: recorded old, replayed new',
@@ -253,7 +257,7 @@ describe('two recordings', () => {
     });
   });
 
-  it('may not differ in their ends', () => {
+  it('may not differ in their final state', () => {
     const one = recording(apply);
     const machine = one.end.machines.cp1;
     if (machine === undefined) throw new Error('the recording has a machine');

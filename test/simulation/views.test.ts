@@ -11,25 +11,25 @@ async function failures(scenario: Scenario): Promise<string[]> {
   return failuresOf(scenario, await simulate(scenario));
 }
 
-describe('a rotation whose view is at fault for two minutes', () => {
+describe('a rotation whose reads fail for two minutes', () => {
   const when = { at: 10_000, forMs: 120_000 };
   const under = (fault: Happening): Scenario => brisk('3+1', ['talos', 'etcd'], { happenings: [fault] });
 
-  it.each(TALOS_VIEWS)('ends well where readings of machines are: %s', async (is) => {
+  it.each(TALOS_VIEWS)('violates no invariant if Talos reads are %s', async (is) => {
     expect(await failures(under({ what: 'talos-view', is, ...when }))).toEqual([]);
   });
 
-  it.each(KUBE_VIEWS)('ends well where requests to API servers are: %s', async (is) => {
+  it.each(KUBE_VIEWS)('violates no invariant if Kubernetes requests are %s', async (is) => {
     expect(await failures(under({ what: 'kube-view', is, ...when }))).toEqual([]);
   });
 
-  it('fails as a plan where the fault met no call', async () => {
+  it('is reported as a failed plan if the fault hits no call', async () => {
     expect(await failures(under({ what: 'kube-view', is: 'hung', call: 'secrets', ...when }))).toEqual([
       'the planned fault kube-view hung never happened',
     ]);
   });
 
-  it('goes the same way twice where chance picks the calls', async () => {
+  it('is reproducible when the affected calls are chosen at random', async () => {
     const scenario = under({ what: 'talos-view', is: 'hung', share: 0.02, ...when });
 
     const [first, second] = [await simulate(scenario), await simulate(scenario)];
@@ -39,7 +39,7 @@ describe('a rotation whose view is at fault for two minutes', () => {
   });
 });
 
-describe('a webhook that takes our patches back', () => {
+describe('a webhook that reverts the patches of Ichor', () => {
   const mutated = { what: 'kube-view', is: 'mutated', forMs: 120_000 } as const;
 
   it.each([
@@ -49,7 +49,7 @@ describe('a webhook that takes our patches back', () => {
       'restart-workload',
       brisk('1+1', ['kubernetes'], { spec: { restartWorkloads: 'Rolling' }, happenings: [{ ...mutated, at: 0 }] }),
     ],
-  ])('is named where it meets %s, which is asked again until it holds', async (effect, scenario) => {
+  ])('is named in the audit trail for %s, which is retried until it takes effect', async (effect, scenario) => {
     const result = await simulate(scenario);
 
     expect(failuresOf(scenario, result)).toEqual([]);
@@ -57,8 +57,8 @@ describe('a webhook that takes our patches back', () => {
   });
 });
 
-describe('a reading that fails is no answer', () => {
-  it('of what a machine keeps for its next boot', async () => {
+describe('a failed read is not treated as an answer', () => {
+  it('when reading the persistent config of a node', async () => {
     const happenings: Happening[] = [
       { what: 'state-full', machine: 'cp2', at: 0, forMs: 120_000 },
       { what: 'talos-view', is: 'refused', of: 'cp2', call: 'persistent', at: 0, forMs: 120_000 },
@@ -70,8 +70,8 @@ describe('a reading that fails is no answer', () => {
   it.each<[string, Happening]>([
     ['discovery', { what: 'talos-view', is: 'interrupted', call: 'list', at: 0, forMs: 120_000 }],
     ['a machine without a Node', { what: 'talos-view', is: 'refused', of: 'w2', at: 0, forMs: 120_000 }],
-    ['one that answered a moment ago', { what: 'power-loss', machine: 'w2', at: 10_000, forMs: 120_000 }],
-  ])('of %s', async (_what, happening) => {
+    ['a machine that answered a moment ago', { what: 'power-loss', machine: 'w2', at: 10_000, forMs: 120_000 }],
+  ])('when reading %s', async (_what, happening) => {
     const result = await simulate(
       brisk('3+2', ['talos'], { standalone: ['w2'], happenings: [happening], expect: 'blocked' }),
     );
@@ -80,8 +80,8 @@ describe('a reading that fails is no answer', () => {
   });
 });
 
-describe('a program that is overtaken with a cordon in hand', () => {
-  it('does not repeat it on a machine that its successor has rebooted since', async () => {
+describe('a process that loses its lock with a cordon in flight', () => {
+  it('does not cordon a node that its successor has since rebooted', async () => {
     const base = brisk('1+1', ['etcd']);
     const { calls } = await simulate(base);
     const at = calls.lastIndexOf('PATCH nodes', calls.lastIndexOf('Reboot cp1'));

@@ -25,7 +25,7 @@ async function rotate(): Promise<Look[]> {
 }
 
 describe('a rotation', () => {
-  it('reads the machine alone that it waits for, all of them every five seconds, and all of them before it does anything', async () => {
+  it('polls only the node that it waits for, and reads all nodes every 5 s and before each action', async () => {
     const looks = await rotate();
     const doing = looks.filter(({ decision }) => decision.kind === 'act');
     const alone = looks.filter(({ read }) => read.length === 1);

@@ -13,7 +13,7 @@ import {
 } from '../../internal/simulator/index.ts';
 import { type RenderStage, renderStage } from '../../pkg/machineconfig/index.ts';
 
-describe('the simulated world does what was measured on real parts', () => {
+describe('the simulator reproduces behaviour measured on real components', () => {
   let mint: Mint;
   beforeAll(async () => {
     mint = await createMint(2);
@@ -29,7 +29,7 @@ describe('the simulated world does what was measured on real parts', () => {
   }
   const healthy = (world: World) => world.planes().filter((machine) => world.etcd.isHealthy(machine)).length;
 
-  it('a plain swap of the etcd CA looks healthy until connections break, and then quorum is gone', async () => {
+  it('a plain swap of the etcd CA looks healthy until connections break, and then quorum is lost', async () => {
     const world = aWorld(3);
     for (const machine of world.planes()) tell(world, machine, 'etcd', 'Dropping');
     await pass(world, 10);
@@ -43,7 +43,7 @@ describe('the simulated world does what was measured on real parts', () => {
     expect(world.planes().some((machine) => isApiServerReady(world, machine))).toBe(false);
   });
 
-  it('old and new with the old key changes nothing that a broken connection would show', async () => {
+  it('accepting a new etcd CA beside the old one keeps etcd healthy when connections break', async () => {
     const world = aWorld(3);
     for (const machine of world.planes()) tell(world, machine, 'etcd', 'Accepting');
     await pass(world, 10);
@@ -54,7 +54,7 @@ describe('the simulated world does what was measured on real parts', () => {
     expect(healthy(world)).toBe(3);
   });
 
-  it('accepting a Kubernetes CA takes the only API server of a single control plane away for a while', async () => {
+  it('accepting a Kubernetes CA briefly stops the API server of a single control plane', async () => {
     const world = aWorld(1);
     const [machine] = world.planes() as [SimMachine];
     tell(world, machine, 'kubernetes', 'Accepting');
@@ -69,7 +69,7 @@ describe('the simulated world does what was measured on real parts', () => {
     expect(seen.at(-1)).toBe(true);
   });
 
-  it("a worker's apid accepts what the control plane accepts that signed for it, not what its own configuration says", async () => {
+  it("a worker's apid trusts the CAs of the control plane that signed for it, not its own list", async () => {
     const world = aWorld(1, 1);
     const worker = world.find('w1') as SimMachine;
     tell(world, worker, 'talos', 'Accepting');
@@ -80,7 +80,7 @@ describe('the simulated world does what was measured on real parts', () => {
     expect(worker.api.accepted.map((each) => each.fingerprint)).toEqual([old]);
   });
 
-  it('a Node says Ready from before for 40 s after its machine lost power', async () => {
+  it('a Node stays Ready for 40 s after it loses power', async () => {
     const world = aWorld(3, 1);
     const worker = world.find('w1') as SimMachine;
     worker.isUp = false;
@@ -94,8 +94,8 @@ describe('the simulated world does what was measured on real parts', () => {
   });
 });
 
-describe('time and chance', () => {
-  it('passes only from event to event, in the order of their moments', async () => {
+describe('simulated time and randomness', () => {
+  it('the clock advances from event to event, in order', async () => {
     const clock = createVirtualClock(1_000);
     const seen: string[] = [];
     clock.schedule(30, () => seen.push(`b at ${clock.monotonic()}`));
@@ -107,13 +107,13 @@ describe('time and chance', () => {
     expect(clock.now()).toBe(1_050);
   });
 
-  it('says when nothing is left that could end a wait', async () => {
+  it('the clock fails a wait that no pending event can end', async () => {
     const clock = createVirtualClock(0);
 
     await expect(clock.run(new Promise(() => undefined))).rejects.toThrow('stands still');
   });
 
-  it('gives each purpose a stream of its own', () => {
+  it('each purpose has its own random stream', () => {
     const draw = (stream: string) => Array.from({ length: 3 }, () => createRandom(1, stream).between(0, 1_000_000))[0];
 
     expect(draw('a')).toBe(draw('a'));

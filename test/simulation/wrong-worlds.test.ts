@@ -23,14 +23,14 @@ describe('a recording', () => {
   const replayIn = (...names: string[]) =>
     run(process.execPath, ['test/simulation/replay-wrong-world.ts', join(folder, 'recording.json'), ...names]);
 
-  it('is replayed to the same in the right world', async () => {
+  it('matches its replay in the unmodified simulator', async () => {
     const { code, stdout, stderr } = await replayIn();
 
     expect(stdout + stderr).toBe('');
     expect(code).toBe(0);
   });
 
-  it.each(WRONG_WORLDS)('is not replayed to the same where $name', async ({ name, shows }) => {
+  it.each(WRONG_WORLDS)('differs from its replay in a simulator where $name', async ({ name, shows }) => {
     const { code, stdout, stderr } = await replayIn(name);
 
     expect(stdout, stderr).toMatch(shows);

@@ -37,7 +37,7 @@ describe('the cache of artefacts', () => {
 
   const logged = () => readFileSync(log, 'utf8');
 
-  it('is made once when two processes race, and both get it whole', async () => {
+  it('builds an artefact once when two processes race, and both get all of it', async () => {
     const first = builder('pins-1', 500);
     const second = builder('pins-1', 500);
 
@@ -48,13 +48,13 @@ describe('the cache of artefacts', () => {
     expect(readdirSync(paths[0] ?? '').sort()).toEqual(['first', 'second']);
   });
 
-  it('two different artefacts are made one after the other', async () => {
+  it('builds two different artefacts one after the other', async () => {
     await Promise.all([builder('pins-1', 300).ended, builder('pins-2', 300).ended]);
 
     expect(logged()).toMatch(/^begin (\S+)\nend \1\nbegin (\S+)\nend \2\n$/);
   });
 
-  it('a builder killed in the middle leaves nothing under the final name, and the next one finishes the work', async () => {
+  it('keeps no partial artefact of a killed builder, and the next builder completes it', async () => {
     const killed = builder('pins-1', 60_000);
     await vi.waitFor(() => expect(logged()).toBe('begin pins-1\n'), { timeout: 10_000 });
     killed.child.kill('SIGKILL');
@@ -67,7 +67,7 @@ describe('the cache of artefacts', () => {
     expect(readdirSync(join(cache, 'tools/fake'))).toEqual(['pins-1']);
   });
 
-  it('a process that waits takes over when the builder is killed', async () => {
+  it('lets a waiting process take over when the builder is killed', async () => {
     const killed = builder('pins-1', 60_000);
     await vi.waitFor(() => expect(logged()).toBe('begin pins-1\n'), { timeout: 10_000 });
     const waiting = builder('pins-1', 0);
@@ -78,14 +78,14 @@ describe('the cache of artefacts', () => {
     expect(logged()).toBe('begin pins-1\nbegin pins-1\nend pins-1\n');
   });
 
-  it('changed pins are built beside the old ones, which stay', async () => {
+  it('builds changed pins beside the old ones, and keeps both', async () => {
     await builder('pins-1', 0).ended;
     await builder('pins-2', 0).ended;
 
     expect(readdirSync(join(cache, 'tools/fake')).sort()).toEqual(['pins-1', 'pins-2']);
   });
 
-  it('what other pins made more than a month ago is dropped', async () => {
+  it('removes artefacts of other pins that are more than a month old', async () => {
     const old = await builder('pins-1', 0).ended;
     const longAgo = new Date(Date.now() - 31 * 24 * 3_600_000);
     utimesSync(old, longAgo, longAgo);
@@ -95,7 +95,7 @@ describe('the cache of artefacts', () => {
     expect(readdirSync(join(cache, 'tools/fake'))).toEqual(['pins-2']);
   });
 
-  it('a builder that fails leaves nothing, and its error comes through', async () => {
+  it('keeps nothing of a failed build, and passes on its error', async () => {
     const failing = ensureArtefact(cache, {
       name: 'tools/fake',
       key: 'pins-1',
@@ -109,7 +109,7 @@ describe('the cache of artefacts', () => {
     expect(readdirSync(join(cache, 'tools/fake'))).toEqual([]);
   });
 
-  it('what is there is not made again', async () => {
+  it('does not rebuild an existing artefact', async () => {
     const path = await builder('pins-1', 0).ended;
 
     const again = await ensureArtefact(cache, {
@@ -123,11 +123,11 @@ describe('the cache of artefacts', () => {
   });
 });
 
-describe('the place of the cache', () => {
+describe('the cache directory', () => {
   it.each([
     [{ ICHOR_CACHE: '/a', XDG_CACHE_HOME: '/b' }, '/a'],
     [{ XDG_CACHE_HOME: '/b' }, '/b/ichor'],
-  ])('with %o it is %s', (env, directory) => {
+  ])('with the environment %o is %s', (env, directory) => {
     expect(cacheDirectory(env)).toBe(directory);
   });
 });

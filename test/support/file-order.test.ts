@@ -8,12 +8,12 @@ describe('the order of test files', () => {
     expect(placeOf('/home/somebody/ichor/test/e2e/three-and-one.test.ts')).toBe(0);
   });
 
-  it('has the files that are not named after those that are', () => {
+  it('puts unlisted files after the listed ones', () => {
     expect(placeOf('/home/somebody/ichor/test/tools/pins.test.ts')).toBe(LONG_FILES.length);
     expect(placeOf('/home/somebody/ichor/test/e2e/not-three-and-one.test.ts')).toBe(LONG_FILES.length);
   });
 
-  it.each(LONG_FILES)('names a file that is there: %s', (name) => {
+  it.each(LONG_FILES)('lists only files that exist: %s', (name) => {
     expect(existsSync(join(import.meta.dirname, '..', '..', name))).toBe(true);
   });
 });

@@ -3,12 +3,12 @@ import { once } from 'node:events';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { isFrozen } from './frozen.ts';
 
-describe.runIf(process.platform === 'linux')('a process that is frozen', () => {
+describe.runIf(process.platform === 'linux')('isFrozen', () => {
   let child: ChildProcess;
 
   afterEach(() => child.kill('SIGKILL'));
 
-  it('is so once its last thread has stopped, and until it goes on', async () => {
+  it('is true once all threads of a process have stopped, and false after it continues', async () => {
     // Node has threads of its own, and two that never rest.
     const busy = "new (require('node:worker_threads').Worker)('for (;;);', { eval: true });";
     child = spawn(process.execPath, ['-e', `${busy}${busy}console.log('up');`], {

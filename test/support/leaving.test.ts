@@ -67,32 +67,32 @@ function taking(signal: string): string {
   return `${signal}: taking down what was made; once more ends at once and leaves it`;
 }
 
-describe('a program that takes down what it made', () => {
+describe('the cleanup of a test program', () => {
   it.each([
     ['SIGINT', 130],
     ['SIGTERM', 143],
-  ] as const)('does so on %s, the last first, in the middle of its work', async (signal, code) => {
+  ] as const)('runs in reverse order when %s interrupts the work', async (signal, code) => {
     expect(await told('work', { working: signal })).toEqual({
       code,
       lines: ['working', taking(signal), 'gone: directory', 'gone: cluster', 'exit'],
     });
   });
 
-  it('takes a Ctrl-C that npm hands on for the one that the terminal sent', async () => {
+  it('treats a Ctrl-C that npm forwards as the same signal, not as a second one', async () => {
     expect(await told('work', { working: 'SIGINT', [taking('SIGINT')]: 'SIGINT' })).toEqual({
       code: 130,
       lines: ['working', taking('SIGINT'), 'gone: directory', 'gone: cluster', 'exit'],
     });
   });
 
-  it('does not wait for work that does not listen', async () => {
+  it('does not wait for work that ignores the signal', async () => {
     expect(await told('deaf', { working: 'SIGINT' })).toEqual({
       code: 130,
       lines: ['working', taking('SIGINT'), 'gone: directory', 'gone: cluster', 'exit'],
     });
   });
 
-  it('waits for what is only being made to be given up', async () => {
+  it('waits for a resource that is still being created to be cancelled', async () => {
     expect(await told('making', { working: 'SIGTERM' })).toEqual({
       code: 143,
       lines: ['working', taking('SIGTERM'), 'given up: directory', 'gone: cluster'],
@@ -102,21 +102,21 @@ describe('a program that takes down what it made', () => {
   it.each([
     ['done', 'done'],
     ['fails', 'it failed'],
-  ])('does so when the work is over by itself: %s', async (how, result) => {
+  ])('runs when the work ends without a signal: %s', async (how, result) => {
     expect(await told(how, {})).toEqual({
       code: 0,
       lines: ['gone: directory', 'gone: cluster', `result: ${result}`, 'exit'],
     });
   });
 
-  it('goes on with what it takes down already when it is told to end at its end', async () => {
+  it('continues if a signal arrives while it is running', async () => {
     expect(await told('done', { 'gone: directory': 'SIGINT' })).toEqual({
       code: 130,
       lines: ['gone: directory', taking('SIGINT'), 'gone: cluster', 'exit'],
     });
   });
 
-  it('says what could not be taken down, and takes down the rest', async () => {
+  it('reports what it could not remove, and removes the rest', async () => {
     expect(await told('broken', { working: 'SIGINT' })).toEqual({
       code: 130,
       lines: [
@@ -126,7 +126,7 @@ describe('a program that takes down what it made', () => {
     });
   });
 
-  it('ends at once when it is told twice', async () => {
+  it('stops at once on a second signal', async () => {
     expect(await told('stuck', { working: 'SIGINT', 'taking down': 'SIGTERM' })).toEqual({
       code: 143,
       lines: ['working', taking('SIGINT'), 'taking down', 'exit'],
@@ -134,8 +134,8 @@ describe('a program that takes down what it made', () => {
   });
 });
 
-describe('a wait that a signal ends', () => {
-  it('ends with its own answer, or with the reason of the signal', async () => {
+describe('unlessAborted', () => {
+  it('resolves with the result, or rejects with the reason of the abort signal', async () => {
     const told = new AbortController();
     const never = new Promise<never>(() => undefined);
 

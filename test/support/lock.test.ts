@@ -22,13 +22,13 @@ describe('a lock', () => {
     writeFileSync(join(directory, name), JSON.stringify({ ...owner, ...changes }));
   }
 
-  it('names its owner to whoever comes second', () => {
+  it('names its owner to a second caller', () => {
     using _first = tryLock(directory, 'building etcd') as Disposable;
 
     expect(tryLock(directory, 'building etcd too')).toMatchObject({ pid: process.pid, purpose: 'building etcd' });
   });
 
-  it('is free again after release, as often as one likes', async () => {
+  it('is free again after release, and can be released twice', async () => {
     for (let round = 0; round < 5; round += 1) {
       using held = await lock(directory, { purpose: `round ${round}` });
       expect(isLock(tryLock(directory, 'meanwhile'))).toBe(false);
@@ -46,7 +46,7 @@ describe('a lock', () => {
     expect(isLock(tryLock(directory, 'next'))).toBe(true);
   });
 
-  it('of a process whose number another one has now is taken over', () => {
+  it('of a process whose PID was reused is taken over', () => {
     ownerFile({ pid: process.pid, started: '1' });
 
     expect(isLock(tryLock(directory, 'next'))).toBe(true);
@@ -75,7 +75,7 @@ describe('a lock', () => {
     expect(contenders.filter(isLock)).toHaveLength(1);
   });
 
-  it('says once whom it waits for', async () => {
+  it('reports once which owner it is waiting for', async () => {
     const first = await lock(directory, { purpose: 'building kubelet' });
     const heard: string[] = [];
 

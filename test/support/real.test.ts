@@ -1,16 +1,16 @@
 import { describe, expect, it } from 'vitest';
 import { unmetNeeds } from './real.ts';
 
-describe('what a suite on real components needs', () => {
-  it('is nothing unless it says so', () => {
+describe('the prerequisites of a suite on real components', () => {
+  it('are met if none are declared', () => {
     expect(unmetNeeds({})).toEqual([]);
   });
 
-  it.runIf(process.platform === 'linux')('is met by Linux on Linux', () => {
+  it.runIf(process.platform === 'linux')('are met on Linux if only Linux is required', () => {
     expect(unmetNeeds({ linux: true })).toEqual([]);
   });
 
-  it('refuses a name that is no part', () => {
+  it('reject an unknown tool name', () => {
     expect(() => unmetNeeds({ tools: ['etcdd'] })).toThrow('no part is called etcdd');
   });
 });

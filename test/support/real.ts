@@ -42,7 +42,7 @@ export function describeReal(name: string, needs: RealNeeds, suite: () => void):
     });
   } else if (process.env.CI === 'true') {
     describe(name, () => {
-      it('has what it needs', () => {
+      it('has its prerequisites installed', () => {
         throw new Error(unmet.join('\n'));
       });
     });

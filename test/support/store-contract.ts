@@ -75,7 +75,7 @@ export function storeContract(open: (bundle: Uint8Array) => Promise<StorePair>):
     expect((await other.readState()).record).toBeUndefined();
   });
 
-  it.each(['Archive', 'Remove'] as const)('keeps the replaced bundle until it is settled (%s)', async (choice) => {
+  it.each(['Archive', 'Remove'] as const)('keeps the replaced bundle until cleanup (%s)', async (choice) => {
     const record = await newRecord();
     const expected = bundleFingerprint((await other.readState()).bundle);
     await holder.writeRecord(record);
@@ -224,7 +224,7 @@ export function storeContract(open: (bundle: Uint8Array) => Promise<StorePair>):
     expect(await other.readAudit()).toEqual({ entries, torn: 0 });
   });
 
-  it('says that a credential is missing', async () => {
+  it('reports a missing credential', async () => {
     await expect(other.readTalosconfig()).rejects.toMatchObject({ kind: 'missing' });
     expect(await other.readCredential('talosconfig')).toBeUndefined();
   });

@@ -7,11 +7,11 @@ import { ownerNow } from './lock.ts';
 import { makeTemporaryDirectory } from './temporary-directory.ts';
 
 describe('the temporary directory of a run', () => {
-  it('is where the tests of this run put theirs', () => {
+  it('is the system temporary directory for the tests', () => {
     expect(basename(tmpdir())).toMatch(/^ichor-tests-/);
   });
 
-  it('goes with all that is in it, and says what that was', async () => {
+  it('is removed with its contents, which are reported', async () => {
     await using parent = await folderOf({});
     const directory = makeTemporaryDirectory(parent.path);
     writeFileSync(join(directory.path, 'forgotten'), '');
@@ -21,7 +21,7 @@ describe('the temporary directory of a run', () => {
     expect(existsSync(directory.path)).toBe(false);
   });
 
-  it('of a killed run goes with the next one, and of a running one stays', async () => {
+  it('is removed by the next run if its own run was killed, but not while that is running', async () => {
     await using parent = await folderOf({});
     const killed = makeTemporaryDirectory(parent.path);
     const running = makeTemporaryDirectory(parent.path);

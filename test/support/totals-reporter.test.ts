@@ -16,13 +16,13 @@ function aModule(states: readonly string[], errors: { own?: number; suites?: rea
 }
 
 describe('the totals of a run', () => {
-  it('are those of all modules, by how each test ended', () => {
+  it('count the tests of all modules by result', () => {
     const modules = [aModule(['passed', 'failed']), aModule(['passed', 'skipped', 'pending'])];
 
     expect(countTotals(modules, 0)).toEqual({ passed: 2, failed: 1, skipped: 2 });
   });
 
-  it('count a suite whose set-up failed, though its tests are only skipped', () => {
+  it('count a failed suite set-up as a failure, although its tests are only skipped', () => {
     expect(countTotals([aModule(['skipped', 'skipped'], { suites: [1, 0] })], 0)).toEqual({
       passed: 0,
       failed: 1,
@@ -30,7 +30,7 @@ describe('the totals of a run', () => {
     });
   });
 
-  it('count a module that could not be loaded, and what nobody caught', () => {
+  it('count a module that fails to load and unhandled errors as failures', () => {
     expect(countTotals([aModule([], { own: 1 })], 2)).toEqual({ passed: 0, failed: 3, skipped: 0 });
   });
 });

@@ -59,7 +59,7 @@ export function rigClusterSuite(given: () => TalosCluster): void {
       return result.stdout;
     };
 
-    it('are up within four gigabytes, and say after how long', () => {
+    it('start within 4 GiB of memory, and log the startup time', () => {
       const { healthy } = cluster.milestones;
       const memory = Math.round(cluster.memory() / 2 ** 20);
       process.stderr.write(`talos 3+1: healthy after ${healthy} ms, ${memory} MiB of anonymous memory\n`);
@@ -136,7 +136,7 @@ export function rigClusterSuite(given: () => TalosCluster): void {
       expect(machine.isHeld()).toBe(false);
     }, 900_000);
 
-    it('a machine whose network is cut cannot be reached, keeps running, and is back when it is mended', async () => {
+    it('a node whose network is cut is unreachable, keeps running, and returns when it is restored', async () => {
       const machine = cluster.machine('cp3');
       const before = machine.bootId();
 
@@ -151,7 +151,7 @@ export function rigClusterSuite(given: () => TalosCluster): void {
     });
 
     it.each(['kube-apiserver', 'etcd', 'kubelet', 'apid', 'machined'])(
-      '%s can be frozen and goes on',
+      '%s can be frozen and thawed',
       async (program) => {
         const machine = cluster.machine('cp3');
 
@@ -172,7 +172,7 @@ export function rigClusterSuite(given: () => TalosCluster): void {
       await waitFor('the API server of cp3', 120_000, async () => (await livez('cp3')) === 'ok');
     }, 900_000);
 
-    it('with a full STATE volume Talos takes a configuration but cannot keep it until there is room', async () => {
+    it('with a full STATE volume, Talos applies a config but persists it only once there is room', async () => {
       const machine = cluster.machine('w1');
       const kept = async () => (await machine.readFile('/system/state/config.yaml')).toString();
       const args = ['patch', 'mc', '--mode=no-reboot', '-p', MIRROR('full.example.org')];
@@ -190,7 +190,7 @@ export function rigClusterSuite(given: () => TalosCluster): void {
       await waitFor('Talos to keep it', 120_000, async () => (await kept()).includes('full.example.org'));
     });
 
-    it('files are read as Talos sees them, and what is kept also while the machine is off', async () => {
+    it('node files can be read, and persistent ones also while the node is off', async () => {
       const machine = cluster.machine('w1');
       const running = await machine.readFile('/system/state/config.yaml');
       expect((await machine.readFile('/etc/os-release')).toString()).toContain('Talos');
@@ -206,7 +206,7 @@ export function rigClusterSuite(given: () => TalosCluster): void {
       await cluster.healthy();
     }, 900_000);
 
-    it('a replaced worker is another machine under the same name', async () => {
+    it('a replaced worker has a new identity under the same name', async () => {
       const machine = cluster.machine('w1');
       const identity = async () => (await machine.readFile('/system/state/node-identity.yaml')).toString();
       const before = await identity();

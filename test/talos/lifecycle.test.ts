@@ -33,7 +33,7 @@ describeReal(
   'one control plane with a configuration of Talos 1.13',
   { tools: RIG_TOOLS, root: true, linux: true },
   () => {
-    it('comes up, has one document, and leaves nothing behind', async () => {
+    it('starts with a single-document config, and leaves nothing behind', async () => {
       const cluster = await talosCluster({ controlPlanes: 1, workers: 0, contract: 'v1.13', name: 'legacytest' });
       try {
         const { healthy = 0 } = cluster.milestones;
@@ -55,7 +55,7 @@ describeReal(
   },
 );
 
-describeReal('what a killed run left', { tools: RIG_TOOLS, root: true, linux: true }, () => {
+describeReal('a cluster left by a killed run', { tools: RIG_TOOLS, root: true, linux: true }, () => {
   let child: ChildProcess | undefined;
 
   afterEach(() => child?.kill('SIGKILL'));
@@ -77,7 +77,7 @@ describeReal('what a killed run left', { tools: RIG_TOOLS, root: true, linux: tr
   });
 });
 
-describeReal('a sweep while others use clusters', { root: true, linux: true }, () => {
+describeReal('the cleanup of leftover clusters', { root: true, linux: true }, () => {
   const record: ClusterRecord = {
     ...{ name: 'swept', index: 9, controlPlanes: 1, workers: 0, contract: 'v1.14', endpoint: '10.77.9.1:6443' },
     ...{ directory: clusterDirectory('swept'), rootfs: '/nonexistent', images: [] },
@@ -89,7 +89,7 @@ describeReal('a sweep while others use clusters', { root: true, linux: true }, (
 
   afterEach(() => removeRecord('swept'));
 
-  it('leaves a cluster alone whose process runs, and does not take its lock even for a moment', async () => {
+  it('keeps a cluster whose process is running, and never takes its lock', async () => {
     writeRecord({ ...record, owner: ownerNow('a test') });
     const before = locks();
 
@@ -99,7 +99,7 @@ describeReal('a sweep while others use clusters', { root: true, linux: true }, (
     expect(locks()).toEqual(before);
   });
 
-  it('removes one whose process has ended', async () => {
+  it('removes a cluster whose process has exited', async () => {
     writeRecord({ ...record, owner: { ...ownerNow('a test'), started: 'never' } });
 
     expect(await removeLeftovers(cgroupVersion())).toContain('swept');
@@ -108,7 +108,7 @@ describeReal('a sweep while others use clusters', { root: true, linux: true }, (
   });
 });
 
-describeReal('what cannot be', { tools: RIG_TOOLS, root: true, linux: true }, () => {
+describeReal('errors when creating a test cluster', { tools: RIG_TOOLS, root: true, linux: true }, () => {
   let server: Server | undefined;
 
   afterEach(() => server?.close());
@@ -125,7 +125,7 @@ describeReal('what cannot be', { tools: RIG_TOOLS, root: true, linux: true }, ()
     await expect(talosCluster(options)).rejects.toThrow(message);
   });
 
-  it('a cluster that another process makes at this moment is named with that process', async () => {
+  it('a cluster that another process is creating is refused, naming that process', async () => {
     using _held = tryLock(join(RUN, 'locks', 'taken'), 'making the cluster taken') as Disposable;
 
     await expect(talosCluster({ controlPlanes: 1, workers: 0, name: 'taken' })).rejects.toThrow(
@@ -134,7 +134,7 @@ describeReal('what cannot be', { tools: RIG_TOOLS, root: true, linux: true }, ()
     expect(traces('taken')).toEqual([]);
   });
 
-  it('a port in use is named with who listens there', async () => {
+  it('a port in use is reported with the process that listens on it', async () => {
     const taken = createServer();
     server = taken;
     await new Promise<void>((resolve) => taken.listen(0, '127.0.0.1', resolve));
@@ -156,12 +156,12 @@ describeReal('what cannot be', { tools: RIG_TOOLS, root: true, linux: true }, ()
     expect(traces('badpatch')).toEqual([]);
   });
 
-  it('a program that is gone after it was found fails with its name', () => {
+  it('an unknown tool name fails with the list of known tools', () => {
     expect(() => toolPath('talosctll')).toThrow('no part is called talosctll; there are: talosctl, ');
   });
 });
 
-describe('a machine that lacks something', () => {
+describe('the check of host prerequisites', () => {
   const GIB = 2 ** 30;
   const enough: HostFacts = {
     platform: 'linux',
@@ -174,7 +174,7 @@ describe('a machine that lacks something', () => {
   };
   const size = { controlPlanes: 3, workers: 1 };
 
-  it('is told nothing when it lacks nothing', () => {
+  it('reports nothing if all are met', () => {
     expect(lackOf(size, enough)).toBeUndefined();
   });
 
@@ -197,7 +197,7 @@ describe('a machine that lacks something', () => {
       { availableDisk: GIB },
       'too little disk for 3 control planes and 1 workers in /cache: 1024 MiB available, 2550 MiB needed; free some or set ICHOR_CACHE',
     ],
-  ])('%o is told in one line', (facts, message) => {
+  ])('reports %o in one line', (facts, message) => {
     expect(lackOf(size, { ...enough, ...facts })).toBe(message);
   });
 });

@@ -79,7 +79,7 @@ describe('steady traffic', () => {
     });
   });
 
-  it('asks the next server when one refuses, and names it', async () => {
+  it('tries the next server when one fails, and names the failed one', async () => {
     const traffic = start();
     const second = servers[1];
     if (second !== undefined) second.behaviour.status = 500;
@@ -92,7 +92,7 @@ describe('steady traffic', () => {
     expect(report.examples[0]).toContain('status 500');
   });
 
-  it('a server that hangs is a stall of the timeout, not a failure', async () => {
+  it('counts a hanging server as a stall, not as a failure', async () => {
     const traffic = start();
     const third = servers[2];
     if (third !== undefined) third.behaviour.hang = true;
@@ -105,7 +105,7 @@ describe('steady traffic', () => {
     expect(report.examples[0]).toContain('no answer in 3000 ms');
   });
 
-  it('a request that one of three servers answers is not a failed one', async () => {
+  it('does not count a request as failed if one of three servers answers it', async () => {
     const traffic = start();
     for (const { behaviour } of servers.slice(0, 2)) behaviour.status = 500;
     await waitFor('retries', 60_000, () => traffic.report().retried >= 2, 10);
@@ -118,7 +118,7 @@ describe('steady traffic', () => {
     expect(report.longestStallMs).toBeGreaterThanOrEqual(490);
   });
 
-  it('counts requests that every server refuses, and the time in which none was ready though all answered', async () => {
+  it('counts requests that every server refuses, and the time in which no server was ready', async () => {
     const traffic = start();
     for (const { behaviour } of servers) behaviour.status = 503;
     await waitFor('failures', 60_000, () => traffic.report().failed >= 3 && traffic.report().noneReady.times === 1, 10);
@@ -138,7 +138,7 @@ describe('steady traffic', () => {
     expect(report.noneReady.totalMs).toBe(report.noneReady.longestMs);
   });
 
-  it('counts the time in which nothing answered, also while it lasts', async () => {
+  it('counts the time in which no server answered, even during the outage', async () => {
     const traffic = start();
     for (const { server } of servers) {
       server.closeAllConnections();
@@ -162,7 +162,7 @@ describe('steady traffic', () => {
     expect((await traffic.stop()).lostWrites).toBeGreaterThan(0);
   });
 
-  it('asks with new credentials from the next connection on', async () => {
+  it('uses new credentials from the next connection on', async () => {
     const traffic = start();
     traffic.use({ ...credentials, ca: '' });
     await waitFor('refusals', 60_000, () => traffic.report().failed > 0, 10);

@@ -48,7 +48,7 @@ export function workloadsSuite(given: () => TalosCluster): void {
       expect(stats.caFingerprints).toHaveLength(1);
     });
 
-    it('an aggregated API refuses who shows no front-proxy certificate', async () => {
+    it('an aggregated API refuses a client without a front-proxy certificate', async () => {
       const worker = cluster.workers[0]?.address ?? '';
       const before = (await workloads.aggregated('once')).refused;
       const args = [

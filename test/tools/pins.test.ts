@@ -17,18 +17,18 @@ describe('the pins', () => {
     ['test/tools/kubernetes', 'k8s.io/kubernetes', 'v1.37.2'],
     ['test/tools/kube-proxy', 'k8s.io/kubernetes', 'v1.37.2'],
     ['test/tools/talos', 'go.etcd.io/etcd/server/v3', 'v3.7.1'],
-  ])('%s holds %s at %s', (folder, module, version) => {
+  ])('%s pins %s at %s', (folder, module, version) => {
     expect(pinnedVersion(ROOT, folder, module)).toBe(version);
   });
 
-  it('Kubernetes learns its version from the pin', () => {
+  it('Kubernetes is built with the pinned version in its ldflags', () => {
     expect(ldflagsOf(ROOT, partNamed('kubectl'))).toBe(
       '-s -w -X k8s.io/component-base/version.gitVersion=v1.37.2 -X k8s.io/component-base/version.gitMajor=1 -X k8s.io/component-base/version.gitMinor=37 -X k8s.io/component-base/version.gitTreeState=clean',
     );
   });
 });
 
-describe('the key of a part', () => {
+describe('the cache key of a tool', () => {
   const part: Part = { name: 'tool', module: 'module', package: './tool' };
   let root: string;
 
@@ -41,7 +41,7 @@ describe('the key of a part', () => {
 
   afterEach(() => rmSync(root, { recursive: true, force: true }));
 
-  it('stays when nothing changes, wherever the repository is', () => {
+  it('does not depend on the path of the repository', () => {
     const before = partKey(root, part, 'go1.26.8');
     const elsewhere = mkdtempSync(join(tmpdir(), 'ichor-pins-'));
     cpSync(root, elsewhere, { recursive: true });
@@ -50,7 +50,7 @@ describe('the key of a part', () => {
     rmSync(elsewhere, { recursive: true });
   });
 
-  it('changes with every single thing that goes into the program', () => {
+  it('changes with each build input', () => {
     const keys = [partKey(root, part, 'go1.26.8'), partKey(root, part, 'go1.26.9')];
     keys.push(partKey(root, { ...part, package: './other' }, 'go1.26.8'));
     keys.push(partKey(root, { ...part, tags: 'grpcnotrace' }, 'go1.26.8'));
@@ -75,7 +75,7 @@ describe('an edit of the Talos source', () => {
 
   const edit = { file: 'mode.go', old: 'Reboot|Shutdown', new: 'Shutdown', why: 'a test' };
 
-  it('replaces the text that is there once', async () => {
+  it('replaces text that occurs exactly once', async () => {
     writeFileSync(join(source, 'mode.go'), 'x = Reboot|Shutdown\n');
 
     await applyEdit(source, edit);
@@ -94,7 +94,7 @@ describe('an edit of the Talos source', () => {
     );
   });
 
-  it('has a reason each', () => {
+  it('always states its reason', () => {
     expect(EDITS.filter(({ why }) => why.length < 20)).toEqual([]);
   });
 });

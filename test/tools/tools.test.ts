@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { ensureTools, toolPath } from './tools.ts';
 
-describe('the real parts', () => {
+describe('the real components', () => {
   let ready: string;
 
   beforeEach(() => {

@@ -17,6 +17,6 @@ it.each([
   ['--resync', { resync: '0s' }],
   ['--reboot-retry', { rebootRetry: 'soon' }],
   ['--allow-evacuation-hook', { allowEvacuationHook: '/a,b' }],
-])('names %s in the error for %j', (flag, options) => {
+])('names %s in the error for the flags %j', (flag, options) => {
   expect(() => controllerFlags({ listen: ':0', ...options })).toThrow(flag);
 });

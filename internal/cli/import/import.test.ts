@@ -39,7 +39,7 @@ function machines(config: string): CliOptions['connections'] {
 }
 
 describe('ichor cluster import', () => {
-  it('makes a directory from a talosconfig alone, by reading a control plane', async () => {
+  it('creates a cluster directory from a talosconfig alone, by reading a control plane', async () => {
     using folder = aFolder();
     const material = await someMaterial();
     writeFileSync(join(folder.path, 'config'), await aTalosconfig(material.talos, MADE_AT));
@@ -61,7 +61,7 @@ describe('ichor cluster import', () => {
   });
 
   it.each(['legacy', 'mixed', 'typed'] as const)(
-    'says what a control plane of the %s shape accepts in the middle of a rotation, and nothing outside of one',
+    'reports the extra CAs that a %s config accepts in mid-rotation, and none outside a rotation',
     async (shape) => {
       using folder = aFolder();
       const [before, after] = [await someMaterial('key2'), await someMaterial('key3')];
@@ -92,7 +92,7 @@ describe('ichor cluster import', () => {
     },
   );
 
-  it.runIf(process.platform === 'linux')('says where no directory can be made, as in /proc', async () => {
+  it.runIf(process.platform === 'linux')('reports a directory that cannot be created in /proc', async () => {
     using folder = aFolder();
     const material = await someMaterial();
     writeFileSync(join(folder.path, 'config'), await aTalosconfig(material.talos, MADE_AT));
@@ -107,7 +107,7 @@ describe('ichor cluster import', () => {
     assert.match(run.stderr, /\/proc\/ichor cannot be created on this file system/);
   });
 
-  it('takes a bundle as it is when it is that of the cluster', async () => {
+  it('imports a bundle unchanged if it matches the cluster', async () => {
     using source = aClusterFolder();
     using folder = aFolder();
     const material = await bundleMaterial();
@@ -136,7 +136,7 @@ describe('ichor cluster import', () => {
     );
   });
 
-  it('refuses a bundle that is not that of the cluster, with both fingerprints, and writes nothing', async () => {
+  it('refuses a bundle that does not match the cluster, shows both fingerprints and writes nothing', async () => {
     using source = aClusterFolder();
     using folder = aFolder();
     const { bundle } = await aBundleDocument();
@@ -167,7 +167,7 @@ describe('ichor cluster import', () => {
     assert.throws(() => statSync(join(folder.path, 'home')), { code: 'ENOENT' });
   });
 
-  it('asks for a directory: keys are not strewn into the working directory', async () => {
+  it('requires --dir or NAME instead of writing keys to the working directory', async () => {
     using folder = aFolder();
     const material = await someMaterial();
     writeFileSync(join(folder.path, 'config'), await aTalosconfig(material.talos, MADE_AT));
@@ -182,7 +182,7 @@ describe('ichor cluster import', () => {
     assert.equal(run.stderr, 'error: no directory specified\nPass --dir DIRECTORY or a cluster NAME.\n');
   });
 
-  it('leaves a talosconfig that lies in its place as it is, and replaces no other', async () => {
+  it('keeps the given talosconfig if it is already in the directory, and overwrites no other', async () => {
     using folder = aFolder();
     const material = await someMaterial();
     const talosconfig = `# mine\n${await aTalosconfig(material.talos, MADE_AT)}`;
@@ -205,7 +205,7 @@ describe('ichor cluster import', () => {
     assert.deepEqual(readdirSync(join(folder.path, 'home')), ['secrets.yaml', 'talosconfig']);
   });
 
-  it('says which file is missing where an identity or a bundle cannot be read', async () => {
+  it('names an age identity file that does not exist', async () => {
     using folder = aClusterFolder();
     writeFileSync(join(folder.path, 'config'), await aTalosconfig((await aBundleDocument()).bundle.talos, MADE_AT));
     const imported = ['cluster', 'import', 'home', '--talosconfig', 'config', '--offline'];
@@ -220,7 +220,7 @@ describe('ichor cluster import', () => {
     );
   });
 
-  it('writes nothing under a NAME that is not the one of the cluster, from a control plane or from a file', async () => {
+  it('writes nothing if NAME differs from the name that the control planes report', async () => {
     using source = aClusterFolder();
     using folder = aFolder();
     const material = await bundleMaterial();
@@ -244,7 +244,7 @@ describe('ichor cluster import', () => {
     assert.deepEqual(readdirSync(join(folder.path, 'prod')), ['imported-from.json', 'secrets.yaml', 'talosconfig']);
   });
 
-  it('encrypts a plain file where that is asked for, and says where what it wrote is plain', async () => {
+  it('encrypts a plain bundle on request, and warns when it writes an unencrypted one', async () => {
     using source = aClusterFolder();
     writeFileSync(join(source.path, 'config'), await aTalosconfig((await bundleMaterial()).talos, MADE_AT));
     const options = { directory: source.path, now: MADE_AT };
@@ -268,7 +268,7 @@ describe('ichor cluster import', () => {
     assert.throws(() => statSync(join(source.path, 'wrong')), { code: 'ENOENT' });
   });
 
-  it('refuses to encrypt for others what is encrypted already', async () => {
+  it('refuses --recipient for an already encrypted bundle unless --identity is given', async () => {
     using source = aClusterFolder();
     writeFileSync(join(source.path, 'config'), await aTalosconfig((await bundleMaterial()).talos, MADE_AT));
     const envelope = createEnvelope({ recipients: [RECIPIENT] }, { armored: true });
@@ -291,7 +291,7 @@ describe('ichor cluster import', () => {
   it.each([
     [['--offline'], '--offline requires --secrets'],
     [['--identity', 'key'], '--identity requires --secrets'],
-  ])('refuses %j without --secrets, where it would count for nothing', async (options, message) => {
+  ])('rejects %j without --secrets, because it would have no effect', async (options, message) => {
     using folder = aFolder();
 
     const run = await runInProcess(['cluster', 'import', '--dir', 'home', ...options], { directory: folder.path });
@@ -299,7 +299,7 @@ describe('ichor cluster import', () => {
     assert.deepEqual([run.code, run.stderr.split('\n')[0]], [2, `error: ${message}`]);
   });
 
-  it('asks endpoints that are written with the port of the Talos API, or in brackets', async () => {
+  it('accepts endpoints that include the Talos API port or brackets', async () => {
     using folder = aFolder();
     const material = await someMaterial();
     const endpoints = ['[fd00::1]', 'cp2.example.org:50000'];
@@ -325,7 +325,7 @@ describe('ichor cluster import', () => {
     assert.match(readFileSync(join(folder.path, 'seed', 'talosconfig'), 'utf8'), /\[fd00::1\]/);
   });
 
-  it('never replaces a bundle', async () => {
+  it('never overwrites an existing bundle', async () => {
     using folder = aClusterFolder();
 
     const run = await runInProcess(['cluster', 'import', '--dir', '.'], { directory: folder.path });
@@ -355,7 +355,7 @@ describe('ichor cluster bundle-export', () => {
     );
   });
 
-  it('encrypts for other people when it is asked to', async () => {
+  it('encrypts the export for the given recipients', async () => {
     using folder = aClusterFolder();
 
     const run = await runInProcess(
@@ -370,7 +370,7 @@ describe('ichor cluster bundle-export', () => {
     assert.match(readFileSync(join(folder.path, 'copy.age'), 'utf8'), /^-----BEGIN AGE ENCRYPTED FILE-----\n/);
   });
 
-  it('takes a recipient that is none for a mistake on the command line', async () => {
+  it('treats an invalid age recipient as a usage error', async () => {
     using folder = aClusterFolder();
 
     const run = await runInProcess(['cluster', 'bundle-export', '--to', 'copy.age', '--recipient', 'somebody'], {
@@ -386,7 +386,7 @@ describe('ichor cluster bundle-export', () => {
     );
   });
 
-  it('exports under a NAME only the directory that is called so, or whose talosconfig selects it', async () => {
+  it('requires NAME to match the directory name or the talosconfig context', async () => {
     using folder = aFolder();
     using bundle = aClusterFolder();
     const { talos } = await bundleMaterial();
@@ -425,7 +425,7 @@ describe('ichor cluster bundle-export', () => {
     );
   });
 
-  it('knows the bundle itself behind a link, and leaves it as it is', async () => {
+  it('refuses to overwrite the bundle itself through a symlink', async () => {
     using folder = aClusterFolder();
     using elsewhere = aFolder();
     symlinkSync(folder.path, join(elsewhere.path, 'link'));
@@ -444,7 +444,7 @@ describe('ichor cluster bundle-export', () => {
     assert.deepEqual(readFileSync(join(folder.path, 'secrets.yaml')), original);
   });
 
-  it('never takes the place of a file of the cluster directory, which is there or not, with --force neither', async () => {
+  it('refuses to write to a path that Ichor manages in the cluster directory, even with --force', async () => {
     using folder = aClusterFolder();
     writeFileSync(join(folder.path, 'rotation.yaml'), 'the record of a rotation', { mode: 0o600 });
     const before = readdirSync(folder.path);
@@ -465,7 +465,7 @@ describe('ichor cluster bundle-export', () => {
     assert.equal(readFileSync(join(folder.path, 'rotation.yaml'), 'utf8'), 'the record of a rotation');
   });
 
-  it('refuses to replace a file and to print keys', async () => {
+  it('refuses to overwrite a file or to print keys', async () => {
     using folder = aClusterFolder();
 
     writeFileSync(join(folder.path, 'copy'), '');

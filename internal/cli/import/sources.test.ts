@@ -13,14 +13,14 @@ const IMPORT = ['cluster', 'import', '--offline', '--dir', 'new', '--secrets'];
 const stdin = bundleFixture('secrets-v1.14.txt').toString();
 const talosconfig = await aTalosconfig((await aBundleDocument()).bundle.talos, MADE_AT, { endpoints: ['cp.example'] });
 
-describe('the talosconfig in TALOSCONFIG', () => {
+describe('importing with the talosconfig in TALOSCONFIG', () => {
   it.each<[string, string | Uint8Array, number, string]>([
     ['UTF-16', encodeText(talosconfig, 'utf-16le'), 0, 'Imported cluster home (cp.example)'],
     ['a name that looks like a number', talosconfig.replace(/\bhome\b/g, '1.10'), 0, 'Used context "1.10"'],
     ['the deprecated target', talosconfig.replace(/endpoints:\s+-/, 'target:'), 0, '(cp.example)'],
     ['Omni', 'context: a\ncontexts:\n  a: {auth: {siderov1: {identity: me}}}', 6, 'Rotate its CAs in Omni'],
     ['too many bytes', '#'.repeat(5_000_000), 6, 'exceeds the limit of 4 MiB'],
-  ])('with %s', async (_name, content, code, message) => {
+  ])('gives the expected exit code and message for %s', async (_name, content, code, message) => {
     using folder = aFolder();
     writeFileSync(join(folder.path, 'mine'), content);
 

@@ -37,7 +37,7 @@ it.each([
   expect(server.seen).toEqual([]);
 });
 
-it("takes the user's server and proxy as the route to a cluster only if it hosts the controller", async () => {
+it("connects through the user's server and proxy only if the cluster hosts the controller", async () => {
   const { bundle } = await aBundleDocument();
   const state = { bundle, previous: undefined, record: undefined };
   const route = { server: 'https://127.0.0.1:16443', serverName: 'api', proxy: 'http://127.0.0.1:3128' };

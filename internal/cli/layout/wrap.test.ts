@@ -10,7 +10,7 @@ import { wrap } from './wrap.ts';
 const lines = (text, columns) => wrap(text, columns).split('\n');
 const words = (text) => text.split(/\s+/).filter(Boolean);
 
-describe('prose', () => {
+describe('wrapped prose', () => {
   it.each([
     ['', '  '],
     ['  - ', '    '],
@@ -19,7 +19,7 @@ describe('prose', () => {
     ['what to do  2. ', '               '],
     ['12:00:00   ', '           '],
     ['  # ', '  # '],
-  ])('after "%s" continues after "%s"', (lead, indent) => {
+  ])('that starts with "%s" indents its next lines with "%s"', (lead, indent) => {
     const [first, second] = lines(`${lead}${'word '.repeat(14)}end`, 60);
 
     expect([first.startsWith(`${lead}word`), second.startsWith(`${indent}word`)]).toEqual([true, true]);
@@ -49,7 +49,7 @@ describe('prose', () => {
   });
 });
 
-describe('a command', () => {
+describe('a command in wrapped text', () => {
   it.each([
     'ichor operation resume --restart-policy never',
     'ichor cluster bundle-export first -n on --to FILE',

@@ -43,7 +43,7 @@ describe('ichor operation list', () => {
     assert.equal(reason, 'rotate-1: ProvingMachine: cp2: waiting for a new kube-apiserver');
   });
 
-  it('is an empty list as JSON where there is nothing', async () => {
+  it('prints an empty JSON list if there are no operations', async () => {
     using folder = aClusterFolder();
 
     const run = await runInProcess(['operation', 'list', '--dir', folder.path, '-o', 'json']);
@@ -62,7 +62,7 @@ describe('ichor operation get', () => {
     assert.deepEqual(JSON.parse(run.stdout), await opened.readOperation('rotate-1'));
   });
 
-  it.each(['rotate-2', 'Rotate_1', '../rotate-1'])('ends with 9 and lists the names for %s', async (name) => {
+  it.each(['rotate-2', 'Rotate_1', '../rotate-1'])('exits with code 9 and lists the names for %s', async (name) => {
     using folder = aClusterFolder();
     await store(folder.path, 'Issuing');
 
@@ -76,7 +76,7 @@ describe('ichor operation get', () => {
 });
 
 describe('ichor operation explain', () => {
-  it('says why, what to do, who runs it, and the last changes', async () => {
+  it('shows the reason, the advice, the running process and the latest changes', async () => {
     using folder = aClusterFolder();
     await store(folder.path, 'Accepting');
 
@@ -100,7 +100,7 @@ describe('ichor operation explain', () => {
     ]);
   });
 
-  it('is the account that the engine gives of itself, as JSON', async () => {
+  it("prints the engine's explanation as JSON", async () => {
     using folder = aClusterFolder();
     const opened = await store(folder.path, 'Accepting');
 
@@ -113,7 +113,7 @@ describe('ichor operation explain', () => {
     assert.deepEqual([phase, runner, looked], ['InProgress', null, 'stored']);
   });
 
-  it('says why there was no look at the cluster, beside what is stored', async () => {
+  it('falls back to the stored status, and says why, if the cluster cannot be read', async () => {
     using folder = aClusterFolder();
     await store(folder.path, 'Accepting');
 
@@ -125,7 +125,7 @@ describe('ichor operation explain', () => {
     assert.match(run.stdout, /^next stage {2}Issuing: /m);
   });
 
-  it('tells nobody to go on with what is over', async () => {
+  it('does not suggest resuming a completed operation', async () => {
     using folder = aClusterFolder();
     await store(folder.path, 'Done');
 
@@ -134,7 +134,7 @@ describe('ichor operation explain', () => {
     assert.match(run.stdout, /^runner {6}none$/m);
   });
 
-  it('names the process that holds the directory', async () => {
+  it('names the process that holds the directory lock', async () => {
     using folder = aClusterFolder();
     const opened = await store(folder.path, 'Accepting');
     await opened.acquireLock({ purpose: 'rotating certificate authorities' });
@@ -150,7 +150,7 @@ describe('ichor operation explain', () => {
 });
 
 describe('a process that was killed', () => {
-  it('does not count as one that runs the operation', async () => {
+  it('is not shown as running the operation', async () => {
     using folder = aClusterFolder();
     const opened = await store(folder.path, 'Accepting');
     await opened.acquireLock({ purpose: 'rotating certificate authorities' });
@@ -166,7 +166,7 @@ describe('a process that was killed', () => {
 });
 
 describe('ichor operation pause and continue', () => {
-  it('set what was asked for, and may be said twice', async () => {
+  it('set spec.paused, and can be repeated safely', async () => {
     using folder = aClusterFolder();
     const opened = await store(folder.path, 'Issuing');
 
@@ -188,7 +188,7 @@ describe('ichor operation pause and continue', () => {
     );
   });
 
-  it('lets go of endpoints that nobody here can reach, and says so in the spec alone', async () => {
+  it('store the choice of --unreachable-endpoints in the spec', async () => {
     using folder = aClusterFolder();
     const opened = await store(folder.path, 'Finalizing');
     const args = ['operation', 'continue', '--dir', folder.path];
@@ -206,7 +206,7 @@ describe('ichor operation pause and continue', () => {
     assert.equal((await opened.readOperation('rotate-1'))?.spec.unreachableEndpoints, 'Hold');
   });
 
-  it('takes another evacuation hook, which everybody sees, and refuses one that cannot be executed', async () => {
+  it('store and show a new evacuation hook, and refuse one that is not executable', async () => {
     using folder = aClusterFolder();
     const opened = await store(folder.path, 'Accepting', ['etcd']);
     const hook = join(folder.path, 'hook');
@@ -231,7 +231,7 @@ describe('ichor operation pause and continue', () => {
     assert.ok(!existsSync(join(folder.path, 'ran')));
   });
 
-  it('are seen by whoever looks, though no process runs the operation', async () => {
+  it('take effect in list, get and explain even if no process runs the operation', async () => {
     using folder = aClusterFolder();
     await store(folder.path, 'Issuing');
     await runInProcess(['operation', 'pause', '--dir', folder.path]);
@@ -248,7 +248,7 @@ describe('ichor operation pause and continue', () => {
     assert.match(explained.stdout, /^runner {6}none$/m);
   });
 
-  it('need no lock: a process that runs the rotation does not stand in the way', async () => {
+  it('work while another process holds the lock', async () => {
     using folder = aClusterFolder();
     const opened = await store(folder.path, 'Issuing');
     await opened.acquireLock({ purpose: 'rotating certificate authorities' });
@@ -259,7 +259,7 @@ describe('ichor operation pause and continue', () => {
     assert.equal(run.code, 0);
   });
 
-  it('are refused for an operation that is over', async () => {
+  it('are refused for a finished operation', async () => {
     using folder = aClusterFolder();
     await store(folder.path, 'Done');
 
@@ -278,7 +278,7 @@ describe('ichor operation delete', () => {
     ['Issuing', ['etcd'], 'certificates of the new etcd CA are already in use'],
     ['Dropping', ['talos'], 'nodes no longer trust the old CAs'],
     ['Finalizing', ['talos'], 'nodes no longer trust the old CAs'],
-  ] as const)('refuses in %s with %j, naming the stage', async (stage, targets, why) => {
+  ] as const)('is refused in stage %s for the targets %j, and names the stage', async (stage, targets, why) => {
     using folder = aClusterFolder();
     const opened = await store(folder.path, stage, targets);
 
@@ -292,7 +292,7 @@ describe('ichor operation delete', () => {
     assert.equal((await opened.readOperation('rotate-1'))?.metadata.deletionTimestamp, undefined);
   });
 
-  it('only marks an operation that another process runs: that one abandons it', async () => {
+  it('only marks the operation if another process runs it, leaving the rollback to that process', async () => {
     using folder = aClusterFolder();
     const opened = await store(folder.path, 'Accepting');
     await opened.acquireLock({ purpose: 'rotating certificate authorities' });
@@ -305,7 +305,7 @@ describe('ichor operation delete', () => {
     assert.notEqual((await opened.readOperation('rotate-1'))?.metadata.deletionTimestamp, undefined);
   });
 
-  it('removes one that is over', async () => {
+  it('removes a completed operation', async () => {
     using folder = aClusterFolder();
     const opened = await store(folder.path, 'Done');
 
@@ -318,7 +318,7 @@ describe('ichor operation delete', () => {
     assert.deepEqual(await opened.listOperations(), []);
   });
 
-  it('changes nothing when the answer is no, or nobody can be asked', async () => {
+  it('changes nothing if the user declines or cannot be prompted', async () => {
     using folder = aClusterFolder();
     const opened = await store(folder.path, 'Accepting');
 

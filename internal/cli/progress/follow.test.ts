@@ -24,7 +24,7 @@ function aLook(
 }
 
 describe('progress in plain lines', () => {
-  it('says each news once, with the stage when it changes', () => {
+  it('prints each new message once, and the stage when it changes', () => {
     const { environment, printed } = aCliEnvironment();
     const progress = createProgress(createOutput(environment, 'text'), createManualClock());
 
@@ -44,7 +44,7 @@ describe('progress in plain lines', () => {
     );
   });
 
-  it('goes to standard error when the result is a document', () => {
+  it('goes to standard error if the result is printed as a document', () => {
     const { environment, printed } = aCliEnvironment();
     const progress = createProgress(createOutput(environment, 'json'), createManualClock());
 
@@ -53,7 +53,7 @@ describe('progress in plain lines', () => {
     assert.deepEqual(printed, { stdout: '', stderr: 'hello\n' });
   });
 
-  it('is used on a terminal that asks for no colours', () => {
+  it('is used on a terminal with colours turned off', () => {
     const { environment, printed } = aCliEnvironment({ isTerminal: true, env: { NO_COLOR: '1' } });
 
     createProgress(createOutput(environment, 'text'), createManualClock()).look(aLook('cp1: proving'));
@@ -62,8 +62,8 @@ describe('progress in plain lines', () => {
   });
 });
 
-describe('the live picture', () => {
-  it('draws over what it drew before, and leaves lines that were said above it', () => {
+describe('the live display', () => {
+  it('redraws in place, and keeps printed lines above itself', () => {
     const { environment, printed } = aCliEnvironment({ isTerminal: true });
     const progress = createProgress(createOutput(environment, 'text'), createManualClock());
 
@@ -78,7 +78,7 @@ describe('the live picture', () => {
     );
   });
 
-  it('ends with the advice while blocked, and does not draw that again, so that it can be selected', () => {
+  it('ends with the advice while blocked, and does not redraw it, so that it can be selected', () => {
     const { environment, printed } = aCliEnvironment({ isTerminal: true });
     const progress = createProgress(createOutput(environment, 'text'), createManualClock());
     const advice = wrap(adviceFor('ProvingMachine'), 100);
@@ -102,7 +102,7 @@ describe('renderPicture', () => {
   );
   const options = { columns: 100, color: false, elapsedMs: 190_000, leftMs: 240_000 };
 
-  it('shows stages, machines and the present step', () => {
+  it('shows the stages, the nodes and the current step', () => {
     assert.deepEqual(renderPicture(picture, options), [
       'rotate-1: talos, kubernetes  3 min 10 s so far, about 4 min left',
       '✓ Accepting  ✓ AwaitingCredentials  ● Issuing  · Dropping  · Finalizing',
@@ -132,7 +132,7 @@ describe('renderPicture', () => {
     }
   });
 
-  it('is no higher than the terminal, and leaves out what is done or waits first', () => {
+  it('fits the terminal height by omitting finished and waiting nodes first', () => {
     const [done, , waiting] = picture.rows;
     assert.ok(done !== undefined && waiting !== undefined);
     const rows = [
@@ -152,7 +152,7 @@ describe('renderPicture', () => {
     assert.equal(drawn(11).slice(4, -2).length, 4);
   });
 
-  it.each([40, 80, 100, 120, 200])('shows both times of a rotation of all secrets at %i columns', (columns) => {
+  it.each([40, 80, 100, 120, 200])('shows elapsed and remaining time for all secrets at %i columns', (columns) => {
     const all = { ...picture, operation: 'rotate-20261229-132155', targets: TARGETS };
 
     assert.match(renderPicture(all, { ...options, columns })[0] ?? '', /3 min 10 s so far, about 4 min left$/);
@@ -166,7 +166,7 @@ describe('renderPicture', () => {
     assert.deepEqual([drawn(10).length, drawn(10).at(-1)], [9, '  …']);
   });
 
-  it('says that it is blocked', () => {
+  it('shows that the rotation is blocked', () => {
     assert.equal(
       renderPicture({ ...picture, isBlocked: true }, options).at(-1),
       'blocked: cp2: waiting for a new kube-apiserver',
@@ -174,7 +174,7 @@ describe('renderPicture', () => {
   });
 });
 
-describe('the estimate', () => {
+describe('the estimate of the remaining time', () => {
   /** A rotation of the Talos CA on one control plane, with this many stages done. */
   function onePlane(done: number): Picture {
     const state = (index: number) => (index < done ? 'done' : 'todo');
@@ -186,7 +186,7 @@ describe('the estimate', () => {
     };
   }
 
-  it('starts from what is usual and goes on with what was measured', () => {
+  it('starts from default durations and then uses measured ones', () => {
     const estimator = createEstimator();
 
     const before = estimator.look(onePlane(0), 0);
@@ -196,7 +196,7 @@ describe('the estimate', () => {
     assert.equal(after, 2 * 100_000 + 30_000);
   });
 
-  it('starts from what reboots of this cluster took before, and from the settles of this run', () => {
+  it('starts from the earlier reboot times of this cluster and the settle times of this run', () => {
     const rolled = pictureOf(aLook('', { controlPlanes: 1, workers: 0, targets: ['etcd', 'kubernetes-aggregator'] }));
     const left = createEstimator().look(rolled, 0) ?? 0;
 
@@ -223,7 +223,7 @@ describe('the estimate', () => {
     );
   });
 
-  it('does not count the time that a person takes', () => {
+  it('excludes time spent waiting for the user', () => {
     const estimator = createEstimator();
     estimator.look({ ...onePlane(0), reason: 'AwaitingCredentials' }, 0);
 
@@ -240,7 +240,7 @@ describe('duration', () => {
     [60_000, '1 min'],
     [190_000, '3 min 10 s'],
     [3_900_000, '1 h 5 min'],
-  ])('writes %d ms as %s', (ms, text) => {
+  ])('formats %d ms as %s', (ms, text) => {
     assert.equal(duration(ms), text);
   });
 });

@@ -5,7 +5,7 @@ import { aFolder } from '../../../test/builders/cli.ts';
 import { openMetricsFile } from './metrics-file.ts';
 
 describe('a metrics file', () => {
-  it('holds what was written last, for other users to read, and nothing beside it', async () => {
+  it('holds the latest metrics, is readable by all users and leaves no temporary file', async () => {
     using folder = aFolder();
     const path = join(folder.path, 'ichor.prom');
     const file = await openMetricsFile(path, () => undefined);
@@ -17,7 +17,7 @@ describe('a metrics file', () => {
     expect(readdirSync(folder.path)).toEqual(['ichor.prom']);
   });
 
-  it('that cannot be written is refused while nothing has begun', async () => {
+  it('is refused up front if it cannot be written', async () => {
     using folder = aFolder();
     const path = join(folder.path, 'no', 'ichor.prom');
 
@@ -27,7 +27,7 @@ describe('a metrics file', () => {
     });
   });
 
-  it('whose folder is gone later is said once, and again when it was there meanwhile', async () => {
+  it('warns once each time its directory disappears', async () => {
     using folder = aFolder();
     const inner = join(folder.path, 'metrics');
     mkdirSync(inner);

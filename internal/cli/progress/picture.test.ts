@@ -16,7 +16,7 @@ function cells(options: Parameters<typeof anObservation>[0]): Record<string, str
 }
 
 describe('pictureOf', () => {
-  it('shows who was told, who is being proved and whose turn comes', () => {
+  it('shows which nodes are done, being verified and still to do', () => {
     const behind = { stands: 'Before' } as const;
 
     const found = cells({
@@ -33,7 +33,7 @@ describe('pictureOf', () => {
     });
   });
 
-  it('shows the roll of the control planes', () => {
+  it('shows the rolling reboot of the control planes', () => {
     const found = cells({
       stage: 'Dropping',
       targets: ['etcd'],
@@ -48,14 +48,14 @@ describe('pictureOf', () => {
     });
   });
 
-  it('shows a machine that is drained', () => {
+  it('shows a node that is being drained', () => {
     assert.equal(
       cells({ stage: 'Accepting', targets: ['etcd'], status: { etcdDraining: 'cp2' } }).cp2,
       'draining todo todo',
     );
   });
 
-  it('shows a machine that does not answer, and one that somebody else changed', () => {
+  it('shows an unreachable node and a node with an unexpected config', () => {
     const foreign = { stage: 'Foreign', why: 'another CA' } as const;
 
     const found = cells({
@@ -66,7 +66,7 @@ describe('pictureOf', () => {
     assert.deepEqual([found.cp2, found.w1], ['done unknown todo', 'done foreign todo']);
   });
 
-  it('marks the stages of the cluster, the hand-off among them', () => {
+  it('marks each stage as done, current or to do, including the hand-off', () => {
     const { stages } = pictureOf(look({ stage: 'AwaitingCredentials' }));
 
     assert.deepEqual(
@@ -75,7 +75,7 @@ describe('pictureOf', () => {
     );
   });
 
-  it('knows before the record what is to be replaced, and so how much there is to do', () => {
+  it('takes the targets and the remaining work from the spec before the record exists', () => {
     const pending = look({ stage: 'Pending', targets: ['etcd'], status: { targets: [] } });
 
     const picture = pictureOf({
@@ -91,7 +91,7 @@ describe('pictureOf', () => {
     assert.deepEqual(remaining(picture), { plane: 9, worker: 0, roll: 6 });
   });
 
-  it('has no hand-off when nothing changes for the operator', () => {
+  it('has no hand-off stage if the credentials do not change', () => {
     const { stages } = pictureOf(look({ stage: 'Issuing', targets: ['etcd', 'kubernetes-aggregator'] }));
 
     assert.deepEqual(
@@ -102,7 +102,7 @@ describe('pictureOf', () => {
 });
 
 describe('remaining', () => {
-  it('counts the machines to tell in every stage and the reboots that are certain', () => {
+  it('counts the remaining config applies of every stage and the unavoidable reboots', () => {
     const picture = pictureOf(
       look({
         stage: 'Accepting',
@@ -116,7 +116,7 @@ describe('remaining', () => {
     assert.deepEqual(remaining(picture), { plane: 1 + 3 + 3, worker: 1 + 1 + 1, roll: 2 + 0 + 3 });
   });
 
-  it('counts no worker where no target concerns workers', () => {
+  it('counts no workers if no target affects them', () => {
     const picture = pictureOf(look({ stage: 'Issuing', targets: ['kubernetes-aggregator'] }));
 
     assert.deepEqual(remaining(picture), { plane: 3, worker: 0, roll: 0 });

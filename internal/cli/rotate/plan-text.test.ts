@@ -69,7 +69,7 @@ describe('planText', () => {
     assert.ok(text.includes(' in total, plus your switch to the new credentials.\n'), text);
   });
 
-  it('says at which steps the evacuation hook is asked, and that its time is not known', () => {
+  it('shows when the evacuation hook runs, and leaves its time out of the estimate', () => {
     const text = planFor({ targets: ['etcd'], controlPlanes: 1, evacuationHook: '/opt/storage' });
 
     const line =
@@ -80,7 +80,7 @@ describe('planText', () => {
     assert.ok(text.includes(' in total, plus the evacuation hook.\n'), text);
   });
 
-  it('says that an evacuation hook is not asked where no machine is rebooted', () => {
+  it('warns that the evacuation hook will not run if no node reboots', () => {
     const text = planFor({ targets: ['talos'], evacuationHook: '/opt/storage' });
 
     assert.deepEqual(section(text, 'Warnings:').slice(-1), [
@@ -89,7 +89,7 @@ describe('planText', () => {
     assert.ok(!text.includes('readmit'), text);
   });
 
-  it('says what workers are told before everybody else', () => {
+  it('shows that workers drop the old Kubernetes CA first', () => {
     const text = planFor({ targets: ['talos', 'kubernetes'], workers: 2 });
 
     assert.ok(
@@ -100,7 +100,7 @@ describe('planText', () => {
     );
   });
 
-  it('lists every check once, with when it is asked', () => {
+  it('lists every safety check once, with when it runs', () => {
     const checks = section(planFor({ targets: ['etcd'] }), 'Safety checks:');
 
     assert.equal(new Set(checks).size, checks.length);
@@ -114,7 +114,7 @@ describe('planText', () => {
     );
   });
 
-  it('names the pods to restart with their owners, and those that no rollout reaches', () => {
+  it('lists the pods to restart by owner, and marks those that the user must restart', () => {
     const pods = ['a', 'b', 'c', 'd', 'e', 'f', 'g'];
     const podsToRestart = [
       { owner: 'default/Deployment/web', pods, restartable: true },
@@ -129,7 +129,7 @@ describe('planText', () => {
     ]);
   });
 
-  it('says until when one can go back', () => {
+  it('names the point of no return', () => {
     assert.deepEqual(
       planFor({ targets: ['talos'] })
         .split('\n')

@@ -17,7 +17,7 @@ describe('readRequest', () => {
     expect(specOf(readRequest(command, options, '/home/me'))).toMatchObject({ ...defaults, ...spec });
   });
 
-  it('holds only what was given, for an operation that is resumed', () => {
+  it('contains only the given options, for resuming an operation', () => {
     const { given, targets } = readRequest('rotate-ca', {}, '/home/me');
     const all = {
       restartWorkloads: true,
@@ -48,7 +48,7 @@ describe('readRequest', () => {
 });
 
 describe('settingsOf', () => {
-  it('shortens both settles, and nothing else', () => {
+  it('shortens only the settle times and the token wait with --settle', () => {
     const { aggregatorSettleMs, authenticationWatchMs, tokenWaitLimitMs, ...others } = settingsOf(
       readRequest('rotate-ca', { settle: '2s' }, '/home/me'),
     );
@@ -77,7 +77,7 @@ describe('settingsOf', () => {
 });
 
 describe('specOf', () => {
-  it('writes what was asked for into the operation', () => {
+  it('copies the requested options into the spec', () => {
     const spec = specOf(
       readRequest('rotate-ca', { ca: 'etcd', restartWorkloads: true, previousBundle: 'remove' }, '/home/me'),
     );
@@ -95,7 +95,7 @@ describe('specOf', () => {
     ['report', 'Report'],
     ['hold', 'Hold'],
     [undefined, undefined],
-  ])('writes what becomes of unreachable endpoints: %s', (unreachableEndpoints, expected) => {
+  ])('stores the choice for unreachable endpoints: %s', (unreachableEndpoints, expected) => {
     const spec = specOf(readRequest('rotate-ca', { ca: 'etcd', unreachableEndpoints }, '/home/me'));
 
     assert.equal(spec.unreachableEndpoints, expected);
@@ -106,13 +106,13 @@ describe('specOf', () => {
     ['../storage', '/home/storage'],
     ['/opt/storage', '/opt/storage'],
     [undefined, undefined],
-  ])('keeps where the evacuation hook is, whoever goes on from wherever: %s', (evacuationHook, expected) => {
+  ])('stores the evacuation hook as an absolute path: %s', (evacuationHook, expected) => {
     const spec = specOf(readRequest('rotate-ca', { ca: 'etcd', evacuationHook }, '/home/me'));
 
     assert.equal(spec.evacuationHook, expected);
   });
 
-  it('refuses an evacuation hook that could not be shown', () => {
+  it('rejects an evacuation hook path with control characters', () => {
     assert.throws(() => readRequest('rotate-ca', { evacuationHook: 'a\u001b[2J' }, '/home/me'), {
       exit: 'usage',
       message: '--evacuation-hook: the path contains control characters',
@@ -121,7 +121,7 @@ describe('specOf', () => {
 });
 
 describe('--worker-batch-size', () => {
-  it('goes into the spec', () => {
+  it('is stored in the spec', () => {
     assert.equal(specOf(readRequest('rotate-ca', { workerBatchSize: '20' }, '/')).workerBatchSize, 20);
   });
 

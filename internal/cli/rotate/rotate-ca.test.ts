@@ -60,7 +60,7 @@ function keyTexts(bundle: SecretsBundle): string[] {
 }
 
 describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
-  it('rotates to the end with --yes --follow, takes the hand-off itself and leaves new credentials', async () => {
+  it('completes with --yes --follow, acknowledges the hand-off itself and writes new credentials', async () => {
     using folder = aClusterFolder();
     const { bundle, run, store, machine } = await aCluster(folder);
 
@@ -158,7 +158,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     assert.match(stdout, /new keys in secrets\.yaml, not in talsecret\.sops\.yaml\. .* move secrets\.yaml out/);
   });
 
-  it('ends with 5 at the hand-off when nobody can take it, and goes on once it was acknowledged', async () => {
+  it('exits with code 5 at an unattended hand-off, and resumes once it is acknowledged', async () => {
     using folder = aClusterFolder();
     const { run, store } = await aCluster(folder);
 
@@ -203,7 +203,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     assert.equal((await store.listOperations()).length, 1);
   });
 
-  it('begins nothing whose keys it could not encrypt for everybody for whom secrets.yaml is', async () => {
+  it('refuses to start unless it knows every age recipient of secrets.yaml', async () => {
     using folder = aClusterFolder();
     const { run, store } = await aCluster(folder);
     writeFileSync(join(folder.path, 'secrets.yaml'), bundleFixture('secrets-two-recipients.age'));
@@ -225,7 +225,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     assert.deepEqual(await store.listOperations(), []);
   });
 
-  it('leaves credentials alone that the new CAs of an operation that is gone may have issued', async () => {
+  it('leaves the credentials unchanged if a rotation record remains without its operation', async () => {
     using folder = aClusterFolder();
     const { run } = await aCluster(folder);
     await run([...ROTATE, '--yes']);
@@ -244,7 +244,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     );
   });
 
-  it('leaves the record of an operation that is gone in place when the next one is deleted before it went on', async () => {
+  it('keeps an orphaned rotation record when the next operation is deleted before it starts', async () => {
     using folder = aClusterFolder();
     const { run, store, machine } = await aCluster(folder);
     await run([...ROTATE, '--yes']);
@@ -261,7 +261,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     assert.notEqual((await store.readState()).record, undefined);
   });
 
-  it('merges no credentials that it is going to replace', async () => {
+  it('refuses to merge credentials that the rotation is about to replace', async () => {
     using folder = aClusterFolder();
     const { run, store } = await aCluster(folder);
     const { spec, status } = anOperation({ stage: 'Accepting', targets: ['talos'] });
@@ -274,7 +274,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     assert.match(early.stderr, /^error: the operation rotate-1 is in stage Accepting and will issue new cred/);
   });
 
-  it('asks before the start and at the hand-off on a terminal, and stops there when the answer is no', async () => {
+  it('prompts before the start and at the hand-off, and stops at the hand-off if the user declines', async () => {
     using folder = aClusterFolder();
     const { run } = await aCluster(folder);
 
@@ -289,7 +289,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     ]);
   });
 
-  it('changes nothing when the plan is declined, or nobody is there to confirm it', async () => {
+  it('changes nothing if the user declines the plan or cannot be prompted', async () => {
     using folder = aClusterFolder();
     const { run, store, machine } = await aCluster(folder);
 
@@ -301,7 +301,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     assert.deepEqual([await store.listOperations(), machine.applied], [[], []]);
   });
 
-  it('says that metrics cannot be written before anything has begun', async () => {
+  it('fails before the start if the metrics file cannot be written', async () => {
     using folder = aClusterFolder();
     const { run, store } = await aCluster(folder);
 
@@ -312,7 +312,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     assert.deepEqual(await store.listOperations(), []);
   });
 
-  it('says that a log cannot be written before anything has begun', async () => {
+  it('fails before the start if the log file cannot be written', async () => {
     using folder = aClusterFolder();
     const { run, store, machine } = await aCluster(folder);
 
@@ -323,7 +323,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     assert.deepEqual([await store.listOperations(), machine.applied], [[], []]);
   });
 
-  it('goes on with the record of an operation that was removed by force, and with no other targets', async () => {
+  it('resumes from the record of a force-removed operation, and refuses other targets', async () => {
     using folder = aClusterFolder();
     const { run, store, bundle } = await aCluster(folder);
     await run([...ROTATE, '--yes']);
@@ -352,7 +352,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
   it.each([
     [1, /^Dry run: .* Nothing was changed\.$/m],
     [100, /^The rotation cannot start: /m],
-  ])('looks a second time at what may pass by itself: %i requests that find nobody', async (times, expected) => {
+  ])('retries a preflight check that may be transient (%i failed requests)', async (times, expected) => {
     using folder = aClusterFolder();
     const { run, machine } = await aCluster(folder);
     machine.failKubernetes(times);
@@ -363,7 +363,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     assert.equal(looked.stdout.includes('The rotation cannot start'), times > 1, looked.stdout);
   });
 
-  it('says in the plan which ports are closed to the proof of the end, and lets it end where that was asked for', async () => {
+  it('names closed ports in the plan, and completes with --unreachable-endpoints report', async () => {
     using folder = aClusterFolder();
     const { run, store, machine } = await aCluster(folder);
     machine.closePorts([50_001]);
@@ -379,7 +379,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     assert.equal((await store.listOperations())[0]?.spec.unreachableEndpoints, 'Report');
   });
 
-  it('says in the plan whose kubelets programs will refuse between Issuing and Dropping', async () => {
+  it('warns in the plan about kubelets whose serving certificates the Kubernetes CA signed', async () => {
     using folder = aClusterFolder();
     const { run } = await aCluster(folder);
     const warned =
@@ -392,7 +392,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     assert.equal(talos.stdout.includes('rotate-server-certificates'), false);
   });
 
-  it('has the machine check every stage in a dry run, and leaves no trace', async () => {
+  it('has the node validate the config of every stage in a dry run, and changes nothing', async () => {
     using folder = aClusterFolder();
     const { run, machine } = await aCluster(folder);
     const before = [machine.config(), readdirSync(folder.path).sort()];
@@ -422,7 +422,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     );
   });
 
-  it('plans with the time that reboots of this cluster took before', async () => {
+  it('estimates the outage from earlier reboots of this cluster', async () => {
     using folder = aClusterFolder();
     const { run } = await aCluster(folder);
     const line = { operation: 'rotate-1', stage: 'Accepting', machine: 'cp1', message: '' };
@@ -447,7 +447,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     );
   });
 
-  it('refuses another name than the one that the machines say', async () => {
+  it('refuses a NAME that differs from the one that the nodes report', async () => {
     using folder = aClusterFolder();
     const { run, machine } = await aCluster(folder);
 
@@ -458,7 +458,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     assert.deepEqual(machine.applied, []);
   });
 
-  it('refuses other targets than those of the operation that is under way', async () => {
+  it('refuses targets that differ from those of the operation in progress', async () => {
     using folder = aClusterFolder();
     const { run } = await aCluster(folder);
     await run([...ROTATE, '--yes']);
@@ -469,7 +469,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     assert.match(other.stderr, /is already rotating talos, but you requested etcd\nFinish it first/);
   });
 
-  it('ends with 8 and names the process while another one works on the directory', async () => {
+  it('exits with code 8 and names the process that holds the directory lock', async () => {
     using folder = aClusterFolder();
     const { run, store } = await aCluster(folder);
     await store.acquireLock({ purpose: 'a test' });
@@ -481,7 +481,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     assert.match(locked.stderr, new RegExp(`process ${process.pid} on .* has held the lock since .* \\(a test\\)`));
   });
 
-  it('leaves between two steps when it is interrupted, and goes on with the same new CA', async () => {
+  it('stops safely when interrupted, and then resumes the same operation', async () => {
     using folder = aClusterFolder();
     const { run, store } = await aCluster(folder);
     const leaving = new AbortController();
@@ -500,7 +500,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     );
   });
 
-  it('ends with 10 when somebody deletes the operation that it follows, and puts the credentials back', async () => {
+  it('exits with code 10 and restores the credentials if its operation is deleted', async () => {
     using folder = aClusterFolder();
     const { run, store } = await aCluster(folder);
     const before = readFileSync(join(folder.path, 'talosconfig'), 'utf8');
@@ -535,7 +535,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     );
   });
 
-  it('drops an acknowledgement that comes before its stage', async () => {
+  it('refuses an acknowledgement before the hand-off', async () => {
     using folder = aClusterFolder();
     const { run, store } = await aCluster(folder);
 
@@ -550,10 +550,10 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
   });
 });
 
-describe('a machine that comes back with the disk of an earlier stage, when the rotation is done', {
+describe('a node that returns with the config of an earlier stage after a rotation', {
   timeout: 120_000,
 }, () => {
-  it('is named by the status and by the next rotation, which does not begin; without it, it does', async () => {
+  it('is reported as drift, and blocks the next rotation until it is fixed', async () => {
     using folder = aClusterFolder();
     const { run, bundle, machine, store } = await aCluster(folder);
     await run([...ROTATE, '--yes', '--follow']);
@@ -576,8 +576,8 @@ describe('a machine that comes back with the disk of an earlier stage, when the 
   });
 });
 
-describe('ichor operation delete of a rotation that runs nowhere', { timeout: 120_000 }, () => {
-  it('abandons it: the record goes and the credentials from before come back', async () => {
+describe('ichor operation delete of a rotation that no process is running', { timeout: 120_000 }, () => {
+  it('aborts the rotation, removes its record and restores the previous credentials', async () => {
     using folder = aClusterFolder();
     const { run, store, bundle } = await aCluster(folder);
     const before = readFileSync(join(folder.path, 'talosconfig'), 'utf8');
@@ -598,7 +598,7 @@ describe('ichor operation delete of a rotation that runs nowhere', { timeout: 12
 });
 
 describe('a talosconfig that was lost', { timeout: 120_000 }, () => {
-  it('is made anew from secrets.yaml, and every command says how', async () => {
+  it('is reissued from secrets.yaml by the command that the error suggests', async () => {
     using folder = aClusterFolder();
     const { run, bundle } = await aCluster(folder);
     rmSync(join(folder.path, 'talosconfig'));
@@ -625,7 +625,7 @@ describe('a talosconfig that was lost', { timeout: 120_000 }, () => {
 });
 
 describe('ichor cluster status', { timeout: 120_000 }, () => {
-  it('shows certificate authorities, machines and no drift, and as JSON the same', async () => {
+  it('shows the CAs, the nodes and no drift, as text and as JSON', async () => {
     using folder = aClusterFolder();
     const { run, bundle } = await aCluster(folder);
 

@@ -40,7 +40,7 @@ function forPeople(folder: TestFolder, command: readonly string[]) {
 }
 
 describe('--recipient of a command that runs a rotation', () => {
-  it.each(COMMANDS)('is refused for a bundle that is plain: %s %s %s', async (...command) => {
+  it.each(COMMANDS)('is refused for an unencrypted bundle: %s %s %s', async (...command) => {
     using folder = await aRotation(PLAIN);
     const operation = () => readFileSync(join(folder.path, 'operations', 'rotate-1.yaml'), 'utf8');
     const before = operation();
@@ -57,7 +57,7 @@ describe('--recipient of a command that runs a rotation', () => {
     assert.equal(operation(), before);
   });
 
-  it.each(COMMANDS)('is refused for one that a passphrase opens: %s %s %s', async (...command) => {
+  it.each(COMMANDS)('is refused for a bundle encrypted with a passphrase: %s %s %s', async (...command) => {
     // As age does it, with a passphrase that is stretched for less long.
     const passphrase = Secret.of('passphrase', PASSPHRASE);
     const envelope = createEnvelope({ passphrase, scryptWorkFactor: 8 }, { armored: false });
@@ -69,7 +69,7 @@ describe('--recipient of a command that runs a rotation', () => {
     assert.match(run.stderr, /secrets\.yaml is encrypted with a passphrase; --recipient applies only /);
   });
 
-  it('is followed by what its advice says: the exported bundle takes the place of the plain one', async () => {
+  it('is accepted once the plain bundle is replaced with an encrypted export, as advised', async () => {
     using folder = aClusterFolder();
     const [mine = ''] = /age1\w+/.exec(String(bundleFixture('identity.txt'))) ?? [];
     writeFileSync(join(folder.path, 'identity.txt'), bundleFixture('identity.txt'));

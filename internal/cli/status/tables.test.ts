@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { nodeTable } from './tables.ts';
 
-it('names the CAs of a node that are not in sync, and says below the table why a node that it read is not Ready', () => {
+it('names the out-of-sync CAs of a node, and explains below the table why a node is not Ready', () => {
   const worker = { address: '', role: 'worker', version: '1.14.1', node: 'Ready', trusted: {}, problem: null };
 
   const table = nodeTable([

@@ -56,7 +56,7 @@ it.each<[string, EncryptionLayout, CensusGroup[], EncryptionLayout]>([
   expect(layoutValues(layoutThatReads(base, { groups }))).toEqual(layoutValues(expected));
 });
 
-it('does not credit a key with objects that it does not open', () => {
+it('reports an unknown key if a key of the same name does not decrypt the objects', () => {
   const groups = [{ ...group('secrets'), provider: 'secretbox', keyName: 'key2' }];
 
   expect(neededKeys([secrets(current)], { groups }).filter(isUnknownKey)).toMatchObject([{ name: 'key2', objects: 1 }]);

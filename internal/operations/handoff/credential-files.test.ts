@@ -7,7 +7,7 @@ import { aFolder } from '../../../test/builders/cli.ts';
 import { credentialFiles } from './credential-files.ts';
 
 describe('credential files', () => {
-  it('go through three generations, and keep the user’s mode and a backup', async () => {
+  it('move from offered to current to old, and keep their mode and a backup', async () => {
     using folder = aFolder();
     const files = credentialFiles(folder.path);
     writeFileSync(join(folder.path, 'talosconfig'), 'first talosconfig');
@@ -33,7 +33,7 @@ describe('credential files', () => {
     assert.equal(statSync(join(folder.path, 'kubeconfig')).mode & 0o777, 0o640);
   });
 
-  it('keep the generation from before the rotation when they are taken again after a crash', async () => {
+  it('keep the pre-rotation credentials if the hand-off is repeated after a crash', async () => {
     using folder = aFolder();
     const files = credentialFiles(folder.path);
     await files.write({ talosconfig: 'before', kubeconfig: 'before' });
@@ -47,7 +47,7 @@ describe('credential files', () => {
     assert.deepEqual(await files.read(), { talosconfig: 'second try', kubeconfig: 'second try' });
   });
 
-  it('come back when the rotation is abandoned', async () => {
+  it('are restored when the rotation is aborted', async () => {
     using folder = aFolder();
     const files = credentialFiles(folder.path);
     await files.write({ talosconfig: 'before', kubeconfig: 'before' });
@@ -76,7 +76,7 @@ describe('credential files', () => {
     assert.deepEqual(await files.read(), { talosconfig: 'new', kubeconfig: 'new' });
   });
 
-  it('that were missing before are missing again when the rotation is abandoned, however often they were taken', async () => {
+  it('that did not exist before the rotation are removed by an abort, even after two hand-offs', async () => {
     using folder = aFolder();
     const files = credentialFiles(folder.path);
     await files.write({ talosconfig: 'before' });

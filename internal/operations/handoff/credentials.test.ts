@@ -22,7 +22,7 @@ function prints(certificates: readonly { readonly fingerprint: string }[]): stri
 }
 
 describe('makeCredentials', () => {
-  it('issues from the new CAs and trusts the old and the new one', async () => {
+  it('issues certificates from the new CAs, and trusts both the old and the new CAs', async () => {
     const [talos, kubernetes] = [await aNewCa('talos'), await aNewCa('kubernetes')];
     const state = await aState({ talos, kubernetes });
 
@@ -57,7 +57,7 @@ describe('makeCredentials', () => {
     assert.deepEqual([talos.endpoints, talos.nodes, talos.rest], [['10.0.0.1'], ['10.0.0.1'], { cluster: 'home' }]);
   });
 
-  it('hands on the kubeconfig that Talos issued when the Kubernetes CA stays', async () => {
+  it('returns the kubeconfig that Talos issued if the Kubernetes CA is not rotated', async () => {
     const state = await aState({ talos: await aNewCa('talos') });
     const issuedKubeconfig = await aKubeconfig(state.bundle.kubernetes, NOW);
 
@@ -81,7 +81,7 @@ describe('makeCredentials', () => {
 });
 
 describe('authoritiesFor', () => {
-  it('trusts the old CA out of the kept bundle once the bundle holds the new one', async () => {
+  it('still trusts the old CA, from the previous bundle, once the bundle holds the new one', async () => {
     const talos = await aNewCa('talos');
     const before = (await aBundleDocument()).bundle;
     const after: SecretsBundle = { ...before, talos };
@@ -95,7 +95,7 @@ describe('authoritiesFor', () => {
     assert.equal(issuing.certificate.fingerprint, talos.certificate.fingerprint);
   });
 
-  it('is the CA of the bundle alone outside of a rotation', async () => {
+  it('returns only the CA of the bundle outside a rotation', async () => {
     const { bundle } = await aBundleDocument();
 
     const { trust, issuing } = authoritiesFor({ bundle, previous: undefined, record: undefined }, 'kubernetes');

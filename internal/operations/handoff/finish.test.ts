@@ -46,7 +46,7 @@ async function open(directory: string) {
 }
 
 describe('finishCredentials', () => {
-  it('leaves credentials alone that are good for longer than 30 days', async () => {
+  it('leaves credentials unchanged if they are valid for more than 30 days', async () => {
     using folder = aClusterFolder();
     const { bundle } = await aBundleDocument();
     const texts = {
@@ -62,7 +62,7 @@ describe('finishCredentials', () => {
     assert.deepEqual(await files.read(), texts);
   });
 
-  it('renews an expired administrator from the CA of secrets.yaml, says so, and changes no CA', async () => {
+  it('renews an expired admin certificate from secrets.yaml, reports it, and changes no CA', async () => {
     using folder = aClusterFolder();
     const { bundle } = await aBundleDocument();
     const files = credentialFiles(folder.path);
@@ -112,7 +112,7 @@ describe('finishCredentials', () => {
     assert.ok((await files.read()).talosconfig?.startsWith(other.replace('context: home', 'context: home-1')));
   });
 
-  it('makes both files where they were lost', async () => {
+  it('recreates a missing talosconfig and kubeconfig', async () => {
     using folder = aClusterFolder();
     const files = credentialFiles(folder.path);
 
@@ -127,7 +127,7 @@ describe('finishCredentials', () => {
     assert.deepEqual([context, contexts.home?.endpoints], ['home', ['10.0.0.1']]);
   });
 
-  it('takes the old CA out of what was handed over during a rotation', async () => {
+  it('removes the old CA from the talosconfig of the hand-off', async () => {
     using folder = aClusterFolder();
     const { bundle } = await aBundleDocument();
     const old = await aNewCa('talos');
@@ -156,7 +156,7 @@ describe('finishCredentials', () => {
     assert.deepEqual(namesWithBackups(folder.path), ['secrets.yaml', 'talosconfig', 'talosconfig.backup']);
   });
 
-  it('exchanges a kubeconfig that trusts the CA of before as well, and says that it did', async () => {
+  it('reissues a kubeconfig that still trusts the old CA, and reports it', async () => {
     using folder = aClusterFolder();
     const { bundle } = await aBundleDocument();
     const alsoTrusted = [await aNewCa('kubernetes')];
@@ -193,7 +193,7 @@ describe('finishCredentials', () => {
 });
 
 describe('settleLeftovers', () => {
-  it('brings the credentials from before back after a rotation that was abandoned', async () => {
+  it('restores the previous credentials after an aborted rotation', async () => {
     using folder = aClusterFolder();
     const { bundle } = await aBundleDocument();
     const before = await aTalosconfig(bundle.talos, MADE_AT);
@@ -211,7 +211,7 @@ describe('settleLeftovers', () => {
     assert.equal((await files.read()).talosconfig, before);
   });
 
-  it('removes the credentials from before after a rotation that was completed', async () => {
+  it('moves the previous credentials to a backup after a completed rotation', async () => {
     using folder = aClusterFolder();
     const { bundle } = await aBundleDocument();
     const files = credentialFiles(folder.path);
@@ -237,7 +237,7 @@ describe('settleLeftovers', () => {
     assert.deepEqual(namesWithBackups(folder.path), ['secrets.yaml', 'talosconfig', 'talosconfig.backup']);
   });
 
-  it('does nothing where nothing was left', async () => {
+  it('does nothing if there are no leftover files', async () => {
     using folder = aClusterFolder();
 
     assert.equal(await settleLeftovers(await open(folder.path), MADE_AT), undefined);

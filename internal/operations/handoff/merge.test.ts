@@ -53,7 +53,7 @@ function contextsIn(home: string) {
 }
 
 describe('mergeIntoHome', () => {
-  it('makes both files where there are none, readable by their owner only', async () => {
+  it('creates a missing talosconfig and kubeconfig, readable only by their owner', async () => {
     using home = aFolder();
     const { source, known } = await someCredentials();
 
@@ -67,7 +67,7 @@ describe('mergeIntoHome', () => {
     assert.equal(contextsIn(home.path).context, 'home');
   });
 
-  it('replaces the context of this cluster, which it knows by its CA', async () => {
+  it('replaces the context of this cluster, which it identifies by its CA', async () => {
     using home = aFolder();
     const old = await aCa('talos');
     mkdirSync(join(home.path, '.talos'));
@@ -81,7 +81,7 @@ describe('mergeIntoHome', () => {
     assert.equal(contexts.home?.trust[0]?.fingerprint, talos.certificate.fingerprint);
   });
 
-  it('leaves the context of another cluster alone that has the same name', async () => {
+  it('keeps the context of another cluster with the same name', async () => {
     using home = aFolder();
     const other = await aCa('talos');
     mkdirSync(join(home.path, '.talos'));
@@ -95,7 +95,7 @@ describe('mergeIntoHome', () => {
     assert.equal(contexts.home?.trust[0]?.fingerprint, other.certificate.fingerprint);
   });
 
-  it('gives a suffix where another cluster has the name, replaces what it wrote under it, and says what was selected', async () => {
+  it('adds a suffix if another cluster has the name, reuses it later, and reports the context', async () => {
     using home = aFolder();
     const other = await someCredentials();
     const first = await someCredentials();
@@ -139,7 +139,7 @@ describe('mergeIntoHome', () => {
       'a cluster with a CA that cannot be read',
       'clusters: [{name: home, cluster: {certificate-authority-data: bm9uZQ==}}]',
     ],
-  ])('replaces nothing of %s', async (_, entries) => {
+  ])('does not overwrite %s', async (_, entries) => {
     using home = aFolder();
     mkdirSync(join(home.path, '.kube'));
     const path = join(home.path, '.kube', 'config');
@@ -206,7 +206,7 @@ describe('mergeIntoHome', () => {
     await assert.rejects(mergeIntoHome(home.path, lab, known), { exit: 'refused' });
   });
 
-  it('follows a link, which stays', async () => {
+  it('writes through a symlink and keeps the link', async () => {
     using home = aFolder();
     const { source, known } = await someCredentials();
     mkdirSync(join(home.path, '.kube'));
@@ -220,7 +220,7 @@ describe('mergeIntoHome', () => {
     assert.match(readFileSync(join(home.path, 'dotfiles'), 'utf8'), /admin@home/);
   });
 
-  it('writes neither file where one of them cannot be read', async () => {
+  it('writes neither file if one of them cannot be parsed', async () => {
     using home = aFolder();
     const { source, known } = await someCredentials();
     mkdirSync(join(home.path, '.kube'));
@@ -231,7 +231,7 @@ describe('mergeIntoHome', () => {
     assert.deepEqual(readdirSync(home.path), ['.kube']);
   });
 
-  it('writes nowhere where there is no home', async () => {
+  it('fails if the home directory is unknown', async () => {
     const { source, known } = await someCredentials();
 
     await assert.rejects(mergeIntoHome('', source, known), {

@@ -37,7 +37,7 @@ describe('retryHandoff', () => {
     assert.deepEqual(tries, [0, 1, 3, 7, 15, 30, 45]);
   });
 
-  it('waits for as long as the server asks, and no shorter than it would without', async () => {
+  it('waits for the longer of its backoff and the delay that the server requests', async () => {
     const clock = createManualClock();
     const errors = [20_000, 500, undefined].map((asked) => kubeError('too-many-requests', 429, asked));
     const tries: number[] = [];
@@ -110,7 +110,7 @@ describe('retryHandoff', () => {
     },
   );
 
-  it('waits for a machine that reboots, and not for one that refuses us', async () => {
+  it('retries an unreachable node, but not one that rejects the client certificate', async () => {
     const clock = createManualClock();
     const talosError = (kind: 'unreachable' | 'untrusted-client') =>
       new TalosError({ kind, machine: 'cp1', call: 'Version', outcome: 'not-done', detail: kind });

@@ -90,7 +90,7 @@ describe('verifyCredentials', () => {
     assert.deepEqual(closed, opened);
   });
 
-  it('says that an endpoint without a route was not verified, and does not wait for it', async () => {
+  it('reports an endpoint without a route as not verified, and does not wait for it', async () => {
     const { connections } = await someConnections((server) => {
       if (server !== 'https://api.home:6443') return ['system:masters'];
       throw new KubeError({ kind: 'unreachable', server, doing: 'ask', found: 'EHOSTUNREACH', outcome: 'not-done' });
@@ -146,7 +146,7 @@ describe('verifyCredentials', () => {
     );
   });
 
-  it('refuses a certificate that is taken for somebody without rights', async () => {
+  it('rejects a certificate that does not authenticate as system:masters', async () => {
     const { connections } = await someConnections(() => ['system:authenticated']);
 
     await assert.rejects(

@@ -44,7 +44,7 @@ async function gone(pid: number): Promise<void> {
   while (isAlive(pid)) await new Promise((resolve) => setImmediate(resolve));
 }
 
-describe('what a hook says by how it ends', () => {
+describe('the result of an evacuation hook', () => {
   it.each([
     ['exit 0', { outcome: 'Done', found: 'exit code 0' }],
     ['echo moved; exit 0', { outcome: 'Done', found: 'exit code 0: moved' }],
@@ -56,13 +56,13 @@ describe('what a hook says by how it ends', () => {
     ],
     // The shell that waits for it says of a signal what every shell says.
     ['kill -TERM $$', { outcome: 'Refused', found: 'exit code 143' }],
-  ])('%s', async (script, expected) => {
+  ])('follows from the exit code and output of: %s', async (script, expected) => {
     using folder = aFolder();
 
     assert.deepEqual(await aHook(folder, script).ask(), expected);
   });
 
-  it('keeps the end of what it prints, however much that is', async () => {
+  it('keeps the last lines of a long output', async () => {
     using folder = aFolder();
     const chatty = aHook(folder, 'i=0; while [ $i -lt 20000 ]; do echo "line $i"; i=$((i+1)); done; exit 75');
 
@@ -72,14 +72,14 @@ describe('what a hook says by how it ends', () => {
     });
   });
 
-  it('says nothing of a line whose beginning is gone: nobody can tell what it was', async () => {
+  it('omits a line whose beginning was truncated', async () => {
     using folder = aFolder();
     const { ask } = aHook(folder, 'i=0; while [ $i -lt 3000 ]; do printf "k%s. " $i; i=$((i+1)); done; exit 75');
 
     assert.deepEqual(await ask(), { outcome: 'NotYet', found: 'exit code 75' });
   });
 
-  it('is refused where it cannot be executed', async () => {
+  it('is Refused if the hook is missing or not executable', async () => {
     using folder = aFolder();
     const { program, ask } = aHook(folder, 'exit 0');
 
@@ -93,8 +93,8 @@ describe('what a hook says by how it ends', () => {
   });
 });
 
-describe('a hook that is named on the command line', () => {
-  it('is refused where it cannot be executed, and is not run otherwise', async () => {
+describe('the check of --evacuation-hook', () => {
+  it('rejects a hook that cannot be executed, and never runs the hook', async () => {
     using folder = aFolder();
     const { program } = aHook(folder, 'touch ran');
 
@@ -112,10 +112,10 @@ describe('a hook that is named on the command line', () => {
   });
 });
 
-describe('what a hook is given', () => {
+describe('an evacuation hook receives', () => {
   const TELL = 'echo "$1 $2 $#" >told; pwd >where; env >environment; cat >input; exit 0';
 
-  it('the call and the Node, in the cluster directory, with nothing on its input', async () => {
+  it('the action and the Node name as arguments, the cluster directory as cwd, and empty stdin', async () => {
     using folder = aFolder();
     const { ask } = aHook(folder, TELL);
 
@@ -127,7 +127,7 @@ describe('what a hook is given', () => {
   });
 
   it.each([true, false])(
-    'our environment without what is ours, and what it is about; a kubeconfig is there: %s',
+    'the environment, with ICHOR_ variables replaced by its own (kubeconfig exists: %s)',
     async (hasKubeconfig) => {
       using folder = aFolder();
       if (hasKubeconfig) writeFileSync(join(folder.path, 'kubeconfig'), 'secret', { mode: 0o600 });
@@ -153,11 +153,11 @@ describe('what a hook is given', () => {
   );
 });
 
-describe('a hook that does not end', () => {
+describe('a hook that hangs', () => {
   /** It has a child of its own, prints a line and waits for ever. */
   const HANGS = 'sleep 1000 & echo $! >child; echo copying; echo $$ >self; sleep 1000';
 
-  it('is killed with its children when its time is over, and that is said', async () => {
+  it('is killed with its children at the timeout, which is reported', async () => {
     using folder = aFolder();
     const { ask } = aHook(folder, HANGS, { timeoutMs: 3_000 });
 
@@ -167,7 +167,7 @@ describe('a hook that does not end', () => {
     for (const name of ['child', 'self']) await gone(Number(readFileSync(join(folder.path, name), 'utf8')));
   });
 
-  it('is killed at once when somebody wants to leave, and is asked again later', async () => {
+  it('is killed at once when Ichor is interrupted, and counts as not done yet', async () => {
     using folder = aFolder();
     const leaving = new AbortController();
     const asked = aHook(folder, HANGS, { signal: leaving.signal }).ask();
@@ -182,14 +182,14 @@ describe('a hook that does not end', () => {
     await gone(pid);
   });
 
-  it('is not waited for where somebody wanted to leave before', async () => {
+  it('is not waited for if Ichor was already interrupted', async () => {
     using folder = aFolder();
     const { ask } = aHook(folder, HANGS, { signal: AbortSignal.abort() });
 
     assert.equal((await ask()).outcome, 'NotYet');
   });
 
-  it('is killed with whoever asked, also where that one could say nothing any more', async () => {
+  it('is killed with its children when the calling process gets SIGKILL', async () => {
     using folder = aFolder();
     const { program } = aHook(folder, HANGS);
     const source = JSON.stringify(join(import.meta.dirname, 'evacuation-hook.ts'));
@@ -209,8 +209,8 @@ describe('a hook that does not end', () => {
   });
 });
 
-describe('a hook that leaves something behind', () => {
-  it('does not keep its answer back by what still holds its output, and that is killed', async () => {
+describe('a hook that leaves a background process', () => {
+  it('returns without waiting for that process, which is killed', async () => {
     using folder = aFolder();
     const { ask } = aHook(folder, 'sleep 1000 & echo $! >child; exit 75');
 

@@ -27,14 +27,14 @@ async function warned(pod, { budget = {}, spec = {} } = {}) {
   return drafts.flat().filter(Boolean).join(' ');
 }
 
-it('offers to skip a drain that a plain budget makes impossible', async () => {
+it('suggests --drain never if a disruption budget makes the drain impossible', async () => {
   expect(await warned({})).toMatch(/cannot finish.*default\/strict.*--drain never/);
 });
 
 it.each([
   ['the pod', LONGHORN, {}],
   ['the budget', VOLUME, { ownerReferences: [CLUSTER] }],
-])('expects the budget to be lifted if an operator owns %s, and points to the hook', async (_what, pod, budget) => {
+])('expects an operator that owns %s to lift the budget, and suggests the hook', async (_what, pod, budget) => {
   const text = await warned(pod, { budget });
 
   expect(text).toMatch(/waits for an operator.*default\/strict.*hold storage.*default\/db.*--evacuation-hook/);
@@ -48,7 +48,7 @@ it('does not offer to skip the drain of a node with storage', async () => {
   expect(text).not.toContain('--drain');
 });
 
-it('points to the hook without a drain too, unless there is one', async () => {
+it('suggests an evacuation hook for pods with storage even without a drain, unless one is set', async () => {
   expect(await warned(LONGHORN, { spec: { drain: 'Never' } })).toMatch(/^These pods hold storage/);
   expect(await warned(LONGHORN, { spec: { drain: 'Never', evacuationHook: '/hook' } })).toBe('');
 });

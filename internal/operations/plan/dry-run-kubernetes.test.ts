@@ -49,7 +49,7 @@ async function check(request: KubeDryRunOptions['request']) {
   return { lines: results.map(kubeDryRunText), changes: server.seen.filter(({ method }) => method !== 'GET').length };
 }
 
-it('has an API server check everything that a rotation will ask for, and says what is in the way', async () => {
+it('dry-runs each Kubernetes change of a rotation, and reports what would block it', async () => {
   const { lines, changes } = await check({ targets: CA_TARGETS, restartWorkloads: 'Rolling' });
 
   expect(lines).toEqual([
@@ -66,7 +66,7 @@ it('has an API server check everything that a rotation will ask for, and says wh
   expect(changes).toBe(6);
 });
 
-it('asks for nothing that the rotation of these targets will not do', async () => {
+it('dry-runs only the changes that the selected targets need', async () => {
   expect(await check({ targets: ['talos'], restartWorkloads: 'Never' })).toEqual({ lines: [], changes: 0 });
   expect((await check({ targets: ['kubernetes'], restartWorkloads: 'Never' })).lines).toEqual([
     expect.stringMatching(/^kube-system\/extension-apiserver-authentication: reset-authentication: /),

@@ -3,8 +3,8 @@ import { aBundleDocument } from '../../../test/builders/bundle.ts';
 import { aCa } from '../../../test/builders/certificates.ts';
 import { expiryWarnings } from './expiry-warnings.ts';
 
-describe('the warnings of expiry', () => {
-  it('name a CA in its last week and after its end, and none before', async () => {
+describe('expiry warnings', () => {
+  it('name a CA in its last week and after it has expired, but not earlier', async () => {
     const etcd = await aCa('etcd', { now: Date.parse('2027-01-09'), validityMs: 86_400_000 });
     const bundle = { ...(await aBundleDocument()).bundle, etcd };
 

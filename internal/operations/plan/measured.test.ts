@@ -28,17 +28,17 @@ function reboot(from: number, to: number, machine = 'cp1'): AuditEntry[] {
 }
 
 describe('measuredDurations', () => {
-  it('is the median of the reboots of this cluster, from the request until pods are let back', () => {
+  it('returns the median reboot time, from the request to the uncordon', () => {
     const trail = [...reboot(0, 40), ...reboot(100, 190, 'cp2'), ...reboot(200, 270, 'cp3')];
 
     expect(measuredDurations(trail)).toEqual({ rebootMs: 70_000 });
   });
 
-  it('counts a reboot that was asked for again from the first request', () => {
+  it('measures a repeated reboot from the first request', () => {
     expect(measuredDurations([line(0, 'reboot', 'cp1'), ...reboot(300, 350)])).toEqual({ rebootMs: 350_000 });
   });
 
-  it('counts until the cluster was whole, and not what the evacuation hook took after that', () => {
+  it('excludes the time that the evacuation hook takes after a reboot', () => {
     const [asked, sent, ...back] = reboot(0, 900);
     const readmit = [line(40, 'readmit', 'cp1'), line(50, 'readmit', 'cp1')];
 
@@ -47,7 +47,7 @@ describe('measuredDurations', () => {
     });
   });
 
-  it('counts neither what waited for somebody, nor what did not end, nor an uncordon of another kind', () => {
+  it('ignores very long reboots, unfinished reboots and unrelated uncordons', () => {
     expect(
       measuredDurations([
         ...reboot(0, 1_300),

@@ -10,7 +10,7 @@ describe('replacedNotes', () => {
     expect(replacedNotes(bundle, ['talos', 'kubernetes', 'service-account'])).toEqual([]);
   });
 
-  it('names the issuer that an intermediate loses, unless its successor has the same one', async () => {
+  it('names the issuer of a replaced intermediate CA, unless the new CA has the same issuer', async () => {
     const own = { ...bundle, kubernetes: await anIntermediate('cluster') };
 
     expect(replacedNotes(own, ['kubernetes'])).toEqual([
@@ -25,7 +25,7 @@ describe('replacedNotes', () => {
     expect(replacedNotes(own, ['talos'])).toEqual([]);
   });
 
-  it('says that a key stays in use under another CA', () => {
+  it('warns that a replaced key stays in use if another CA shares it', () => {
     const shared = { ...bundle, etcd: bundle.kubernetes };
 
     expect(replacedNotes(shared, ['talos', 'kubernetes'])).toMatchObject([

@@ -178,7 +178,7 @@ describe('ichor operation report', () => {
     [['--verify', '/dev/zero'], 'larger than 16 MiB'],
     [['--verify', 'missing.json'], 'cannot read'],
     [['--ca-file', ca], '--ca-file needs --verify'],
-  ])('explains bad input %#', async (words, message) => {
+  ])('explains the error for bad input (case %#)', async (words, message) => {
     const { code, stderr } = await run(...words);
 
     expect(stderr).toContain(message);

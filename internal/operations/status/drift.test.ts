@@ -6,11 +6,11 @@ import { driftLines, driftOf } from './drift.ts';
 const cp1 = aMachine({ name: 'cp1' });
 
 describe('driftOf', () => {
-  it('is empty where every configuration holds what the bundle holds', () => {
+  it('is empty if every node config matches the bundle', () => {
     assert.deepEqual(driftOf({ machines: [cp1, aMachine({ name: 'w1', role: 'worker' })] }), []);
   });
 
-  it('names a machine that came back with the etcd CA of before the last rotation', () => {
+  it('reports a node whose etcd CA differs from the bundle', () => {
     const why = 'the configuration holds c01c01c01c01; the bundle holds cfcfcfcfcfcf';
     const cp2 = aMachine({ name: 'cp2', standing: { etcd: { stage: 'Foreign', why } } });
 
@@ -19,7 +19,7 @@ describe('driftOf', () => {
     ]);
   });
 
-  it('names a machine that shows a certificate of the Talos CA of before', () => {
+  it('reports a node whose certificate is signed by no known CA', () => {
     const w1 = aMachine({ name: 'w1', role: 'worker', unknown: 'untrusted' });
 
     assert.deepEqual(driftOf({ machines: [cp1, w1] }), [
@@ -27,7 +27,7 @@ describe('driftOf', () => {
     ]);
   });
 
-  it('claims nothing about a machine that does not answer', () => {
+  it('reports no drift for an unreachable node', () => {
     assert.deepEqual(
       driftOf({ machines: [cp1, aMachine({ name: 'w1', role: 'worker', unknown: 'unreachable' })] }),
       [],
@@ -39,16 +39,11 @@ describe('driftLines', () => {
   const known = { name: 'cp1', isKnown: true };
 
   it.each([
-    ['nothing found on machines that all answered', [], [known], ['no drift']],
-    [
-      'nothing found, and one that did not answer',
-      [],
-      [known, { name: 'w1', isKnown: false }],
-      ['drift: unknown for w1'],
-    ],
-    ['no machine at all', [], [], ['drift: unknown']],
-    ['something found', ['w1: x'], [known, { name: 'w1', isKnown: false }], ['drift:', '  w1: x']],
-  ] as const)('%s', (_, drift, machines, lines) => {
+    ['no drift, with all nodes reachable', [], [known], ['no drift']],
+    ['no drift, with one node unreachable', [], [known, { name: 'w1', isKnown: false }], ['drift: unknown for w1']],
+    ['no nodes', [], [], ['drift: unknown']],
+    ['drift on one node', ['w1: x'], [known, { name: 'w1', isKnown: false }], ['drift:', '  w1: x']],
+  ] as const)('prints the summary for: %s', (_, drift, machines, lines) => {
     assert.deepEqual(driftLines(drift, machines), lines);
   });
 });

@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { createDisk, createMemoryFiles } from '../../../test/builders/memory-files.ts';
 import { replaceFile } from './atomic-file.ts';
 
-describe('a file that is replaced', () => {
-  it('is read back, and a disk that holds something else is an error', async () => {
+describe('replaceFile', () => {
+  it('reads the file back, and fails if the content differs', async () => {
     const files = createMemoryFiles(createDisk('/cluster'));
     const lying = { ...files, read: async () => new Uint8Array(Buffer.from('something else')) };
     const write = (means: typeof files) =>

@@ -178,7 +178,7 @@ async function stepsOfRotation(): Promise<{ step: number; what: string }[]> {
 }
 
 describe('a store whose process dies', () => {
-  it('finishes what was asked, and leaves nothing else behind, when nothing goes wrong', async () => {
+  it('completes a rotation and leaves no stray files in the control run without a crash', async () => {
     const disk = newDisk();
 
     await rotate(await openStore(createMemoryFiles(disk), 100), nothingPromised());
@@ -186,7 +186,7 @@ describe('a store whose process dies', () => {
     expectFinished(disk);
   });
 
-  it('at any step, or whose machine loses power there, has lost nothing and can be run again to the same end', async () => {
+  it('loses nothing and can finish the rotation after a crash or power loss at any step', async () => {
     const steps = await stepsOfRotation();
     for (const { step, what } of steps) {
       const promised = nothingPromised();
@@ -209,10 +209,10 @@ describe('a store whose file system fails', () => {
   it.each([
     ['once with ENOSPC', 'ENOSPC', false, ['disk-full']],
     ['once with EIO', 'EIO', false, ['io']],
-    ['with EROFS until it is mended', 'EROFS', true, ['read-only']],
-    ['with ENOSPC until it is mended', 'ENOSPC', true, ['disk-full']],
+    ['persistently with EROFS', 'EROFS', true, ['read-only']],
+    ['persistently with ENOSPC', 'ENOSPC', true, ['disk-full']],
   ] as const)(
-    '%s, at any step, says so, loses nothing, and goes on in the same process',
+    '%s at any step reports the error, loses nothing, and continues in the same process',
     async (_what, kind, lasts, kinds) => {
       for (const { step } of await stepsOfRotation()) {
         const promised = nothingPromised();
@@ -239,7 +239,7 @@ describe('a store whose file system fails', () => {
     120_000,
   );
 
-  it('answers in words that say what happened and what to do', async () => {
+  it('says in the error what happened and what to do', async () => {
     const step = await stepMatching(/write half of \/cluster\/\.rotation\.yaml/);
     const { error } = await attempt(newDisk(), { step, kind: 'ENOSPC' }, nothingPromised());
 
@@ -251,7 +251,7 @@ describe('a store whose file system fails', () => {
     });
   });
 
-  it('says that the outcome is not known where the folder could not be forced to the disk', async () => {
+  it('reports an unknown outcome if the directory could not be synced', async () => {
     const renamed = await stepMatching(/rename .* to \/cluster\/rotation\.yaml$/);
     const { error } = await attempt(newDisk(), { step: renamed + 1, kind: 'EIO' }, nothingPromised());
 

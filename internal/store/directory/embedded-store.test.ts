@@ -90,7 +90,7 @@ describe("the bundle that topf.yaml's secretsPath names", () => {
 });
 
 describe('a bundle in a store', () => {
-  it('that is missing, empty or damaged is a hard stop, and nothing is made in its place', async () => {
+  it('causes an error if it is missing, empty or damaged, and is not recreated', async () => {
     const store = await openLocked();
     const text = readFileSync(at('secrets.yaml'), 'utf8');
 
@@ -114,7 +114,7 @@ describe('a bundle in a store', () => {
     }
   });
 
-  it('is replaced in one step and kept beside it until it is archived, readable with the backup key', async () => {
+  it('is replaced atomically, and the previous one is archived under the backup key', async () => {
     const store = await openLocked();
     const { bundle } = await store.readBundle();
     const record = createRotationRecord(bundle, { etcd: await aNewCa('etcd') }, { operation: 'uid-1' });
@@ -138,7 +138,7 @@ describe('a bundle in a store', () => {
     );
   });
 
-  it('is left alone when it holds the replacements already, and when it is not the one that was expected', async () => {
+  it('is unchanged by a repeated replacement, or by one that expects another fingerprint', async () => {
     const store = await openLocked();
     const { bundle } = await store.readBundle();
     const talos = await aNewCa('talos');
@@ -154,7 +154,7 @@ describe('a bundle in a store', () => {
     expect(readFileSync(at('secrets.yaml')).equals(written)).toBe(true);
   });
 
-  it('is removed when that was chosen', async () => {
+  it('leaves no previous bundle behind if Remove is chosen', async () => {
     const store = await openLocked();
     const { bundle } = await store.readBundle();
     await store.replaceBundle(bundleFingerprint(bundle), { etcd: await aNewCa('etcd') });
@@ -164,7 +164,7 @@ describe('a bundle in a store', () => {
     expect(readdirSync(directory).sort()).toEqual(['lock', 'secrets.yaml']);
   });
 
-  it('that is encrypted stays so, and so do the record, the kept bundle and the archive', async () => {
+  it('stays encrypted, as do the record, the previous bundle and the archive', async () => {
     const passphrase = Secret.of('passphrase', 'a b c d');
     const credentials: AgeCredentials = { passphrase, scryptWorkFactor: 6 };
     const sealed = await createEnvelope(credentials, { armored: true }).seal(
@@ -194,7 +194,7 @@ describe('a bundle in a store', () => {
   });
 });
 
-describe('a record in a store', () => {
+describe('a rotation record in a store', () => {
   it('is not overwritten by the record of another operation, nor by other keys for the same one', async () => {
     const store = await openLocked();
     const { bundle } = await store.readBundle();
@@ -217,7 +217,7 @@ describe('a record in a store', () => {
     expect((await store.readState()).record).toBeUndefined();
   });
 
-  it('needs the lock, and an owner who lost it writes nothing any more', async () => {
+  it('cannot be changed without the lock, or after the lock is lost', async () => {
     const store = await open();
     await expect(store.removeRecord()).rejects.toMatchObject({ kind: 'not-locked' });
 
@@ -237,7 +237,7 @@ describe('a record in a store', () => {
 });
 
 describe('the lock of a store', () => {
-  it('on a system without /proc is taken over when that is asked for, and by itself only from one that has ended', async () => {
+  it('needs --take-over on a system without /proc if the process ID of its owner is in use', async () => {
     const processes = createProcesses('/no such folder');
     const first = await open({ processes });
     await first.acquireLock({ purpose: 'before the reboot' });
@@ -252,7 +252,7 @@ describe('the lock of a store', () => {
     await expect(first.removeRecord()).rejects.toMatchObject({ kind: 'lock-lost' });
   });
 
-  it('names the host that must be gone where its owner is elsewhere', async () => {
+  it('suggests --take-over if its owner is on another host', async () => {
     const first = await open();
     await first.acquireLock({ purpose: 'a test' });
     const here = createProcesses();
@@ -267,7 +267,7 @@ describe('the lock of a store', () => {
 });
 
 describe('operations in a store', () => {
-  it('are made once, changed against their version, and kept until their last finalizer is gone', async () => {
+  it('are created once, updated by version, and kept until their last finalizer is removed', async () => {
     const store = await open();
     const made = await store.createOperation({ name: 'rotate-1', spec, finalizers: ['f'] });
     await expect(store.createOperation({ name: 'rotate-1', spec })).rejects.toMatchObject({ kind: 'exists' });
@@ -295,7 +295,7 @@ describe('operations in a store', () => {
     expect(await store.deleteOperation('rotate-1')).toBeUndefined();
   });
 
-  it('that was made again under the same name is not the one that was seen', async () => {
+  it('reject a stale update after being recreated under the same name', async () => {
     const store = await open();
     const seen = await store.createOperation({ name: 'rotate-1', spec });
     await store.deleteOperation('rotate-1');
@@ -304,7 +304,7 @@ describe('operations in a store', () => {
     await expect(store.updateOperation(seen, { annotations: { a: 'b' } })).rejects.toBeInstanceOf(StaleOperationError);
   });
 
-  it('are read once while they stay the same, by nobody to be changed, and anew as soon as somebody else wrote', async () => {
+  it('are cached as read-only objects, and read again after another writer changes them', async () => {
     const [mine, theirs] = [await open(), await open()];
     const made = await mine.createOperation({ name: 'rotate-1', spec });
 
@@ -318,7 +318,7 @@ describe('operations in a store', () => {
     expect(await mine.readOperation('rotate-1')).toBeUndefined();
   });
 
-  it('lose no update when twenty writers of two stores change one at once', async () => {
+  it('lose no update when twenty writers in two stores change one concurrently', async () => {
     const stores = [await openLocked(), await open()];
     await stores[0]?.createOperation({ name: 'rotate-1', spec });
     const add = async (store: EmbeddedStore, key: string): Promise<void> => {
@@ -341,7 +341,7 @@ describe('operations in a store', () => {
     expect(Object.keys((await stores[1]?.readOperation('rotate-1'))?.metadata.annotations ?? {}).length).toBe(20);
   });
 
-  it('with a bad name or a damaged file are refused with the file and the field', async () => {
+  it('are rejected if the name is invalid or the file is damaged, naming the file and the field', async () => {
     const store = await open();
     await store.createOperation({ name: 'rotate-1', spec });
     writeFileSync(
@@ -357,7 +357,7 @@ describe('operations in a store', () => {
 });
 
 describe('the audit trail', () => {
-  it('keeps the order, and a line that a crash tore spoils only itself', async () => {
+  it('keeps entries in order, and skips only a line that a crash truncated', async () => {
     const store = await open();
     await store.appendAudit(entry);
     writeFileSync(at('audit.jsonl'), `${readFileSync(at('audit.jsonl'), 'utf8')}{"time":"t","opera`);
@@ -369,7 +369,7 @@ describe('the audit trail', () => {
     expect(torn).toBe(1);
   });
 
-  it('names every machine of an effect on several', async () => {
+  it('records every node of a batch', async () => {
     const store = await open();
     const batch = { ...entry, effect: 'apply-configs', machines: ['w2', 'w3'] };
 
@@ -394,7 +394,7 @@ describe('credentials in a store', () => {
     expect(await store.readCredential('kubeconfig.new')).toBe('x');
   });
 
-  it('are addresses where the talosconfig has them with the port of the Talos API, as talosctl takes them', async () => {
+  it('give endpoints without the default Talos API port or brackets', async () => {
     const store = await open();
     const endpoints =
       '["10.0.0.1:50000", "[fd00::1]:50000", "fd00::2", "[fd00::3]", "cp.example:50000", "lb.example:443"]';
@@ -412,7 +412,7 @@ describe('credentials in a store', () => {
   });
 });
 
-describe('the folder of a store', () => {
+describe('the directory of a store', () => {
   const mode = (name: string) => statSync(at(name)).mode & 0o777;
 
   it('keeps the modes of the user’s files, and warns about readable keys', async () => {
@@ -431,7 +431,7 @@ describe('the folder of a store', () => {
     ]);
   });
 
-  it('stays as it is where it holds no bundle: it is no folder of a cluster', async () => {
+  it('is left unchanged if it holds no bundle', async () => {
     rmSync(at('secrets.yaml'));
     chmodSync(directory, 0o755);
     mkdirSync(at('lock'), { mode: 0o755 });
@@ -442,7 +442,7 @@ describe('the folder of a store', () => {
     expect([mode('.'), mode('lock'), mode('kubeconfig')]).toEqual([0o755, 0o755, 0o644]);
   });
 
-  it('may hold files and links of other people, whose names only begin like ours', async () => {
+  it('may hold unrelated files and symlinks whose names resemble those of Ichor', async () => {
     for (const name of ['archive.tar', 'secrets.md', 'audit-2025.log']) {
       writeFileSync(at(name), 'mine', { mode: 0o644 });
     }
@@ -455,7 +455,7 @@ describe('the folder of a store', () => {
   });
 
   it.each(['talosconfig.new', 'kubeconfig.old', 'rotation.yaml', 'secrets.previous-0123456789ab.yaml', 'audit.jsonl'])(
-    'closes %s',
+    'has the mode of %s restricted to 0600',
     async (name) => {
       writeFileSync(at(name), '', { mode: 0o644 });
 
@@ -465,7 +465,7 @@ describe('the folder of a store', () => {
     },
   );
 
-  it('holds only files that nobody else can read, whatever is written', async () => {
+  it('gets only files that no other user can read', async () => {
     const store = await openLocked();
     const { bundle } = await store.readBundle();
     await store.createOperation({ name: 'rotate-1', spec });
@@ -481,7 +481,7 @@ describe('the folder of a store', () => {
     expect(files.length).toBeGreaterThan(7);
   });
 
-  it('is refused when it belongs to somebody else, is not there, or holds a symbolic link', async () => {
+  it('is refused if it belongs to another user or is missing, or if the bundle is a symlink', async () => {
     await expect(open({ uid: 4242 })).rejects.toThrow(
       /: belongs to user \d+, but Ichor runs as user 4242\. Run it as that user, or change the owner/,
     );
@@ -501,7 +501,7 @@ describe('the folder of a store', () => {
     );
   });
 
-  it('is cleared of what a killed process left half-written, and of nothing else', async () => {
+  it('is cleared of the temporary files of a killed process, and of nothing else', async () => {
     writeFileSync(at('.secrets.yaml.0123456789abcdef.tmp'), 'half', { mode: 0o600 });
     writeFileSync(at('.mine.tmp'), 'mine', { mode: 0o600 });
 

@@ -38,8 +38,8 @@ async function take(pid: number, host?: string): Promise<HeldLock> {
   return result;
 }
 
-describe('the lock', () => {
-  it('is taken, names its owner to everybody else, and is free again after it was given back', async () => {
+describe('the directory lock', () => {
+  it('names its owner to other processes, and is free again after release', async () => {
     const lock = await take(1);
 
     const refused = await tryLock(means(2), FOLDER, { purpose: 'another' });
@@ -59,7 +59,7 @@ describe('the lock', () => {
     expect((await take(2)).takenFrom).toBeUndefined();
   });
 
-  it('is taken over from a dead owner, who finds that it is not his any more', async () => {
+  it('is taken over from a dead owner, which then no longer holds it', async () => {
     const first = await take(1);
     dead.add(1);
 
@@ -71,7 +71,7 @@ describe('the lock', () => {
     expect(await second.isHeld()).toBe(true);
   });
 
-  it('is not given back by an owner who lost it', async () => {
+  it('is not released by an owner that has lost it', async () => {
     const first = await take(1);
     dead.add(1);
     const second = await take(2);
@@ -81,7 +81,7 @@ describe('the lock', () => {
     expect(await second.isHeld()).toBe(true);
   });
 
-  it('is taken from an owner on another host only when that is asked for, and from a living one never', async () => {
+  it('is taken from an owner on another host only on request, and never from a live local one', async () => {
     await take(1, 'elsewhere');
 
     expect(isHeldLock(await tryLock(means(2), FOLDER, { purpose: 'p' }))).toBe(false);
@@ -104,7 +104,7 @@ describe('the lock', () => {
     expect(winners.length).toBe(1);
   });
 
-  it('can be taken after its owner died at any step of taking it or giving it back', async () => {
+  it('can be acquired after its owner died at any step of acquiring or releasing it', async () => {
     const counting = createMemoryFiles(createDisk('/cluster'));
     const whole = await tryLock(means(1, { files: counting }), FOLDER, { purpose: 'p' });
     if (isHeldLock(whole)) await whole.release();
@@ -129,7 +129,7 @@ describe('the lock', () => {
     expect(counting.steps.length).toBeGreaterThan(8);
   });
 
-  it('can be given back on a full disk', async () => {
+  it('can be released on a full disk', async () => {
     const files = createMemoryFiles(disk, { step: 10, kind: 'ENOSPC', lasts: true });
     const lock = await tryLock(means(1, { files }), FOLDER, { purpose: 'p' });
     if (!isHeldLock(lock)) throw new Error('held');
@@ -140,7 +140,7 @@ describe('the lock', () => {
     expect(await lockOwner(files, FOLDER)).toBeUndefined();
   });
 
-  it('whose file says nothing sensible is refused with what to do', async () => {
+  it('fails with advice if its file is corrupt', async () => {
     const files = createMemoryFiles(disk);
     await files.makeDirectory(FOLDER);
     await files.create(`${FOLDER}/1`, Buffer.from('{"pid'));

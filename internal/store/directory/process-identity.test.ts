@@ -3,15 +3,15 @@ import { once } from 'node:events';
 import { describe, expect, it } from 'vitest';
 import { createProcesses } from './process-identity.ts';
 
-describe('the processes of this host', () => {
+describe('process liveness', () => {
   const processes = createProcesses();
   const self = processes.self();
 
-  it.runIf(process.platform === 'linux')('know this one as alive', () => {
+  it.runIf(process.platform === 'linux')('is alive for the current process', () => {
     expect(processes.liveness(self)).toBe('alive');
   });
 
-  it('know one that has ended as dead', async () => {
+  it('is dead for a process that has exited', async () => {
     const child = spawn(process.execPath, ['--version'], { stdio: 'ignore' });
     const pid = child.pid ?? 0;
     await once(child, 'close');
@@ -20,7 +20,7 @@ describe('the processes of this host', () => {
   });
 
   it.runIf(process.platform === 'linux')(
-    'know one of an earlier boot, or whose number was given to another one, as dead',
+    'is dead for a process of an earlier boot, or one whose PID was reused',
     () => {
       expect(self.bootId).toMatch(/^[0-9a-f-]{36}$/);
       expect(processes.liveness({ ...self, bootId: 'another boot' })).toBe('dead');
@@ -28,14 +28,14 @@ describe('the processes of this host', () => {
     },
   );
 
-  it('say nothing of another host, another container, or a boot that is not known', () => {
+  it('is unknown for another host, another container or an unknown boot', () => {
     expect(processes.liveness({ ...self, host: 'elsewhere' })).toBe('unknown');
     expect(processes.liveness({ ...self, pidNamespace: 'pid:[1]' })).toBe('unknown');
     expect(processes.liveness({ ...self, bootId: '' })).toBe('unknown');
     expect(processes.liveness({ ...self, startedAt: '' })).toBe('unknown');
   });
 
-  it('where the system has no /proc, know that one has ended, and of a number that is taken not by whom', async () => {
+  it('without /proc is dead for an unused PID, and unknown for one in use', async () => {
     const elsewhere = createProcesses('/no such folder');
     const child = spawn(process.execPath, ['--version'], { stdio: 'ignore' });
     const pid = child.pid ?? 0;

@@ -46,7 +46,7 @@ it('tells the user to export the bundle before the ways to acknowledge a hand-of
   ]);
 });
 
-it('is absent while the operation needs nobody', () => {
+it('gives no advice while the operation needs no action from the user', () => {
   expect(adviceOf({})).toBeUndefined();
 });
 

@@ -68,6 +68,6 @@ it.each([
   [{ kubeconfig: 'broken' }, /broken: not a valid kubeconfig$/],
   [{ kubeconfig: 'insecure' }, /insecure-skip-tls-verify/],
   [{ env: { HOME: workingDirectory } }, /none found/],
-])('explains %#', async (given, message) => {
+])('explains the error in an unusable kubeconfig (case %#)', async (given, message) => {
   await expect(loadKubeconfig({ ...source, ...given })).rejects.toThrow(message);
 });

@@ -29,6 +29,6 @@ it("removes the controller's finalizers, and no others, in a namespace that is b
   ]);
 });
 
-it('leaves them to the controller if only the TalosCluster is being deleted', async () => {
+it('keeps the finalizers if only the TalosCluster is being deleted', async () => {
   expect(await patchesWith({})).toEqual([]);
 });

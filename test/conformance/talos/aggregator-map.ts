@@ -37,7 +37,7 @@ export function aggregatorMapConformance(subject: () => Subject): void {
     };
     const both = () => prints([ca.old.certificate, ca.new.certificate])?.toSorted();
 
-    it('holds the union as soon as one API server accepts the new CA', async () => {
+    it('holds both CAs as soon as one API server accepts the new CA', async () => {
       await restart(subject().first, 'Accepting');
       await using api = await apiServerOf(subject().first);
 
@@ -54,7 +54,7 @@ export function aggregatorMapConformance(subject: () => Subject): void {
       expect(await held(api.client)).toEqual(both());
     });
 
-    it('deleted then, comes back with the new CA alone and stays so', async () => {
+    it('is recreated with only the new CA if it is deleted after Dropping', async () => {
       await using api = await apiServerOf(subject().first);
       const map = await readAggregatorAuth(api.client);
 

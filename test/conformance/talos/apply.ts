@@ -21,9 +21,9 @@ const current = async (machine: TalosMachine) => (await machine.configuration('a
 /** What a machine answers to each mode, and what each mode does. */
 export function applyConformance(subject: () => Subject): void {
   dryRunConformance(subject);
-  describe('the same configuration again', PATIENT, () => {
+  describe('applying an unchanged config', PATIENT, () => {
     it.each<ApplyMode>(['AUTO', 'NO_REBOOT'])(
-      'in mode %s moves the configuration’s versions and nothing else',
+      'in mode %s changes only the versions of the config resources',
       async (mode) => {
         const { first } = subject();
         const before = await footprint(first, PKI_KINDS);
@@ -35,7 +35,7 @@ export function applyConformance(subject: () => Subject): void {
       },
     );
 
-    it('in mode STAGED moves the persistent one only', async () => {
+    it('in mode STAGED changes only the version of the persistent config', async () => {
       const { first } = subject();
       const before = await footprint(first, PKI_KINDS);
 
@@ -49,7 +49,7 @@ export function applyConformance(subject: () => Subject): void {
   });
 
   describe('a staged change', PATIENT, () => {
-    it('is persistent and not active; an apply that starts from the active one throws it away', async () => {
+    it('is persistent but not active, and is discarded by a later apply of the active config', async () => {
       const { first } = subject();
       const active = await current(first);
       const staged = withComment(active, 'staged');
@@ -63,8 +63,8 @@ export function applyConformance(subject: () => Subject): void {
     });
   });
 
-  describe('a tried change', PATIENT, () => {
-    it('is active and not persistent, and the machine goes back by itself', async () => {
+  describe('a change in try mode', PATIENT, () => {
+    it('is active but not persistent, and the node rolls it back by itself', async () => {
       const { first } = subject();
       const config = await current(first);
       const tried = withComment(config, 'tried');
@@ -81,7 +81,7 @@ export function applyConformance(subject: () => Subject): void {
     it.each([
       ['a dry run', true],
       ['an invalid apply', false],
-    ])('is taken back in time also after %s', async (_name, dryRun) => {
+    ])('is still rolled back at the timeout after %s', async (_name, dryRun) => {
       const { first } = subject();
       const config = await current(first);
       const tried = withComment(config, 'tried');
@@ -95,7 +95,7 @@ export function applyConformance(subject: () => Subject): void {
       await until('the machine is back on its configuration', 60_000, async () => (await current(first)) === config);
     });
 
-    it('of the Talos CAs is in force while it lasts, and no longer', async () => {
+    it('makes the node accept another Talos CA only until the rollback', async () => {
       const { first, target } = subject();
       const tried = await accepting(first, await changeOf('talos', target.bundle));
       const accepted = async () => (await first.get(OS_ROOT))?.spec.accepted.length;
@@ -106,7 +106,7 @@ export function applyConformance(subject: () => Subject): void {
       await until('the machine accepts the first one alone', 60_000, async () => (await accepted()) === 1);
     });
 
-    it('stays active for good when a change is staged meanwhile', async () => {
+    it('is never rolled back if another change is staged in the meantime', async () => {
       const { first } = subject();
       const config = await current(first);
       const tried = withComment(config, 'tried');
@@ -120,8 +120,8 @@ export function applyConformance(subject: () => Subject): void {
     });
   });
 
-  describe('comments and layout', PATIENT, () => {
-    it('come back byte for byte', async () => {
+  describe('the comments and layout of a config', PATIENT, () => {
+    it('are returned byte for byte', async () => {
       const { first } = subject();
       const config = await current(first);
       const odd = `${withComment(config, 'odd   spacing, ünïcode')}\n\n# the end`;
@@ -133,8 +133,8 @@ export function applyConformance(subject: () => Subject): void {
     });
   });
 
-  describe('two applies at once', PATIENT, () => {
-    it('are done one after the other, or the second is told that one is in progress', async () => {
+  describe('concurrent applies', PATIENT, () => {
+    it('run one after the other, or are refused because one is in progress', async () => {
       const { first } = subject();
       const config = await current(first);
       const texts = ['one', 'two', 'three', 'four'].map((word) => withComment(config, word));
@@ -164,7 +164,7 @@ export function applyConformance(subject: () => Subject): void {
 export function dryRunConformance(subject: () => Subject): void {
   describe('a dry run', PATIENT, () => {
     it.each<ApplyMode>(['AUTO', 'NO_REBOOT', 'STAGED', 'TRY'])(
-      'in mode %s of the same configuration finds no changes',
+      'in mode %s reports no changes for an unchanged config',
       async (mode) => {
         const { first } = subject();
         const before = await footprint(first, PKI_KINDS);
@@ -176,7 +176,7 @@ export function dryRunConformance(subject: () => Subject): void {
       },
     );
 
-    it('in mode REBOOT is refused by a configured machine, and so is the real thing', async () => {
+    it('in mode REBOOT is refused by a configured node, as is a real apply', async () => {
       const { first } = subject();
       const config = secret(await current(first));
 
@@ -189,7 +189,7 @@ export function dryRunConformance(subject: () => Subject): void {
     });
 
     it.each<ChangeKind>(['talos', 'kubernetes', 'etcd', 'kubernetes-aggregator', 'service-account', 'etcd-encryption'])(
-      'of a %s change answers each mode as for any other change, so it cannot tell whether a reboot is needed',
+      'of a %s change gives the usual answer in each mode, so it cannot predict a reboot',
       async (kind) => {
         const { first, target } = subject();
         const rendered = await accepting(first, await changeOf(kind, target.bundle));

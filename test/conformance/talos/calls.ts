@@ -23,22 +23,22 @@ const PATIENT_POLL = { timeout: 120_000, interval: 1_000 };
 
 /** Each call of the machine API, and each refusal that needs no change of the machine. */
 export function callsConformance(subject: () => Subject): void {
-  describe('reading', () => {
-    it('the version is that of a Talos with roles', async () => {
+  describe('reading from the Talos API', () => {
+    it('the version has a release tag and reports RBAC as enabled', async () => {
       const version = await subject().first.version();
 
       expect(version.tag).toMatch(/^v1\.\d+\.\d+/);
       expect(version.rbac).toBe(true);
     });
 
-    it('the clock is that of this host, to the second', async () => {
+    it('the node’s clock is within two seconds of this host’s', async () => {
       const { remote, sentAt, receivedAt } = await subject().first.time();
 
       expect(remote).toBeGreaterThan(sentAt - 2_000);
       expect(remote).toBeLessThan(receivedAt + 2_000);
     });
 
-    it('active and persistent configuration are the same text, with its comments', async () => {
+    it('the active and the persistent config are the same text', async () => {
       const [active, persistent] = await Promise.all([
         subject().first.configuration('active'),
         subject().first.configuration('persistent'),
@@ -60,7 +60,7 @@ export function callsConformance(subject: () => Subject): void {
       for (const { id, events } of services) expect([id, events.length <= 64]).toEqual([id, true]);
     });
 
-    it('the boot ID is the same in COSI and in /proc of the machine', async () => {
+    it('the boot ID is the same in COSI and in /proc', async () => {
       const { first } = subject();
       const file = await first.readFile('/proc/sys/kernel/random/boot_id');
 
@@ -68,7 +68,7 @@ export function callsConformance(subject: () => Subject): void {
       expect((await first.get(BOOT_ID))?.spec.bootId).toBe(file.toString().trim());
     });
 
-    it('etcd names every control plane once, knows a leader and has no alarm', async () => {
+    it('etcd lists every control plane once, has a leader and has no alarm', async () => {
       const { first, controlPlanes } = subject();
       const [members, status, alarms] = await Promise.all([
         first.etcd.members(),
@@ -90,7 +90,7 @@ export function callsConformance(subject: () => Subject): void {
       expect(bytes % 512).toBe(32);
     });
 
-    it('the containers of the static pods run', async () => {
+    it('the containers of the static pods are running', async () => {
       const containers = await subject().first.containers();
 
       const running = containers.filter(({ sandbox, status }) => !sandbox && status === 'CONTAINER_RUNNING');
@@ -100,7 +100,7 @@ export function callsConformance(subject: () => Subject): void {
       for (const { id, podId } of running) expect(id.startsWith(`${podId}:`)).toBe(true);
     });
 
-    it('a kubeconfig is issued for each call and trusts the Kubernetes CA', async () => {
+    it('each call issues a new kubeconfig that trusts the Kubernetes CA', async () => {
       const { first, target } = subject();
       const [one, two] = await Promise.all([first.kubeconfig(), first.kubeconfig()]);
 
@@ -108,7 +108,7 @@ export function callsConformance(subject: () => Subject): void {
       expect(one.expose()).toContain(Buffer.from(target.bundle.kubernetes.certificate.pem).toString('base64'));
     });
 
-    it('a client certificate with a role is issued, and holds what the role may', async () => {
+    it('an issued client certificate has the requested role and can read', async () => {
       const { first, target } = subject();
       const issued = await first.issueClient({ roles: ['os:reader'], ttlMs: 3_600_000 });
       const reader = createTalosMachine({ name: first.name, address: first.address, ...issued });
@@ -120,7 +120,7 @@ export function callsConformance(subject: () => Subject): void {
       reader.close();
     });
 
-    it('events begin with the newest ones that were asked for', async () => {
+    it('the event stream starts with the requested number of past events', async () => {
       const events: string[] = [];
       const controller = new AbortController();
       for await (const event of subject().first.events({ tail: 5, signal: controller.signal })) {
@@ -132,8 +132,8 @@ export function callsConformance(subject: () => Subject): void {
     });
   });
 
-  describe('resources', PATIENT, () => {
-    it('say who the machine is', async () => {
+  describe('Talos resources', PATIENT, () => {
+    it('report the role, name and status of the node, and the cluster members', async () => {
       const { first, all } = subject();
 
       expect((await first.get(MACHINE_TYPE))?.spec.role).toBe('controlplane');
@@ -166,7 +166,7 @@ export function callsConformance(subject: () => Subject): void {
       expect(etcd?.spec.ca).toEqual(expected(bundle.etcd));
     });
 
-    it('of the static pods are named after pod and machine', async () => {
+    it('for static pod status are named after the pod and the node', async () => {
       const { first } = subject();
       const ready = async () => (await first.list(STATIC_POD_STATUS)).filter(({ spec }) => spec.ready);
       await expect.poll(ready, PATIENT_POLL).toHaveLength(3);
@@ -180,7 +180,7 @@ export function callsConformance(subject: () => Subject): void {
       expect(statuses.every(({ spec }) => spec.startedAt !== undefined)).toBe(true);
     });
 
-    it('that are not there are undefined; a watch of one begins with its absence', async () => {
+    it('are undefined if they do not exist, and a watch starts with a destroyed event', async () => {
       const { first } = subject();
 
       expect(await first.get(SERVICE, { id: 'nonesuch' })).toBeUndefined();
@@ -190,7 +190,7 @@ export function callsConformance(subject: () => Subject): void {
       }
     });
 
-    it('of a kind are watched from the present state, which ends with a mark', async () => {
+    it('are listed at the start of a watch, followed by a bootstrapped event', async () => {
       const seen: string[] = [];
       for await (const event of subject().first.watch(SERVICE)) {
         seen.push('resource' in event ? event.resource.metadata.id : event.type);
@@ -201,7 +201,7 @@ export function callsConformance(subject: () => Subject): void {
       expect(seen).toEqual(expect.arrayContaining(['etcd', 'kubelet', 'bootstrapped']));
     });
 
-    it('of a type that this version does not know are unsupported, which is no lack of rights', async () => {
+    it('of an unknown type fail as unsupported, not as permission denied', async () => {
       const unknown: ResourceKind<unknown> = {
         type: 'Nonesuch.talos.dev',
         namespace: 'runtime',
@@ -213,7 +213,7 @@ export function callsConformance(subject: () => Subject): void {
     });
   });
 
-  describe('refusals', () => {
+  describe('Talos API errors', () => {
     const aConfig = Secret.of('machine-config', 'version: v1alpha1\n');
     const readers = async (roles: readonly string[], use: (machine: TalosMachine) => Promise<void>) => {
       const { first } = subject();
@@ -229,7 +229,7 @@ export function callsConformance(subject: () => Subject): void {
       }
     };
 
-    it('a reader may not see secrets, change anything or read files', async () => {
+    it('os:reader cannot read secrets or files, or change anything', async () => {
       await readers(['os:reader'], async (reader) => {
         for (const call of [
           () => reader.configuration('active'),
@@ -246,7 +246,7 @@ export function callsConformance(subject: () => Subject): void {
       });
     });
 
-    it('an operator may restart and reboot, and still not see secrets', async () => {
+    it('os:operator passes the role check for a service restart, but cannot read secrets', async () => {
       await readers(['os:operator'], async (operator) => {
         expect(await failureOf(operator.get(OS_ROOT))).toMatchObject({ kind: 'permission' });
         expect(await failureOf(operator.restartService('etcd'))).toMatchObject({ kind: 'refused' });
@@ -268,11 +268,11 @@ export function callsConformance(subject: () => Subject): void {
     });
 
     it.each([
-      ['no YAML', 'a: ['],
-      ['no configuration', 'hello'],
+      ['invalid YAML', 'a: ['],
+      ['YAML that is not a config', 'hello'],
       ['an unknown field', 'version: v1alpha1\nmachine:\n  nonesuch: 1\n'],
       ['an empty text', ''],
-    ])('%s is invalid and changes nothing', async (_name, text) => {
+    ])('applying %s fails as invalid and changes nothing', async (_name, text) => {
       const { first } = subject();
       const before = await first.configuration('active');
 
@@ -282,7 +282,7 @@ export function callsConformance(subject: () => Subject): void {
       expect(await first.configuration('active')).toEqual(before);
     });
 
-    it('a key in an accepted CA is refused, and not quoted by us', async () => {
+    it('an accepted CA with a private key is refused, and the error does not quote the key', async () => {
       const { first, target } = subject();
       const { config } = await first.configuration('active');
       const key = Buffer.from(target.bundle.talos.key.expose()).toString('base64');
@@ -303,7 +303,7 @@ export function callsConformance(subject: () => Subject): void {
       expect(`${error.stack}${String(error.cause)}`).not.toContain(key.slice(0, 40));
     });
 
-    it('a file that is not there is not found, a directory is no file', async () => {
+    it('reading a missing file fails as not found, and reading a directory as invalid', async () => {
       const { first } = subject();
 
       expect(await failureOf(first.readFile('/nonesuch'))).toMatchObject({ kind: 'not-found' });
@@ -321,7 +321,7 @@ export function workerConformance(subject: () => Subject): void {
       return found;
     };
 
-    it('has no etcd and no kubeconfig to give', async () => {
+    it('supports no etcd calls and issues no kubeconfig', async () => {
       for (const call of [
         () => worker().etcd.status(),
         () => worker().etcd.members(),
@@ -339,7 +339,7 @@ export function workerConformance(subject: () => Subject): void {
       expect(error).toMatchObject({ kind: 'unsupported', outcome: 'not-done' });
     });
 
-    it('has no CA key: it accepts the Talos CA, and no other CA is there', async () => {
+    it('has no CA key, and its only root secret is the accepted Talos CA', async () => {
       const { bundle } = subject().target;
       const [os, kubernetes, etcd] = await Promise.all([
         worker().get(OS_ROOT),

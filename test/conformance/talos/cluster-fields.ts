@@ -26,7 +26,7 @@ const NAME = 'extra.example';
  * as it was, its static pods still restarting.
  */
 export function clusterFieldsConformance(subject: () => Subject): void {
-  describe('fields of the cluster', PATIENT, () => {
+  describe('changing cluster fields', PATIENT, () => {
     const served = async (port: number) => {
       const { first, target } = subject();
       const trust = [target.bundle.talos.certificate, target.bundle.kubernetes.certificate];
@@ -47,7 +47,7 @@ export function clusterFieldsConformance(subject: () => Subject): void {
       return { server: kubeconfig.clusters[0].cluster.server, token: kubeconfig.users[0].user.token };
     };
 
-    it('another bootstrap token moves all of Kubernetes and restarts the kubelet, which then has it', async () => {
+    it('a new bootstrap token updates the Kubernetes resources and restarts the kubelet with it', async () => {
       await seeRow(subject().first, {
         edit: ({ main }) => main.setIn(['cluster', 'token'], 'second.0123456789abcdef'),
         moves: [...KUBERNETES_ROW, ...KUBELET],
@@ -55,7 +55,7 @@ export function clusterFieldsConformance(subject: () => Subject): void {
       });
     });
 
-    it('a name for the machine is in what apid and trustd serve at once, and moves nothing of Kubernetes or etcd', async () => {
+    it('a new machine SAN is served by apid and trustd at once, without affecting Kubernetes or etcd', async () => {
       const { first, target } = subject();
       await seeRow(first, {
         edit: ({ main }) => main.setIn(['machine', 'certSANs'], main.createNode([NAME, '192.0.2.1'])),
@@ -75,7 +75,7 @@ export function clusterFieldsConformance(subject: () => Subject): void {
       });
     });
 
-    it('a name for the API server is in what it serves, and moves all of Kubernetes but the kubelet', async () => {
+    it('a new API server SAN is served, and updates the Kubernetes resources but not the kubelet', async () => {
       const { first, target } = subject();
       await seeRow(first, {
         edit: (documents) => setValue(documents, 'apiServerSans', [NAME]),
@@ -91,7 +91,7 @@ export function clusterFieldsConformance(subject: () => Subject): void {
       });
     });
 
-    it('another endpoint is in new kubeconfigs and in the names of the API server; the kubelet does not use it', async () => {
+    it('a new endpoint appears in new kubeconfigs and API server SANs, without affecting the kubelet', async () => {
       const { first } = subject();
       const endpoint = `https://${NAME}:6443`;
       await seeRow(first, {
@@ -106,7 +106,7 @@ export function clusterFieldsConformance(subject: () => Subject): void {
       });
     });
 
-    it('another port of KubePrism restarts the kubelet, which finds the API server there', async () => {
+    it('a new KubePrism port restarts the kubelet, which then uses that port', async () => {
       await seeRow(subject().first, {
         edit: (documents) => setValue(documents, 'kubePrismPort', 7446),
         moves: [...KUBERNETES_ROW, ...KUBELET],

@@ -62,7 +62,7 @@ export function etcdCaConformance(subject: () => Subject): void {
         [ETCD_TRUST_FILE, API_SERVER_TRUST_FILE].map(async (path) => (await machine.readFile(path)).toString()),
       );
 
-    it('old then new with the old key: leaves are re-issued by the old one, files hold both, nothing restarts', async () => {
+    it('Accepting reissues leaves from the old CA, writes both CAs to the files and restarts nothing', async () => {
       const both = ca.old.certificate.pem + ca.new.certificate.pem;
       for (const machine of subject().controlPlanes) {
         const effects = await effectOf(machine, PKI_KINDS, {
@@ -81,13 +81,13 @@ export function etcdCaConformance(subject: () => Subject): void {
       }
     });
 
-    it('the running etcd still refuses clients of the new CA: its trust is read at its start only', async () => {
+    it('a running etcd still refuses clients of the new CA, because it loads its CAs only at start', async () => {
       const found = await probe(subject().first, CLIENT_PORT, asNew);
 
       expect(found).toMatchObject({ verdict: 'untrusted-client' });
     });
 
-    it('a roll makes every etcd accept clients of both', async () => {
+    it('a rolling reboot makes every etcd accept clients of both CAs', async () => {
       await roll(subject().controlPlanes);
 
       for (const machine of subject().controlPlanes) {
@@ -96,7 +96,7 @@ export function etcdCaConformance(subject: () => Subject): void {
       }
     });
 
-    it('new then old with the new key: the new leaf is served on both ports without a reboot, and etcd stays whole', async () => {
+    it('Issuing serves the new leaf on both ports without a reboot, and etcd stays healthy', async () => {
       for (const machine of subject().controlPlanes) {
         const effects = await effectOf(machine, PKI_KINDS, {
           act: () => bring(machine, change, 'Issuing'),
@@ -114,7 +114,7 @@ export function etcdCaConformance(subject: () => Subject): void {
       }
     });
 
-    it('new alone: clients of the old one are accepted until etcd starts again', async () => {
+    it('after Dropping, etcd accepts clients of the old CA until it restarts', async () => {
       for (const machine of subject().controlPlanes) {
         const effects = await effectOf(machine, PKI_KINDS, {
           act: () => bring(machine, change, 'Dropping'),
@@ -127,7 +127,7 @@ export function etcdCaConformance(subject: () => Subject): void {
       }
     });
 
-    it('a second roll makes every etcd refuse clients of the old one', async () => {
+    it('a second rolling reboot makes every etcd refuse clients of the old CA', async () => {
       await roll(subject().controlPlanes);
 
       for (const machine of subject().controlPlanes) {

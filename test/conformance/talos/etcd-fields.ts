@@ -22,14 +22,14 @@ export function etcdFieldsConformance(subject: () => Subject): void {
       ['its image', ['image'], 'registry.k8s.io/etcd:3.7.2'],
       ['its advertised subnets', ['advertisedSubnets'], ['0.0.0.0/0']],
       ['its arguments', ['extraArgs'], { 'snapshot-count': '20000' }],
-    ])('%s: only the specification moves, and no certificate', async (_name, path, value) => {
+    ])('changing %s updates only the etcd spec, and no certificate', async (_name, path, value) => {
       await seeRow(subject().first, {
         edit: ({ main }) => main.setIn(['cluster', 'etcd', ...path], main.createNode(value)),
         moves: ETCD_SPEC,
       });
     });
 
-    it('an argument is answered "without a reboot", and the running etcd does not have it', async () => {
+    it('a new argument is applied "without a reboot", but does not reach the running etcd', async () => {
       const { first } = subject();
 
       await change(first, (config) =>
@@ -46,7 +46,7 @@ export function etcdFieldsConformance(subject: () => Subject): void {
 /** What the reboot that came after `etcdFieldsConformance` has changed. Takes the argument out of the configuration again. */
 export function etcdFieldsAfterReboot(subject: () => Subject): void {
   describe('other fields of etcd, after a reboot', PATIENT, () => {
-    it('are what etcd runs with, until the next one', async () => {
+    it('are in effect until the next reboot, even if they are removed from the config', async () => {
       const { first } = subject();
       await until(`etcd listens on ${METRICS_PORT}`, 120_000, () => listens(first, METRICS_PORT));
       const { config } = await first.configuration('active');

@@ -42,13 +42,13 @@ export function faultsConformance(subject: () => Subject): void {
       await podsReady(first);
     };
 
-    it('without a fault does what a direct one does', async () => {
+    it('succeeds like a direct call if no fault is injected', async () => {
       proxy.fault = 'none';
 
       expect((await distant.version({ fresh: true })).rbac).toBe(true);
     });
 
-    it('an apply whose reply is lost is unknown to us and done by the machine; repeating it is harmless', async () => {
+    it('an apply whose reply is lost has an unknown outcome, takes effect, and is safe to repeat', async () => {
       const before = await active();
       const config = Secret.of('machine-config', `# lost reply\n${before.config.expose()}`);
       proxy.fault = 'lose-reply';
@@ -62,7 +62,7 @@ export function faultsConformance(subject: () => Subject): void {
       await subject().first.apply({ config: before.config, mode: 'NO_REBOOT' });
     });
 
-    it('an apply whose request is dropped is unknown to us and not done', async () => {
+    it('an apply whose request is dropped has an unknown outcome and no effect', async () => {
       const before = await active();
       const config = Secret.of('machine-config', `# dropped\n${before.config.expose()}`);
       proxy.fault = 'drop-request';
@@ -74,7 +74,7 @@ export function faultsConformance(subject: () => Subject): void {
       expect(await active()).toEqual(before);
     });
 
-    it('a reboot whose request is dropped is unknown to us and does not happen', async () => {
+    it('a reboot whose request is dropped has an unknown outcome and does not happen', async () => {
       const before = await subject().first.bootId();
       proxy.fault = 'drop-request';
 
@@ -85,7 +85,7 @@ export function faultsConformance(subject: () => Subject): void {
       expect(await subject().first.bootId({ fresh: true })).toBe(before);
     });
 
-    it('a reboot whose reply is lost is unknown to us and happens', async () => {
+    it('a reboot whose reply is lost has an unknown outcome and does happen', async () => {
       const before = await subject().first.bootId();
       proxy.fault = 'lose-reply';
 
@@ -97,7 +97,7 @@ export function faultsConformance(subject: () => Subject): void {
   });
 
   describe('a reboot', PATIENT, () => {
-    it('asked for twice is done once; it makes active what was staged, and begins the versions anew', async () => {
+    it('happens once if requested twice, activates the staged config and resets resource versions', async () => {
       const { first } = subject();
       const before = await first.bootId();
       const { config, version } = await first.configuration('active');

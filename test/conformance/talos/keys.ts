@@ -55,7 +55,7 @@ export function keysConformance(subject: () => Subject): void {
       controllerManager: parseServiceAccountKey(await file('kube-controller-manager/service-account.key')).fingerprint,
     });
 
-    it('an accepted public key comes after the one of the signing key', async () => {
+    it('an accepted public key is listed after that of the signing key', async () => {
       const { first, target } = subject();
       const old = target.bundle.serviceAccount.fingerprint;
       await seeRow(first, {
@@ -69,7 +69,7 @@ export function keysConformance(subject: () => Subject): void {
       });
     });
 
-    it('another signing key is in the files of API server and controller manager, its public half first', async () => {
+    it('a new signing key reaches the API server and controller manager, and is listed first', async () => {
       const { first, target } = subject();
       const old = target.bundle.serviceAccount;
       await seeRow(first, {
@@ -85,7 +85,7 @@ export function keysConformance(subject: () => Subject): void {
       });
     });
 
-    it('a public key that cannot be read is applied without a word, and written', async () => {
+    it('an invalid public key is applied without an error and written to the file', async () => {
       const { first } = subject();
       const { config } = await first.configuration('active');
       const broken = '-----BEGIN PUBLIC KEY-----\nAAAA\n-----END PUBLIC KEY-----\n';
@@ -104,7 +104,7 @@ export function keysConformance(subject: () => Subject): void {
       });
     });
 
-    it('issuers and audiences are arguments of the API server, whose configuration has another version', async () => {
+    it('issuers and audiences become API server arguments and change its config version', async () => {
       const { first } = subject();
       const issuer = (await first.get(KUBERNETES_ROOT))?.spec.issuerUrl;
       const version = await annotation('kube-apiserver', 'config-version');
@@ -148,7 +148,7 @@ export function keysConformance(subject: () => Subject): void {
     };
     const ROW = [...KUBERNETES_ROW, 'EtcdEncryptionConfig'];
 
-    it('are written as the document has them: one added, the order changed, one dropped', async () => {
+    it('are written as configured when a key is added, reordered or removed', async () => {
       const { first } = subject();
       for (const list of [[one], [one, two], [two, one], [two]]) {
         await seeRow(first, {
@@ -159,7 +159,7 @@ export function keysConformance(subject: () => Subject): void {
       }
     });
 
-    it('of a provider that does not exist are applied without a word: the file stays, the static pods restart with it', async () => {
+    it('of an unknown provider are applied without an error, and the static pods restart', async () => {
       await seeRow(subject().first, {
         edit: withRule([{ nonesuch: { keys: [{ name: one.name, secret: one.secret.expose() }] } }]),
         moves: KUBERNETES_ROW,
@@ -167,7 +167,7 @@ export function keysConformance(subject: () => Subject): void {
       });
     });
 
-    it('that are no base64 are applied without a word, and written', async () => {
+    it('that are not valid base64 are applied without an error and written to the file', async () => {
       const broken = [{ secretbox: { keys: [{ name: 'broken', secret: 'no base64' }] } }];
       await seeRow(subject().first, {
         edit: withRule(broken),
@@ -177,8 +177,8 @@ export function keysConformance(subject: () => Subject): void {
     });
   });
 
-  describe('the static pods, after changes of keys', PATIENT, () => {
-    it('have all three been started anew, and the kubelet has not', async () => {
+  describe('after key changes', PATIENT, () => {
+    it('all three static pods have restarted, and the kubelet has not', async () => {
       const { first } = subject();
 
       await until('three other containers run', 600_000, async () => {

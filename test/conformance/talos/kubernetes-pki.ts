@@ -24,10 +24,10 @@ const KUBERNETES_KINDS = ['kubernetes-aggregator', 'service-account', 'etcd-encr
 
 /** An aggregator CA accepted before anything else; the stages of all Kubernetes material may follow. */
 export function aggregatorAloneConformance(subject: () => Subject, changes: StagedChanges): void {
-  describe('Kubernetes material, one kind of it', PATIENT, () => {
+  describe('changing one Kubernetes secret', PATIENT, () => {
     const facts = factsOf(subject, changes);
 
-    it('an aggregator CA accepted alone restarts the three static pods and leaves the kubelet alone', async () => {
+    it('accepting an aggregator CA restarts the three static pods but not the kubelet', async () => {
       expect(
         await changes.effect(['kubernetes-aggregator'], 'Accepting', { expected: PODS_ONLY, quietMs: POD_QUIET_MS }),
       ).toEqual(PODS_ONLY);
@@ -41,7 +41,7 @@ export function aggregatorAloneConformance(subject: () => Subject, changes: Stag
 
 /** All Kubernetes material of one control plane through its stages, in whichever shape the configuration begins. */
 export function kubernetesStagesConformance(subject: () => Subject, changes: StagedChanges): void {
-  describe('Kubernetes material, stage by stage', PATIENT, () => {
+  describe('changing all Kubernetes secrets, stage by stage', PATIENT, () => {
     const facts = factsOf(subject, changes);
     let kubeletClientBefore: Buffer;
 
@@ -49,7 +49,7 @@ export function kubernetesStagesConformance(subject: () => Subject, changes: Sta
       kubeletClientBefore = await facts.kubeletClientFile();
     });
 
-    it('accepting all of it restarts static pods and kubelet, and leaves every leaf with the old', async () => {
+    it('Accepting restarts the static pods and the kubelet, and every leaf stays with the old CA', async () => {
       expect(await changes.effect(KUBERNETES_KINDS, 'Accepting', RESTARTING)).toEqual(PODS_AND_KUBELET);
 
       expect(await facts.otherFacts()).toEqual({
@@ -69,7 +69,7 @@ export function kubernetesStagesConformance(subject: () => Subject, changes: Sta
       expect((await facts.kubeletClientFile()).equals(kubeletClientBefore)).toBe(true);
     });
 
-    it('issuing with the new re-issues what API servers serve and show; the kubelet keeps its old client certificate', async () => {
+    it('Issuing reissues the API server certificates, and the kubelet keeps its old client certificate', async () => {
       expect(await changes.effect(KUBERNETES_KINDS, 'Issuing', RESTARTING)).toEqual(PODS_AND_KUBELET);
 
       expect(await facts.otherFacts()).toEqual({
@@ -89,7 +89,7 @@ export function kubernetesStagesConformance(subject: () => Subject, changes: Sta
       expect((await facts.kubeletClientFile()).equals(kubeletClientBefore)).toBe(true);
     });
 
-    it('dropping the old takes the kubelet’s old client certificate away, and it gets a new one', async () => {
+    it('Dropping makes the kubelet replace its client certificate', async () => {
       // The old encryption key stays: objects are still stored under it.
       const kinds = KUBERNETES_KINDS.filter((kind) => kind !== 'etcd-encryption');
       expect(await changes.effect(kinds, 'Dropping', RESTARTING)).toEqual(PODS_AND_KUBELET);
@@ -113,7 +113,7 @@ export function kubernetesStagesConformance(subject: () => Subject, changes: Sta
       });
     });
 
-    it('a kubeconfig issued after that trusts the new CA alone', async () => {
+    it('a kubeconfig issued after Dropping trusts only the new CA', async () => {
       const ca = caOf(await changes.change('kubernetes'));
       const kubeconfig: unknown = parse((await subject().first.kubeconfig()).expose());
       const [{ cluster }] = (kubeconfig as { clusters: [{ cluster: { 'certificate-authority-data': string } }] })

@@ -64,8 +64,8 @@ const MOVES: Readonly<Record<string, Move>> = {
 
 /** Material that moves from the legacy document to a typed one and stays the same; needs a cluster in the legacy shape. */
 export function movedFieldsConformance(subject: () => Subject): void {
-  describe('moved from the legacy document to a typed one', PATIENT, () => {
-    it.each(Object.entries(MOVES))('%s', async (_name, { fields, document, moves }) => {
+  describe('moving fields from the legacy document to a typed one', PATIENT, () => {
+    it.each(Object.entries(MOVES))('updates the expected resources: %s', async (_name, { fields, document, moves }) => {
       const { first, target } = subject();
       await seeRow(first, {
         edit: (documents) => {
@@ -77,7 +77,7 @@ export function movedFieldsConformance(subject: () => Subject): void {
       });
     });
 
-    it('is refused for the endpoint alone, of which the service-account key has its issuer', async () => {
+    it('is refused for the endpoint alone, because it is the issuer of the service-account key', async () => {
       const { first } = subject();
       const { config } = await first.configuration('active');
       const half = editDocuments(config.expose(), (documents) => {

@@ -21,7 +21,7 @@ export function pkiConformance(subject: () => Subject): void {
 
 function etcdMistakeConformance(subject: () => Subject): void {
   describe('a mistake in the etcd CA', PATIENT, () => {
-    it('is applied without a word: a key that does not fit leaves the old leaves in place', async () => {
+    it('is applied without an error: a mismatched key leaves the old leaves in place', async () => {
       const { first, target } = subject();
       const { config } = await first.configuration('active');
       const good = Buffer.from(target.bundle.etcd.key.expose()).toString('base64');

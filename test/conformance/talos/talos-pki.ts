@@ -25,7 +25,7 @@ export function talosPkiConformance(subject: () => Subject, changes: StagedChang
       return probeTls({ host: first.address, port: 50_000, trust, credentials });
     };
 
-    it('accepted beside the old one takes clients of both, restarts nothing and keeps the connection', async () => {
+    it('in Accepting admits clients of both CAs, restarts nothing and keeps the connection', async () => {
       const ca = caOf(await changes.change('talos'));
       expect(await enter(await admin(ca.new))).toMatchObject({
         verdict: 'untrusted-client',
@@ -42,7 +42,7 @@ export function talosPkiConformance(subject: () => Subject, changes: StagedChang
       expect((await enter(await admin(ca.old))).verdict).toBe('accepted');
     });
 
-    it('issuing is served by the process that runs, restarts nothing and keeps the connection', async () => {
+    it('in Issuing is served by the running apid, restarts nothing and keeps the connection', async () => {
       const { first } = subject();
       const ca = caOf(await changes.change('talos'));
 
@@ -67,7 +67,7 @@ export function talosPkiConformance(subject: () => Subject, changes: StagedChang
       expect((await first.version()).rbac).toBe(true);
     });
 
-    it('dropped refuses its clients at the next connection, also in the eyes of a negative probe', async () => {
+    it('after Dropping refuses old clients on their next connection, which a probe confirms', async () => {
       const { first } = subject();
       const ca = caOf(await changes.change('talos'));
 

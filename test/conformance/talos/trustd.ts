@@ -22,7 +22,7 @@ export function trustdConformance(subject: () => Subject): void {
       return chain[0];
     };
 
-    it('signs for who has the token: a leaf for servers, without the organization that was asked for', async () => {
+    it('signs a server certificate for a client with the token, without the requested organization', async () => {
       const { bundle } = subject().target;
 
       const answer = await ask(bundle.trustdToken.expose());
@@ -32,11 +32,11 @@ export function trustdConformance(subject: () => Subject): void {
       expect(prints(answer.accepted)).toEqual(prints([bundle.talos.certificate]));
     });
 
-    it('refuses another token', async () => {
+    it('refuses a wrong token', async () => {
       await expect(ask('wrongg.0123456789abcdef')).rejects.toMatchObject({ code: status.UNAUTHENTICATED });
     });
 
-    it('takes another token of the configuration at once; leaves are re-issued by the same CA, nothing restarts', async () => {
+    it('accepts a new token at once, and the leaves are reissued by the same CA without a restart', async () => {
       const { first, target } = subject();
       const old = target.bundle.trustdToken.expose();
       const before = await Promise.all([served(50_000), served(50_001)]);

@@ -35,7 +35,7 @@ export function workerPkiConformance(subject: () => Subject): void {
       expect(prints(trusted)).toEqual(prints([ca.old.certificate, ca.new.certificate]));
     });
 
-    it('restarts it again for another order alone, and the kubelet keeps its client certificate', async () => {
+    it('restarts the kubelet again if only the CA order changes, and keeps its client certificate', async () => {
       const ca = caOf(change);
       const shown = await worker().readFile(KUBELET_CLIENT);
 
@@ -56,7 +56,7 @@ export function workerPkiConformance(subject: () => Subject): void {
     let change: Change;
     const accepted = async () => prints((await worker().get(API_CERTIFICATES))?.spec.accepted);
 
-    it('takes clients by the list of the control plane that signed for it, not by its own', async () => {
+    it('trusts the client CAs of the control plane that signed its certificate, not its own list', async () => {
       change = await changeOf('talos', subject().target.bundle);
       const ca = caOf(change);
 
@@ -73,7 +73,7 @@ export function workerPkiConformance(subject: () => Subject): void {
       expect(await accepted()).toEqual(prints([ca.old.certificate]));
     });
 
-    it('takes the new one when the control planes have it and it asks again', async () => {
+    it('trusts the new CA once the control planes do and it requests a new certificate', async () => {
       const ca = caOf(change);
       for (const machine of subject().controlPlanes) await bring(machine, change, 'Accepting');
       const { config } = await worker().configuration('active');

@@ -78,7 +78,7 @@ describeReal('talosctl and our bundle', { tools: ['talosctl'] }, () => {
       secrets = await genSecrets(contract);
     });
 
-    it('reads what gen secrets makes, writes it back byte for byte, and writes the same from its parts', async () => {
+    it('reads the output of gen secrets, and writes it back byte for byte, also from its parts', async () => {
       const document = await openBundle(secrets, { path: 'secrets.yaml' });
 
       expect(document.bundle.talos.certificate.subject).toBe('O=talos');
@@ -88,7 +88,7 @@ describeReal('talosctl and our bundle', { tools: ['talosctl'] }, () => {
       );
     });
 
-    it('rotates everything in it, and gen config renders the new material from it', async () => {
+    it('rotates every secret in the bundle, and gen config renders the new values', async () => {
       const before = await openBundle(secrets, { path: 'secrets.yaml' });
       const [talos, kubernetes, etcd, aggregator] = await Promise.all([
         aNewCa('talos'),

@@ -53,7 +53,7 @@ describe('ichor in a process of its own, on a cluster served over sockets', () =
     await folder[Symbol.asyncDispose]();
   });
 
-  it('merges its credentials into the files of a home, beside those of other clusters', async () => {
+  it('merges its credentials into the home directory, beside those of other clusters', async () => {
     const talos = join(place.home, '.talos', 'config');
     await mkdir(join(place.home, '.talos'));
     await writeFile(talos, await aTalosconfig(await aTalosCa(), Date.now(), { name: 'another' }), { mode: 0o600 });
@@ -70,7 +70,7 @@ describe('ichor in a process of its own, on a cluster served over sockets', () =
     for (const file of [talos, kube]) expect((await stat(file)).mode & 0o777, file).toBe(0o600);
   }, 120_000);
 
-  it('prints plain lines, without a control character, where there is no terminal', async () => {
+  it('prints plain lines without control characters if there is no terminal', async () => {
     const args = ['cluster', 'rotate-ca', '--ca', 'talos', '--yes', '--follow', '--dir', directory];
 
     const { code, stdout, stderr } = await ichor(place, args);

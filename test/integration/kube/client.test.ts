@@ -34,7 +34,7 @@ async function createConfigMap(
   });
 }
 
-describeReal('our client on a real API server', { tools: ['etcd', 'kube-apiserver'] }, () => {
+describeReal('the Kubernetes client on a real API server', { tools: ['etcd', 'kube-apiserver'] }, () => {
   let plane: ControlPlane;
   let client: KubeClient;
 
@@ -45,7 +45,7 @@ describeReal('our client on a real API server', { tools: ['etcd', 'kube-apiserve
   });
   afterAll(() => plane[Symbol.asyncDispose]());
 
-  it('is the administrator with the certificate of a kubeconfig', async () => {
+  it('authenticates as the administrator with a kubeconfig certificate', async () => {
     const url = plane.apiServers[0]?.url ?? '';
     const options = await fromKubeconfig(kubeconfigOf('https://vip.example:6443', plane.kubernetesCa, plane.admin), {
       server: url,
@@ -56,7 +56,7 @@ describeReal('our client on a real API server', { tools: ['etcd', 'kube-apiserve
     own.close();
   });
 
-  it('is told that its certificate is by a CA that the server does not know', async () => {
+  it('gets 401 with a certificate from a CA that the server does not trust', async () => {
     const stranger = await createCa('kubernetes', { now: Date.now() });
     const leaf = await issueLeaf(stranger, kubernetesAdminProfile({ now: Date.now() }));
 
@@ -65,7 +65,7 @@ describeReal('our client on a real API server', { tools: ['etcd', 'kube-apiserve
     await expect(asking).rejects.toMatchObject({ kind: 'unauthorized', status: 401, outcome: 'not-done' });
   });
 
-  it('does not talk to the server when it trusts another CA of the same name', async () => {
+  it('rejects the server if it trusts only another CA of the same name', async () => {
     const other = await createCa('kubernetes', { now: Date.now() });
 
     await expect(whoAmI(plane.client({ trust: [other.certificate] }))).rejects.toMatchObject({
@@ -76,7 +76,7 @@ describeReal('our client on a real API server', { tools: ['etcd', 'kube-apiserve
     ).resolves.toMatchObject({ user: 'admin' });
   });
 
-  it('knows what it may do', async () => {
+  it('checks its own permissions', async () => {
     expect(await mayI(client, { verb: 'delete', group: '', resource: 'nodes' })).toMatchObject({ allowed: true });
     const nobody = await issueLeaf(plane.kubernetesCa, {
       subject: { cn: 'nobody' },
@@ -97,11 +97,11 @@ describeReal('our client on a real API server', { tools: ['etcd', 'kube-apiserve
     ['a group that is not served', '/apis/ichor.maesh.dev/v1alpha1/talosoperations', 'discovery'],
     ['a resource that its group does not have', '/apis/apps/v1/gadgets', 'discovery'],
     ['an object that is not there', `${CONFIG_MAPS}/missing`, 'not-found'],
-  ])('tells %s apart', async (_what, path, kind) => {
+  ])('classifies the 404 for %s', async (_what, path, kind) => {
     await expect(client.request({ method: 'GET', path, doing: 'look' })).rejects.toMatchObject({ kind, status: 404 });
   });
 
-  it('writes what it says: a merge patch needs its content type, a stale version is a conflict, a second create is told', async () => {
+  it('reports a wrong patch content type, a stale version and a duplicate create', async () => {
     const made = await createConfigMap(client, 'written', { a: '1' });
     const path = `${CONFIG_MAPS}/written`;
     const body = { metadata: { resourceVersion: made.metadata.resourceVersion }, data: { a: '2' } };
@@ -116,7 +116,7 @@ describeReal('our client on a real API server', { tools: ['etcd', 'kube-apiserve
     await expect(createConfigMap(client, 'written')).rejects.toMatchObject({ kind: 'already-exists' });
   });
 
-  it('is refused a Lease time that is not text with six decimals', async () => {
+  it('can write a Lease time only with six decimal places', async () => {
     const lease = (renewTime: string) =>
       client.request({
         method: 'POST',
@@ -133,7 +133,7 @@ describeReal('our client on a real API server', { tools: ['etcd', 'kube-apiserve
     });
   });
 
-  it('lists page by page, and the metadata alone where that is asked', async () => {
+  it('lists page by page, and fetches only metadata on request', async () => {
     for (let index = 0; index < 7; index += 1) await createConfigMap(client, `page-${index}`, { secret: 'x' });
 
     const list = await listAll<KubeObject>(client, {
@@ -148,7 +148,7 @@ describeReal('our client on a real API server', { tools: ['etcd', 'kube-apiserve
     expect(JSON.stringify(list.items)).not.toContain('"data"');
   });
 
-  it('lists again from the start when the server has compacted the snapshot away', async () => {
+  it('restarts a list whose continue token has expired', async () => {
     for (let index = 0; index < 4; index += 1) await createConfigMap(client, `compacted-${index}`);
     // The first page is read, then its snapshot is made to run out, then the rest is asked for.
     let pages = 0;
@@ -169,7 +169,7 @@ describeReal('our client on a real API server', { tools: ['etcd', 'kube-apiserve
     expect(pages).toBeGreaterThan(names.length / 3 + 1);
   });
 
-  it('watches from the version of a list, and learns when that version has become too old', async () => {
+  it('watches from the version of a list, and reports an expired version', async () => {
     const list = await listAll<KubeObject>(client, { path: CONFIG_MAPS, doing: 'list' });
     const request = { path: CONFIG_MAPS, resourceVersion: list.resourceVersion, doing: 'watch' };
     const watching = client.watch<KubeObject>(request)[Symbol.asyncIterator]();
@@ -185,7 +185,7 @@ describeReal('our client on a real API server', { tools: ['etcd', 'kube-apiserve
     await late.process.stop('SIGKILL');
   });
 
-  it('refuses a list that is larger than it may be', async () => {
+  it('refuses a list that exceeds the size limit', async () => {
     await createConfigMap(client, 'large', { data: 'x'.repeat(500_000) });
 
     await expect(
@@ -193,7 +193,7 @@ describeReal('our client on a real API server', { tools: ['etcd', 'kube-apiserve
     ).rejects.toMatchObject({ kind: 'too-large' });
   });
 
-  it('is told by the server itself what is wrong with it: without etcd it is not ready', async () => {
+  it('reports the failing etcd check of a server that is not ready', async () => {
     await using own = await startControlPlane();
     const asking = own.client();
     expect(await readApiServerHealth(asking)).toEqual({ ready: true, failing: [] });
@@ -205,7 +205,7 @@ describeReal('our client on a real API server', { tools: ['etcd', 'kube-apiserve
       .toMatchObject({ ready: false, failing: expect.arrayContaining(['etcd']) });
   });
 
-  it('tells a killed server from one that does not answer, and finds it again when it is back', async () => {
+  it('distinguishes a killed server from a frozen one, and reconnects when it is back', async () => {
     await using own = await startControlPlane();
     const asking = own.client({ connectDeadlineMs: 3_000 });
     await whoAmI(asking);

@@ -52,7 +52,7 @@ describeReal('the calls of a rotation on a real control plane', { tools: CONTROL
     await client.request({ method: 'POST', path, body, contentType: 'application/json', doing: `create in ${path}` });
   }
 
-  it('sees the boot ID of a node, and believes that it is ready because of its Lease', async () => {
+  it('reads the boot ID of a node, and judges its readiness by its Lease', async () => {
     const [node] = await listNodes(client);
 
     expect(node).toMatchObject({ name: NODE, bootId: 'boot-of-worker-1', ready: 'True' });
@@ -61,7 +61,7 @@ describeReal('the calls of a rotation on a real control plane', { tools: CONTROL
     expect(whyNotReady(node, { now: (node.leaseRenewedAt ?? 0) + 30_000 })).toContain('renewed its Lease 30 s ago');
   });
 
-  it('undoes its own cordon and nobody else’s', async () => {
+  it('removes only its own cordon', async () => {
     const ours = { node: NODE, owner: 'rotate-1' };
     const unschedulable = async () => (await listNodes(client))[0]?.unschedulable;
 
@@ -75,7 +75,7 @@ describeReal('the calls of a rotation on a real control plane', { tools: CONTROL
     expect(await uncordonNode(client, { ...ours, node: 'worker-9' })).toBe('gone');
   });
 
-  it('finds the CA that the pods of every namespace trust', async () => {
+  it('reads the root CA of every namespace', async () => {
     const { fingerprint } = plane.kubernetesCa.certificate;
 
     const all = await listRootCas(client);
@@ -84,7 +84,7 @@ describeReal('the calls of a rotation on a real control plane', { tools: CONTROL
     for (const one of all) expect(one).toMatchObject({ leaving: false, fingerprints: [fingerprint] });
   });
 
-  it('resets what extension API servers trust by its UID, and never the one that came after', async () => {
+  it('deletes extension-apiserver-authentication by UID, and never its replacement', async () => {
     const before = await readAggregatorAuth(client);
     if (before === undefined) throw new Error('there is no extension-apiserver-authentication');
     expect(before.requestHeaderCas).toEqual([plane.aggregatorCa.certificate.fingerprint]);
@@ -100,7 +100,7 @@ describeReal('the calls of a rotation on a real control plane', { tools: CONTROL
     expect(await readAggregatorAuth(client)).toBeDefined();
   });
 
-  it('does not drain past a budget, and names it and the pods that it holds', async () => {
+  it('stops a drain at a disruption budget, and names the budget and its pods', async () => {
     await create(`${DEPLOYMENTS}`, aDeployment('web', 2));
     await create(BUDGETS, aBudget('web-pdb', 'web', 2));
     await expect.poll(() => podNames('web'), LONG).toHaveLength(2);
@@ -119,7 +119,7 @@ describeReal('the calls of a rotation on a real control plane', { tools: CONTROL
     expect(await podNames('web')).toEqual(before);
   });
 
-  it('says when the budget of that Deployment allows a restart, and when its rollout is done', async () => {
+  it('reports when the budget of a Deployment allows a restart, and when the rollout is done', async () => {
     const web = { kind: 'Deployment', namespace: 'default', name: 'web' } as const;
     const budget = async () => exhaustedBudget(client, 'default', await readWorkload(client, web));
     const rollout = async () => rolloutState('Deployment', await readWorkload(client, web));
@@ -149,7 +149,7 @@ describeReal('the calls of a rotation on a real control plane', { tools: CONTROL
     expect((await restartWorkload(client, web, at)).metadata.generation).toBe(asked.metadata.generation);
   });
 
-  it('evicts one after the other what a budget lets go one at a time', async () => {
+  it('evicts pods one at a time as their budget allows', async () => {
     const before = await podNames('web');
     await cordonNode(client, { node: NODE, owner: 'drain' });
     const afterRound = async () => {
@@ -163,14 +163,14 @@ describeReal('the calls of a rotation on a real control plane', { tools: CONTROL
     await uncordonNode(client, { node: NODE, owner: 'drain' });
   });
 
-  it('groups pods that are older than a moment by their Deployment', async () => {
+  it('groups the pods that started before a given time by their Deployment', async () => {
     await expect
       .poll(() => listStalePods(client, { startedBefore: Date.now() + 60_000 }), LONG)
       .toMatchObject([{ owner: 'Deployment', namespace: 'default', name: 'web', restartable: true }]);
     expect(await listStalePods(client, { startedBefore: Date.now() - 3_600_000 })).toEqual([]);
   });
 
-  it('holds a Lease against others', async () => {
+  it('holds a Lease against other writers', async () => {
     const name = { namespace: 'default', name: 'cluster-test' };
     const spec = {
       holder: 'a',
@@ -197,7 +197,7 @@ describeReal('the calls of a rotation on a real control plane', { tools: CONTROL
     expect(await readLease(client, name)).toBeUndefined();
   });
 
-  it('lists what kubelets ask to have signed', async () => {
+  it('lists certificate signing requests', async () => {
     const { Pkcs10CertificateRequestGenerator } = await import('@peculiar/x509');
     const keys = await crypto.subtle.generateKey({ name: 'ECDSA', namedCurve: 'P-256' }, true, ['sign', 'verify']);
     const request = await Pkcs10CertificateRequestGenerator.create({
@@ -220,7 +220,7 @@ describeReal('the calls of a rotation on a real control plane', { tools: CONTROL
     ]);
   });
 
-  it('records an event, with a note that is cut where the API server would refuse it', async () => {
+  it('records an event, and truncates its note to the API server’s limit', async () => {
     await createEvent(client, {
       regarding: { apiVersion: 'v1', kind: 'Node', name: NODE, namespace: '' },
       type: 'Warning',
@@ -266,7 +266,7 @@ describeReal('the calls of a rotation on a real control plane', { tools: CONTROL
     ]);
   });
 
-  it('finds programs with access to the Talos API, and none where Talos’s type is not installed', async () => {
+  it('finds Talos ServiceAccounts, and none if their CRD is not installed', async () => {
     expect(await listTalosAccess(client)).toEqual([]);
 
     await create('/apis/apiextensions.k8s.io/v1/customresourcedefinitions', TALOS_SERVICE_ACCOUNTS);
@@ -281,7 +281,7 @@ describeReal('the calls of a rotation on a real control plane', { tools: CONTROL
     expect(await listTalosAccess(client)).toEqual([{ namespace: 'default', name: 'backup', pods: [] }]);
   });
 
-  it('tells a webhook that cannot be called from one that says no', async () => {
+  it('distinguishes an unreachable webhook from one that denies the request', async () => {
     await using hook = await startKubeServer({
       answer: ({ body }) => ({
         json: {

@@ -74,7 +74,7 @@ describeReal('a cluster whose API servers listen on other ports than 6443', { to
       ca: ['talos', 'kubernetes', 'etcd', 'kubernetes-aggregator'],
     },
     { shape: 'legacy', talos: '1.13', ports: [7443], ca: ['talos', 'kubernetes', 'etcd'] },
-  ])('is rehearsed and rotated where they listen ($shape, $ports)', { timeout: 900_000 }, async (rehearsed) => {
+  ])('is rehearsed and rotated on those ports ($shape, $ports)', { timeout: 900_000 }, async (rehearsed) => {
     const { ports, talos, ca } = rehearsed;
     const from = await writeCluster(rehearsed);
     const up = ['lab', 'up', directory, '--from', from, '--talos', talos, '--boot-seconds', '1', '-o', 'json'];

@@ -151,7 +151,7 @@ describe('the evacuation hook of a rotation, on a lab', () => {
     await folder[Symbol.asyncDispose]();
   });
 
-  it('is looked at by a dry run, and not asked', async () => {
+  it('is checked but not run by a dry run', async () => {
     await behave();
     const dry = await ichor(
       'cluster',
@@ -181,7 +181,7 @@ describe('the evacuation hook of a rotation, on a lab', () => {
     expect(calls()).toEqual([]);
   });
 
-  it('goes before the cordon and after the reboot, through a hook that is slow, hangs and fails, and a kill', async () => {
+  it('runs before the cordon and after the reboot, despite delays, hangs, failures and a kill', async () => {
     await behave('not-yet', 'not-yet', 'paused', 'hangs', 'done', 'not-yet', 'done', 'done', 'broken');
     const killed = rotating('--evacuation-hook', hook);
     const slow = await stands('EvacuatingStorage', /not done yet/);
@@ -236,7 +236,7 @@ describe('the evacuation hook of a rotation, on a lab', () => {
     expect(goesOn.printed()).not.toContain('\u001b');
   }, 400_000);
 
-  it('is killed with Ctrl-C, and lets storage back when the rotation is abandoned', async () => {
+  it('is killed by Ctrl-C, and is called with readmit when the rotation is aborted', async () => {
     await behave('hangs', ...Array.from({ length: 99 }, () => 'not-yet' as const));
     const left = rotating('--evacuation-hook', hook);
     const { pid } = await until('the hook hangs', () => asked()[0]);

@@ -226,7 +226,7 @@ describeReal(
       expect(compared(ours)).toEqual(compared(theirs));
     });
 
-    describe('what is served', () => {
+    describe('API discovery', () => {
       const PATHS = ['/api/v1', '/apis/apps/v1', '/apis/policy/v1', '/apis/coordination.k8s.io/v1'];
       const more = ['/apis/certificates.k8s.io/v1', '/apis/events.k8s.io/v1', '/apis/apiregistration.k8s.io/v1'];
 

@@ -110,7 +110,7 @@ describeReal('kubectl against a lab', { tools: ['kubectl'] }, () => {
     expect(pods.every((pod) => pod[3] === 'Running')).toBe(true);
   });
 
-  it('knows every resource by its short name, and says which there are', async () => {
+  it('lists its API resources, and gets them by full and short name', async () => {
     const { out, code } = await kubectl('api-resources -o name');
     const named = out
       .trim()
@@ -123,7 +123,7 @@ describeReal('kubectl against a lab', { tools: ['kubectl'] }, () => {
     expect((await kubectl('get no,po,cm,ns,svc,sa,ev,ds,deploy,rs,csr,pdb -A')).code).toBe(0);
   });
 
-  it('drains a node behind a budget: a second pod goes only when the first is back', async () => {
+  it('drains nodes within a disruption budget', async () => {
     const { workloads } = lab.lab.world.kubernetes;
     const nodes = workloads.pods.filter((pod) => pod.app === 'web').map((pod) => pod.node ?? '');
     expect(new Set(nodes).size).toBe(2);
@@ -137,7 +137,7 @@ describeReal('kubectl against a lab', { tools: ['kubectl'] }, () => {
     expect(await kubectl(`uncordon ${nodes.join(' ')}`)).toMatchObject({ code: 0 });
   });
 
-  it('shows a node in full', async () => {
+  it('describes a node', async () => {
     const { out } = await kubectl('describe node w1');
 
     expect(out).toMatch(/HolderIdentity: +w1/);
@@ -159,7 +159,7 @@ describeReal('kubectl against a lab', { tools: ['kubectl'] }, () => {
     expect(states).toEqual(['STATUS', 'Ready', 'Ready,SchedulingDisabled', 'Ready']);
   });
 
-  it('waits for what a watch will bring', async () => {
+  it('waits for a rollout and for ready pods', async () => {
     expect(await kubectl('rollout restart deployment web')).toMatchObject({ code: 0 });
     expect(await kubectl('rollout status deployment web --timeout=30s')).toMatchObject({ code: 0 });
     expect(await kubectl('wait --for=condition=Ready pod -l app=web --timeout=10s')).toMatchObject({ code: 0 });
@@ -194,7 +194,7 @@ describeReal('kubectl against a lab', { tools: ['kubectl'] }, () => {
     expect((await kubectl('get cm map -o jsonpath={.data}')).out).toBe('{"a":"1"}');
   });
 
-  it('says what it does not take, and takes none of it', async () => {
+  it('rejects unsupported changes with a reason, and applies none of them', async () => {
     expect(await kubectl('create deployment other --image=x')).toMatchObject({
       code: 1,
       err: 'error: failed to create deployment: create is not supported on resources of kind "deployments.apps"\n',
@@ -208,7 +208,7 @@ describeReal('kubectl against a lab', { tools: ['kubectl'] }, () => {
     expect((await kubectl('get node w1 -o jsonpath={.spec}')).out).toBe('{}');
   });
 
-  it('says who somebody is, what he may do, and that the server is well', async () => {
+  it('answers auth whoami, auth can-i, readyz and version', async () => {
     expect((await kubectl('auth whoami')).out).toContain('[system:masters system:authenticated]');
     expect((await kubectl('auth can-i delete nodes')).out).toBe('yes\n');
     expect((await kubectl('auth can-i delete nodes --as=bob')).out).toMatch(/^no\b/);
@@ -220,7 +220,7 @@ describeReal('kubectl against a lab', { tools: ['kubectl'] }, () => {
     expect((await kubectl('version')).out).toContain('Server Version: v1.36.3');
   });
 
-  it('is refused with an old credential once its CA is dropped, and let in with a new one', async () => {
+  it('is refused with an old credential once its CA is dropped, and accepted with a new one', async () => {
     const next = await createCa('kubernetes', { now: Date.now(), backdateMs: 60_000 });
     const { certificate } = lab.bundle.kubernetes;
     const both = [certificate, next.certificate];

@@ -64,7 +64,7 @@ describeReal('talosctl on a lab', { tools: ['talosctl'] }, () => {
     expect(definitions).toContain('kubernetesrootsecrets.secrets.talos.dev');
   });
 
-  it('services tells them with their health', async () => {
+  it('services lists the services with their health', async () => {
     expect(await printed('services', '-n', addressOf('w1'))).toMatch(/kubelet +Running +OK/);
   });
 
@@ -135,7 +135,7 @@ describeReal('talosctl on a lab', { tools: ['talosctl'] }, () => {
     expect(await printed(...args)).toContain(expected);
   });
 
-  it('service restarts the kubelet and nothing else; a watch sees it go and come', async () => {
+  it('service restarts the kubelet but not etcd, and a watch sees the restart', async () => {
     const watch = spawn(toolPath('talosctl'), [
       ...['--talosconfig', join(folder, 'talosconfig'), '-n', addressOf('w1')],
       ...['get', 'services', 'kubelet', '-w'],
@@ -157,7 +157,7 @@ describeReal('talosctl on a lab', { tools: ['talosctl'] }, () => {
     }
   });
 
-  it('kubeconfig writes one that trusts the Kubernetes CA', async () => {
+  it('kubeconfig writes a file that trusts the Kubernetes CA', async () => {
     const path = join(folder, 'kubeconfig');
     await printed('kubeconfig', '-f', path);
 
@@ -165,13 +165,13 @@ describeReal('talosctl on a lab', { tools: ['talosctl'] }, () => {
     expect(await readFile(path, 'utf8')).toContain(data);
   });
 
-  it('read, dmesg and logs tell what the machine has', async () => {
+  it('read, dmesg and logs return the files and logs of the node', async () => {
     expect((await printed('read', '/proc/sys/kernel/random/boot_id')).trim()).toBe(machine('cp1').bootId);
     expect(await printed('dmesg')).toContain('[talos] Talos v1.14.1');
     expect(await printed('logs', 'kubelet')).toContain('Started task kubelet');
   });
 
-  it('config new gives a reader who sees no secrets', async () => {
+  it('config new issues a reader config that cannot read secrets', async () => {
     const path = join(folder, 'reader');
     await printed('config', 'new', path, '--roles', 'os:reader');
     const asReader = (...args: readonly string[]) =>
@@ -182,7 +182,7 @@ describeReal('talosctl on a lab', { tools: ['talosctl'] }, () => {
     expect(stderr).toContain('PermissionDenied desc = not authorized');
   });
 
-  it('reboot waits for the other boot', async () => {
+  it('reboot waits for the next boot', async () => {
     const before = machine('cp2').bootId;
 
     const { code, stderr } = await talosctl(['reboot', '--wait', '-n', addressOf('cp2')]);
@@ -192,15 +192,15 @@ describeReal('talosctl on a lab', { tools: ['talosctl'] }, () => {
   });
 
   it.each([
-    ['by the machine', []],
+    ['by the node', []],
     ['by talosctl itself', ['--server=false']],
-  ])('health waits until the cluster is whole, looked at %s', async (_who, flags) => {
+  ])('health waits until the cluster is healthy, checked %s', async (_who, flags) => {
     const { code, stderr } = await talosctl(['health', '--wait-timeout', '100s', ...flags]);
 
     expect([code, stderr]).toEqual([0, expect.stringContaining('waiting for all k8s nodes to report schedulable: OK')]);
   });
 
-  it('a machine that is off is told as unreachable, by the endpoint that is not', async () => {
+  it('a powered-off node is reported as unavailable by a running endpoint', async () => {
     lab.break('power-loss', 'w1');
 
     const { code, stderr } = await talosctl(['version', '-n', addressOf('w1')]);
@@ -209,7 +209,7 @@ describeReal('talosctl on a lab', { tools: ['talosctl'] }, () => {
     expect([code, stderr]).toEqual([1, expect.stringMatching(/Unavailable.*connection refused/)]);
   });
 
-  it('rotate-ca replaces the CAs of Talos and Kubernetes; old credentials are refused after it and new ones taken', async () => {
+  it('rotate-ca replaces the Talos and Kubernetes CAs, after which only new credentials work', async () => {
     expect((await talosctl(['health', '--wait-timeout', '100s'])).code).toBe(0);
     const path = join(folder, 'rotated');
     const rotated = await talosctl(['rotate-ca', '--dry-run=false', '-o', path]);

@@ -8,7 +8,7 @@ import { describeReal } from '../../support/real.ts';
 import { output } from '../../support/run.ts';
 import { toolPath } from '../../tools/tools.ts';
 
-describeReal('Talos judges where kube-apiserver listens', { tools: ['talosctl', 'configjudge'] }, () => {
+describeReal('the kube-apiserver port that Talos reads from a config', { tools: ['talosctl', 'configjudge'] }, () => {
   let directory: string;
   const generated = new Map<string, string>();
 
@@ -49,7 +49,7 @@ describeReal('Talos judges where kube-apiserver listens', { tools: ['talosctl', 
     }
   }
 
-  it('as we read it, in both shapes', async () => {
+  it('matches the port that Ichor reads, in both config shapes', async () => {
     expect(await ports(generated.get('v1.13') ?? '')).toEqual([6443, 6443]);
     expect(await ports(generated.get('v1.14') ?? '')).toEqual([6443, 6443]);
     expect(await ports(legacy('7443'))).toEqual([7443, 7443]);
@@ -59,7 +59,7 @@ describeReal('Talos judges where kube-apiserver listens', { tools: ['talosctl', 
     expect(await ports(typed(''))).toEqual([6443, 6443]);
   });
 
-  it('at any number, where we see no port', async () => {
+  it('can be an out-of-range or oddly written number, for which Ichor reads no port', async () => {
     expect(await ports(typed('0'))).toEqual([0, undefined]);
     expect(await ports(typed('70000'))).toEqual([70_000, undefined]);
     expect(await ports(legacy('-1'))).toEqual([-1, undefined]);

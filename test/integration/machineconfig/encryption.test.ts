@@ -33,7 +33,7 @@ const SWITCHES: readonly Switch[] = [
 ];
 
 describeReal(
-  'kube-apiserver takes every encryption that is rendered',
+  'kube-apiserver with the rendered encryption configs',
   { tools: ['etcd', 'etcdctl', 'kube-apiserver'] },
   () => {
     let plane: ControlPlane;
@@ -137,7 +137,7 @@ describeReal(
       'k8s:enc:secretbox:v1:new-resourcequotas:',
     ];
 
-    it('each stage starts, reads what was written before it, and writes with its key, for every provider', async () => {
+    it('starts in each stage, reads earlier data and writes with the stage’s key, for every provider', async () => {
       await withServer('Accepting', async (client) => {
         for (const each of SWITCHES) await store(client, each, 'first');
       });

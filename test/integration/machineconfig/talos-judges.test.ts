@@ -72,7 +72,7 @@ interface EncryptionRule {
   >[];
 }
 
-describeReal('Talos judges every rendering', { tools: ['talosctl', 'configjudge'] }, () => {
+describeReal('rendered configs, checked by Talos', { tools: ['talosctl', 'configjudge'] }, () => {
   let directory: string;
   const clusters: GeneratedCluster[] = [];
   let after: ClusterMaterial;
@@ -118,7 +118,7 @@ describeReal('Talos judges every rendering', { tools: ['talosctl', 'configjudge'
     }
   }
 
-  it('refuses by name exactly what Talos before 1.14 has no way to do', () => {
+  it('rendering is refused only for the targets that Talos before 1.14 cannot rotate', () => {
     const expected = CONTRACTS.filter((contract) => contract !== 'v1.14').flatMap((contract) =>
       NEEDS_TYPED.flatMap((target) =>
         STAGES.map((stage) => `${contract} controlplane on ${contract}.1: ${target} ${stage} needs-newer-talos`),
@@ -146,7 +146,7 @@ describeReal('Talos judges every rendering', { tools: ['talosctl', 'configjudge'
     expect(faults).toEqual([]);
   }, 600_000);
 
-  it("Talos's own loader sees in each of them what was meant", async () => {
+  it("Talos's config loader reads the intended secrets from each config", async () => {
     const judgements = JSON.parse(
       await output(
         toolPath('configjudge'),
@@ -191,7 +191,7 @@ describeReal('Talos judges every rendering', { tools: ['talosctl', 'configjudge'
     },
   );
 
-  it.each(CONTRACTS)('%s: what talosctl writes is read whole and without a problem', (contract) => {
+  it.each(CONTRACTS)('%s: the configs that talosctl generates are parsed without problems', (contract) => {
     const cluster = clusters.find((each) => each.contract === contract);
 
     const view = readMachineConfig(cluster?.controlplane ?? '');

@@ -60,7 +60,7 @@ function firstWord(socket: TLSSocket): Promise<string> {
 
 describe('Node and its OpenSSL, over mutual TLS 1.3', () => {
   for (const target of ['talos', 'kubernetes', 'etcd', 'kubernetes-aggregator'] as const) {
-    it(`let old and new ${target} leaves meet while both trust both CAs, in both orders`, async () => {
+    it(`connect old and new ${target} leaves while both sides trust both CAs, in both orders`, async () => {
       const [old, fresh] = [await aCa(target, { now }), await aCa(target, { now })];
       const leaf = (ca: CertificateAndKey) => aLeaf(ca, { now, usages: ['server', 'client'], ips: ['127.0.0.1'] });
       const leaves = [await leaf(old), await leaf(fresh)];

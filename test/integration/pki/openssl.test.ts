@@ -47,7 +47,7 @@ describeWithOpenssl('openssl', () => {
       }
     });
 
-    it(`refuses a leaf of the new ${target} CA where only the old one is trusted, as we do`, async () => {
+    it(`refuses a leaf of the new ${target} CA if only the old CA is trusted, as Ichor does`, async () => {
       const [old, fresh] = [await aCa(target, { now }), await aCa(target, { now })];
       const { certificate } = await aLeaf(fresh, { now });
 
@@ -124,7 +124,7 @@ describeWithOpenssl('openssl', () => {
     ]);
   });
 
-  it('refuses a leaf whose authority key identifier is not its CA’s, which is why we are cautious there', async () => {
+  it('refuses a leaf whose authority key identifier does not match its CA', async () => {
     const keys = await oddKeys();
     const ca = await anOddCertificate({ ...valid, keys });
     const leafWith = (authorityKeyId: string) =>

@@ -12,7 +12,7 @@ export function describeWithOpenssl(name: string, suite: () => void): void {
     describe(name, suite);
   } else if (process.env.CI === 'true') {
     describe(name, () => {
-      it('has what it needs', () => {
+      it('has its prerequisites installed', () => {
         throw new Error('openssl is not installed; install the package openssl');
       });
     });

@@ -73,7 +73,7 @@ function profileOf(certificate: Certificate) {
 
 describeReal('talosctl', { tools: ['talosctl'] }, () => {
   for (const contract of CONTRACTS) {
-    it(`makes secrets for ${contract} that we read, and CAs of exactly the profile of ours`, async () => {
+    it(`generates secrets for ${contract} that Ichor reads, with the same CA profiles as Ichor`, async () => {
       const secrets = parse(await talosctl('gen', 'secrets', '--talos-version', contract, '-o', '-')) as SecretsFile;
 
       const serviceAccount = decoded(secrets.certs.k8sserviceaccount?.key ?? '');
@@ -96,7 +96,7 @@ describeReal('talosctl', { tools: ['talosctl'] }, () => {
     });
   }
 
-  it('makes an administrator’s certificate in a talosconfig of exactly the profile of ours', async () => {
+  it('generates an admin certificate with the same profile as Ichor', async () => {
     await withFiles({}, async (path) => {
       await talosctl(
         'gen',
@@ -124,7 +124,7 @@ describeReal('talosctl', { tools: ['talosctl'] }, () => {
     });
   });
 
-  it('signs with our CA, and writes several roles in the order in which we do', async () => {
+  it('signs with a CA from Ichor, and orders multiple roles as Ichor does', async () => {
     const ca = await aCa('talos', { now });
     const roles = ['os:reader', 'os:operator', 'os:admin'];
     const files = { 'ca.crt': ca.certificate.pem, 'ca.key': ca.key.expose() };

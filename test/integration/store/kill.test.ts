@@ -48,7 +48,7 @@ async function killAfter(
 }
 
 describe('a process that writes and is killed with SIGKILL', () => {
-  it('again and again has lost nothing that it was told is written, and the next one goes on', async () => {
+  it('loses no acknowledged write over repeated kills, and the next process continues', async () => {
     let before = 'nobody';
     for (const [index, delayMs] of [0, 1, 3, 7, 12, 20].entries()) {
       const { pid, takenFrom, lastRound } = await killAfter(1 + (index % 3), delayMs);

@@ -70,7 +70,7 @@ describeReal("the chart's roles", { tools: [...MANAGEMENT_TOOLS, 'kubectl'], pro
     const cases = [...WRITES].flatMap(([type, rows]) =>
       rows.map(([request, body, allowed]) => [type.kind, request, JSON.stringify(body), allowed, type] as const),
     );
-    it.each(cases)('%s: %s %s is allowed for: %s', async (kind, request, json, allowed, type) => {
+    it.each(cases)('%s: %s %s is allowed only for these roles: %s', async (kind, request, json, allowed, type) => {
       const [method, target] = request.split(' ') as ['POST' | 'PUT' | 'PATCH' | 'DELETE', string?];
       const given = json === undefined ? undefined : JSON.parse(json);
       const [name = ''] = target?.split('/') ?? [];
@@ -149,7 +149,7 @@ describeReal("the chart's roles", { tools: [...MANAGEMENT_TOOLS, 'kubectl'], pro
       expect(result).toMatchObject({ code: 0, stderr: expect.stringMatching(warning) });
     });
 
-    it('still records a true name, and warns without one, where Kubernetes cannot fill it in', async () => {
+    it('warns about a missing user name and rejects a false one if Kubernetes cannot fill it in', async () => {
       const type = {
         apiVersion: 'admissionregistration.k8s.io/v1',
         kind: 'MutatingAdmissionPolicyBinding',

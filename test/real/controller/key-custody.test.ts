@@ -213,7 +213,7 @@ describeReal("a cluster's keys on a real API server", { tools: MANAGEMENT_TOOLS 
     expect((await exportWithCli()).attachments).toEqual(['retired-backup-keys.yaml']);
   });
 
-  it.each([true, false])('are taken over from the previous release (exported: %s)', async (wasExported) => {
+  it.each([true, false])('are adopted from the Secrets of the previous release (exported: %s)', async (wasExported) => {
     const { document, store, secrets, clusters } = await aCluster();
     const rotated = document.replace({ etcd: await aNewCa('etcd') });
     const replaced = { 'ichor.maesh.dev/replaced-bundles': backupFingerprint(document.bundle).slice(0, 16) };
@@ -261,7 +261,7 @@ describeReal("a cluster's keys on a real API server", { tools: MANAGEMENT_TOOLS 
     expect(all.map(({ etcd }) => etcd.certificate.fingerprint).sort()).toEqual(fingerprints.slice(0, -1).sort());
   });
 
-  it('remembers an operation whose evidence is past the limit', async () => {
+  it('keeps the completion of an operation in the history after its evidence is pruned', async () => {
     const { store } = await aCluster();
     for (const [day, operation] of ['exists', 'old', 'new'].entries()) {
       const completedAt = new Date(day * 86_400_000).toISOString();

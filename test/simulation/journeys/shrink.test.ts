@@ -10,7 +10,7 @@ vi.mock('./travel.ts', () => ({
   },
 }));
 
-it('keeps only what the same failure needs', async () => {
+it('shrinks a failing journey to the steps that reproduce the failure', async () => {
   const journey = {
     seed: 1,
     cluster: { controlPlanes: 3, workers: 2, version: '1.12.4', shape: 'legacy', past: 'aescbc' },

@@ -34,14 +34,14 @@ async function refusalsOf(
   return { refused, fired };
 }
 
-describe('what the program does is a way of the model', () => {
+describe('the engine conforms to the protocol model', () => {
   it.each([
     ['1+0', 'etcd'],
     ['3+0', 'etcd'],
     ['3+2', 'etcd,kubernetes-aggregator'],
     ['3+2', 'talos,kubernetes,etcd,kubernetes-aggregator'],
     ['5+0', 'talos,etcd'],
-  ])('%s, %s, without any fault', async (topology, targets) => {
+  ])('on %s with the targets %s and no faults', async (topology, targets) => {
     const result = await follow(plain(topology, targets.split(',') as Scenario['targets']));
 
     expect(result.violations).toEqual([]);
@@ -51,7 +51,7 @@ describe('what the program does is a way of the model', () => {
   it.each([
     ['1+0', 7],
     ['3+0', 61],
-  ])('on %s through every outcome of calls and every crash, one plan of %s', async (topology, every) => {
+  ])('on %s with every call outcome and crash (one plan in %s)', async (topology, every) => {
     const base = plain(topology, ['etcd']);
     const { calls } = await follow(base);
     const plans: Fault[][] = [...singleFaults(calls), ...recoveryFaults(calls)].filter((_, at) => at % every === 0);
@@ -62,7 +62,7 @@ describe('what the program does is a way of the model', () => {
     expect(fired).toBeGreaterThanOrEqual(plans.length);
   });
 
-  it('where others reboot, unplug and restore machines, and calls fail as well', async () => {
+  it('when nodes are rebooted, powered off and restored, and calls fail', async () => {
     const scenarios = Array.from({ length: 12 }, (_, index) => disturbed(index + 1));
 
     const { refused, fired } = await refusalsOf(scenarios);
@@ -71,7 +71,7 @@ describe('what the program does is a way of the model', () => {
     expect(fired).toBeGreaterThan(10);
   });
 
-  it('where a repetition of a reboot is refused while the machine takes seven minutes to go down', async () => {
+  it('when a repeated reboot is refused while the node takes seven minutes to shut down', async () => {
     const { violations, fired, calls } = await follow(REFUSED_REPETITION);
 
     expect(violations).toEqual([]);
@@ -99,14 +99,14 @@ function disturbed(seed: number): Scenario {
   };
 }
 
-describe('the model does not allow what a faulty program does', () => {
+describe('the protocol model, given a planted bug,', () => {
   let folder: string;
   beforeAll(() => {
     folder = mkdtempSync(join(tmpdir(), 'followed-'));
   });
   afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-  it.each(FOLLOWED)('$mutant.name', async ({ mutant, scenarios }) => {
+  it.each(FOLLOWED)('rejects the run: $mutant.name', async ({ mutant, scenarios }) => {
     const program = join(folder, 'followed.mjs');
     const file = join(folder, 'scenarios.json');
     await buildPatched(mutant, 'test/simulation/model/followed.ts', program);
@@ -115,7 +115,7 @@ describe('the model does not allow what a faulty program does', () => {
     expect(said(program, file)).toMatch(/^REFUSED \d+\.\d s: the model does not allow what follows from /);
   });
 
-  it('and has nothing against the program as it is', async () => {
+  it('accepts the control run without the bug', async () => {
     const program = join(folder, 'followed.mjs');
     const file = join(folder, 'scenarios.json');
     await buildPatched({ name: 'none', edits: [] }, 'test/simulation/model/followed.ts', program);

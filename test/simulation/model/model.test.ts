@@ -6,8 +6,8 @@ import { RULES, type Rules, type Shape } from './rules.ts';
 import { initialState, type Left, type State } from './state.ts';
 import { storyOf } from './story.ts';
 
-describe('the protocol of the roll', () => {
-  it.each(SMALL)('breaks nothing and always gets to an end: $name', ({ shape, left }) => {
+describe('the model of the rolling reboot protocol', () => {
+  it.each(SMALL)('violates no invariant and always terminates: $name', ({ shape, left }) => {
     const { violation, states, done } = explore({ shape, rules: RULES }, left);
 
     expect(violation === undefined ? undefined : storyOf(violation)).toBeUndefined();
@@ -15,7 +15,7 @@ describe('the protocol of the roll', () => {
     expect(states).toBeGreaterThan(10_000);
   });
 
-  it('has as many states as it had when it was written: a change of the protocol is seen', () => {
+  it('has the recorded number of states, so that a protocol change is noticed', () => {
     const [one] = SMALL;
     if (one === undefined) throw new Error('there is a small exploration');
 
@@ -109,19 +109,19 @@ const CASES: readonly Case[] = [
 ];
 
 describe('the protocol without one of its rules', () => {
-  it.each(CASES)('$without is found out', ({ without, left, property, shape = {} }) => {
+  it.each(CASES)('violates an invariant without $without', ({ without, left, property, shape = {} }) => {
     const { violation } = explore({ shape: shapeOf(shape), rules: rulesWithout(...without) }, left);
 
     expect(violation?.property).toBe(property);
   });
 
-  it('leaves none of the rules untried', () => {
+  it('is tested for every rule', () => {
     const tried = new Set(CASES.flatMap(({ without }) => without));
 
     expect(Object.keys(RULES).filter((rule) => !tried.has(rule as keyof Rules))).toEqual([]);
   });
 
-  it('tells the way to it as a short story', () => {
+  it('prints the steps that lead to the violation', () => {
     const model = { shape: shapeOf({ controlPlanes: 1 }), rules: rulesWithout('quiescence') };
 
     const { violation } = explore(model, ONE_CALL);
@@ -139,11 +139,11 @@ describe('the protocol without one of its rules', () => {
   });
 });
 
-describe('a state', () => {
+describe('a state of the model', () => {
   const model = { shape: shapeOf({ controlPlanes: 1, restartsPods: true, probeFails: true }), rules: RULES };
   const left: Left = { calls: 1, foreign: 1, restores: 1 };
 
-  it('is the same after it was packed, and is counted once', () => {
+  it('is unchanged by packing and unpacking, and is counted once', () => {
     const words = new Uint32Array(wordsOf(1));
     const known = new Set<string>();
     const queue = [initialState(1, left)];
@@ -158,7 +158,7 @@ describe('a state', () => {
     expect(explore(model, left).states).toBe(known.size);
   });
 
-  it.each([0, 3, 4])('packs the machine in place %s of five by itself', (place) => {
+  it.each([0, 3, 4])('packs node %s of five without affecting the others', (place) => {
     const state = initialState(5, left);
     const machines = state.machines.map((machine, at) =>
       at === place ? { ...machine, restored: true, note: 4, call: 4 } : machine,

@@ -5,7 +5,7 @@ import { hunt } from './hunt.ts';
 import { MUTANTS } from './index.ts';
 
 describe('planted bugs', () => {
-  it.each(MUTANTS)('still fit the product: $name', (mutant) => {
+  it.each(MUTANTS)('still apply to the source: $name', (mutant) => {
     for (const { file } of mutant.edits) expect(mutated(mutant, file)).not.toBe(readFileSync(file, 'utf8'));
   });
 

@@ -21,7 +21,7 @@ describe('a resource of a simulated machine', () => {
 
   const passed = (world: World, ms: number): Promise<void> => world.clock.run(world.clock.sleep(ms));
 
-  it('is the same object while the machine is made of the same', async () => {
+  it('is the same object while the node is unchanged', async () => {
     const { world, machine } = aMachine();
     const first = resourceOf(world, machine, ASKED);
 
@@ -30,7 +30,7 @@ describe('a resource of a simulated machine', () => {
     expect(resourceOf(world, machine, ASKED)).toBe(first);
   });
 
-  it('is another one when its version has moved, even with the same content', async () => {
+  it('is a new object when its version changes, even with the same content', async () => {
     const { world, machine } = aMachine();
     const before = resourceOf(world, machine, ASKED);
     machine.versions.set('OSRoot', 7n);
@@ -42,7 +42,7 @@ describe('a resource of a simulated machine', () => {
     expect(after?.spec).toEqual(before?.spec);
   });
 
-  it('holds what a new configuration brings, from when the controllers have taken it up', async () => {
+  it('reflects a new config only after the controllers have processed it', async () => {
     const { world, machine } = aMachine();
     const next = mint.ca('talos', 1).certificate;
     const before = resourceOf(world, machine, ASKED);

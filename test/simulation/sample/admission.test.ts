@@ -33,8 +33,8 @@ describe('--if-older-than', () => {
   });
 });
 
-describe('an option', () => {
-  it('is refused by every command that sets it', async () => {
+describe('an invalid option value', () => {
+  it('is refused by every command that accepts the option', async () => {
     const cluster = await aCaCluster(1, { workers: 1 });
     const { address } = cluster.world.find('w1');
     const start = 'cluster rotate --only talos --compromised --yes --settle 1s';
@@ -64,7 +64,7 @@ describe('an option', () => {
 });
 
 describe('the next step', () => {
-  it('is work for a person if a repair would refuse to approve a worker on Talos 1.12', async () => {
+  it('is a manual fix if a repair would refuse to approve a worker on Talos 1.12', async () => {
     const cluster = await aCaCluster(1, { workers: 1, talosVersion: '1.12.0', shape: 'legacy' });
     exited(await cluster.run(`${JOIN} --compromised --exclude-node w1`));
 
@@ -74,7 +74,7 @@ describe('the next step', () => {
     exited(await cluster.run('config apply --approve-node w1 --yes'), 'refused');
   });
 
-  it('repairs the nodes that it can read, and then names the other one', async () => {
+  it('is to repair the reachable nodes, and then to fix the unreachable one', async () => {
     const cluster = await aCaCluster(1, { workers: 2 });
     await withOldConfig(cluster, 'w1', 'cluster rotate --only talos-token --yes');
     powerOff(cluster.world, cluster.world.find('w2'), undefined);
@@ -86,7 +86,7 @@ describe('the next step', () => {
     expect(await nextOf(cluster)).toMatchObject({ action: 'fix', description: expect.stringContaining('w2') });
   });
 
-  it('finishes a leak response without a worker that was left out, and waits for one that is only off', async () => {
+  it('is to finish a leak response without an excluded worker, or to power on one that is off', async () => {
     const cluster = await aCaCluster(1, { workers: 2 });
     exited(await cluster.run('cluster rotate --only talos-token --compromised --exclude-node w1 --yes'));
     expect((await nextOf(cluster)).args.join(' ')).toBe(
@@ -98,7 +98,7 @@ describe('the next step', () => {
     expect(await nextOf(cluster)).toMatchObject({ action: 'power-on', node: 'w2' });
   });
 
-  it('is printed by a rotation that drift refuses', async () => {
+  it('is printed when a rotation is refused because of drift', async () => {
     const cluster = await aCaCluster(1, { workers: 1 });
     await withOldConfig(cluster, 'w1', 'cluster rotate --only talos-token --yes');
 

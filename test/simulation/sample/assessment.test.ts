@@ -5,7 +5,7 @@ import { storeConfiguration } from '../../../internal/simulator/index.ts';
 import { anEmptyFolder } from './ca-cluster.ts';
 import { aCluster, CHECK, exited } from './cli-cluster.ts';
 
-it('sends an outdated directory to an import, and lets it write nothing until then', async () => {
+it('advises an import for an outdated directory, and refuses changes from it until then', async () => {
   const { world, ichor, path } = await aCluster(1);
   const copy = join(anEmptyFolder(), 'copy');
   cpSync(path, copy, { recursive: true });
@@ -28,7 +28,7 @@ it('sends an outdated directory to an import, and lets it write nothing until th
   exited(await ichor(`${CHECK} --dir ${copy}-new`));
 });
 
-it('imports no leaked token from a control plane that went back, and repairs that node', async () => {
+it('does not import a leaked token from a reverted control plane, and repairs that node', async () => {
   const { world, ichor, path, read, sleep } = await aCluster(3);
   const [plane] = world.planes();
   const [stale, folder] = [plane.config, anEmptyFolder()];

@@ -4,7 +4,7 @@ import { CLUSTER } from '../journeys/controller/management.ts';
 import { aManagedCluster } from './managed-cluster.ts';
 
 describe('an operation that has not started', () => {
-  it('lets the repair that it advises run, and starts afterwards', async () => {
+  it('lets the advised repair run first, and starts afterwards', async () => {
     const cluster = await aManagedCluster();
     const { world, management } = cluster;
     const [plane] = world.planes();

@@ -8,7 +8,7 @@ import { aManagedCluster } from './managed-cluster.ts';
 const noticesIn = (text: string) => text.split('\n').filter((line) => /^(Warning|EXPOSED|Drift|drift:$)/.test(line));
 
 describe('the status of a directory', () => {
-  it('fails the check for a rotation that nobody runs, and names the command that resumes it', async () => {
+  it('fails the check for a rotation that no process runs, and names the command that resumes it', async () => {
     const { ichor, interrupted } = await aCluster(1);
     await interrupted('cluster rotate --only etcd-encryption --yes --settle 1s', () => true);
 

@@ -34,7 +34,7 @@ it('keeps every retired key and the history when an export is the bundle of the 
 });
 
 it.each(['', ' --provider aesgcm --key-name gcm'])(
-  'says that a bundle that was set back is outdated, and keeps the newer export (rotate%s)',
+  'reports a reverted bundle as outdated, and keeps the newer export (rotate%s)',
   async (options) => {
     const { ichor, path, read } = await aCluster(1);
     const before = read('secrets.yaml');

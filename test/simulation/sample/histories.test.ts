@@ -29,7 +29,7 @@ async function aClusterWith(
   return { ...cluster, configs: () => world.machines().map(({ config }) => config) };
 }
 
-describe('a cluster with a past', () => {
+describe('a cluster with older or custom settings', () => {
   it('is imported with an aesgcm key and no identity, and rotated', async () => {
     const aesgcm = `- aesgcm: {keys: [{name: mine, secret: ${btoa('m'.repeat(32))}}]}`;
     const { ichor, world, read, configs } = await aClusterWith((config) =>
@@ -90,7 +90,7 @@ describe('a cluster with a past', () => {
     exited(await ichor('cluster status --dir new --check'));
   });
 
-  it('keeps through an abort what its owner had made it accept, and nothing else', async () => {
+  it('keeps only the CAs and keys that its owner had added when a rotation is aborted', async () => {
     const [talos, kubernetes] = [mint.ca('talos', 1), mint.ca('kubernetes', 1)];
     const serviceAccount = await createServiceAccountKey({ algorithm: 'ecdsa-p256' });
     const { ichor, path, configs } = await aClusterWith((config, node) =>
@@ -116,7 +116,7 @@ describe('a cluster with a past', () => {
     exited(await ichor('cluster status --check'));
   });
 
-  it('is refused by the plan for what would block after the prompt', async () => {
+  it('is refused in the plan for problems that would otherwise block after the prompt', async () => {
     const kubernetes = mint.ca('kubernetes', 1);
     const { ichor, path, configs } = await aClusterWith((config, node) =>
       node === 'w1'

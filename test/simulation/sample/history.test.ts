@@ -47,7 +47,7 @@ async function expectNoWrite({ ichor, plane }, directory) {
 }
 
 describe('after a rotation', () => {
-  it('a bundle that git has set back is outdated, even without the operations and the copy in the cluster', async () => {
+  it('a bundle that git has reverted is outdated, even without the operations and the in-cluster copy', async () => {
     const cluster = await rotated();
     writeFileSync(join(cluster.path, 'secrets.yaml'), cluster.before.bundle);
     rmSync(join(cluster.path, 'operations'), { recursive: true });
@@ -103,7 +103,7 @@ describe('after a rotation', () => {
     expect(Math.abs(ageOf(await ages()) - ageOf(before))).toBeLessThan(5_000);
   });
 
-  it('a cluster that is set back together with its bundle fails the check until the secret is replaced again', async () => {
+  it('a cluster that is reverted with its bundle fails the check until the secret is replaced again', async () => {
     const cluster = await rotated();
     const { copy } = cluster.before;
     await cluster.revertPlane();

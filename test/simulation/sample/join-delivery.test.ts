@@ -59,7 +59,7 @@ describe('talos-token before Talos 1.14', () => {
     await expectReplaced(cluster, ['talos-token']);
   });
 
-  it('is finished by an abort that finds a token staged and no reboot', async () => {
+  it('is still replaced if the rotation is aborted after the token is staged and before the reboot', async () => {
     const cluster = await aCluster(1, { workers: 1, ...OLD_TALOS });
     const [cp1] = cluster.world.machines();
     const rotate = 'cluster rotate --only etcd,talos-token --yes';

@@ -4,7 +4,7 @@ import { journey as written } from '../journeys/found.ts';
 import { reportOf, travel } from '../journeys/travel.ts';
 
 // The seeds draw short journeys on one node. Choose others when the draw changes.
-describe('a drawn journey', () => {
+describe('a randomly generated journey', () => {
   it.each([48, 97])('passes in a directory: seed %i', async (seed) => {
     const journey = journeyOf(seed);
     const outcome = await travel(journey);
@@ -23,7 +23,7 @@ describe('a drawn journey', () => {
 
 const TOKEN = { do: 'rotate', only: ['bootstrap-token'] };
 
-describe('the advice ends clean', () => {
+describe('following the advice leads to a healthy cluster', () => {
   it.each([
     ['from a second copy of the store', [{ do: 'copy-store' }, TOKEN, { do: 'switch-store' }, { do: 'config-apply' }]],
     ['after git has put the old bundle back', [TOKEN, { do: 'revert-tracked', back: 1 }, { do: 'config-apply' }]],

@@ -47,7 +47,7 @@ describe('the current encryption key under another name', () => {
     exited(await ichor(CHECK));
   });
 
-  it('on the only control plane gets back the name that the stored objects have', async () => {
+  it('on the only control plane is renamed back to match the stored objects', async () => {
     const { ichor, apply, names, unreadable } = await aClusterToRename(1);
     await apply(['cp1'], toKey1);
 
@@ -58,7 +58,7 @@ describe('the current encryption key under another name', () => {
     exited(await ichor(CHECK));
   });
 
-  it("is not what a restore from another tool's snapshot ends on", async () => {
+  it('is recognized when a snapshot from another tool is decrypted, and is named in the patch', async () => {
     const { ichor, world, apply, read, path } = await aClusterToRename(1);
     relabelObjects(world, { provider: 'secretbox', name: 'key1' });
     await apply(['cp1'], toKey1);
@@ -71,7 +71,7 @@ describe('the current encryption key under another name', () => {
     expect(read('plain.db.patch.yaml').match(/name: .*/g)).toEqual(['name: key1']);
   });
 
-  it('gets back the name in the patch, after a config was generated without it', async () => {
+  it('is renamed back to match the patch after a config was generated without the patch', async () => {
     const { ichor, apply, names, unreadable, path } = await aClusterToRename(1);
     exited(await ichor('cluster rotate-key --yes --key-name key1'));
     await apply(['cp1'], (config) => config.replace('name: key1', 'name: key2'));

@@ -196,7 +196,7 @@ describe('a key rotation', () => {
     expect(result.store.texts.get('retired-keys.yaml')).toContain(newer.secret.expose());
   });
 
-  it('swaps its target while it waits for approval, and ignores a later change', async () => {
+  it('accepts a new target while it waits for approval, and ignores a later change', async () => {
     const result = await rotate(keyRotation('3+0', { keyName: 'wrong', awaitApproval: true }), {
       on: [
         [/WaitingApproval/, respec({ keyName: 'right' })],
@@ -258,7 +258,7 @@ describe('deleting the operation', () => {
     expect(result.store.texts.size).toBe(0);
   });
 
-  it('is held from Issuing on', async () => {
+  it('waits for the rotation to finish from Issuing on', async () => {
     const result = await rotate(keyRotation('1+0'), { on: [[/^Issuing/, remove]], end: 'gone' });
     expect(result.store.document.bundle.secretboxEncryptionSecret?.expose()).not.toBe(OLD_SECRET);
   });
@@ -354,7 +354,7 @@ describe('the control planes', () => {
     expect(keys).toEqual(Array(4).fill(keys[0]));
   });
 
-  it('finish without a retired one, but only once it is lost', async () => {
+  it('finish without a retired one, but only once it is unreachable', async () => {
     const { world } = await rotate(keyRotation('3+0'), {
       on: [
         [/^Issuing/, respec({ retiredNodes: ['cp2'] })],

@@ -220,7 +220,7 @@ describe('an object under a retired key with the name of the current one', () =>
     expect(exited(await ichor('cluster rotate-key --dry-run'))).toContain('accept all 5 configs');
   });
 
-  it('keeps a rotation from starting', async () => {
+  it('blocks the start of a rotation', async () => {
     const { states, operation } = await rotate({ ...keyRotation('1+0', {}), expect: 'blocked' }, (world) =>
       addSecrets(world, 1, { ...OLD, secret: 'unknown' }),
     );

@@ -39,20 +39,20 @@ describe('a rotation after a leak', () => {
     expect([revoked, exposed]).toEqual([TARGETS.toSorted(), []]);
   });
 
-  it('lists the whole bundle when it replaces one key, and the rest stays exposed', async () => {
+  it('lists the whole bundle as leaked when it replaces one key, and the rest stays exposed', async () => {
     const { listed, revoked, exposed } = await afterLeak(['etcd-encryption']);
 
     expect([listed, revoked]).toEqual([TARGETS.toSorted(), ['etcd-encryption']]);
     expect(exposed).toEqual(listed.filter((target) => target !== 'etcd-encryption'));
   });
 
-  it("lists a worker's config when it replaces only a join secret", async () => {
+  it('lists the join secrets as leaked when it replaces only one of them', async () => {
     const { revoked, exposed } = await afterLeak(['bootstrap-token']);
 
     expect([revoked, exposed]).toEqual([['bootstrap-token'], ['cluster-identity', 'talos-token']]);
   });
 
-  it('lists nothing more in the second part of a response', async () => {
+  it('lists no further secrets as leaked in the second part of a response', async () => {
     const cluster = await aCluster(1);
     const respond = (only) => cluster.ichor(`cluster rotate --only ${only} --compromised --yes --follow --settle 1s`);
     const listed = () => cluster.read('documents/leaked-secrets.yaml').match(/fingerprint: .*/g);
@@ -73,7 +73,7 @@ describe('a rotation after a leak', () => {
   });
 });
 
-it('takes a new leak into a list that is full', async () => {
+it('records a new leak even if the list is full', async () => {
   const store = documentsIn(new Map());
   const entry = (index) => ({
     target: 'talos',
@@ -91,7 +91,7 @@ it('takes a new leak into a list that is full', async () => {
   expect((await readLeaks(store)).at(-1)).toEqual(entry(MAX_LEAKED_SECRETS));
 });
 
-describe('a CA on the list', () => {
+describe('a CA that is listed as leaked', () => {
   const entry = {
     target: 'talos',
     fingerprint: mint.ca('talos', 1).certificate.publicKeyFingerprint,

@@ -37,7 +37,7 @@ describe('a control plane that is lost after the point of no return', () => {
     await cluster.expectRotated(['cp1', 'cp2', 'cp3']);
   });
 
-  it('gets no config from one that has another secret than the cluster', async () => {
+  it('gets no join config from a file whose secrets differ from those of the cluster', async () => {
     const cluster = await aTroubledCluster(3, 0);
     const { born, join: held } = await cluster.loseIn('Accepting', 'cp3', ETCD);
     const other = born.replace(held.secrets.talosToken.expose(), 'abcdef.0123456789abcdef');

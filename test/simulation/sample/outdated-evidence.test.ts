@@ -26,7 +26,7 @@ async function check(scenario: Scenario, ...more) {
 }
 
 describe('a control plane that gets an earlier config', () => {
-  it('voids the last verification, also while no process runs', async () => {
+  it('invalidates the last verification, even while no process runs', async () => {
     const base = keyRotation('3+0', { targets: ['etcd-encryption'] });
     const { at, call } = (await rehearse(base))('store bundle');
 

@@ -188,7 +188,7 @@ describe('the service-account key before Talos 1.14', () => {
 
   const SWAP = 'cluster rotate --only service-account --compromised --yes';
 
-  it('replaces pods that exit on 401, although they exhaust their budget, and holds nothing up for them', async () => {
+  it('replaces pods that exit on 401, although they exhaust their budget, and does not wait for them', async () => {
     const cluster = await aCluster(1, { ...OLD_TALOS, talosVersion: '1.9.6', workers: 1 });
     const { clock, kubernetes } = cluster.world;
     for (const each of kubernetes.workloads.deployments) each.exitsOn401 = true;
@@ -206,7 +206,7 @@ describe('the service-account key before Talos 1.14', () => {
   it.each([
     ['', /not restarted with the new service-account key: default\/Deployment\/web \(PodDisruptionBudget web/],
     [' --restart-policy never', /not restarted with the new service-account key: .*kube-proxy.*coredns.*web/],
-  ])('names what it leaves running%s', async (flags, named) => {
+  ])('names the workloads that it did not restart%s', async (flags, named) => {
     const cluster = await aCluster(1, { ...OLD_TALOS, workers: 1 });
     cluster.world.kubernetes.workloads.deployments.find(({ name }) => name === 'web').minAvailable = 2;
 

@@ -20,14 +20,14 @@ describe('workloads in a combined rotation', () => {
     [TARGETS, false, 'Rewriting'],
     [TARGETS, true, 'Issuing'],
     [['kubernetes'], true, 'Issuing'],
-  ])('of %j, compromised %s, restart in Accepting and in %s', async (targets, compromised, stage) => {
+  ])('of %j (compromised: %s) restart in Accepting and in %s', async (targets, compromised, stage) => {
     const { store } = await rotate(rotation('1+1', targets, { compromised, restartWorkloads: 'Rolling' }));
 
     const restarts = store.audit.filter(({ effect, phase }) => effect === 'restart-workload' && phase === 'before');
     expect(restarts.map((each) => each.stage)).toEqual([...Array(3).fill('Accepting'), ...Array(3).fill(stage)]);
   });
 
-  it('lose every pod with an old token if they are evicted in place of a rollout', async () => {
+  it('have every pod with an old token evicted if a rollout is not possible', async () => {
     const scenario = rotation('1+1', ['kubernetes', 'service-account'], { restartWorkloads: 'Rolling' });
     async function beside(world) {
       const { workloads } = world.kubernetes;

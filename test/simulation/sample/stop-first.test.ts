@@ -51,7 +51,7 @@ describe('kube-apiserver is stopped first', () => {
     expect((await rotate({ targets: ['etcd'] })).stoppedFor).toEqual(Array(6).fill('reboot'));
   });
 
-  it('in an abort', async () => {
+  it('before each config revert in an abort', async () => {
     const { stoppedFor, effects, end } = await rotate({ happenings: [{ at: 8_000, what: 'delete' }] });
 
     const reverts = effects.filter(({ effect }) => effect === 'revert-config');
@@ -63,21 +63,21 @@ describe('kube-apiserver is stopped first', () => {
     expect((await rotate({ controlPlanes: 1, targets: ['etcd', 'kubernetes-aggregator'] })).stoppedFor).toEqual([]);
   });
 
-  it('and a container that the kubelet starts again in the old pod does not pass for the new one', async () => {
+  it('and a container restart in the old pod is not mistaken for the new pod', async () => {
     // The next node would otherwise be stopped just as this one's pod is replaced.
     const timing = { ...BRISK, apiServerExit: [500, 500], staticPodPoll: [8_000, 8_000] } as const;
 
     expect((await rotate({ timing })).end).toBe('done');
   });
 
-  it('but never after the effect that it should precede', async () => {
+  it('but the stop is skipped if it would come after the apply', async () => {
     const slow = { what: 'talos-view', is: 'slow', call: 'containers', at: 0, forMs: 1_200_000, share: 1 };
     const { calls, end } = await rotate({ happenings: [slow] });
 
     expect([end, calls.filter((call) => call.startsWith('Restart kube-apiserver'))]).toEqual(['done', []]);
   });
 
-  it('whatever becomes of that call', async () => {
+  it('and the rotation completes whatever the outcome of the stop call', async () => {
     const at = (await rotate({})).calls.findIndex((call) => call.startsWith('Restart kube-apiserver'));
 
     for (const outcome of OUTCOMES.filter((each) => each !== 'ok' && each !== 'conflict')) {

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { aCluster, exited } from './cli-cluster.ts';
 
-it('says what is true during and after a rotation that leaves a running worker out', async () => {
+it('reports accurate results during and after a rotation that excludes a running worker', async () => {
   const { world, ichor, path } = await aCluster(1, { workers: 1 });
   const rotate =
     'cluster rotate --only etcd-encryption,talos-token,cluster-identity --compromised --exclude-node w1 --yes';

@@ -59,7 +59,7 @@ describe('the virtual IP leaves a control plane before its API server stops', ()
     expect((await rotate(['kubernetes', 'etcd'])).end).toBe('done');
   });
 
-  it('in an abort', async () => {
+  it('when a rotation is aborted', async () => {
     const { end, effects, moves } = await rotate(['kubernetes-aggregator'], {
       happenings: [{ at: 20_000, what: 'delete' }],
     });
@@ -67,7 +67,7 @@ describe('the virtual IP leaves a control plane before its API server stops', ()
     expect([end, moves > 1, effects.some(({ effect }) => effect === 'revert-config')]).toEqual(['gone', true, true]);
   });
 
-  it('and a restart of the kubelet that is refused does not stop the rotation', async () => {
+  it('and a refused kubelet restart does not stop the rotation', async () => {
     const { world } = await rotate(['kubernetes-aggregator']);
     const moved = world.lines.findIndex(({ what }) => what.startsWith('the virtual IP moves'));
     const call = world.lines.slice(0, moved).findLast(({ what }) => what.includes('ServiceRestart')).what;
@@ -78,7 +78,7 @@ describe('the virtual IP leaves a control plane before its API server stops', ()
 });
 
 describe('with signed kubelet certificates', () => {
-  it('no kubelet is restarted for a move while Talos has no static pod status', async () => {
+  it('no kubelet is restarted to move the virtual IP while Talos has no static pod status', async () => {
     const { end, effects } = await rotate(['kubernetes'], { serverTlsBootstrap: true }, []);
 
     const moves = effects.filter(({ message }) => message.includes('virtual IP')).map(({ stage }) => stage);
@@ -87,7 +87,7 @@ describe('with signed kubelet certificates', () => {
 });
 
 describe('if the cluster endpoint is a control plane', () => {
-  it.each([2, 3])('one of %i API servers has always been ready for 40 s', async (controlPlanes) => {
+  it.each([2, 3])('at least one of %i API servers has been ready for 40 s at all times', async (controlPlanes) => {
     const settled = () => ({
       property: 'KubePrism has an upstream',
       check({ world }) {

@@ -78,7 +78,7 @@ describe('a worker that is off', () => {
     expect(result).toMatchObject({ stage: 'Pending', reason, message: expect.stringContaining(text) });
   });
 
-  it('is left out on request, and named with the way back in the result and the evidence', async () => {
+  it('is excluded on request, and the result and the evidence say how to bring it back', async () => {
     const { world, store, ...result } = await rotate(
       { spec: { ...EXCLUDED.spec, restartWorkloads: 'System' } },
       { start: off },

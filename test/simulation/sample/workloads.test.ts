@@ -76,7 +76,7 @@ describe('pods in a Kubernetes CA rotation', () => {
     expectNoBundle(result);
   });
 
-  it('System restarts networking, then DNS, before Issuing and names the rest', async () => {
+  it('restart before Issuing under the System policy: networking, then DNS, and the rest are named', async () => {
     const result = await rotate({ spec: { restartWorkloads: 'System' } });
 
     expect(effects(result, 'restart-workload')).toEqual([
@@ -93,7 +93,7 @@ describe('pods in a Kubernetes CA rotation', () => {
   it.each([
     ['Publish', 'Accepting'],
     ['Skip', 'Issuing'],
-  ] as const)('Rolling with %s restarts each workload once, in %s', async (rootCaBundle, stage) => {
+  ] as const)('restart once under the Rolling policy with rootCaBundle %s, in %s', async (rootCaBundle, stage) => {
     const result = await rotate({ spec: { restartWorkloads: 'Rolling', rootCaBundle } });
 
     expect(effects(result, 'restart-workload')).toEqual([
@@ -104,7 +104,7 @@ describe('pods in a Kubernetes CA rotation', () => {
     expect(result.operation?.status.caRotation.staleWorkloads?.total ?? 0).toBe(0);
   });
 
-  it('evicts each pod once, within its budget, if an operator undoes the restart', async () => {
+  it('are evicted once each, within their budget, if an operator undoes the restart', async () => {
     let fewest = 2;
     const undo: Hooks['onAccepting'] = (world) => {
       const { workloads } = world.kubernetes;
@@ -133,7 +133,7 @@ describe('pods in a Kubernetes CA rotation', () => {
     ['fills every node', 2, 2],
     ['also has a replica that is always Pending', 3, 3],
   ])(
-    'evicts each pod once, without a rollout, if a Deployment with a host port %s',
+    'are evicted once each, without a rollout, if a Deployment with a host port %s',
     async (_what, replicas, evictions) => {
       let fewest = 2;
       const crowd: Hooks['onAccepting'] = (world) => {
@@ -159,7 +159,7 @@ describe('pods in a Kubernetes CA rotation', () => {
     },
   );
 
-  it('Wait stays before Issuing until the owners have restarted everything', async () => {
+  it('block Issuing under the Wait policy until their owners have restarted them all', async () => {
     let waiting: unknown;
     const result = await rotate(
       { spec: { restartWorkloads: 'Wait' } },
@@ -180,7 +180,7 @@ describe('pods in a Kubernetes CA rotation', () => {
   });
 
   it.each(['AwaitingCredentials', 'Issuing', 'Dropping'] as const)(
-    'the bundle can be turned off in %s',
+    'are left without the root CA bundle if it is turned off in %s',
     async (stage) => {
       const skip: Hooks[keyof Hooks] = (_world, store) =>
         store.edit('rotate', (each) => ({ ...each, spec: { ...each.spec, rootCaBundle: 'Skip' } }));
@@ -193,7 +193,7 @@ describe('pods in a Kubernetes CA rotation', () => {
     ['abandoned', [{ what: 'delete', at: 5_000 }]],
     ['completed', []],
   ] as const)(
-    'a rotation that is %s leaves no policy, whichever change to it is interrupted',
+    'are left with no admission policy after a rotation is %s, whichever call is interrupted',
     async (_end, happenings) => {
       const { calls } = await rotate({ happenings });
       const changes = [...calls.keys()].filter((at) => calls[at]?.includes('admissionregistration'));
@@ -213,7 +213,7 @@ describe('drains and speed', () => {
     [0, 'Always', 2],
     [1, 'Auto', 2],
     [1, 'Never', 0],
-  ] as const)('with %i workers, drain %s cordons %i times', async (workers, drain, times) => {
+  ] as const)('with %i workers and the drain mode %s, cordons %i times', async (workers, drain, times) => {
     const result = await rotate({ workers, targets: ['etcd'], spec: { drain } });
 
     expect(effects(result, 'cordon')).toHaveLength(times);
@@ -237,7 +237,7 @@ describe('drains and speed', () => {
     expect(effects(await rotate({ timing }), 'restart-kubelet')).toEqual([]);
   });
 
-  it('lets both settle periods pass during the reboots', async () => {
+  it('overlaps both settle times with the reboots', async () => {
     const scenario = { controlPlanes: 3, workers: 0, targets: ['etcd', 'kubernetes-aggregator'], timing: {} } as const;
     const short = await rotate({ ...scenario, settings: { aggregatorSettleMs: 1_000, authenticationWatchMs: 1_000 } });
     const long = await rotate({ ...scenario, settings: { aggregatorSettleMs: 60_000, authenticationWatchMs: 60_000 } });

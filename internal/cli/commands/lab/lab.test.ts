@@ -93,7 +93,7 @@ describe('ichor lab', () => {
     assert.match(incomplete, /Node w1 was left behind.*Node w5 was left behind/);
   });
 
-  it('gives credentials that only their owner reads, and removes everything at the end', async () => {
+  it('writes credentials that only their owner can read, and removes everything on lab down', async () => {
     const { pid, machines } = await up();
     const modes = ['secrets.yaml', 'talosconfig', 'kubeconfig', join('lab', 'control.sock')].map(
       (name) => statSync(join(directory, name)).mode & 0o777,
@@ -110,7 +110,7 @@ describe('ichor lab', () => {
     await until('its process has ended', () => isGone(pid));
   });
 
-  it('works as a cluster for the other commands', async () => {
+  it('provides a cluster that the other commands can use', async () => {
     await up();
 
     const { stdout } = await promisify(execFile)(process.execPath, [
@@ -122,7 +122,7 @@ describe('ichor lab', () => {
     assert.match(stdout, /\ncp1 {3}controlplane {2}1\.14\.1 {3}Ready +in sync\n/);
   });
 
-  it('gives a shell in which this ichor works on the lab, whatever it was started as', async () => {
+  it('opens a shell in which ichor, TALOSCONFIG and KUBECONFIG point to the lab', async () => {
     await up();
     const script = join(folder.path, 'a shell');
     writeFileSync(script, '#!/bin/sh\necho "$TALOSCONFIG $KUBECONFIG" > seen\nichor cluster status >> seen\n', {
@@ -142,7 +142,7 @@ describe('ichor lab', () => {
     assert.equal(existsSync(directory), false);
   });
 
-  it('breaks and mends, and refuses what makes no sense', async () => {
+  it('injects and clears a fault, and rejects unknown faults and nodes', async () => {
     await up();
 
     const list = await lab('break', '--list', '-o', 'json');
@@ -170,7 +170,7 @@ describe('ichor lab', () => {
     assert.deepEqual(well.faults, []);
   });
 
-  it('reboots a machine, and says what happened to it', async () => {
+  it('reboots a node and shows the reboot in its log', async () => {
     await up();
 
     const reboot = await lab('reboot', 'cp1');
@@ -200,7 +200,7 @@ describe('ichor lab', () => {
     assert.match(again.stdout, /^note: deleted the leftover files of an earlier lab\n/);
   });
 
-  it('ends when its directory is removed', async () => {
+  it('exits when its directory is removed', async () => {
     const { pid } = await up();
 
     rmSync(directory, { recursive: true });
@@ -209,7 +209,7 @@ describe('ichor lab', () => {
     assert.equal(existsSync(directory), false);
   });
 
-  it('refuses a directory with a cluster in it, with the words of the process in the background', async () => {
+  it('refuses a directory that holds a running lab or a real cluster, and says why', async () => {
     await up();
 
     const second = await runInProcess(['lab', 'up', directory, ...SMALL]);
@@ -231,7 +231,7 @@ describe('ichor lab', () => {
     rmSync(precious.path, { recursive: true });
   });
 
-  it.each(['down', 'status', 'shell'])('%s takes the directory once, or twice the same', async (command) => {
+  it.each(['down', 'status', 'shell'])('%s refuses a DIR that differs from --dir', async (command) => {
     const two = await runInProcess(['lab', command, 'a', '--dir', 'b'], { directory: folder.path });
     const same = await runInProcess(['lab', command, 'a', '--dir', './a'], { directory: folder.path });
 
@@ -242,7 +242,7 @@ describe('ichor lab', () => {
     assert.equal(same.code, 4, same.stderr);
   });
 
-  it('says which identity cannot be read', async () => {
+  it('names the age identity that cannot be read', async () => {
     const run = await runInProcess(['lab', 'up', 'a', '--from', 'b', '--identity', 'none'], { directory: folder.path });
 
     assert.deepEqual(
@@ -257,7 +257,7 @@ describe('ichor lab', () => {
     [['--control-planes', '0'], 'a lab has 1 to 9 control planes, not 0'],
     [['--replace-keys'], '--replace-keys needs --from: a new lab has new keys'],
     [['--identity', 'key.txt'], '--identity needs --from: the secrets of a new lab are not encrypted'],
-  ])('refuses %j and leaves nothing', async (options, message) => {
+  ])('refuses %j and leaves no files behind', async (options, message) => {
     const run = await runInProcess(['lab', 'up', directory, ...options]);
 
     assert.deepEqual([run.code, run.stderr.split('\n')[0]], [2, `error: ${message}`]);
