@@ -1,2 +1,0 @@
-// See traffic.ts.
-export * from '../../internal/lab/demo/traffic-http.ts';
