@@ -43,9 +43,9 @@ const EXIT_OF: Readonly<Record<string, ExitName>> = {
 };
 
 /** Turns whatever was thrown into a message and an exit; only what we did not foresee counts as a mistake of ours. */
-export function explain(error: unknown): Explained {
+export function explainError(error: unknown): Explained {
   // What was given back on the way out failed as well; why the command ends is what came before.
-  if (error instanceof SuppressedError) return explain(error.suppressed);
+  if (error instanceof SuppressedError) return explainError(error.suppressed);
   if (error instanceof CliError || error instanceof OperationError)
     return { exit: error.exit, message: error.message, advice: error.advice };
   if (error instanceof Error && error.name === 'AbortError') {

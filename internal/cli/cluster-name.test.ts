@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'vitest';
 import { checkClusterName, checkLiveName } from '../operations/cluster-name.ts';
 import { OperationError } from '../operations/error.ts';
-import { explain } from './cli-error.ts';
+import { explainError } from './cli-error.ts';
 
 async function saidBy(check: () => void | Promise<void>) {
   try {
@@ -10,7 +10,7 @@ async function saidBy(check: () => void | Promise<void>) {
     return undefined;
   } catch (error) {
     assert.ok(error instanceof OperationError);
-    return explain(error);
+    return explainError(error);
   }
 }
 

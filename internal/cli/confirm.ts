@@ -3,18 +3,18 @@ import { parseTalosconfig } from '../../pkg/talos/index.ts';
 import type { ClusterIdentity, ClusterView } from '../operations/cluster-view.ts';
 import { CliError } from './cli-error.ts';
 import { flag, type Invocation } from './command.ts';
-import type { Target } from './open-target.ts';
+import type { OpenedTarget } from './open-target.ts';
 
 /**
  * `Cluster prod (https://192.0.2.1:6443)`: how every plan and prompt starts. Without a view, or if no control plane
  * responds, it shows the stored name and Talos endpoints.
  */
-export async function clusterHeading(target: Target, view?: ClusterView): Promise<string> {
+export async function clusterHeading(target: OpenedTarget, view?: ClusterView): Promise<string> {
   const { name, endpoint } = (await view?.identity().catch(() => undefined)) ?? (await storedIdentity(target));
   return `Cluster ${name} (${endpoint ?? 'endpoint unknown'})${target.kind === 'controller' ? `, ${target.location}` : ''}`;
 }
 
-async function storedIdentity(target: Target): Promise<ClusterIdentity> {
+async function storedIdentity(target: OpenedTarget): Promise<ClusterIdentity> {
   if (target.kind === 'controller')
     return { name: target.store.name, endpoint: target.resource.spec.endpoints.join(', ') };
   try {

@@ -123,7 +123,7 @@ export async function lockCluster(store: EmbeddedStore, { options }: Invocation,
 }
 
 /** Who works on a cluster directory now; a process that is certainly dead does not. */
-export async function holderOf(store: EmbeddedStore): Promise<LockOwner | undefined> {
+export async function liveLockOwner(store: EmbeddedStore): Promise<LockOwner | undefined> {
   const owner = await store.lockOwner();
   return owner !== undefined && createProcesses().liveness(owner) === 'dead' ? undefined : owner;
 }

@@ -7,10 +7,10 @@ import { StoreError } from '../store/index.ts';
 import { CliError } from './cli-error.ts';
 import { type Command, type Invocation, type OptionValues, text } from './command.ts';
 import type { RegisteredCluster } from './kubernetes/open-registered.ts';
-import { holderOf, type OpenCluster, type OpenOptions, openCluster } from './open-cluster.ts';
+import { liveLockOwner, type OpenCluster, type OpenOptions, openCluster } from './open-cluster.ts';
 
 /** The cluster that a command works on: in a directory, or registered with the controller. */
-export type Target = OpenCluster | RegisteredCluster;
+export type OpenedTarget = OpenCluster | RegisteredCluster;
 
 /** How a command finds its cluster. */
 export interface TargetOptions extends OpenOptions {
@@ -26,7 +26,7 @@ const CONTROLLER_OPTIONS = ['kubeconfig', 'context', 'namespace', 'cluster', 'cr
  * Opens the cluster of a command. `--dir` selects a directory, and any Kubernetes option selects the controller.
  * With neither, a cluster directory is tried first and the current kubeconfig context second.
  */
-export async function openTarget(invocation: Invocation, how: TargetOptions): Promise<Target> {
+export async function openTarget(invocation: Invocation, how: TargetOptions): Promise<OpenedTarget> {
   const { options, argument } = invocation;
   if (text(options, 'dir') !== undefined) {
     refuseOptions(options, CONTROLLER_OPTIONS, 'cannot be combined with --dir');
@@ -57,18 +57,18 @@ export function refuseOptions(options: OptionValues, names: readonly string[], w
 }
 
 /** The name that the nodes must report. A TalosCluster is looked up by its own name, which may differ from theirs. */
-export function expectedName(target: Target, { argument }: Invocation): string | undefined {
+export function expectedName(target: OpenedTarget, { argument }: Invocation): string | undefined {
   return target.kind === 'directory' ? argument : undefined;
 }
 
 /** Where the cluster's state is kept, for messages. */
-export function locationOf(target: Target): string {
+export function locationOf(target: OpenedTarget): string {
   return target.kind === 'directory' ? target.directory : target.location;
 }
 
 /** Who is working on the cluster now. The chart's roles may not read the Lease that names the replica. */
-export async function runnerOf(target: Target): Promise<Runner | undefined> {
-  if (target.kind === 'directory') return holderOf(target.store);
+export async function runnerOf(target: OpenedTarget): Promise<Runner | undefined> {
+  if (target.kind === 'directory') return liveLockOwner(target.store);
   try {
     return { controller: (await target.store.leaseHolder()) ?? null };
   } catch (error) {
@@ -78,7 +78,7 @@ export async function runnerOf(target: Target): Promise<Runner | undefined> {
 }
 
 /** Whether the user may read the cluster's keys. The chart's roles may not. */
-export async function mayReadKeys(target: Target): Promise<boolean> {
+export async function mayReadKeys(target: OpenedTarget): Promise<boolean> {
   if (target.kind === 'directory') return true;
   return target.store.readBundle().then(
     () => true,
@@ -87,7 +87,7 @@ export async function mayReadKeys(target: Target): Promise<boolean> {
 }
 
 /** The options that select the same cluster again. */
-export function selectionOf({ options }: Pick<Invocation, 'options'>, target: Target): string[] {
+export function selectionOf({ options }: Pick<Invocation, 'options'>, target: OpenedTarget): string[] {
   const selection = target.kind === 'directory' ? ['--dir', target.directory] : target.selection;
   const flags = { '--identity': 'identity', '--k8s-endpoint': 'k8sEndpoint', '--node-address': 'nodeAddress' };
   const repeated = Object.entries(flags).flatMap(([flag, name]) => {
@@ -98,7 +98,7 @@ export function selectionOf({ options }: Pick<Invocation, 'options'>, target: Ta
 }
 
 /** What the command `words` needs at its end to open the same directory. Empty for a controller. */
-export function directoryOptions(invocation: Suggesting, target: Target, words: string): string {
+export function directoryOptions(invocation: Suggesting, target: OpenedTarget, words: string): string {
   const options = target.kind === 'directory' ? acceptedSelection(invocation, target, words) : [];
   return options.map((word) => ` ${shellQuote(word)}`).join('');
 }
@@ -107,11 +107,11 @@ export function directoryOptions(invocation: Suggesting, target: Target, words: 
 export type Suggesting = Pick<Invocation, 'options' | 'commands'>;
 
 /** A command to suggest for this cluster, safe to paste. It gets only the options that it accepts. */
-export function commandFor(invocation: Suggesting, target: Target, words: string): string {
+export function commandFor(invocation: Suggesting, target: OpenedTarget, words: string): string {
   return ['ichor', words, ...acceptedSelection(invocation, target, words).map(shellQuote)].join(' ');
 }
 
-function acceptedSelection(invocation: Suggesting, target: Target, words: string): string[] {
+function acceptedSelection(invocation: Suggesting, target: OpenedTarget, words: string): string[] {
   const isNamed = ({ path, alias }: Command): boolean =>
     [path, [...path.slice(0, -1), alias]].some((name) => `${words} `.startsWith(`${name.join(' ')} `));
   const accepted = invocation.commands.find(isNamed)?.options.flatMap(({ flags }) => flags.split(/[ ,]+/));
@@ -122,7 +122,7 @@ function acceptedSelection(invocation: Suggesting, target: Target, words: string
 }
 
 /** Another tool reads a plain export, and an abort must work for a user who does not know the other recipients. */
-function recipientOption(target: Target, words: string): string[] {
+function recipientOption(target: OpenedTarget, words: string): string[] {
   const recipients = target.kind === 'directory' ? target.recipients : undefined;
   const isUnwanted =
     words.includes('--format') || (recipients === ALL_RECIPIENTS && /^operation (abort|delete)/.test(words));
@@ -130,6 +130,6 @@ function recipientOption(target: Target, words: string): string[] {
 }
 
 /** Writes the commands of remedies in the same way. */
-export function remedyCommands(invocation: Suggesting, target: Target): CommandText {
+export function remedyCommands(invocation: Suggesting, target: OpenedTarget): CommandText {
   return (args) => commandLine(args, acceptedSelection(invocation, target, args.join(' ')));
 }

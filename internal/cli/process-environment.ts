@@ -26,7 +26,8 @@ export function createProcessEnvironment(): CliEnvironment {
     stderr,
     ask: onTerminal
       ? {
-          confirm: async (question) => (await import('./terminal-ask.ts')).confirm(question, stderr, listen()),
+          confirm: async (question) =>
+            (await import('./terminal-ask.ts')).confirmOnTerminal(question, stderr, listen()),
           secret: async (question) => (await import('./terminal-ask.ts')).secret(question, stderr, listen()),
         }
       : undefined,

@@ -1,6 +1,6 @@
 import { styleText } from 'node:util';
 import { Argument, Command as CommanderCommand, CommanderError, Option } from 'commander';
-import { CliError, explain } from './cli-error.ts';
+import { CliError, explainError } from './cli-error.ts';
 import { type Command, flag, type OptionSpec, text } from './command.ts';
 import { COMMANDS, NOUNS } from './commands/index.ts';
 import type { CliEnvironment } from './environment.ts';
@@ -42,7 +42,7 @@ export async function runCli(
 
 /** Says what went wrong and what to do next. */
 function reportError(error: unknown, { stderr, env }: CliEnvironment): ExitName {
-  const { exit, message, advice } = explain(error);
+  const { exit, message, advice } = explainError(error);
   const label = mayColor(stderr, env) ? styleText('red', 'error:', { validateStream: false }) : 'error:';
   const text = wrapFor(stderr, `error: ${message}${advice === undefined ? '' : `\n${advice}`}`);
   stderr.write(`${text.replace('error:', label)}\n`);

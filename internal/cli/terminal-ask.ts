@@ -5,7 +5,11 @@ import type { TextSink } from './environment.ts';
 import { wrapFor } from './layout/wrap.ts';
 
 /** Asks yes or no on the terminal; only `y` and `yes` are yes. Ctrl-C leaves. */
-export async function confirm(question: string, stderr: TextSink, leaving: AbortController): Promise<boolean> {
+export async function confirmOnTerminal(
+  question: string,
+  stderr: TextSink,
+  leaving: AbortController,
+): Promise<boolean> {
   // The longest answer must fit on the last line too.
   const prompt = wrapFor(stderr, `${question} [y/N]_yes`).slice(0, -'_yes'.length);
   const answer = await line(`${prompt} `, leaving, process.stderr);

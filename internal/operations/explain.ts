@@ -7,7 +7,7 @@ import { remediesOf } from '../rotation/remedies/index.ts';
 import type { ClusterView } from './cluster-view.ts';
 import { asHurried } from './recovery/hurry.ts';
 import type { ConfigPorts } from './recovery/inspect.ts';
-import { standingOf } from './status/progress.ts';
+import { operationStanding } from './status/progress.ts';
 import { assessCluster } from './status/read-assessment.ts';
 
 /** Why an operation is in its current state. */
@@ -53,7 +53,7 @@ function stillBlocked({ status }: TalosOperation, decision: Decision): Decision 
  * the controller has refused or queued the operation, since the engine does not run then.
  */
 export async function diagnoseOperation(operation: TalosOperation, live?: Live): Promise<Diagnosis> {
-  if (live === undefined || ['Completed', 'Refused', 'Queued'].includes(standingOf(operation).state))
+  if (live === undefined || ['Completed', 'Refused', 'Queued'].includes(operationStanding(operation).state))
     return { explanation: explain(operation), source: { looked: 'stored' } };
   try {
     const observation = await live.view.observe(await asHurried(live.store, operation));

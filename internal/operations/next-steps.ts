@@ -6,7 +6,7 @@ import type { SourceOutcome } from './source/outcome.ts';
 import { hasHandoff } from './status/progress.ts';
 
 /** Something that the user must do after a rotation. */
-export interface NextStep {
+export interface FollowUp {
   readonly text: string;
   /** The words of the `ichor` command that does it. */
   readonly command?: string;
@@ -15,7 +15,7 @@ export interface NextStep {
 }
 
 /** What is left to do after any change of the bundle. */
-export function afterBundleChange(source?: SourceOutcome): NextStep[] {
+export function afterBundleChange(source?: SourceOutcome): FollowUp[] {
   return [...bundleSteps(source), { text: 'Back up etcd', command: 'etcd backup now' }];
 }
 
@@ -23,7 +23,7 @@ export function afterBundleChange(source?: SourceOutcome): NextStep[] {
 export function nextSteps(
   operation: TalosOperation,
   { merges, source }: { readonly merges: boolean; readonly source?: SourceOutcome | undefined },
-): NextStep[] {
+): FollowUp[] {
   const { keyRotation } = operation.status;
   const { needsPatch, purgedAt, history } = keyRotation ?? {};
   const oldKey =
@@ -44,7 +44,7 @@ export function nextSteps(
   ];
 }
 
-function bundleSteps(source: SourceOutcome | undefined): NextStep[] {
+function bundleSteps(source: SourceOutcome | undefined): FollowUp[] {
   const command = 'cluster bundle-export --to FILE';
   const regenerate = 'regenerate saved machine configs. An old config would restore the old secrets.';
   if (source === undefined)

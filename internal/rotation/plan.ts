@@ -6,7 +6,7 @@ import {
   targetsOfOperation,
   tracksOf,
 } from '../../api/v1alpha1/index.ts';
-import { type Plan as CaPlan, countRestarts, planOf } from './ca/plan.ts';
+import { type CaPlan, countRestarts, planOf } from './ca/plan.ts';
 import { type Durations, durationsOf, outagesOf, type PlanOutage } from './ca/plan-durations.ts';
 import { caNotes } from './ca/plan-warnings.ts';
 import { type Context, controlPlanes } from './context.ts';

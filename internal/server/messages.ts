@@ -23,7 +23,7 @@ import type {
 } from '../operations/fleet/fleet.ts';
 import { staleWorkloadsOf } from '../operations/stale-workloads.ts';
 import { briefHistory } from '../operations/status/briefly.ts';
-import { type Stop, stageProgressOf, standingOf } from '../operations/status/progress.ts';
+import { operationStanding, type Stop, stageProgressOf } from '../operations/status/progress.ts';
 import { replacementsOf } from '../rotation/history/changes.ts';
 import { clientFields } from './clients.ts';
 import { nodeGrid } from './node-grid.ts';
@@ -85,7 +85,7 @@ export function operationMessage(
   const { metadata, status } = operation;
   const targets = targetsOfOperation(operation);
   const rewrite = status.keyRotation?.rewrite;
-  const standing = standingOf(operation, stop);
+  const standing = operationStanding(operation, stop);
   const remedies = standing.remedies.map((remedy) => ({
     description: remedy.description,
     commands: commandsFor(metadata.name, remedy),

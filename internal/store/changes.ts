@@ -3,10 +3,10 @@ import { type SecretsBundle, secretFingerprints } from '../../pkg/bundle/index.t
 import { cipherFingerprint } from '../../pkg/machineconfig/index.ts';
 import {
   asChanges,
-  type Change,
   changesIn,
   type History,
   mergeChanges,
+  type SecretChange,
   undated,
   type Values,
 } from '../rotation/history/changes.ts';
@@ -15,7 +15,7 @@ import { addChanges, readHistory } from './cluster-history.ts';
 import type { DocumentStore } from './documents.ts';
 import { readEvidence } from './evidence.ts';
 import { readRepairRecord } from './repair-record.ts';
-import { keysOf, readCurrentKeys, readCurrentLayout, readReplacedKeys } from './retired-keys.ts';
+import { bundleEncryptionKeys, readCurrentKeys, readCurrentLayout, readReplacedKeys } from './retired-keys.ts';
 import type { ClusterStore } from './store.ts';
 
 /** What the history of a store is read from. */
@@ -27,7 +27,7 @@ export type HistoryStore = DocumentStore &
  * The store's history: the recorded changes and those of its operations. For a store that has recorded none yet, it is
  * worked out from the other files. Opening the archive is slow, so `without-archive` leaves out what only it shows.
  */
-export async function readChanges(store: HistoryStore, depth?: 'without-archive'): Promise<Change[]> {
+export async function readChanges(store: HistoryStore, depth?: 'without-archive'): Promise<SecretChange[]> {
   const { changes, recalled } = await readHistory(store);
   const operations = await store.listOperations();
   const known = mergeChanges(changes, operations.flatMap(changesIn));
@@ -39,7 +39,7 @@ export async function readChanges(store: HistoryStore, depth?: 'without-archive'
 }
 
 /** Stores the history with these further changes, so that it outlives the operations, and returns it. Idempotent. */
-export async function keepChanges(store: HistoryStore, added: History = []): Promise<Change[]> {
+export async function keepChanges(store: HistoryStore, added: History = []): Promise<SecretChange[]> {
   const history = mergeChanges(await readChanges(store), added);
   await addChanges(store, history, { recalled: true });
   return history;
@@ -58,14 +58,16 @@ export async function readBundleValues(
 ): Promise<Values> {
   const values = await readValues(store, bundle);
   const local = (await readCurrentKeys(store, bundle)).map(cipherFingerprint);
-  const [key] = local.includes(values['etcd-encryption'] ?? '') ? keysOf(bundle).map(cipherFingerprint) : [];
+  const [key] = local.includes(values['etcd-encryption'] ?? '')
+    ? bundleEncryptionKeys(bundle).map(cipherFingerprint)
+    : [];
   return { ...values, ...(key && { 'etcd-encryption': key }) };
 }
 
 /** Evidence outlives its operation. One that still exists says more. */
-async function inEvidence(store: DocumentStore, existing: readonly string[]): Promise<Change[]> {
+async function inEvidence(store: DocumentStore, existing: readonly string[]): Promise<SecretChange[]> {
   const names = (await store.listDocuments()).flatMap((name) => /^evidence-(.+)\.yaml$/.exec(name)?.[1] ?? []);
-  const found: Change[] = [];
+  const found: SecretChange[] = [];
   for (const name of names.filter((each) => !existing.includes(each))) {
     const evidence = await readEvidence(store, name);
     if (evidence === undefined) continue;
@@ -84,10 +86,10 @@ async function inKeptSecrets(
   store: HistoryStore,
   dated: History,
   archived: readonly SecretsBundle[],
-): Promise<Change[]> {
+): Promise<SecretChange[]> {
   const { bundle } = await store.readState();
   const current = await readValues(store, bundle);
-  const older = (target: Target, values: readonly (string | undefined)[]): Change[] => {
+  const older = (target: Target, values: readonly (string | undefined)[]): SecretChange[] => {
     const to = current[target];
     const isKnown = (value: string): boolean =>
       value === to || dated.some((each) => each.target === target && [each.from, each.to].includes(value));

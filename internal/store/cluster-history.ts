@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
 import { TARGETS } from '../../api/v1alpha1/index.ts';
 import { KeyChange } from '../../api/v1alpha1/resources/cluster.ts';
-import { type Change, type History, mergeChanges, newestChanges, OUTCOMES } from '../rotation/history/changes.ts';
+import { type History, mergeChanges, newestChanges, OUTCOMES, type SecretChange } from '../rotation/history/changes.ts';
 import { type DocumentStore, HISTORY_DOCUMENT } from './documents.ts';
 import { type Evidence, readEvidence } from './evidence.ts';
 import { readTyped, updateTyped } from './typed-document.ts';
@@ -14,7 +14,7 @@ const Text = z.string().max(253);
 const Time = z.iso.datetime().max(30);
 
 /** The changes of the secrets, as they are stored and exchanged. */
-export const Changes: z.ZodType<Change[]> = z.array(
+export const Changes: z.ZodType<SecretChange[]> = z.array(
   z.object({
     target: z.enum(TARGETS),
     from: Text.optional(),
@@ -28,8 +28,8 @@ export const Changes: z.ZodType<Change[]> = z.array(
 );
 
 /** The part of an operation's evidence that shows that it ran. */
-const Completion = z.object({ operation: z.string(), completedAt: z.string(), targets: z.array(z.string()) });
-export type Completion = z.infer<typeof Completion>;
+const StoredCompletion = z.object({ operation: z.string(), completedAt: z.string(), targets: z.array(z.string()) });
+export type StoredCompletion = z.infer<typeof StoredCompletion>;
 
 /** What must be remembered of a cluster when its operations are deleted or recreated. It holds no secrets. */
 const ClusterHistory = z.object({
@@ -43,7 +43,7 @@ const ClusterHistory = z.object({
   /** The boots in which etcd loaded the CA of a rotation that was then aborted. */
   staleBoots: z.array(z.string()).default([]),
   /** The operations whose evidence was deleted by the retention limit, newest first. */
-  completions: z.array(Completion).default([]),
+  completions: z.array(StoredCompletion).default([]),
 });
 export type ClusterHistory = z.infer<typeof ClusterHistory>;
 
@@ -75,19 +75,19 @@ export function addChanges(
 }
 
 /** The stored proof that an operation of this name completed on the cluster. */
-export async function readCompletion(store: DocumentStore, operation: string): Promise<Completion | undefined> {
+export async function readCompletion(store: DocumentStore, operation: string): Promise<StoredCompletion | undefined> {
   const evidence = await readEvidence(store, operation);
-  if (evidence !== undefined) return completionOf(evidence);
+  if (evidence !== undefined) return storedCompletionOf(evidence);
   const { completions, changes } = await readHistory(store);
   return completions.find((each) => each.operation === operation) ?? completionIn(changes, operation);
 }
 
-export function completionOf({ operation, completedAt, replaced }: Evidence): Completion {
+export function storedCompletionOf({ operation, completedAt, replaced }: Evidence): StoredCompletion {
   return { operation, completedAt, targets: replaced.map(({ target }) => target) };
 }
 
 /** The last completion of an operation of this name, according to these changes. */
-export function completionIn(history: History, operation: string): Completion | undefined {
+export function completionIn(history: History, operation: string): StoredCompletion | undefined {
   const own = history.filter((each) => each.operation === operation && each.outcome === 'completed');
   const completedAt = own.at(-1)?.completedAt;
   return completedAt === undefined ? undefined : { operation, completedAt, targets: own.map(({ target }) => target) };

@@ -8,7 +8,7 @@ import { readBackupKeys, retireBackupKey } from './backup-keys.ts';
 import { documentsIn, ENCRYPTION_PATCH_DOCUMENT, RECORD_DOCUMENTS } from './documents.ts';
 import { isKeyDocument, isRecordFile, isRotationFile } from './key-files.ts';
 import { EXPORTED_DOCUMENTS, mergeDocuments, readExportedDocuments } from './merge-documents.ts';
-import { keysOf, readReplacedKeys, readRetiredKeys, retireKeys } from './retired-keys.ts';
+import { bundleEncryptionKeys, readReplacedKeys, readRetiredKeys, retireKeys } from './retired-keys.ts';
 
 const { bundle } = await aBundleDocument();
 
@@ -51,7 +51,7 @@ it('exports every file that a finalizer protects', () => {
 
 describe('of two encryption patches', () => {
   const keys = {
-    own: { ...keysOf(bundle)[0], provider: 'aesgcm' },
+    own: { ...bundleEncryptionKeys(bundle)[0], provider: 'aesgcm' },
     a: createEncryptionKey('aesgcm', 'a'),
     b: createEncryptionKey('aesgcm', 'b'),
   };

@@ -8,7 +8,7 @@ import { readHistory, updateHistory } from './cluster-history.ts';
 import { type DocumentStore, documentsIn, ENCRYPTION_PATCH_DOCUMENT as PATCH } from './documents.ts';
 import { keysInPatch } from './patch-choice.ts';
 import { readExport } from './read-export.ts';
-import { addRetiredKeys, keysOf, readRetiredKeys } from './retired-keys.ts';
+import { addRetiredKeys, bundleEncryptionKeys, readRetiredKeys } from './retired-keys.ts';
 
 /** Records that the documents of a store belong to this bundle. `cluster` is the UID of its TalosCluster. */
 export function recordOwner(store: DocumentStore, bundle: SecretsBundle, cluster?: string): Promise<void> {
@@ -49,7 +49,7 @@ export function withOwnPatch(
   async function isForeign(patch: string | undefined): Promise<boolean> {
     const document = patch === undefined ? undefined : await readBundle();
     if (document === undefined) return false;
-    const own = keysOf(document.bundle).map(cipherFingerprint);
+    const own = bundleEncryptionKeys(document.bundle).map(cipherFingerprint);
     if (keysInPatch(patch).some((key) => own.includes(cipherFingerprint(key)))) return false;
     const { owner, changes } = await readHistory(store);
     const { documents } = await readExport(document);

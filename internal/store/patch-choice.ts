@@ -3,7 +3,7 @@ import { cipherFingerprint, isLocalKey } from '../../pkg/machineconfig/index.ts'
 import { replacementOf } from '../rotation/history/order.ts';
 import { readHistory } from './cluster-history.ts';
 import { type DocumentStore, ENCRYPTION_PATCH_DOCUMENT } from './documents.ts';
-import { DISPLACED, keysOf, patchRules, type RetiredKey, readReplacedKeys } from './retired-keys.ts';
+import { bundleEncryptionKeys, DISPLACED, patchRules, type RetiredKey, readReplacedKeys } from './retired-keys.ts';
 
 type Reader = Pick<DocumentStore, 'readDocument'>;
 
@@ -16,7 +16,7 @@ export async function choosePatch(
   source: Reader,
   bundle: SecretsBundle,
 ): Promise<{ readonly text: string | undefined; readonly displaced: readonly RetiredKey[] }> {
-  const own = keysOf(bundle).map(cipherFingerprint);
+  const own = bundleEncryptionKeys(bundle).map(cipherFingerprint);
   async function candidate(side: Reader, other: Reader): Promise<{ text: string; rank: number }[]> {
     const text = await side.readDocument(ENCRYPTION_PATCH_DOCUMENT);
     if (text === undefined) return [];

@@ -45,13 +45,16 @@ const RetiredKeys = z.object({
 
 /** The keys that the bundle and the encryption patch describe the cluster with. After a restore the nodes have others. */
 export async function readCurrentKeys(store: Reader, bundle: SecretsBundle): Promise<EncryptionKey[]> {
-  return [...keysOf(bundle), ...(await readPatchRules(store)).flatMap(({ ciphers }) => ciphers.filter(isLocalKey))];
+  return [
+    ...bundleEncryptionKeys(bundle),
+    ...(await readPatchRules(store)).flatMap(({ ciphers }) => ciphers.filter(isLocalKey)),
+  ];
 }
 
 /** The layout of a config that is generated from the bundle, with the encryption patch if there is one. */
 export async function readCurrentLayout(store: Reader, bundle: SecretsBundle): Promise<EncryptionLayout> {
   const rules = await readPatchRules(store);
-  return rules.length > 0 ? rules : [{ resources: ['secrets'], ciphers: [...keysOf(bundle), IDENTITY] }];
+  return rules.length > 0 ? rules : [{ resources: ['secrets'], ciphers: [...bundleEncryptionKeys(bundle), IDENTITY] }];
 }
 
 async function readPatchRules(store: Reader): Promise<EncryptionLayout> {
@@ -65,7 +68,7 @@ export function patchRules(text: string): EncryptionLayout {
 }
 
 /** The encryption keys in the fields of a bundle. */
-export function keysOf(bundle: SecretsBundle): EncryptionKey[] {
+export function bundleEncryptionKeys(bundle: SecretsBundle): EncryptionKey[] {
   return LEGACY_KEYS.flatMap(({ field, provider, name }) => {
     const secret = bundle[field];
     return secret === undefined ? [] : [{ provider, name, secret }];

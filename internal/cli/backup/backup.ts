@@ -24,7 +24,7 @@ import { type Invocation, text } from '../command.ts';
 import { countOption } from '../count-option.ts';
 import type { ExitName } from '../exit-codes.ts';
 import { checkName } from '../import/export-bundle.ts';
-import { openTarget, type Target } from '../open-target.ts';
+import { type OpenedTarget, openTarget } from '../open-target.ts';
 import { refuseOwnFile } from '../own-files.ts';
 import { textTable } from '../text-table.ts';
 
@@ -42,7 +42,7 @@ function sizeText({ bytes }: Backup): string {
   return bytes < 2 ** 20 ? `${Math.ceil(bytes / 1_024)} KiB` : `${(bytes / 2 ** 20).toFixed(1)} MiB`;
 }
 
-async function checkTarget({ argument }: Invocation, target: Target): Promise<void> {
+async function checkTarget({ argument }: Invocation, target: OpenedTarget): Promise<void> {
   if (argument !== undefined && target.kind === 'directory') await checkName(argument, target);
 }
 

@@ -9,7 +9,7 @@ import { applyConfigs } from '../../operations/recovery/run-repair.ts';
 import { flag, type Invocation, list } from '../command.ts';
 import { clusterHeading, confirm } from '../confirm.ts';
 import type { ExitName } from '../exit-codes.ts';
-import { expectedName, openTarget, refuseOptions, remedyCommands, type Target } from '../open-target.ts';
+import { expectedName, type OpenedTarget, openTarget, refuseOptions, remedyCommands } from '../open-target.ts';
 import { evacuationHookOf } from '../rotate/request.ts';
 import { checkRecipients, checkSealing } from '../rotate/sealing.ts';
 import { assessmentLines, closingAssessment } from '../status/findings.ts';
@@ -72,14 +72,18 @@ export async function runConfigApply(invocation: Invocation): Promise<ExitName> 
 }
 
 /** With nothing to repair, the cluster may still have findings that a repair does not fix. */
-async function unchangedText(invocation: Invocation, cluster: Target, { blocked, next }: ApplyPlan): Promise<string> {
+async function unchangedText(
+  invocation: Invocation,
+  cluster: OpenedTarget,
+  { blocked, next }: ApplyPlan,
+): Promise<string> {
   if (blocked !== undefined) return `Blocked: ${blocked.message}\n${blocked.advice}`;
   const assessment = next === undefined ? await closingAssessment(invocation, cluster) : { findings: [] };
   return ['Nothing was changed.', ...assessmentLines(invocation, cluster, assessment)].join('\n');
 }
 
 /** Someone else may have written the spec of a TalosOperation, so this host runs only the hook that its user named. */
-function hookFor({ environment }: Invocation, cluster: Target, named: string | undefined): EvacuationHook {
+function hookFor({ environment }: Invocation, cluster: OpenedTarget, named: string | undefined): EvacuationHook {
   const isLocal = cluster.kind === 'directory';
   const directory = isLocal ? cluster.directory : tmpdir();
   const hook = createEvacuationHook({ env: environment.env, directory, signal: environment.interrupted });

@@ -2,12 +2,12 @@ import { REQUESTED_BY_ANNOTATION } from '../../../api/v1alpha1/index.ts';
 import { operationName } from '../../operations/operations.ts';
 import type { RepairRun } from '../../operations/recovery/run-repair.ts';
 import type { Invocation } from '../command.ts';
-import { remedyCommands, type Target } from '../open-target.ts';
+import { type OpenedTarget, remedyCommands } from '../open-target.ts';
 import { createStepPrinter, stepOf } from '../progress/steps.ts';
 import { requester } from '../requester.ts';
 
 /** How the CLI names a repair and shows its progress. */
-export async function repairRun(invocation: Invocation, cluster: Target): Promise<RepairRun> {
+export async function repairRun(invocation: Invocation, cluster: OpenedTarget): Promise<RepairRun> {
   const { clock, interrupted } = invocation.environment;
   const printStep = createStepPrinter(invocation.output, clock, remedyCommands(invocation, cluster));
   const prefix = cluster.kind === 'controller' ? `${cluster.store.name.slice(0, 36)}-` : '';

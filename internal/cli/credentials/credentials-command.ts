@@ -16,10 +16,10 @@ import {
   directoryOptions,
   expectedName,
   mayReadKeys,
+  type OpenedTarget,
   openTarget,
   remedyCommands,
   runnerOf,
-  type Target,
 } from '../open-target.ts';
 import { workloadLines } from '../workloads-text.ts';
 import { acknowledgeOnly } from './acknowledge-only.ts';
@@ -68,7 +68,7 @@ export async function showCredentials(invocation: Invocation): Promise<ExitName>
 }
 
 interface Opened {
-  readonly cluster: Target;
+  readonly cluster: OpenedTarget;
   readonly view: ClusterView;
 }
 
@@ -114,7 +114,7 @@ async function bringUpToDate({ environment, output }: Invocation, { cluster, vie
 }
 
 /** Merges where that was asked for, and says how the files stand. */
-async function report({ options, environment, output }: Invocation, cluster: Target): Promise<void> {
+async function report({ options, environment, output }: Invocation, cluster: OpenedTarget): Promise<void> {
   const { files } = cluster;
   const state = await cluster.store.readState();
   const { talosconfig, kubeconfig } = await files.read();

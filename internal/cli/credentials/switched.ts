@@ -1,8 +1,8 @@
 import { shellQuote } from '../../../pkg/files/index.ts';
-import type { Target } from '../open-target.ts';
+import type { OpenedTarget } from '../open-target.ts';
 
 /** What to tell a user who has switched to the new credentials. */
-export async function switchedLines(target: Target): Promise<string[]> {
+export async function switchedLines(target: OpenedTarget): Promise<string[]> {
   const kubeconfig = target.files.path('kubeconfig');
   const switched = `Switched to the new credentials: ${target.files.path('talosconfig')} and ${kubeconfig}`;
   if (target.kind === 'directory' || !(await target.isSelfHosted())) return [switched];

@@ -32,7 +32,7 @@ import { flag, type Invocation, list, text } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
 import type { DeletedCluster } from '../kubernetes/deleted-cluster.ts';
 import { credentialsOf, type OpenCluster } from '../open-cluster.ts';
-import { openTarget, type Target } from '../open-target.ts';
+import { type OpenedTarget, openTarget } from '../open-target.ts';
 import { printLine } from '../output.ts';
 import { refuseOwnFile } from '../own-files.ts';
 
@@ -96,7 +96,7 @@ export async function runExport(invocation: Invocation): Promise<ExitName> {
 }
 
 /** Secrets with unexported keys outlive their TalosCluster, as when the namespace is deleted. */
-async function openSource(invocation: Invocation): Promise<Target | DeletedCluster> {
+async function openSource(invocation: Invocation): Promise<OpenedTarget | DeletedCluster> {
   try {
     return await openTarget(invocation, { bundle: true });
   } catch (error) {
@@ -109,7 +109,7 @@ async function openSource(invocation: Invocation): Promise<Target | DeletedClust
   }
 }
 
-function backUp(target: Target | DeletedCluster, how: ExportOptions): Promise<StoreExport> {
+function backUp(target: OpenedTarget | DeletedCluster, how: ExportOptions): Promise<StoreExport> {
   return target.kind === 'directory' ? backUpDirectory(target, how) : backUpRegistered(target, how);
 }
 
@@ -138,7 +138,7 @@ function destinationOf({ options, environment, output }: Invocation): string | u
 async function checkDestination(
   invocation: Invocation,
   path: string,
-  { directory, store }: Target | DeletedCluster,
+  { directory, store }: OpenedTarget | DeletedCluster,
   isOutdated: boolean,
 ): Promise<void> {
   if (directory !== undefined) await refuseOwnFile(path, directory);
@@ -160,7 +160,7 @@ async function checkDestination(
 /** The warnings for an export to another tool, and the bundle to export if it is not the stored one. */
 async function checkedForTool(
   { options, environment }: Invocation,
-  cluster: Target | DeletedCluster,
+  cluster: OpenedTarget | DeletedCluster,
 ): Promise<Pick<RecoveryBundle, 'warnings'> & Partial<RecoveryBundle>> {
   const ports = { store: cluster.store, connections: await environment.connections(), clock: environment.clock };
   try {
@@ -180,7 +180,7 @@ async function checkedForTool(
 /** An export in another tool's format, and the commands that load it there. */
 async function exportForTool(
   { argument, options }: Invocation,
-  { directory, store }: Target | DeletedCluster,
+  { directory, store }: OpenedTarget | DeletedCluster,
   how: Parameters<typeof exportBundle>[1],
 ): Promise<{ readonly exported: ExportedBundle; readonly steps: readonly string[] }> {
   const origin = directory === undefined ? undefined : await readOrigin(directory);

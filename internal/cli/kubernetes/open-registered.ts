@@ -14,7 +14,7 @@ import {
 } from '../../store/kubernetes/index.ts';
 import { loadKubeconfig } from '../../store/kubernetes/kubeconfig.ts';
 import { accessOf } from '../access.ts';
-import { CliError, explain } from '../cli-error.ts';
+import { CliError, explainError } from '../cli-error.ts';
 import { flag, type Invocation, text } from '../command.ts';
 import { managementOptions, selectCluster, withAdvice } from './select-cluster.ts';
 import { selfHostedAccess, withHandoffFallback } from './self-hosted.ts';
@@ -80,9 +80,9 @@ export async function fallBackToController(
   try {
     return await openRegistered(invocation, names);
   } catch (error) {
-    const { exit, message, advice } = explain(error);
+    const { exit, message, advice } = explainError(error);
     if (exit === 'usage' || exit === 'detached' || exit === 'internal') throw error;
-    const lines = [explain(noDirectory).advice, `Also tried the controller: ${message}`, advice];
+    const lines = [explainError(noDirectory).advice, `Also tried the controller: ${message}`, advice];
     throw new CliError('directory', noDirectory.message, lines.filter((line) => line !== undefined).join('\n'), error);
   }
 }

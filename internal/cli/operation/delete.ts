@@ -11,8 +11,8 @@ import { CliError } from '../cli-error.ts';
 import { flag, type Invocation } from '../command.ts';
 import { clusterHeading, confirm } from '../confirm.ts';
 import type { ExitName } from '../exit-codes.ts';
-import { holderOf, lockCluster } from '../open-cluster.ts';
-import { commandFor, mayReadKeys, openTarget, remedyCommands, type Target } from '../open-target.ts';
+import { liveLockOwner, lockCluster } from '../open-cluster.ts';
+import { commandFor, mayReadKeys, type OpenedTarget, openTarget, remedyCommands } from '../open-target.ts';
 import { afterAbort } from '../rotate/after-abort.ts';
 import { checkRunOptions } from '../rotate/check-options.ts';
 import { runRotation } from '../rotate/run.ts';
@@ -39,7 +39,7 @@ export async function deleteOperation(invocation: Invocation): Promise<ExitName>
     return 'ok';
   }
   if (cluster.kind === 'controller') return await rollBack(invocation, cluster, name);
-  const holder = await holderOf(cluster.store);
+  const holder = await liveLockOwner(cluster.store);
   if (holder !== undefined && !flag(invocation.options, 'takeOver')) {
     const text = `${name} is marked for deletion; process ${holder.pid} on ${holder.host} will roll it back`;
     await output.result({ operation: name, deleted: false, abandonedBy: holder }, text);
@@ -50,7 +50,7 @@ export async function deleteOperation(invocation: Invocation): Promise<ExitName>
 }
 
 /** Without a name, only `delete` falls back to the newest completed operation. */
-async function operationFor(invocation: Invocation, cluster: Target): Promise<TalosOperation> {
+async function operationFor(invocation: Invocation, cluster: OpenedTarget): Promise<TalosOperation> {
   const operation = await findOperation(cluster.store, invocation.argument);
   if (isUnderWay(operation) || invocation.argument !== undefined || invocation.usedAlias === true) return operation;
   const { name } = operation.metadata;
@@ -61,7 +61,7 @@ async function operationFor(invocation: Invocation, cluster: Target): Promise<Ta
   );
 }
 
-async function rollBack(invocation: Invocation, cluster: Target, name: string): Promise<ExitName> {
+async function rollBack(invocation: Invocation, cluster: OpenedTarget, name: string): Promise<ExitName> {
   const { output, environment } = invocation;
   const { store } = cluster;
   using view = createClusterView({ store, connections: await environment.connections(), clock: environment.clock });

@@ -9,7 +9,7 @@ import { flag, type Invocation } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
 import { commandFor, mayReadKeys, openTarget, remedyCommands, runnerOf } from '../open-target.ts';
 import { textTable } from '../text-table.ts';
-import { factsOf } from './get.ts';
+import { operationFactLines } from './get.ts';
 
 /** How many changes are shown; `-o json` has all that are kept. */
 const SHOWN_CHANGES = 15;
@@ -33,7 +33,7 @@ export async function explainOperation(invocation: Invocation): Promise<ExitName
   const needsResume = holder === null && isUnderWay(operation) && !operation.spec.paused;
   const resume = commandFor(invocation, cluster, resumeCommand(operation).replace('ichor ', ''));
   const text = [
-    ...factsOf(operation),
+    ...operationFactLines(operation),
     runnerText(holder),
     '',
     ...(clients === undefined ? [] : [...clientLines(operation), '']),

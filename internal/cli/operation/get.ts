@@ -16,13 +16,13 @@ export async function getOperation(invocation: Invocation): Promise<ExitName> {
   await using cluster = await openTarget(invocation, { names: 'operation', readOnly: true, bundle: false });
   const operation = await findOperation(cluster.store, invocation.argument);
   const { reason, message } = operation.status;
-  const text = [...factsOf(operation), `reason      ${reason}`, `message     ${message}`];
+  const text = [...operationFactLines(operation), `reason      ${reason}`, `message     ${message}`];
   await invocation.output.result(operation, text.join('\n'));
   return 'ok';
 }
 
 /** The facts of an operation, one line each; why it stands where it stands is not among them. */
-export function factsOf({ metadata, spec, status }: TalosOperation): string[] {
+export function operationFactLines({ metadata, spec, status }: TalosOperation): string[] {
   const { caRotation } = status;
   const { stageStartedAt } = rolloutOf(status);
   return [

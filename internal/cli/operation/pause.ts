@@ -7,7 +7,7 @@ import { isLeakResponse } from '../../rotation/queue.ts';
 import { clientOptionsOf } from '../clients/options.ts';
 import type { Invocation } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
-import { directoryOptions, openTarget, remedyCommands, runnerOf, type Target } from '../open-target.ts';
+import { directoryOptions, type OpenedTarget, openTarget, remedyCommands, runnerOf } from '../open-target.ts';
 import { checkRunOptions } from '../rotate/check-options.ts';
 import { evacuationHookOf, unreachableOf } from '../rotate/request.ts';
 import { workloadOptionsOf } from '../workload-options.ts';
@@ -41,7 +41,7 @@ export async function setPaused(invocation: Invocation, paused: boolean): Promis
   return 'ok';
 }
 
-async function registeredNodes(cluster: Target): Promise<NamedNode[]> {
+async function registeredNodes(cluster: OpenedTarget): Promise<NamedNode[]> {
   const machines = cluster.kind === 'controller' ? await cluster.store.listMachines() : [];
   return machines.map(({ spec, status }) => ({ name: spec.hostname, role: status?.role, address: status?.address }));
 }

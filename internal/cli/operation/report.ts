@@ -5,7 +5,7 @@ import { parseCertificates } from '../../../pkg/pki/index.ts';
 import { messageOf } from '../../engine/unknown.ts';
 import { createReport } from '../../operations/report/report.ts';
 import { verifyReport } from '../../operations/report/signature.ts';
-import { certificatesOf } from '../../operations/status/status.ts';
+import { certificateStatuses } from '../../operations/status/status.ts';
 import { CliError } from '../cli-error.ts';
 import { type Invocation, text } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
@@ -61,7 +61,7 @@ async function trustedCas(invocation: Invocation): Promise<string[]> {
     const advice = 'Pass --ca-file or --ca-fingerprint, or select the cluster with --dir or --cluster.';
     throw new CliError('usage', `no CA to verify against: ${messageOf(cause)}`, advice, cause);
   });
-  return certificatesOf((await target.store.readState()).bundle, environment.clock.now()).map(
+  return certificateStatuses((await target.store.readState()).bundle, environment.clock.now()).map(
     ({ fingerprint }) => fingerprint,
   );
 }

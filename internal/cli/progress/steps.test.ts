@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
 import { aCliEnvironment } from '../../../test/builders/cli.ts';
 import { createOutput } from '../output.ts';
-import { createStepPrinter, type Step } from './steps.ts';
+import { createStepPrinter, type ProgressStep } from './steps.ts';
 
 /** Prints the steps ten seconds apart. Returns the lines after the stage heading, without their times. */
-function linesFor(steps: readonly Partial<Step>[], verbose = false): string[] {
+function linesFor(steps: readonly Partial<ProgressStep>[], verbose = false): string[] {
   const { environment, printed, clock } = aCliEnvironment();
   let elapsed = 0;
   const print = createStepPrinter(createOutput(environment, 'text', verbose), { ...clock, monotonic: () => elapsed });

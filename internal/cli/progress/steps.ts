@@ -6,13 +6,13 @@ import type { Output } from '../output.ts';
 import { duration } from './render.ts';
 
 /** What an operation is doing at one moment. */
-export interface Step extends StepText, Pick<OperationStatus, 'stage' | 'remedies'> {
+export interface ProgressStep extends StepText, Pick<OperationStatus, 'stage' | 'remedies'> {
   /** The estimated time to completion, if known. */
   readonly leftMs?: number | undefined;
 }
 
 /** The step that a stored status describes. */
-export function stepOf(status: OperationStatus): Step {
+export function stepOf(status: OperationStatus): ProgressStep {
   return {
     ...status,
     isBlocked: status.phase === 'Paused',
@@ -26,13 +26,17 @@ const COUNTER_INTERVAL_MS = 30_000;
 const COUNTER = /(?<=^|[\s(/])\d[\d,]*(?=$|[\s/%)])/g;
 
 /** Returns a function that prints each step of a stage once, or every status change with `--verbose`. */
-export function createStepPrinter(output: Output, clock: Clock, commandText?: CommandText): (step: Step) => void {
+export function createStepPrinter(
+  output: Output,
+  clock: Clock,
+  commandText?: CommandText,
+): (step: ProgressStep) => void {
   const printed = new Map<string, { readonly line: string; readonly at: number }>();
   let lastLine = '';
-  let stage: Step['stage'] | undefined;
+  let stage: ProgressStep['stage'] | undefined;
   const print = (line: string): void => output.say(`${new Date(clock.now()).toISOString().slice(11, 19)} ${line}`);
 
-  function printInFull({ isBlocked, reason, message, remedies }: Step): void {
+  function printInFull({ isBlocked, reason, message, remedies }: ProgressStep): void {
     const line = `${isBlocked ? 'blocked, ' : ''}${reason}: ${message}`;
     if (saysTheSame(line, lastLine)) return;
     lastLine = line;

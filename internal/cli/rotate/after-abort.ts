@@ -2,16 +2,16 @@ import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { keptByAbort } from '../../operations/delete.ts';
 import { afterBundleChange } from '../../operations/next-steps.ts';
 import type { Invocation } from '../command.ts';
-import type { Target } from '../open-target.ts';
+import type { OpenedTarget } from '../open-target.ts';
 import { assessmentLines, closingAssessment } from '../status/findings.ts';
 import { section } from './plan-text.ts';
 import { staleCopiesFor } from './stale.ts';
-import { stepLines } from './summary.ts';
+import { followUpLines } from './summary.ts';
 
 /** What is left to do after an abort. If it changed the bundle, that is the same as after a completed rotation. */
 export async function afterAbort(
   invocation: Invocation,
-  cluster: Target,
+  cluster: OpenedTarget,
   operation: TalosOperation | undefined,
 ): Promise<{ readonly value: object; readonly lines: readonly string[] }> {
   const assessment = await closingAssessment(invocation, cluster);
@@ -26,7 +26,7 @@ export async function afterAbort(
     value: { ...assessment, replaced, staleCopies },
     lines: [
       `Join secrets are never rolled back, so the bundle now has the new ${replaced.join(', ')}.`,
-      ...section('Next steps:', stepLines(invocation, cluster, afterBundleChange())),
+      ...section('Next steps:', followUpLines(invocation, cluster, afterBundleChange())),
       ...lines,
       ...closing,
     ],

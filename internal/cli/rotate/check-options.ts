@@ -2,7 +2,7 @@ import { isAbsolute } from 'node:path';
 import { checkHook } from '../../operations/hook/evacuation-hook.ts';
 import { CliError } from '../cli-error.ts';
 import { type Invocation, text } from '../command.ts';
-import { refuseOptions, type Target } from '../open-target.ts';
+import { type OpenedTarget, refuseOptions } from '../open-target.ts';
 import { evacuationHookOf } from './request.ts';
 import { checkRecipients } from './sealing.ts';
 
@@ -10,7 +10,7 @@ import { checkRecipients } from './sealing.ts';
 const DIRECTORY_OPTIONS = ['settle', 'takeOver', 'recipient', 'log', 'metricsFile'];
 
 /** Checks the options that depend on where the operation runs. Errors: `usage`. */
-export async function checkRunOptions({ options, environment }: Invocation, target: Target): Promise<void> {
+export async function checkRunOptions({ options, environment }: Invocation, target: OpenedTarget): Promise<void> {
   if (target.kind === 'directory') {
     const { evacuationHook } = evacuationHookOf(options, environment.workingDirectory);
     if (evacuationHook !== undefined) await checkHook(evacuationHook);

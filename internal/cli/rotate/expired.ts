@@ -9,12 +9,12 @@ import { flag, type Invocation, text } from '../command.ts';
 import { repairRun } from '../config/repair-run.ts';
 import { clusterHeading, confirm } from '../confirm.ts';
 import type { ExitName } from '../exit-codes.ts';
-import { expectedName, remedyCommands, type Target } from '../open-target.ts';
+import { expectedName, type OpenedTarget, remedyCommands } from '../open-target.ts';
 import { section } from './plan-text.ts';
 
 /** What the replacement needs of the rotate command. */
 export interface Replacing {
-  readonly cluster: Target;
+  readonly cluster: OpenedTarget;
   readonly request: RotationRequest;
   readonly view: ClusterView;
   /** Renews the local credentials. */

@@ -27,7 +27,7 @@ import { flag, type Invocation, text } from '../command.ts';
 import { clusterHeading, confirm } from '../confirm.ts';
 import type { ExitName } from '../exit-codes.ts';
 import { secondsOf } from '../keys/request.ts';
-import { commandFor, expectedName, openTarget, remedyCommands, type Target } from '../open-target.ts';
+import { commandFor, expectedName, type OpenedTarget, openTarget, remedyCommands } from '../open-target.ts';
 import { refuseOwnFile } from '../own-files.ts';
 import { type MetricsFile, openMetricsFile } from '../progress/metrics-file.ts';
 import { requester } from '../requester.ts';
@@ -185,7 +185,7 @@ async function openLog({ openLog: open }: Invocation['environment'], file: strin
   }
 }
 
-function underWayError(invocation: Invocation, cluster: Target, { metadata, status }: TalosOperation): CliError {
+function underWayError(invocation: Invocation, cluster: OpenedTarget, { metadata, status }: TalosOperation): CliError {
   return new CliError(
     'refused',
     `the operation ${metadata.name} is in progress (stage ${status.stage}); a dry run is only possible before a rotation starts`,
@@ -194,7 +194,7 @@ function underWayError(invocation: Invocation, cluster: Target, { metadata, stat
 }
 
 interface Starting {
-  readonly cluster: Target;
+  readonly cluster: OpenedTarget;
   readonly view: ClusterView;
   readonly request: RotationRequest;
 }
@@ -336,7 +336,7 @@ async function conclude(
   return 'ok';
 }
 
-async function renewCredentials(invocation: Invocation, cluster: Target, view: ClusterView): Promise<void> {
+async function renewCredentials(invocation: Invocation, cluster: OpenedTarget, view: ClusterView): Promise<void> {
   const { output } = invocation;
   const { clock, interrupted } = invocation.environment;
   const { files, store } = cluster;

@@ -5,10 +5,10 @@ import { type GoverningPolicy, revisionAfterLeak } from '../../rotation/keys/pai
 import { flag, type Invocation } from '../command.ts';
 import { clusterHeading, confirm } from '../confirm.ts';
 import type { ExitName } from '../exit-codes.ts';
-import type { Target } from '../open-target.ts';
+import type { OpenedTarget } from '../open-target.ts';
 
 interface Member {
-  readonly cluster: Target;
+  readonly cluster: OpenedTarget;
   readonly view: ClusterView;
 }
 

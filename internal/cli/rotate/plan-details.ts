@@ -1,5 +1,5 @@
 import type { PodsToRestart } from '../../operations/plan/in-cluster.ts';
-import type { Plan, PlanStage } from '../../rotation/ca/plan.ts';
+import type { CaPlan, PlanStage } from '../../rotation/ca/plan.ts';
 import { someNames } from '../../rotation/names.ts';
 
 /** The steps of one stage of the CAs, for `--verbose`. */
@@ -29,7 +29,7 @@ function orderText(machines: readonly (readonly string[])[]): string {
   return machines.map((batch) => batch.join(' + ')).join(', ');
 }
 
-const WHEN: readonly (readonly [keyof Plan['checks'], string])[] = [
+const WHEN: readonly (readonly [keyof CaPlan['checks'], string])[] = [
   ['start', 'the start'],
   ['change', 'each config change'],
   ['reboot', 'each reboot'],
@@ -37,7 +37,7 @@ const WHEN: readonly (readonly [keyof Plan['checks'], string])[] = [
 ];
 
 /** Every safety check once, with when it runs. */
-export function checkLines(checks: Plan['checks']): string[] {
+export function checkLines(checks: CaPlan['checks']): string[] {
   const all = [...new Set(WHEN.flatMap(([when]) => checks[when]))];
   return all.map((check) => {
     const times = WHEN.filter(([when]) => checks[when].includes(check)).map(([, words]) => words);

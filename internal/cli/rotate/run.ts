@@ -19,7 +19,7 @@ import { clientLines } from '../clients/text.ts';
 import { clusterHeading } from '../confirm.ts';
 import { switchedLines } from '../credentials/switched.ts';
 import type { CliEnvironment } from '../environment.ts';
-import { commandFor, remedyCommands, type Suggesting, type Target } from '../open-target.ts';
+import { commandFor, type OpenedTarget, remedyCommands, type Suggesting } from '../open-target.ts';
 import type { Output } from '../output.ts';
 import { createProgress } from '../progress/follow.ts';
 import type { MetricsFile } from '../progress/metrics-file.ts';
@@ -30,7 +30,7 @@ import { workloadLines } from '../workloads-text.ts';
 export interface RunContext extends Suggesting {
   readonly environment: CliEnvironment;
   readonly output: Output;
-  readonly cluster: Target;
+  readonly cluster: OpenedTarget;
   readonly view: ClusterView;
   readonly log: Logger;
   /** Keeps what each look came to as metrics; absent where nobody asked for it. */

@@ -5,7 +5,7 @@ import { COPIES_ELSEWHERE, type Rotation, staleAnnotations, staleCopiesOf } from
 import { documentPath } from '../../store/directory/document-files.ts';
 import { bundleNames, ENCRYPTION_PATCH_DOCUMENT } from '../../store/index.ts';
 import type { OpenCluster } from '../open-cluster.ts';
-import type { Suggesting, Target } from '../open-target.ts';
+import type { OpenedTarget, Suggesting } from '../open-target.ts';
 import { storeCommandFor } from './suggest.ts';
 
 /** `brief` is a summary that lists only the copies that Ichor has found. */
@@ -23,7 +23,7 @@ interface StaleCopies {
 export async function staleCopiesFor(
   part: Part,
   invocation: Suggesting,
-  target: Target,
+  target: OpenedTarget,
   rotation?: Rotation,
 ): Promise<StaleCopies> {
   const isLocal = target.kind === 'directory';

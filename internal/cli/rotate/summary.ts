@@ -1,7 +1,7 @@
 import type { Assessment, TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { shortFingerprint } from '../../../pkg/pki/index.ts';
 import { type Completion, completionOf } from '../../operations/completion.ts';
-import { type NextStep, nextSteps } from '../../operations/next-steps.ts';
+import { type FollowUp, nextSteps } from '../../operations/next-steps.ts';
 import { keyLeftToPair } from '../../operations/plan/policy-notes.ts';
 import { type SecretRow, secretRows } from '../../operations/report/secret-rows.ts';
 import type { RotateCommand } from '../../operations/request.ts';
@@ -16,7 +16,7 @@ import { type Evidence, readEvidence } from '../../store/evidence.ts';
 import { afterLeakLines } from '../clients/text.ts';
 import type { Invocation } from '../command.ts';
 import { keyFacts, keyWarnings } from '../keys/text.ts';
-import { commandFor, type Target } from '../open-target.ts';
+import { commandFor, type OpenedTarget } from '../open-target.ts';
 import { duration } from '../progress/render.ts';
 import { assessmentLines, closingAssessment } from '../status/findings.ts';
 import { workloadLines } from '../workloads-text.ts';
@@ -49,7 +49,7 @@ const RESULTS: Readonly<Record<SecretRow['result'], string>> = {
 /** The verdict for each secret of a completed rotation, and the steps that are left. */
 export async function summaryOf(
   invocation: Invocation,
-  cluster: Target,
+  cluster: OpenedTarget,
   { command, operation, observation }: Completed,
 ): Promise<Shown> {
   const completion = completionOf(operation, observation);
@@ -65,7 +65,7 @@ export async function summaryOf(
   const keys = operation.status.keyRotation;
   const leftToPair = keyLeftToPair(await cluster.store.policies?.(), operation);
   const left = nextSteps(operation, { merges: cluster.kind === 'directory', source });
-  const steps = stepLines(
+  const steps = followUpLines(
     invocation,
     cluster,
     left.filter(({ isFinding }) => !isFinding),
@@ -135,7 +135,7 @@ function limitLines(operation: TalosOperation, { probes }: Evidence, { next }: A
 }
 
 /** Each step, with the command that does it for this cluster. */
-export function stepLines(invocation: Invocation, cluster: Target, steps: readonly NextStep[]): string[] {
+export function followUpLines(invocation: Invocation, cluster: OpenedTarget, steps: readonly FollowUp[]): string[] {
   return steps.map(({ text, command: words }) => {
     const suggest = words?.startsWith('cluster bundle-export') ? storeCommandFor : commandFor;
     return words === undefined ? text : `${text}: ${suggest(invocation, cluster, words)}`;

@@ -9,13 +9,13 @@ import { readPartialRotation, saveSourceBundle } from '../../store/source-bundle
 import { openBundleInput, readBundleInput } from '../bundle-input.ts';
 import { CliError } from '../cli-error.ts';
 import type { Invocation } from '../command.ts';
-import type { Target } from '../open-target.ts';
+import type { OpenedTarget } from '../open-target.ts';
 
 const SECRET_PREFIX = 'secret/';
 const PIPED = 'the piped bundle';
 
 /** Reads the bundle that `--to` names. `chosen` selects among several bundles, as an earlier run did. */
-export type SourceReader = (cluster: Target, given: string, chosen?: string) => Promise<Source>;
+export type SourceReader = (cluster: OpenedTarget, given: string, chosen?: string) => Promise<Source>;
 
 /** Reads only once: a command may run two rotations, and a pipe cannot be read again. */
 export function sourceReader(invocation: Invocation): SourceReader {
@@ -26,7 +26,12 @@ export function sourceReader(invocation: Invocation): SourceReader {
   };
 }
 
-async function readSource(invocation: Invocation, cluster: Target, given: string, chosen?: string): Promise<Source> {
+async function readSource(
+  invocation: Invocation,
+  cluster: OpenedTarget,
+  given: string,
+  chosen?: string,
+): Promise<Source> {
   const { location, part, isFile } = parse(invocation, given);
   if (!isFile && location.startsWith(SECRET_PREFIX) && cluster.kind === 'controller') {
     const secretRef = { name: location.slice(SECRET_PREFIX.length), ...(part !== undefined && { key: part }) };
@@ -63,7 +68,7 @@ function labelOf(location: string): string {
 /** Errors: `refused` if `--to` names other secrets than the operation started with. */
 export async function checkSameSource(
   invocation: Invocation,
-  { cluster, read }: { readonly cluster: Target; readonly read: SourceReader },
+  { cluster, read }: { readonly cluster: OpenedTarget; readonly read: SourceReader },
   given: string,
   { metadata, spec, status }: TalosOperation,
 ): Promise<void> {

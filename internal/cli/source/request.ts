@@ -3,14 +3,14 @@ import type { RotationRequest } from '../../operations/request.ts';
 import { withSource } from '../../operations/source/request.ts';
 import { CliError } from '../cli-error.ts';
 import { type Invocation, text } from '../command.ts';
-import type { Target } from '../open-target.ts';
+import type { OpenedTarget } from '../open-target.ts';
 import { assessmentLines, closingAssessment } from '../status/findings.ts';
 import { checkSameSource, type SourceReader } from './read.ts';
 
 /** Applies `--to` to a request. If there is nothing to rotate, it prints that and returns nothing. */
 export async function requestWithSource(
   invocation: Invocation,
-  { cluster, read }: { readonly cluster: Target; readonly read: SourceReader },
+  { cluster, read }: { readonly cluster: OpenedTarget; readonly read: SourceReader },
   request: RotationRequest,
   underWay: TalosOperation | undefined,
 ): Promise<RotationRequest | undefined> {

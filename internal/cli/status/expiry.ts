@@ -4,12 +4,12 @@ import { credentialStanding, type FileStanding } from '../../operations/handoff/
 import type { CheckedStatus } from '../../operations/status/check.ts';
 import { statusMetrics } from '../../operations/status/metrics.ts';
 import { type Invocation, text } from '../command.ts';
-import type { Target } from '../open-target.ts';
+import type { OpenedTarget } from '../open-target.ts';
 import { refuseOwnFile } from '../own-files.ts';
 import { openMetricsFile } from '../progress/metrics-file.ts';
 
 /** The admin credentials on this host. For a file that is missing here, what the TalosCluster has noted. */
-export async function adminCredentials(cluster: Target, now: number): Promise<FileStanding[]> {
+export async function adminCredentials(cluster: OpenedTarget, now: number): Promise<FileStanding[]> {
   const noted = cluster.kind === 'controller' ? adminExpiries(cluster.resource) : [];
   return (await credentialStanding(cluster.files, await cluster.store.readState(), now)).map((local) => {
     const expires = local.expires === null ? noted.find(({ file }) => file === local.file)?.expires : undefined;
@@ -22,7 +22,7 @@ export async function adminCredentials(cluster: Target, now: number): Promise<Fi
 /** Writes `--metrics-file`, if it is set. Errors: `usage`. */
 export async function writeStatusMetrics(
   { options, environment, output }: Invocation,
-  cluster: Target,
+  cluster: OpenedTarget,
   status: CheckedStatus,
 ): Promise<void> {
   const given = text(options, 'metricsFile');

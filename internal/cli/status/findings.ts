@@ -3,7 +3,7 @@ import { messageOf } from '../../engine/unknown.ts';
 import { createClusterView } from '../../operations/cluster-view.ts';
 import { assessCluster } from '../../operations/status/read-assessment.ts';
 import type { Invocation } from '../command.ts';
-import { remedyCommands, type Target } from '../open-target.ts';
+import { type OpenedTarget, remedyCommands } from '../open-target.ts';
 
 const LABELS: Partial<Record<Finding['kind'], string>> = { Exposed: 'EXPOSED: ', Drift: 'Drift: ' };
 
@@ -14,7 +14,11 @@ export function shownFindings({ output }: Pick<Invocation, 'output'>, findings: 
 }
 
 /** One line for each cause, and the next step. Nothing for a healthy cluster. */
-export function assessmentLines(invocation: Invocation, cluster: Target, { findings, next }: Assessment): string[] {
+export function assessmentLines(
+  invocation: Invocation,
+  cluster: OpenedTarget,
+  { findings, next }: Assessment,
+): string[] {
   return [
     ...shownFindings(invocation, findings).map(({ kind, message }) => (LABELS[kind] ?? 'Warning: ') + message),
     ...(next === undefined ? [] : [`Next: ${stepText(next, remedyCommands(invocation, cluster))}`]),
@@ -22,7 +26,7 @@ export function assessmentLines(invocation: Invocation, cluster: Target, { findi
 }
 
 /** The assessment that closes a command. The command's work is done, so a failure to read the cluster is only a finding. */
-export async function closingAssessment({ environment }: Invocation, { store }: Target): Promise<Assessment> {
+export async function closingAssessment({ environment }: Invocation, { store }: OpenedTarget): Promise<Assessment> {
   try {
     const ports = { store, connections: await environment.connections(), clock: environment.clock };
     using view = createClusterView(ports);

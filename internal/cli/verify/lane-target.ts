@@ -9,13 +9,13 @@ import { objectsOf } from '../../store/kubernetes/index.ts';
 import { type Invocation, text } from '../command.ts';
 import type { RegisteredCluster } from '../kubernetes/open-registered.ts';
 import { credentialsOf } from '../open-cluster.ts';
-import { selectionOf, type Target } from '../open-target.ts';
+import { type OpenedTarget, selectionOf } from '../open-target.ts';
 
 /** The lane polls the audit trail as fast as it can, which suits a file but not an API server. */
 const AUDIT_POLL_MS = 250;
 
 /** Gives the lane access to a cluster in either store. */
-export function laneTarget(invocation: Invocation, target: Target): LaneTarget {
+export function laneTarget(invocation: Invocation, target: OpenedTarget): LaneTarget {
   const { kind, store, files, directory } = target;
   const path = files.path('talosconfig');
   async function readContext(): Promise<ReturnType<typeof selectContext>> {

@@ -10,7 +10,7 @@ import { CliError } from '../cli-error.ts';
 import { flag, type Invocation, list, text } from '../command.ts';
 import { clusterHeading } from '../confirm.ts';
 import type { ExitName } from '../exit-codes.ts';
-import { expectedName, openTarget, refuseOptions, type Target } from '../open-target.ts';
+import { expectedName, type OpenedTarget, openTarget, refuseOptions } from '../open-target.ts';
 import { laneTarget } from './lane-target.ts';
 
 const EXITS: Readonly<Record<LaneReport['outcome'], ExitName>> = {
@@ -55,7 +55,7 @@ export async function runVerification(invocation: Invocation): Promise<LaneRepor
 }
 
 /** Checks the cluster, makes sure that it has a local talosconfig, and returns its heading. */
-async function prepare(invocation: Invocation, target: Target): Promise<string> {
+async function prepare(invocation: Invocation, target: OpenedTarget): Promise<string> {
   const { options, environment, output } = invocation;
   const { store, files } = target;
   const { clock } = environment;

@@ -17,20 +17,20 @@ export interface Obstacle {
 }
 
 /** The controller leaves the phase Pending before it runs the engine, so a pending operation has changed nothing. */
-export function isPending({ status }: OperationResource): boolean {
+export function isPendingOperation({ status }: OperationResource): boolean {
   return (status?.phase ?? 'Pending') === 'Pending';
 }
 
 /** Whether it has started and still has work or cleanup to do. */
 export function isRunning(operation: OperationResource): boolean {
-  if (isPending(operation)) return false;
+  if (isPendingOperation(operation)) return false;
   const { finalizers = [], deletionTimestamp } = operation.metadata;
   return finalizers.includes(ROTATION_FINALIZER) || (operation.status?.phase !== 'Completed' && !deletionTimestamp);
 }
 
 /** It claims to have completed, but has no such status. A backup tool restores an operation that way. */
 export function isRestored(operation: OperationResource): boolean {
-  return isPending(operation) && operation.metadata.annotations?.[COMPLETED_ANNOTATION] !== undefined;
+  return isPendingOperation(operation) && operation.metadata.annotations?.[COMPLETED_ANNOTATION] !== undefined;
 }
 
 /** What keeps a pending operation from starting, apart from other operations. */
@@ -92,7 +92,7 @@ export function nextOperation(
     `${isLeakResponse(each) ? 0 : 1} ${each.metadata.creationTimestamp} ${each.metadata.name}`;
   const ordered = operations.toSorted((a, b) => (rank(a) < rank(b) ? -1 : 1));
   const canStart = (each: OperationResource): boolean =>
-    isPending(each) &&
+    isPendingOperation(each) &&
     !isRestored(each) &&
     !each.metadata.deletionTimestamp &&
     !obstacleOf(each, cluster, allowedHooks);

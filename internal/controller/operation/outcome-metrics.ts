@@ -3,7 +3,7 @@ import { targetsOfOperation } from '../../../api/v1alpha1/index.ts';
 import type { OperationResource } from '../../../api/v1alpha1/resources/index.ts';
 import { parseUnlessRejected } from '../../store/kubernetes/operations.ts';
 import type { ControllerContext } from '../context.ts';
-import { isPending } from './order.ts';
+import { isPendingOperation } from './order.ts';
 
 const CLUSTER = ['cluster_namespace', 'cluster'];
 const BUCKETS = [30, 60, 120, 300, 600, 1_200, 1_800, 3_600, 7_200, 21_600, 86_400, 604_800];
@@ -43,7 +43,7 @@ export function registerOutcomeMetrics({
   operations.onChange((operation) => {
     const { metadata, spec, status } = operation;
     const before = seen.get(metadata.uid);
-    const now = isPending(operation) ? undefined : summaryOf(operation);
+    const now = isPendingOperation(operation) ? undefined : summaryOf(operation);
     if (now && operations.get(metadata)?.metadata.uid === metadata.uid) seen.set(metadata.uid, now);
     else seen.delete(metadata.uid);
     if (now === undefined || (before ?? now).isCompleted) return;

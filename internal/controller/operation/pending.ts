@@ -14,7 +14,7 @@ import { clusterOf } from '../informer.ts';
 import { keyOf } from '../queue.ts';
 import { preempt } from './leak.ts';
 import { reportObstacle } from './obstacle.ts';
-import { isPending, isRestored, isRunning, nextOperation, type Obstacle, obstacleOf } from './order.ts';
+import { isPendingOperation, isRestored, isRunning, nextOperation, type Obstacle, obstacleOf } from './order.ts';
 import { restoredStatus, UNVERIFIED } from './restored.ts';
 import { keyOwnerAmong } from './turns.ts';
 
@@ -32,7 +32,7 @@ export function pendingReconciler(context: ControllerContext): Reconciler {
 
   async function whyWaiting(operation: OperationResource): Promise<Obstacle | undefined> {
     const cluster = clusters.get(clusterOf(operation));
-    const obstacle = isPending(operation) ? obstacleOf(operation, cluster, allowedHooks) : undefined;
+    const obstacle = isPendingOperation(operation) ? obstacleOf(operation, cluster, allowedHooks) : undefined;
     if (obstacle) return obstacle;
     const all = operations.ofCluster(clusterOf(operation));
     const store = openKubernetesStore(context.management, {
@@ -46,7 +46,8 @@ export function pendingReconciler(context: ControllerContext): Reconciler {
     const isUrgent = isLeakResponse(operation) && !operation.spec.paused;
     if (isUrgent && !isLeakResponse(next) && holdsCluster) return goAhead(store, operation, next);
     // The operation reconciler reports why it is refused.
-    if (!isPending(operation) || (!holdsCluster && (blocksNothing(operation) || blocksNothing(next)))) return undefined;
+    if (!isPendingOperation(operation) || (!holdsCluster && (blocksNothing(operation) || blocksNothing(next))))
+      return undefined;
     return waitingFor(operation, next);
   }
 
@@ -57,7 +58,7 @@ export function pendingReconciler(context: ControllerContext): Reconciler {
   ): Promise<Obstacle | undefined> {
     const ahead = parseOperation(next);
     // The repair may be what a blocked response needs.
-    if (isRepair(ahead.spec) && !isPending(response)) return undefined;
+    if (isRepair(ahead.spec) && !isPendingOperation(response)) return undefined;
     const { uid, generation } = response.metadata;
     const isBlocked = ahead.status.phase === 'Paused';
     const inputs = [uid, generation, ahead.metadata.uid, operationAbandonable(ahead).abandonable, isBlocked].join();
@@ -127,7 +128,7 @@ const SECOND_LEAK =
 /** It has not started, or it responds to a leak and may have to go ahead of an operation that started meanwhile. */
 function isWaiting(operation: OperationResource): boolean {
   const isAside = isLeakResponse(operation) && blocksNothing(operation) && !operation.metadata.deletionTimestamp;
-  return isPending(operation) || isAside;
+  return isPendingOperation(operation) || isAside;
 }
 
 /** `kubectl wait` ignores the conditions of a finished operation whose spec was changed afterwards. */

@@ -29,7 +29,7 @@ import { clusterOf } from '../informer.ts';
 import type { HeldLease } from '../leases.ts';
 import { keyOf, pause } from '../queue.ts';
 import { reportObstacle } from './obstacle.ts';
-import { isPending, nextOperation, type Obstacle } from './order.ts';
+import { isPendingOperation, nextOperation, type Obstacle } from './order.ts';
 import { runEngine } from './run.ts';
 import type { Resolved } from './source.ts';
 import { checkStart } from './start-checks.ts';
@@ -131,7 +131,9 @@ async function runNext(
 
 /** It has changed nothing, so it must be admitted before the engine runs it. */
 function isUnstarted(operation: OperationResource): boolean {
-  return (isPending(operation) || blocksNothing(operation)) && operation.metadata.deletionTimestamp === undefined;
+  return (
+    (isPendingOperation(operation) || blocksNothing(operation)) && operation.metadata.deletionTimestamp === undefined
+  );
 }
 
 async function takeTurn(
@@ -155,7 +157,7 @@ async function takeTurn(
       return 'ran';
     }
     const operation = parseOperation(await setFinalizer(operations, next, ROTATION_FINALIZER, true));
-    if (isPending(next)) {
+    if (isPendingOperation(next)) {
       const started = { phase: 'InProgress', reason: 'Starting', message: 'running preflight checks' } as const;
       await store.updateOperation(operation, { status: { ...operation.status, ...started, ...found, conditions: [] } });
     }
@@ -181,7 +183,7 @@ async function prepare(
   const { bundle, obstacle, isPreflight, ...found } = await checkStart(context, { store, view }, operation);
   // The engine reports its own preflight once, in the phase Paused. It also retires a node, or pauses, before that.
   const isEngines =
-    isPending(operation) || operation.spec.paused || pendingRetirements(parseOperation(operation)).length > 0;
+    isPendingOperation(operation) || operation.spec.paused || pendingRetirements(parseOperation(operation)).length > 0;
   if (obstacle && !(isPreflight && isEngines)) return { obstacle };
   // Nothing reads the source's Secret later.
   if (bundle) await saveSourceBundle(store, bundle);

@@ -1,13 +1,13 @@
 import { type OperationStatus, pendingStatus, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
 import { COMPLETED_ANNOTATION, type OperationResource } from '../../../api/v1alpha1/resources/index.ts';
-import type { Completion } from '../../store/cluster-history.ts';
+import type { StoredCompletion } from '../../store/cluster-history.ts';
 import { parseUnlessRejected } from '../../store/kubernetes/operations.ts';
 import type { Obstacle } from './order.ts';
 
 /** The status of an operation that was restored without one, if the stored evidence shows that it ran as it is written. */
 export function restoredStatus(
   resource: OperationResource,
-  completion: Completion | undefined,
+  completion: StoredCompletion | undefined,
 ): OperationStatus | undefined {
   const [operation] = parseUnlessRejected({ ...resource, status: undefined });
   if (operation === undefined || completion === undefined) return undefined;

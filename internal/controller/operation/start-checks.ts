@@ -12,7 +12,7 @@ import { isLeakResponse } from '../../rotation/queue.ts';
 import { type KubernetesStore, parseOperation } from '../../store/kubernetes/index.ts';
 import { sharedSecretProblem } from '../cluster/shared-secret.ts';
 import type { ControllerContext } from '../context.ts';
-import { isPending, type Obstacle } from './order.ts';
+import { isPendingOperation, type Obstacle } from './order.ts';
 import { reusedName } from './reused-name.ts';
 import { type Resolved, resolveTargets } from './source.ts';
 
@@ -34,10 +34,10 @@ export async function checkStart(
   if (shared !== undefined) return { obstacle: { reason: 'BundleUnavailable', message: shared } };
   const early =
     (await reusedName({ store, view }, resource)) ??
-    (isPending(resource) ? await leaveKeyToPair({ store, view, clock }, asked) : undefined);
+    (isPendingOperation(resource) ? await leaveKeyToPair({ store, view, clock }, asked) : undefined);
   if (early) return { obstacle: early };
   // One that has had a turn has its copy of the source.
-  const resolved = isPending(resource) ? await resolveTargets(store, asked, clock) : {};
+  const resolved = isPendingOperation(resource) ? await resolveTargets(store, asked, clock) : {};
   if (resolved.obstacle) return resolved;
   const move = { kind: 'rotate', operation: asStarted(asked, resolved), source: resolved.bundle } as const;
   const facts = factsOf({ store, view, clock, settings });

@@ -18,12 +18,12 @@ import { writeTyped } from '../../store/typed-document.ts';
 import type { ControllerContext } from '../context.ts';
 import { liveLayout, unlistedResources } from './live.ts';
 import { deriveFor } from './material.ts';
-import type { Observed } from './observe.ts';
+import type { ObservedPolicy } from './observe.ts';
 
 /** Carries out one action. A change to an operation applies only to the version that was observed. */
 export async function act(
   { client, management, events, connections, clock }: ControllerContext,
-  observed: Observed,
+  observed: ObservedPolicy,
   action: PolicyAction,
 ): Promise<void> {
   const { policy } = observed;
@@ -75,7 +75,7 @@ export async function act(
 }
 
 function newSeed(
-  observed: Observed,
+  observed: ObservedPolicy,
   { revision, follows }: Extract<PolicyAction, { kind: 'create-seed' }>,
   layout: EncryptionLayout,
 ): SeedBundle {
@@ -97,7 +97,7 @@ function newSeed(
   });
 }
 
-async function operationSpec(store: DocumentStore, observed: Observed, target: RunTarget): Promise<object> {
+async function operationSpec(store: DocumentStore, observed: ObservedPolicy, target: RunTarget): Promise<object> {
   const { certificateAuthorities, restartWorkloads } = observed.policy.spec;
   switch (target.run.kind) {
     case 'certificateAuthorities':
@@ -118,7 +118,7 @@ async function operationSpec(store: DocumentStore, observed: Observed, target: R
 /** A supplied or derived key reaches the engine through a secret document, which this writes. */
 async function encryptionSpec(
   store: DocumentStore,
-  { policy, material }: Observed,
+  { policy, material }: ObservedPolicy,
   { run, seed, settings, dropsOldKeys }: RunTarget,
 ): Promise<KeyRotationSpec> {
   const { provider, kms, resources, retainKeys = 1 } = policy.spec.etcdEncryption ?? {};

@@ -5,12 +5,12 @@ import { derivedRevision, type ObservedCluster, pairLeaks, unpublishedLeaks } fr
 import { openKubernetesStore } from '../../store/kubernetes/index.ts';
 import { addLeaks } from '../../store/leaked-secrets.ts';
 import type { ControllerContext } from '../context.ts';
-import type { Observed } from './observe.ts';
+import type { ObservedPolicy } from './observe.ts';
 
 /** Tells the other side of a pair about this one. */
 export async function publishReport(
   { client }: ControllerContext,
-  observed: Observed,
+  observed: ObservedPolicy,
   status: PolicyClusterStatus,
 ): Promise<void> {
   const cluster = observed.clusters.find(({ name }) => name === status.name);
@@ -38,7 +38,7 @@ export async function publishReport(
 /** Adds what leaked on the other side to a member's own list, so that it reports the shared key as exposed too. */
 export async function adoptLeaks(
   { management }: ControllerContext,
-  observed: Observed,
+  observed: ObservedPolicy,
   { name, leaked }: ObservedCluster,
 ): Promise<void> {
   if (leaked === undefined) return;

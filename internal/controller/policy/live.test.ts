@@ -4,13 +4,13 @@ import type { EncryptionPolicy } from '../../../api/v1alpha1/resources/index.ts'
 import { IDENTITY } from '../../../pkg/machineconfig/index.ts';
 import { createEncryptionKey } from '../../../pkg/pki/index.ts';
 import { kmsKeyChanged, matchesSettings, unlistedResources } from './live.ts';
-import { type Material, settingsDigest } from './material.ts';
+import { type PolicyKeys, settingsDigest } from './material.ts';
 
 const DEFAULTS: EncryptionPolicy = { interval: '168h', retainKeys: 8 };
 const current = createEncryptionKey('secretbox', 'key2');
 const other = createEncryptionKey('secretbox', 'other');
 
-it.each<[string, boolean, Partial<EncryptionPolicy>, Material]>([
+it.each<[string, boolean, Partial<EncryptionPolicy>, PolicyKeys]>([
   ['the defaults', true, {}, {}],
   [
     'its own provider, resource and key',

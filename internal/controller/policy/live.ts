@@ -14,7 +14,7 @@ import type { ObservedCluster } from '../../policy/index.ts';
 import { keyedResources, writerFor } from '../../rotation/keys/resources.ts';
 import { readClusterIdDigests } from '../../store/backup-keys.ts';
 import { objectsOf } from '../../store/kubernetes/index.ts';
-import type { Material } from './material.ts';
+import type { PolicyKeys } from './material.ts';
 
 /** What a policy reads from a Talos cluster itself. */
 export type LiveFacts = Pick<ObservedCluster, 'side' | 'keys' | 'matchesSettings' | 'kmsKeyChanged' | 'unavailable'>;
@@ -58,7 +58,7 @@ export function pairKeysOf(layout: EncryptionLayout): PairKeys {
 export async function compareSettings(
   { view }: ClusterContext,
   spec: EncryptionPolicy,
-  material: Material,
+  material: PolicyKeys,
 ): Promise<LiveFacts> {
   return { matchesSettings: matchesSettings(await liveLayout(view), spec, material) };
 }
@@ -83,7 +83,7 @@ export function unlistedResources(layout: EncryptionLayout, listed: readonly str
 export function matchesSettings(
   layout: EncryptionLayout,
   { provider, resources = [] }: EncryptionPolicy,
-  { key, backupKey }: Material,
+  { key, backupKey }: PolicyKeys,
 ): boolean {
   if (backupKey !== undefined) return false;
   return ['secrets', ...resources].every((resource) => {

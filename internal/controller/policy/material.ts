@@ -8,7 +8,7 @@ import { OperationError } from '../../operations/error.ts';
 import { objectsOf, SECRET, type SecretObject } from '../../store/kubernetes/index.ts';
 
 /** The keys that a policy refers to. */
-export interface Material {
+export interface PolicyKeys {
   readonly key?: EncryptionKey['secret'] | undefined;
   readonly backupKey?: EncryptionKey | undefined;
   readonly root?: Secret | undefined;
@@ -20,7 +20,7 @@ interface Reference {
 }
 
 /** Reads a policy's Secrets and checks its recipients. Errors: `usage`, starting with the path of the field. */
-export async function readMaterial(client: KubeClient, { metadata, spec }: RotationPolicy): Promise<Material> {
+export async function readMaterial(client: KubeClient, { metadata, spec }: RotationPolicy): Promise<PolicyKeys> {
   const { keySecretRef, backupKey, deterministic } = spec.etcdEncryption ?? {};
   const invalid = (field: string, why: string): Error =>
     new OperationError('usage', `spec.etcdEncryption.${field}: ${why}`);
@@ -82,7 +82,7 @@ async function checkRecipients(recipients: readonly string[]): Promise<void> {
 }
 
 /** Changes exactly when the cluster needs a rotation to match the policy. */
-export function settingsDigest(spec: EncryptionPolicy, { key, backupKey, root }: Material): string {
+export function settingsDigest(spec: EncryptionPolicy, { key, backupKey, root }: PolicyKeys): string {
   const { kms, resources = [], retainKeys, deterministic } = spec;
   const parts = [
     [spec.provider ?? (deterministic && 'secretbox'), kms?.name, kms?.endpoint],
@@ -97,7 +97,7 @@ export function settingsDigest(spec: EncryptionPolicy, { key, backupKey, root }:
 /** Uses this side's own group and dimension, not those in the seed bundle, so that a difference changes the check value. */
 export function deriveFor(
   { spec }: RotationPolicy,
-  { root }: Material,
+  { root }: PolicyKeys,
   seed: Pick<DerivationInputs, 'revision' | 'provider' | 'seed'>,
 ): DerivedKey {
   const pair = spec.etcdEncryption?.deterministic;

@@ -20,18 +20,18 @@ import { selectsCluster } from '../../store/kubernetes/policies.ts';
 import { readLeaks } from '../../store/leaked-secrets.ts';
 import type { PolicyContext } from './context.ts';
 import { compareKmsKey, compareSettings, detectSide, type LiveFacts } from './live.ts';
-import { deriveFor, type Material, readMaterial, settingsDigest } from './material.ts';
+import { deriveFor, type PolicyKeys, readMaterial, settingsDigest } from './material.ts';
 
 /** An observation, with the keys that only its actions need. */
-export interface Observed extends PolicyObservation {
-  readonly material: Material;
+export interface ObservedPolicy extends PolicyObservation {
+  readonly material: PolicyKeys;
 }
 
-type Inputs = Omit<Observed, 'now' | 'clusters'>;
+type Inputs = Omit<ObservedPolicy, 'now' | 'clusters'>;
 
 const CLUSTERS_AT_ONCE = 8;
 
-export async function observePolicy(context: PolicyContext, policy: RotationPolicy): Promise<Observed> {
+export async function observePolicy(context: PolicyContext, policy: RotationPolicy): Promise<ObservedPolicy> {
   const inputs = await readInputs(context, policy);
   const selected = context.clusters.list().filter((cluster) => selectsCluster(policy, cluster));
   const names = [

@@ -17,7 +17,7 @@ import type { PolicyContext } from './context.ts';
 import { adoptLeaks, publishReport } from './exchange.ts';
 import { exportIfStale } from './export.ts';
 import { registerPolicyMetrics } from './metrics.ts';
-import { type Observed, observePolicy } from './observe.ts';
+import { type ObservedPolicy, observePolicy } from './observe.ts';
 
 /** A fleet changes many objects a second. They share one reconcile. */
 const DEBOUNCE_MS = 500;
@@ -105,7 +105,7 @@ function readyOf(status: RotationPolicyStatus | undefined): RotationPolicyStatus
 /** One cluster's failure does not hold up the others. Returns the first failure. */
 async function carryOut(
   context: PolicyContext,
-  observed: Observed,
+  observed: ObservedPolicy,
   { status, actions }: PolicyDecision,
 ): Promise<string | undefined> {
   if (readyOf(status)?.reason === 'InvalidPolicy') return undefined;

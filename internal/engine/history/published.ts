@@ -1,5 +1,11 @@
 import type { KubeClient } from '../../../pkg/kube/index.ts';
-import { type Change, changeId, type History, mergeChanges, newestChanges } from '../../rotation/history/changes.ts';
+import {
+  changeId,
+  type History,
+  mergeChanges,
+  newestChanges,
+  type SecretChange,
+} from '../../rotation/history/changes.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
 import { Changes } from '../../store/cluster-history.ts';
 import { clusterCopy } from '../cluster-copy.ts';
@@ -15,7 +21,7 @@ const SHARE = 25;
 const MAX_LENGTH = 512 * 1024;
 
 /** The changes in the text of a copy. One that is missing, damaged or oversized is empty. */
-export function parsePublished(text: string | undefined): Change[] {
+export function parsePublished(text: string | undefined): SecretChange[] {
   if (text === undefined || text.length > MAX_LENGTH) return [];
   try {
     return newestChanges(mergeChanges(Changes.parse(JSON.parse(text))), 2 * SHARE);
@@ -35,7 +41,7 @@ export function withPublished(text: string | undefined, own: History): string {
 }
 
 /** The cluster's copy of the history. It may make Ichor stop or ask, but it never justifies a change to a node. */
-export async function readPublished(client: KubeClient): Promise<Change[]> {
+export async function readPublished(client: KubeClient): Promise<SecretChange[]> {
   return parsePublished(await COPY.read(client));
 }
 
@@ -43,7 +49,7 @@ export async function readPublished(client: KubeClient): Promise<Change[]> {
 export async function publishedIn(
   session: Pick<Session, 'anyKube'>,
   machines: readonly MachineObservation[],
-): Promise<Change[]> {
+): Promise<SecretChange[]> {
   const ready = readyPlanes(machines);
   return ready.length === 0 ? [] : session.anyKube(ready, readPublished).catch(() => []);
 }

@@ -1,5 +1,5 @@
 import { isCaTarget } from '../../../api/v1alpha1/index.ts';
-import { type Change, changesIn, type History } from '../../rotation/history/changes.ts';
+import { changesIn, type History, type SecretChange } from '../../rotation/history/changes.ts';
 import { keepChanges, readChanges, readValues } from '../../store/changes.ts';
 import type { Actor } from '../act/actor.ts';
 import { readyPlanes } from '../leaks/exposure.ts';
@@ -38,7 +38,7 @@ export async function recordAbort(actor: Recorder): Promise<void> {
   const begun = (await readChanges(ports.store)).filter(
     ({ target, to, completedAt: end }) => !end && own.some((each) => each.target === target && each.to === to),
   );
-  const ended = (change: Change): Change =>
+  const ended = (change: SecretChange): SecretChange =>
     change.to === current[change.target] && change.to !== change.from
       ? { ...change, outcome: 'replaced', completedAt }
       : { ...change, outcome: 'abandoned' };

@@ -15,7 +15,7 @@ import type { IssueLeaf } from '../identities.ts';
 import type { ListedMachine } from '../machines.ts';
 import { type CaChange, changesOf } from '../material.ts';
 import type { ClusterState, Connections } from '../ports.ts';
-import { REPORTS, type Report, reportsOnlyNew } from './reported.ts';
+import { REPORTS, reportsOnlyNew, type ServiceReport } from './reported.ts';
 
 /** What the proofs are made with. */
 export interface RefusalInput {
@@ -44,7 +44,7 @@ interface Endpoint {
   /** `configured`: that of kube-apiserver in the machine's configuration. */
   readonly port: number | 'configured';
   readonly alpn: readonly string[];
-  readonly report: Report;
+  readonly report: ServiceReport;
   readonly trial: (attempt: Attempt) => Promise<RefusalProof>;
 }
 

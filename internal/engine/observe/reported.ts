@@ -2,7 +2,7 @@ import type { Fingerprint } from '../../../pkg/pki/index.ts';
 import type { MachineObservation, TalosReading } from '../../rotation/observation.ts';
 
 /** What a node reports about one of its services, for a port that this host cannot probe. */
-export interface Report {
+export interface ServiceReport {
   /** The Talos resource that it comes from. */
   readonly source: string;
   /** The CAs that the service uses. `undefined` unless it is healthy: a stopped service is not a firewalled one. */
@@ -30,11 +30,11 @@ export const REPORTS = {
     source: 'KubernetesRootSecrets',
     cas: ({ pki }, machine) => (isReady(machine) ? pki.aggregatorAccepted : undefined),
   },
-} as const satisfies Record<string, Report>;
+} as const satisfies Record<string, ServiceReport>;
 
 /** Whether the node reports that the service uses the new CA and not the old one. */
 export function reportsOnlyNew(
-  report: Report,
+  report: ServiceReport,
   machine: MachineObservation | undefined,
   ca: { readonly old: Fingerprint; readonly new: Fingerprint },
 ): boolean {

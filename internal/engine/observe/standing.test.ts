@@ -7,7 +7,7 @@ import type { Fingerprint } from '../../../pkg/pki/index.ts';
 import { aBundleDocument } from '../../../test/builders/bundle.ts';
 import { aMachineConfig, changesBetween, someMaterial } from '../../../test/builders/machine-config.ts';
 import { anOperation } from '../../../test/builders/rotation.ts';
-import { createConfigReader, type ReplacedCas, replacedBy, standingOf } from './standing.ts';
+import { configStandings, createConfigReader, type ReplacedCas, replacedBy } from './standing.ts';
 
 const NOTHING: ReplacedCas = new Map();
 
@@ -65,7 +65,7 @@ describe('a machine config outside a rotation', () => {
       const why = (print: Fingerprint) =>
         `the configuration accepts ${print.slice(0, 16)}, which the operation rotate-1 replaced; remove it from the accepted CAs`;
 
-      const standing = standingOf(config, { state, replaced });
+      const standing = configStandings(config, { state, replaced });
 
       expect(standing.talos).toEqual({ stage: 'Foreign', why: why(before.talos.certificate.fingerprint) });
       expect(standing.kubernetes).toEqual({ stage: 'Foreign', why: why(before.kubernetes.certificate.fingerprint) });
@@ -80,7 +80,7 @@ describe('a machine config outside a rotation', () => {
   it('may accept a CA that the user added and no operation replaced', async () => {
     const { config, state } = await issuing('controlplane', 'typed');
 
-    const { talos, kubernetes } = standingOf(config, { state, replaced: NOTHING });
+    const { talos, kubernetes } = configStandings(config, { state, replaced: NOTHING });
 
     expect([talos.stage, kubernetes.stage]).toEqual(['Before', 'Before']);
   });
@@ -90,7 +90,7 @@ describe('a machine config outside a rotation', () => {
     const worker = openMachineConfig(aMachineConfig({ material: after, role: 'worker', shape: 'typed' }), 'w1');
     const replaced: ReplacedCas = new Map([[after.talos.certificate.fingerprint, 'rotate-1']]);
 
-    expect(standingOf(worker, { state, replaced }).talos).toEqual({ stage: 'Before' });
+    expect(configStandings(worker, { state, replaced }).talos).toEqual({ stage: 'Before' });
   });
 
   it.each(['talos', 'kubernetes'] as const)(
@@ -98,7 +98,7 @@ describe('a machine config outside a rotation', () => {
     async (target) => {
       const { config, state } = await workerWithList(target, 'both');
 
-      expect(standingOf(config, { state, replaced: NOTHING })[target]).toEqual({ stage: 'Before' });
+      expect(configStandings(config, { state, replaced: NOTHING })[target]).toEqual({ stage: 'Before' });
     },
   );
 
@@ -107,7 +107,7 @@ describe('a machine config outside a rotation', () => {
     async (target) => {
       const { config, state, other, ours } = await workerWithList(target, 'other');
 
-      expect(standingOf(config, { state, replaced: NOTHING })[target]).toEqual({
+      expect(configStandings(config, { state, replaced: NOTHING })[target]).toEqual({
         stage: 'Foreign',
         why: `the configuration holds ${other}; the bundle holds ${ours}`,
       });
@@ -124,7 +124,7 @@ describe('a machine config outside a rotation', () => {
       const config = openMachineConfig(text.replace(Buffer.from(one.pem).toString('base64'), two), 'm1');
       const bundle = { ...(await aBundleDocument()).bundle, ...ours };
 
-      const { talos } = standingOf(config, {
+      const { talos } = configStandings(config, {
         state: { bundle, previous: undefined, record: undefined },
         replaced: NOTHING,
       });

@@ -99,7 +99,7 @@ function readOf(
   const host = URL.parse(endpoint ?? '')?.host;
   return {
     ...(host && { endpointHost: splitAddress(host, 0).host }),
-    standing: standingOf(config, expected),
+    standing: configStandings(config, expected),
     etcdCas: etcd?.bundle.map(({ fingerprint }) => fingerprint) ?? [],
     ...(apiServerPort === undefined ? {} : { apiServerPort }),
     ...(problem === undefined ? {} : { unfit: `line ${problem.line}: ${problem.field}: ${problem.message}` }),
@@ -114,7 +114,7 @@ export function digestOf(config: string): string {
 }
 
 /** Where a machine's configuration stands for every target, compared with the record, the bundle and what was replaced before. */
-export function standingOf(config: OpenMachineConfig, expected: Expected): Record<CaTarget, ConfigStanding> {
+export function configStandings(config: OpenMachineConfig, expected: Expected): Record<CaTarget, ConfigStanding> {
   const changes = new Map(changesOf(expected.state).map((change) => [change.target, change]));
   const entries = CA_TARGETS.map((target): [CaTarget, ConfigStanding] => {
     const change = changes.get(target);

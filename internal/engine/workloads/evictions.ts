@@ -16,7 +16,10 @@ import { failedPods, mayHaveStalled, stuckPods, troubleText, whyNoPods, whyStall
 // it, because an evicted pod's own ReplicaSet would then compete with the new one for the place that became free.
 
 /** What is known about a workload's restart. Empty if a rollout can start. */
-export type Progress = Pick<StaleWorkload, 'restart' | 'heldBy' | 'stalled' | 'budgets' | 'evict' | 'replacements'>;
+export type EvictionProgress = Pick<
+  StaleWorkload,
+  'restart' | 'heldBy' | 'stalled' | 'budgets' | 'evict' | 'replacements'
+>;
 
 /** A workload, and how it is read. Times are in ms since the epoch. */
 export interface Subject {
@@ -34,7 +37,7 @@ export interface Subject {
 const CREATION_MS = 120_000;
 
 /** How the restart of a workload can begin: with a rollout, with an eviction, later, or not at all. */
-export async function firstStep(subject: Subject): Promise<Progress> {
+export async function firstRestartStep(subject: Subject): Promise<EvictionProgress> {
   const { client, placement, name, object, now } = subject;
   const rollout = rolloutState(name.kind, object);
   const contended = await placement.contendedBy(name, object);
@@ -53,7 +56,7 @@ export async function firstStep(subject: Subject): Promise<Progress> {
   return { evict: { name: next.name, uid: next.uid, why, isFirst: true } };
 }
 
-function heldBefore(heldBy: string | undefined): Progress | undefined {
+function heldBefore(heldBy: string | undefined): EvictionProgress | undefined {
   return heldBy === undefined ? undefined : { heldBy, stalled: 'before' };
 }
 
@@ -112,11 +115,11 @@ function nextToEvict(pods: readonly WorkloadPod[]): WorkloadPod | undefined {
  * Continues a restart by evictions, once as many pods are ready as before. A pod that was created less than `skewMs`
  * after the change counts as stale by its age, so it is marked.
  */
-export async function nextStep(
+export async function nextRestartStep(
   { client, name, object, now, changedAt }: Subject,
   request: RestartRequest,
   skewMs: number | undefined,
-): Promise<Progress | 'replaced'> {
+): Promise<EvictionProgress | 'replaced'> {
   const pods = await listWorkloadPods(client, name, object);
   const old = pods.filter(({ uid }) => request.pods.has(uid));
   const since = request.evictedAt ?? request.at;

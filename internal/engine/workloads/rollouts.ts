@@ -19,7 +19,7 @@ import {
   whyNotRestartable,
 } from '../../../pkg/kube/index.ts';
 import { isRestartedBy, type StaleWorkload, sharesBudget } from '../../rotation/workloads/model.ts';
-import { firstStep, nextStep, type Progress, type Subject } from './evictions.ts';
+import { type EvictionProgress, firstRestartStep, nextRestartStep, type Subject } from './evictions.ts';
 import { ownerText, parseOwner } from './owner.ts';
 import type { RestartRequest, RestartRequests } from './requests.ts';
 import { mayHaveStalled, whyStalled } from './stalls.ts';
@@ -32,7 +32,7 @@ export interface Entry {
   readAt?: number;
 }
 
-type Rollout = Progress | 'replaced';
+type Rollout = EvictionProgress | 'replaced';
 
 /** Which rollouts are read. Times are the operation's, in ms since the epoch. */
 export interface RolloutQuery {
@@ -175,12 +175,12 @@ async function progressOf(
   request: RestartRequest | undefined,
 ): Promise<Rollout> {
   const { client, name, object, now, changedAt } = subject;
-  if (request?.ready !== undefined) return nextStep(subject, request, skewMs);
+  if (request?.ready !== undefined) return nextRestartStep(subject, request, skewMs);
   const annotated = restartAskedAt(object);
   const since = isRestartAfter(annotated, changedAt) ? annotated : undefined;
   const isUndone = request !== undefined && since === undefined;
   const byPods = await progressByPods(client, name, object, { request, isUndone, excluded });
-  if (byPods === undefined && since === undefined) return firstStep(subject);
+  if (byPods === undefined && since === undefined) return firstRestartStep(subject);
   const rollout = rolloutState(name.kind, object);
   const progress =
     byPods ?? (rollout.done ? 'replaced' : { restart: { message: rollout.message, ...(since && { since }) } });

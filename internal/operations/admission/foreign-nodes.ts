@@ -2,7 +2,7 @@ import type { Blocker } from '../../rotation/decision.ts';
 import { someNames } from '../../rotation/names.ts';
 import type { Observation } from '../../rotation/observation.ts';
 import { isUntrusted } from '../status/outdated.ts';
-import type { Step } from './move.ts';
+import type { AdvisedStep } from './move.ts';
 import { byHand } from './steps.ts';
 
 const JOIN_CONFIG = 'and passed through ichor operation join-config';
@@ -15,7 +15,10 @@ export function resetText(names: readonly string[], reset: string = RESET_PLANE)
 }
 
 /** A control plane cannot be left out, so a person must bring back one that no repair can reach. */
-export function forControlPlanes({ reason, machines: named }: Blocker, { machines, store }: Observation): Step[] {
+export function forControlPlanes(
+  { reason, machines: named }: Blocker,
+  { machines, store }: Observation,
+): AdvisedStep[] {
   const planes = machines.filter(({ role }) => role === 'controlplane');
   const isLost = store.lostTargets !== undefined;
   const foreign = planes.filter(isUntrusted).map(({ name }) => name);

@@ -71,7 +71,7 @@ export interface IssueCredentials {
 }
 
 /** A move to advise, or, without one, work for a person. */
-export interface Step {
+export interface AdvisedStep {
   readonly advice: NextStep;
   readonly move?: Move;
   /** Present if the move is the refused one with another option. This says how to add that option. */
@@ -83,7 +83,7 @@ export interface Refusal {
   readonly reason: Reason;
   readonly message: string;
   /** The ways out, best first. */
-  readonly first: readonly [Step, ...Step[]];
+  readonly first: readonly [AdvisedStep, ...AdvisedStep[]];
   /** What a command prints in place of the list of ways out. */
   readonly advice?: string;
   /** The engine's own preflight finds the same. */

@@ -22,10 +22,10 @@ import { draftRepair, type RepairDraft, repairToResume } from '../recovery/draft
 import { restoredByRepair } from '../status/drift.ts';
 import type { Facts } from './facts.ts';
 import { forControlPlanes } from './foreign-nodes.ts';
-import type { Refusal, Repair, ReplaceExpired, Step } from './move.ts';
+import type { AdvisedStep, Refusal, Repair, ReplaceExpired } from './move.ts';
 import { unknownNode, wrongExclusionIn } from './options.ts';
 import { byHand, orByHand, repairWithout, stepsOf, toEnd, toRepair, toRotate } from './steps.ts';
-import { expiredCa, storeNotCurrent, strandedRecords } from './store.ts';
+import { expiredCa, storeNotCurrent, strandedRecordRefusal } from './store.ts';
 
 /** Why a repair must not start or resume. */
 export async function repairRefusal(move: Repair, facts: Facts): Promise<Refusal | undefined> {
@@ -81,11 +81,11 @@ async function otherWork(
     return (await store.readState()).previous && { ...refusal, first: [byHand(importing)] };
   }
   if (underWay === undefined) {
-    const stranded = await strandedRecords(facts);
+    const stranded = await strandedRecordRefusal(facts);
     if (stranded !== undefined) return { ...stranded, message };
     const { lost } = await facts.store.readState();
     if (lost !== undefined) {
-      const first: Step = { ...toRotate(facts, '', lost), advice: replacingStep(lost) };
+      const first: AdvisedStep = { ...toRotate(facts, '', lost), advice: replacingStep(lost) };
       return {
         reason: 'RotationInterrupted',
         message: 'this cluster was imported in the middle of a rotation',
@@ -205,7 +205,7 @@ function blockedAtOnce(move: Repair, facts: Facts, draft: RepairDraft): Refusal 
   return { reason, message, first: orByHand([...skip, ...others], adviceFor(reason)) };
 }
 
-function withoutWorkers(move: Repair, names: readonly string[]): Step {
+function withoutWorkers(move: Repair, names: readonly string[]): AdvisedStep {
   return repairWithout(move, names, `Continue without ${someNames(names)}, which Ichor cannot read.`);
 }
 

@@ -27,9 +27,9 @@ import { isUntrusted } from '../status/outdated.ts';
 import { deadTokens } from './dead-tokens.ts';
 import type { Facts } from './facts.ts';
 import { forControlPlanes } from './foreign-nodes.ts';
-import type { Refusal, Rotate, Step } from './move.ts';
+import type { AdvisedStep, Refusal, Rotate } from './move.ts';
 import { byHand, changedRotation, orByHand, stepsOf, toEnd, toRepair } from './steps.ts';
-import { expiredCa, storeNotCurrent, strandedRecords } from './store.ts';
+import { expiredCa, storeNotCurrent, strandedRecordRefusal } from './store.ts';
 
 /** Why a rotation must not start. A response to a leak may start behind another operation, which it then ends. */
 export async function rotationRefusal(move: Rotate, facts: Facts): Promise<Refusal | undefined> {
@@ -38,7 +38,7 @@ export async function rotationRefusal(move: Rotate, facts: Facts): Promise<Refus
   const early =
     (await expiredCa(facts)) ??
     (await notItsTurn(facts, operation)) ??
-    (ahead === undefined ? await strandedRecords(facts, operation) : undefined);
+    (ahead === undefined ? await strandedRecordRefusal(facts, operation) : undefined);
   if (early !== undefined) return early;
 
   const seen = move.observation ?? (await observeStart(facts, move));
@@ -155,7 +155,7 @@ async function waysAround(
 }
 
 /** A repair, or else the rotation without the workers that no repair can reach before it. */
-async function forDrift({ move, facts, observation }: Refused): Promise<Step[]> {
+async function forDrift({ move, facts, observation }: Refused): Promise<AdvisedStep[]> {
   if (observation.isBehind) return [];
   // The refusal stands even if its cause cannot be found.
   const { drift = [], rebootRequired = [] } = (await facts.drift().catch(() => undefined)) ?? {};
@@ -177,7 +177,7 @@ async function forDrift({ move, facts, observation }: Refused): Promise<Step[]> 
   return [...repair, changedRotation(facts, move, { excludeNodes }, option)];
 }
 
-function withoutTargets(limits: readonly RefusedTarget[], { move, facts, observation }: Refused): Step {
+function withoutTargets(limits: readonly RefusedTarget[], { move, facts, observation }: Refused): AdvisedStep {
   const targets = possibleTargets(observation.operation, limits);
   const step = changedRotation(facts, move, { targets }, fix(`Rotate only the other secrets: ${targets.join(', ')}.`));
   return { ...step, advice: { ...step.advice, description: `This cluster cannot rotate ${limitsText(limits)}.` } };

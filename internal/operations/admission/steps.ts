@@ -15,7 +15,7 @@ import { draftOperation } from '../operations.ts';
 import type { ApplyRequest } from '../recovery/draft-repair.ts';
 import { specOf } from '../request.ts';
 import type { Facts } from './facts.ts';
-import type { Repair, Rotate, Step } from './move.ts';
+import type { AdvisedStep, Repair, Rotate } from './move.ts';
 
 /** The options of a rotation that Ichor advises. */
 export type Advised = KeptOptions & { readonly targets: readonly Target[]; readonly compromised?: boolean | undefined };
@@ -24,12 +24,12 @@ export type Advised = KeptOptions & { readonly targets: readonly Target[]; reado
 export const PLAIN_REPAIR: ApplyRequest = { trustRetiredCa: false, spec: {} };
 
 /** Work for a person. */
-export function byHand(description: string): Step {
+export function byHand(description: string): AdvisedStep {
   return { advice: fix(description) };
 }
 
 /** Starts a rotation. */
-export function toRotate({ clock }: Facts, description: string, advised: Advised): Step {
+export function toRotate({ clock }: Facts, description: string, advised: Advised): AdvisedStep {
   const { targets, compromised, to, excludeNodes = [] } = advised;
   const rotation = { ...(compromised && { compromised }), ...(to && { to }) };
   const spec = specOf({ command: 'rotate', targets, rotation, given: excludeNodes.length > 0 ? { excludeNodes } : {} });
@@ -40,7 +40,7 @@ export function toRotate({ clock }: Facts, description: string, advised: Advised
 }
 
 /** Starts a repair. */
-export function toRepair(description: string, request: ApplyRequest = PLAIN_REPAIR): Step {
+export function toRepair(description: string, request: ApplyRequest = PLAIN_REPAIR): AdvisedStep {
   const { approved = [], trustRetiredCa, spec } = request;
   const args = [
     ...['config', 'apply'],
@@ -52,7 +52,7 @@ export function toRepair(description: string, request: ApplyRequest = PLAIN_REPA
 }
 
 /** Replaces expired CAs. */
-export function toReplaceExpired(targets: readonly CaTarget[]): Step {
+export function toReplaceExpired(targets: readonly CaTarget[]): AdvisedStep {
   return {
     advice: run('First replace the expired CA, which is an outage.', replacingWords(targets).split(' ')),
     move: { kind: 'replace-expired', request: PLAIN_REPAIR },
@@ -60,7 +60,7 @@ export function toReplaceExpired(targets: readonly CaTarget[]): Step {
 }
 
 /** Takes an operation further. */
-export function toFinish({ store }: Pick<Facts, 'store'>, operation: TalosOperation): Step {
+export function toFinish({ store }: Pick<Facts, 'store'>, operation: TalosOperation): AdvisedStep {
   const { metadata, spec } = operation;
   const { name } = metadata;
   const unpause = run('Resume the operation.', ['operation', 'resume', name], { field: 'spec.paused', value: false });
@@ -72,9 +72,9 @@ export function toFinish({ store }: Pick<Facts, 'store'>, operation: TalosOperat
 }
 
 /** The ways to end an operation. */
-export function toEnd(facts: Pick<Facts, 'store'>, operation: TalosOperation): [Step, ...Step[]] {
+export function toEnd(facts: Pick<Facts, 'store'>, operation: TalosOperation): [AdvisedStep, ...AdvisedStep[]] {
   const { name } = operation.metadata;
-  const abort: Step = {
+  const abort: AdvisedStep = {
     advice: { ...run(`Abort operation ${name}.`, ['operation', 'abort', name]), operation: name },
     move: { kind: 'abort', operation },
   };
@@ -82,7 +82,12 @@ export function toEnd(facts: Pick<Facts, 'store'>, operation: TalosOperation): [
 }
 
 /** The refused rotation with other targets or exclusions. `option` says how its user makes that change. */
-export function changedRotation(facts: Facts, { operation }: Rotate, change: Partial<Advised>, option: Remedy): Step {
+export function changedRotation(
+  facts: Facts,
+  { operation }: Rotate,
+  change: Partial<Advised>,
+  option: Remedy,
+): AdvisedStep {
   const { rotation, excludeNodes } = operation.spec;
   const own = { targets: targetsOfOperation(operation), compromised: rotation?.compromised, to: rotation?.to };
   const step = toRotate(facts, '', { ...own, excludeNodes, ...change });
@@ -90,7 +95,7 @@ export function changedRotation(facts: Facts, { operation }: Rotate, change: Par
 }
 
 /** The refused repair without these workers. */
-export function repairWithout({ request }: Repair, workers: readonly string[], description: string): Step {
+export function repairWithout({ request }: Repair, workers: readonly string[], description: string): AdvisedStep {
   const excludeNodes = [...new Set([...(request.spec.excludeNodes ?? []), ...workers])];
   return {
     ...toRepair(description, { ...request, spec: { ...request.spec, excludeNodes } }),
@@ -99,7 +104,7 @@ export function repairWithout({ request }: Repair, workers: readonly string[], d
 }
 
 /** The engine's remedies for a move, as steps. Those that start a repair or exclude a node must be admitted too. */
-export function stepsOf(facts: Facts, move: Rotate | Repair, remedies: readonly Remedy[]): Step[] {
+export function stepsOf(facts: Facts, move: Rotate | Repair, remedies: readonly Remedy[]): AdvisedStep[] {
   return remedies.map((remedy) => {
     const { description, field, args = [] } = remedy;
     const names = args.at(-1)?.split(',') ?? [];
@@ -113,7 +118,7 @@ export function stepsOf(facts: Facts, move: Rotate | Repair, remedies: readonly 
 }
 
 /** The steps, or the last resort if there are none. */
-export function orByHand(steps: readonly Step[], description: string): [Step, ...Step[]] {
+export function orByHand(steps: readonly AdvisedStep[], description: string): [AdvisedStep, ...AdvisedStep[]] {
   const [first = byHand(description), ...others] = steps;
   return [first, ...others];
 }

@@ -7,7 +7,7 @@ import { readLeaks } from '../../store/leaked-secrets.ts';
 import { outdatedForWrite } from '../recovery/outdated-store.ts';
 import { readRecords, recordsFor, type StoredRecord } from '../recovery/records.ts';
 import type { Facts } from './facts.ts';
-import type { Refusal, Step } from './move.ts';
+import type { AdvisedStep, Refusal } from './move.ts';
 import { byHand, toReplaceExpired, toRotate } from './steps.ts';
 
 /** Nothing is written from a store that is not known to be current. */
@@ -32,7 +32,7 @@ export async function expiredCa({ store, clock }: Facts): Promise<Refusal | unde
 }
 
 /** A record whose operation is gone must be resumed first. `resuming` may be the operation that does. */
-export async function strandedRecords(facts: Facts, resuming?: TalosOperation): Promise<Refusal | undefined> {
+export async function strandedRecordRefusal(facts: Facts, resuming?: TalosOperation): Promise<Refusal | undefined> {
   const records = await readRecords(facts.store);
   const own = resuming === undefined ? [] : recordsFor(targetsOfOperation(resuming));
   if (records.length === 0 || records.some(({ name }) => own.includes(name))) return undefined;
@@ -50,7 +50,7 @@ export function interruptedMessage(names: readonly string[]): string {
 }
 
 /** Resumes a rotation from its records. It responds to a leak if it replaces a leaked secret. */
-export async function toResumeRecords(facts: Facts, records: readonly StoredRecord[]): Promise<Step> {
+export async function toResumeRecords(facts: Facts, records: readonly StoredRecord[]): Promise<AdvisedStep> {
   const targets = TARGETS.filter((target) => records.some((record) => record.targets.includes(target)));
   if (targets.length === 0) return byHand('Restore the damaged record from a backup, and resume its rotation.');
   const { store } = facts;

@@ -4,7 +4,7 @@ import { OperationError } from '../error.ts';
 import { draftRepair, repairToResume } from '../recovery/draft-repair.ts';
 import { admit } from './admit.ts';
 import { type Asking, type Facts, factsOf } from './facts.ts';
-import type { Move, Refusal, Step } from './move.ts';
+import type { AdvisedStep, Move, Refusal } from './move.ts';
 
 /** Advice that can be followed now: a move that is admitted, or work for a person. */
 export interface Followable {
@@ -17,7 +17,7 @@ export interface Followable {
  * lead back to a move in `waiting`, or to a repair that has nothing to do.
  */
 export async function followable(
-  { advice, move }: Step,
+  { advice, move }: AdvisedStep,
   facts: Facts,
   waiting: readonly Move['kind'][] = [],
 ): Promise<Followable | undefined> {
@@ -56,7 +56,7 @@ async function isIdle(move: Move, facts: Facts): Promise<boolean> {
 }
 
 /** Whoever reads this has not seen the refusal, so it gets the cause, and the choices about a node that it names. */
-function personsStep({ kind }: Move, { message, first }: Refusal, step: Step): NextStep {
+function personsStep({ kind }: Move, { message, first }: Refusal, step: AdvisedStep): NextStep {
   const { node, description } = step.advice;
   const cannot = kind === 'repair' ? 'repair this' : 'rotate the secrets';
   if (node === undefined) {

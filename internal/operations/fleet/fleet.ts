@@ -6,7 +6,7 @@ import type { CredentialFiles } from '../handoff/credential-files.ts';
 import { isUnderWay } from '../operations.ts';
 import type { StaleCopy } from '../stale-copies.ts';
 import type { Material } from '../status/materials.ts';
-import { type OperationState, type Stop, standingOf } from '../status/progress.ts';
+import { type OperationState, operationStanding, type Stop } from '../status/progress.ts';
 
 export interface ClusterRef {
   /** Empty for a cluster directory. */
@@ -123,7 +123,7 @@ export function activeOperationOf(
 ): ClusterOverview['activeOperation'] {
   const open = operations
     .filter(isUnderWay)
-    .map((each) => ({ name: each.metadata.name, stage: each.status.stage, state: standingOf(each, stop).state }))
+    .map((each) => ({ name: each.metadata.name, stage: each.status.stage, state: operationStanding(each, stop).state }))
     .filter(({ state }) => state !== 'Refused');
   return open.find(({ stage }) => stage !== 'Pending') ?? open.find(({ state }) => state !== 'Queued') ?? open[0];
 }

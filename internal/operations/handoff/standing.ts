@@ -25,7 +25,7 @@ export async function credentialStanding(
 ): Promise<FileStanding[]> {
   const texts = await files.read();
   return (['talosconfig', 'kubeconfig'] as const).map((file) =>
-    standingOf(file, authoritiesFor(state, ADMIN_CREDENTIALS[file]).trust, now, () =>
+    fileStanding(file, authoritiesFor(state, ADMIN_CREDENTIALS[file]).trust, now, () =>
       adminCertificateIn(file, { text: texts[file], path: files.path(file) }, state),
     ),
   );
@@ -48,7 +48,7 @@ export function adminCertificateIn(
   return (adminsOf(entries, knownCas)[0] ?? adminsOf(entries, anyCa)[0])?.certificate;
 }
 
-function standingOf(
+function fileStanding(
   file: FileStanding['file'],
   authorities: readonly Certificate[],
   now: number,

@@ -12,7 +12,7 @@ import {
   writeRootCa,
 } from '../../../pkg/kube/index.ts';
 import type { ListedMachine } from '../../engine/index.ts';
-import type { Plan } from '../../rotation/ca/plan.ts';
+import type { CaPlan } from '../../rotation/ca/plan.ts';
 import { authenticationReset } from '../../rotation/ca/stages/authentication-reset.ts';
 import { descriptorsOf } from '../../rotation/ca/targets/index.ts';
 import type { PlannedWorkload } from '../../rotation/workloads/plan.ts';
@@ -33,7 +33,7 @@ export interface KubeDryRunOptions {
   readonly view: Pick<ClusterView, 'session' | 'controlPlanes'>;
   readonly request: { readonly targets: readonly CaTarget[] } & Pick<OperationSpec, 'restartWorkloads'>;
   readonly plan: { readonly podsToRestart: readonly PlannedWorkload[] } & Pick<
-    Plan,
+    CaPlan,
     'skipsDrain' | 'publishesRootCaBundle'
   >;
   /** Written where a rollout would be asked for, ms since the epoch. */

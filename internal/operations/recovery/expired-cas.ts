@@ -7,7 +7,7 @@ import {
 import { bundleFingerprint, caOf } from '../../../pkg/bundle/index.ts';
 import { newCa } from '../../engine/act/store.ts';
 import { EXPIRED_CA, expiredCas, expiryText } from '../../engine/expired-cas.ts';
-import type { Change } from '../../rotation/history/changes.ts';
+import type { SecretChange } from '../../rotation/history/changes.ts';
 import { isLeakResponse } from '../../rotation/queue.ts';
 import { keepChanges } from '../../store/changes.ts';
 import type { Asking } from '../admission/facts.ts';
@@ -99,7 +99,7 @@ async function replaceInBundle(
     old.map(async ({ target, certificate }) => [target, await newCa(target, now, certificate)] as const),
   );
   const at = new Date(now).toISOString();
-  const changes = fresh.map(([target, { certificate }]): Change => {
+  const changes = fresh.map(([target, { certificate }]): SecretChange => {
     const from = caOf(state.bundle, target).certificate.fingerprint;
     return { target, from, to: certificate.fingerprint, outcome: 'begun', operation: EXPIRED_CA, startedAt: at };
   });

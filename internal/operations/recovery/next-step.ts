@@ -7,12 +7,12 @@ import { fix } from '../../rotation/remedies/remedy.ts';
 import { replacingStep } from '../../store/lost-rotation.ts';
 import type { Facts } from '../admission/facts.ts';
 import { resetText } from '../admission/foreign-nodes.ts';
-import type { Step } from '../admission/move.ts';
+import type { AdvisedStep } from '../admission/move.ts';
 import { PLAIN_REPAIR, toFinish, toRepair, toReplaceExpired, toRotate } from '../admission/steps.ts';
 import { toResumeRecords } from '../admission/store.ts';
 import { followable } from '../admission/ways-out.ts';
 import { type Compared, type Stored, targetsOf } from '../status/facts.ts';
-import { standingOf } from '../status/progress.ts';
+import { operationStanding } from '../status/progress.ts';
 import { DOUBT } from './approval.ts';
 import { outdatedStep } from './outdated-store.ts';
 
@@ -36,7 +36,7 @@ export async function nextStep(facts: Facts, stored: Stored, nodes: Compared): P
 }
 
 /** What the findings call for, most urgent first. Whether it can be done now is for the admission to say. */
-async function wanted(facts: Facts, stored: Stored, nodes: Compared): Promise<Step[]> {
+async function wanted(facts: Facts, stored: Stored, nodes: Compared): Promise<AdvisedStep[]> {
   const { underWay, unstarted = [], stranded, lost, partial, kept } = stored;
   const { exposed, drift, rebootRequired, unconfirmed, unread, leftOut, workers, revived = [] } = nodes;
   const expired = expiredCas(await facts.store.readState(), facts.clock.now());
@@ -89,15 +89,15 @@ async function wanted(facts: Facts, stored: Stored, nodes: Compared): Promise<St
 }
 
 /** The engine knows best what a blocked operation needs. */
-function operationStep(facts: Facts, operation: TalosOperation): Step {
+function operationStep(facts: Facts, operation: TalosOperation): AdvisedStep {
   const { metadata, status } = operation;
-  const isBlocked = ['Blocked', 'Refused'].includes(standingOf(operation).state);
+  const isBlocked = ['Blocked', 'Refused'].includes(operationStanding(operation).state);
   const remedy = status.remedies?.[0] ?? (isBlocked ? fix(adviceFor(status.reason)) : undefined);
   return remedy === undefined ? toFinish(facts, operation) : { advice: { ...remedy, operation: metadata.name } };
 }
 
 /** The remedies in the status of a refused operation date from its last turn. */
-function startStep(facts: Facts, operation: TalosOperation): Step {
+function startStep(facts: Facts, operation: TalosOperation): AdvisedStep {
   const isCurrent = facts.store.directory === undefined && operation.status.remedies?.[0]?.args?.[0] !== 'config';
   const { advice } = isCurrent ? operationStep(facts, operation) : toFinish(facts, operation);
   return { advice, move: { kind: 'rotate', operation } };

@@ -4,7 +4,7 @@ import { someNames } from '../../rotation/names.ts';
 import { matchesNeither } from '../../rotation/source/plan.ts';
 import { outdatedText } from '../recovery/outdated-store.ts';
 import { type Compared, type Stored, targetsOf } from './facts.ts';
-import { standingOf } from './progress.ts';
+import { operationStanding } from './progress.ts';
 
 const LEFT_OUT = ', and was left out of the last rotation';
 
@@ -27,7 +27,7 @@ export function exposureFindings(exposed: readonly ExposedSecret[]): Finding[] {
 
 function storeFindings({ underWay, stranded, lost, partial }: Stored): Finding[] {
   if (underWay !== undefined) {
-    const { state, message } = standingOf(underWay);
+    const { state, message } = operationStanding(underWay);
     const operation = underWay.metadata.name;
     return state === 'Blocked' || state === 'Refused'
       ? [{ kind: 'Blocked', message: `operation ${operation} is ${state.toLowerCase()}: ${message}`, operation }]

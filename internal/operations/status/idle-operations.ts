@@ -13,7 +13,7 @@ import { type ClusterStore, createProcesses, type RejectedOperation } from '../.
 import { CLAIM_MS, isRenewed, readClaim } from '../claim.ts';
 import type { ClusterContext } from '../cluster-view.ts';
 import { isUnderWay, operationUnderWay } from '../operations.ts';
-import { standingOf } from './progress.ts';
+import { operationStanding } from './progress.ts';
 
 /** The operations that make no progress, although they are not blocked in mid-run. */
 export interface IdleOperations {
@@ -31,7 +31,11 @@ export async function readIdleOperations(
   const refused = await readRefused(cluster.store);
   const findings = refused.map(refusalFinding);
   // A block is a finding already, and says more.
-  if (!underWay || standingOf(underWay).state === 'Blocked' || !(await isUnattended(cluster, underWay, machines)))
+  if (
+    !underWay ||
+    operationStanding(underWay).state === 'Blocked' ||
+    !(await isUnattended(cluster, underWay, machines))
+  )
     return { findings, step: refused[0] && refusalStep(refused[0]) };
   const { name } = underWay.metadata;
   const message = `operation ${name} is unfinished in ${underWay.status.stage}, and no process is running it`;

@@ -6,7 +6,7 @@ import {
   withRotationDefaults,
 } from '../../../api/v1alpha1/index.ts';
 import { ago, anOperation, wasTold } from '../../../test/builders/rotation.ts';
-import { nodeProgressOf, stageProgressOf, standingOf } from './progress.ts';
+import { nodeProgressOf, operationStanding, stageProgressOf } from './progress.ts';
 
 const NODES = ['cp1', 'cp2', 'w1', 'w10'].map((name) => ({
   name,
@@ -90,7 +90,7 @@ describe('a rotation of several kinds of secret', () => {
   );
 });
 
-describe('standingOf', () => {
+describe('operationStanding', () => {
   it.each([
     ['Paused', anOperation({ paused: true })],
     ['Abandoning', anOperation({ paused: true, deleted: true })],
@@ -108,6 +108,6 @@ describe('standingOf', () => {
     ['Queued', withStatus(anOperation(), { phase: 'Pending', reason: 'CallFailed', remedies: [{ action: 'fix' }] })],
     ['ActionRequired', withStatus(anOperation(), { reason: 'AwaitingCredentials' })],
   ])('is %s in case %#', (state, operation) => {
-    expect(standingOf(operation).state).toBe(state);
+    expect(operationStanding(operation).state).toBe(state);
   });
 });

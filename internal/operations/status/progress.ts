@@ -43,7 +43,7 @@ export interface Standing extends Pick<Stop, 'message' | 'advice'> {
 }
 
 /** What an operation is doing or waiting for, from the stored operation alone. */
-export function standingOf(operation: TalosOperation, stop?: Stop): Standing {
+export function operationStanding(operation: TalosOperation, stop?: Stop): Standing {
   const { metadata, spec, status } = operation;
   const { reason, message, remedies = [] } = status;
   const stored = { reason, message, remedies, advice: adviceFor(reason) };
@@ -156,7 +156,7 @@ function troubleOf(
   operation: TalosOperation,
   nodes: readonly NodeName[],
 ): { name: string | undefined; cell: Cell } | undefined {
-  const { state, reason, message } = standingOf(operation);
+  const { state, reason, message } = operationStanding(operation);
   if (state !== 'Blocked' && reason !== 'MachineUnknown') return undefined;
   const names = new Set(nodes.map(({ name }) => name));
   const name = message.match(/\w(?:[\w.-]*\w)?/g)?.find((word) => names.has(word));

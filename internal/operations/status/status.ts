@@ -63,7 +63,7 @@ export async function clusterStatus({ view, ...ports }: ConfigPorts & { view: Cl
   return {
     cluster: observation.machines.some((each) => each.talos.known) ? await view.clusterName() : null,
     ...assessment,
-    certificates: certificatesOf(bundle, clock.now()),
+    certificates: certificateStatuses(bundle, clock.now()),
     secrets: await readMaterials(store),
     ...(policy?.pair && { pair: { policy: policy.name, ...policy.pair } }),
     machines: observation.machines.map((machine) => machineStatus(machine, secrets.unread.get(machine.name))),
@@ -93,7 +93,7 @@ export interface CertificateStatus {
 }
 
 /** The four CAs of a bundle and their expiry. */
-export function certificatesOf(bundle: SecretsBundle, now: number): CertificateStatus[] {
+export function certificateStatuses(bundle: SecretsBundle, now: number): CertificateStatus[] {
   return CA_TARGETS.map((name) => {
     const { fingerprint, notAfter } = caOf(bundle, name).certificate;
     return {

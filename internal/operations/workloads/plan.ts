@@ -12,7 +12,7 @@ import {
   withDryRun,
 } from '../../../pkg/kube/index.ts';
 import { messageOf } from '../../engine/unknown.ts';
-import { firstStep, type Subject } from '../../engine/workloads/evictions.ts';
+import { firstRestartStep, type Subject } from '../../engine/workloads/evictions.ts';
 import { ownerText, parseOwner } from '../../engine/workloads/owner.ts';
 import { heldByBudget } from '../../engine/workloads/rollouts.ts';
 import { type Note, notes } from '../../rotation/notes.ts';
@@ -106,7 +106,11 @@ type Findings = Pick<PlannedWorkload, 'heldBy' | 'managedBy' | 'evictedBecause' 
 async function findingsOf(subject: Subject, budgets: readonly CoveringBudget[]): Promise<Findings> {
   const { name, object } = subject;
   const refusal = whyNotRestartable(object);
-  const { heldBy: cause, restart, evict } = refusal === undefined ? await firstStep(subject) : { heldBy: refusal };
+  const {
+    heldBy: cause,
+    restart,
+    evict,
+  } = refusal === undefined ? await firstRestartStep(subject) : { heldBy: refusal };
   const heldBy = cause ?? (restart ? `its last rollout is unfinished: ${restart.message}` : heldByBudget(budgets));
   const manager = controllerOf(object);
   const managed = manager && { managedBy: `${manager.kind}/${manager.name}` };

@@ -55,7 +55,7 @@ export interface PlanStage {
 }
 
 /** The CA track's part of a plan. Its fields are the JSON of `rotate-ca`. */
-export interface Plan {
+export interface CaPlan {
   readonly targets: readonly { readonly name: CaTarget; readonly title: string }[];
   readonly controlPlanes: readonly string[];
   readonly workers: readonly string[];
@@ -83,7 +83,7 @@ export function planOf(
   observation: Observation,
   settings: Settings = DEFAULT_SETTINGS,
   measured: Partial<Durations> = {},
-): Plan {
+): CaPlan {
   const context = contextOf(observation, settings);
   const durations = durationsOf(measured);
   const stages = CA_STAGES.filter((name) => concerns(context, name)).map((name) => planStage(context, name, durations));
@@ -206,7 +206,7 @@ function countReboots(stages: readonly PlanStage[]): number {
   return stages.reduce((sum, stage) => sum + stage.reboots.length, 0);
 }
 
-function pointOfNoReturn(context: Context): Plan['pointOfNoReturn'] {
+function pointOfNoReturn(context: Context): CaPlan['pointOfNoReturn'] {
   const names = context.targets.map((target) => target.name);
   const stage = CA_STAGES.find((name) => !rotationAbandonable(name, names).abandonable) ?? 'Dropping';
   return { stage, why: rotationAbandonable(stage, names).why };

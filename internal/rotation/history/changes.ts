@@ -17,7 +17,7 @@ import { ENCRYPTION, SIGNER } from '../keys/targets.ts';
 export const OUTCOMES = ['begun', 'abandoned', 'replaced', 'completed'] as const;
 
 /** One change of a secret. It holds fingerprints only: for a CA, that of its certificate. */
-export interface Change {
+export interface SecretChange {
   readonly target: Target;
   /** Absent if it is not known. */
   readonly from?: string | undefined;
@@ -32,7 +32,7 @@ export interface Change {
 }
 
 /** The changes of a cluster's secrets, oldest first. */
-export type History = readonly Change[];
+export type History = readonly SecretChange[];
 
 /** The fingerprint of each secret that a store or a node works with. */
 export type Values = Readonly<Partial<Record<Target, string | undefined>>>;
@@ -57,7 +57,7 @@ export function replacementsOf({ metadata, status }: TalosOperation): Replacemen
 }
 
 /** The changes that the stored status of an operation shows. */
-export function changesIn(operation: TalosOperation): Change[] {
+export function changesIn(operation: TalosOperation): SecretChange[] {
   const { metadata, spec, status } = operation;
   if (status.stage === 'Pending' || keepsKey(spec)) return [];
   // Join secrets change node by node in Accepting, and a trial in a KubeSpan mesh can still be given up.
@@ -76,8 +76,8 @@ export function changesIn(operation: TalosOperation): Change[] {
 /** Replacements as changes. */
 export function asChanges(
   replacements: readonly Replacement[],
-  rest: (target: Target) => Omit<Change, 'target' | 'from' | 'to'>,
-): Change[] {
+  rest: (target: Target) => Omit<SecretChange, 'target' | 'from' | 'to'>,
+): SecretChange[] {
   return TARGETS.flatMap((target) =>
     replacements
       .filter((each) => each.target === target)
@@ -86,19 +86,24 @@ export function asChanges(
 }
 
 /** A change that no operation recorded, and that therefore has no date. */
-export function undated(target: Target, from: string | undefined, to: string, outcome: Change['outcome']): Change {
+export function undated(
+  target: Target,
+  from: string | undefined,
+  to: string,
+  outcome: SecretChange['outcome'],
+): SecretChange {
   const startedAt = new Date(0).toISOString();
   return { target, ...(from !== undefined && { from }), to, outcome, operation: '', startedAt };
 }
 
 /** Equal for the entries of one change, whatever their outcome. */
-export function changeId({ target, from, to, uid, operation }: Change): string {
+export function changeId({ target, from, to, uid, operation }: SecretChange): string {
   return [target, from, to, uid ?? operation].join(' ');
 }
 
 /** The union of several histories. Of two entries with the same outcome, the first one counts. */
-export function mergeChanges(...histories: readonly History[]): Change[] {
-  const merged = new Map<string, Change>();
+export function mergeChanges(...histories: readonly History[]): SecretChange[] {
+  const merged = new Map<string, SecretChange>();
   for (const change of histories.flat()) {
     const id = changeId(change);
     const known = merged.get(id);
@@ -109,7 +114,7 @@ export function mergeChanges(...histories: readonly History[]): Change[] {
 }
 
 /** The newest changes of each secret. */
-export function newestChanges(history: History, perTarget: number): Change[] {
+export function newestChanges(history: History, perTarget: number): SecretChange[] {
   const kept = new Set(
     [...Map.groupBy(history, ({ target }) => target).values()].flatMap((group) => group.slice(-perTarget)),
   );

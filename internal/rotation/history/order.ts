@@ -1,5 +1,5 @@
 import type { Target } from '../../../api/v1alpha1/index.ts';
-import type { Change, History } from './changes.ts';
+import type { History, SecretChange } from './changes.ts';
 
 /** How a node's value of a secret relates to the store's. */
 export type Relation = 'same' | 'node-is-behind' | 'store-is-behind' | 'unknown';
@@ -22,7 +22,7 @@ export function isOlderThanAny(history: History, target: Target, value: string, 
 }
 
 /** The change that took a value out of use for good, if there is one. */
-export function replacementOf(history: History, target: Target, value: string): Change | undefined {
+export function replacementOf(history: History, target: Target, value: string): SecretChange | undefined {
   return stepsOf(history, target).find(({ from, outcome }) => from === value && outcome !== 'begun');
 }
 
@@ -55,18 +55,18 @@ export function rotatedAt(history: History, target: Target, value: string): stri
  * The changes that order the values of one secret. A value can return, as after an interim rotation or with a supplied
  * key, which voids the change that had replaced it. Dates decide only there, because hosts' clocks differ.
  */
-function stepsOf(history: History, target: Target): Change[] {
+function stepsOf(history: History, target: Target): SecretChange[] {
   const steps = history.filter(
     (each) => each.target === target && each.outcome !== 'abandoned' && each.from !== each.to,
   );
-  const hasReturned = ({ from, to, startedAt }: Change): boolean =>
+  const hasReturned = ({ from, to, startedAt }: SecretChange): boolean =>
     from !== undefined &&
     steps.some((later) => later.to === from && Date.parse(later.startedAt) > Date.parse(startedAt)) &&
     leadsTo(steps, to, from);
   return steps.filter((step) => !hasReturned(step));
 }
 
-function leadsTo(steps: readonly Change[], start: string, goal: string): boolean {
+function leadsTo(steps: readonly SecretChange[], start: string, goal: string): boolean {
   const next = Map.groupBy(steps, ({ from }) => from);
   // A Set also iterates over the values that are added meanwhile.
   const reached = new Set([start]);

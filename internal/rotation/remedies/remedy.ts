@@ -33,21 +33,21 @@ export function run(description: string, args: readonly string[], setting?: Sett
 }
 
 /** A change of the operation's options, as flags and as the field that they set. */
-export interface Change extends Setting {
+export interface OptionChange extends Setting {
   readonly flags: readonly string[];
 }
 
 /** Changes an option that `ichor operation resume` accepts. */
-export function resumeWith(context: Context, description: string, change: Change): Remedy {
+export function resumeWith(context: Context, description: string, change: OptionChange): Remedy {
   return withOptions(context, ['operation', 'resume'], description, change);
 }
 
 /** Changes an option that only the operation's own command accepts. */
-export function rotateWith(context: Context, description: string, change: Change): Remedy {
+export function rotateWith(context: Context, description: string, change: OptionChange): Remedy {
   return withOptions(context, resumeArgs(context.observation.operation.spec), description, change);
 }
 
-function withOptions(context: Context, command: readonly string[], description: string, change: Change): Remedy {
+function withOptions(context: Context, command: readonly string[], description: string, change: OptionChange): Remedy {
   const { flags, field } = change;
   if (isDraft(context)) return { action: 'rerun', description, args: [...flags], field };
   return run(description, [...command, ...flags], change);

@@ -3,20 +3,24 @@ import { adviceFor, type Reason, type Remedy } from '../../../api/v1alpha1/index
 import type { Context } from '../context.ts';
 import { forRefusedRetirement, forVacancy } from './members.ts';
 import { forCordon, forHealth } from './nodes.ts';
-import { type Adviser, type Change, fix, resumeWith, rotateWith, run } from './remedy.ts';
+import { type Adviser, fix, type OptionChange, resumeWith, rotateWith, run } from './remedy.ts';
 import { forUnapproved } from './unapproved.ts';
 
 /** The reason reports progress, or a wait that ends by itself. */
 const progress: Adviser = (_, { reason }) => [{ action: 'wait', description: adviceFor(reason) }];
 
 /** The user can fix the cause, or change an option to continue despite it. */
-function fixOr(how: string, otherwise: string, change: Change, command: typeof resumeWith = resumeWith): Adviser {
+function fixOr(how: string, otherwise: string, change: OptionChange, command: typeof resumeWith = resumeWith): Adviser {
   return (context) => [fix(how), command(context, otherwise, change)];
 }
 
-const NO_RESTARTS: Change = { flags: ['--restart-policy', 'never'], field: 'spec.restartWorkloads', value: 'Never' };
-const NO_PURGE: Change = { flags: ['--no-purge-history'], field: 'spec.keyRotation.purgeHistory', value: false };
-const INVALIDATE: Change = {
+const NO_RESTARTS: OptionChange = {
+  flags: ['--restart-policy', 'never'],
+  field: 'spec.restartWorkloads',
+  value: 'Never',
+};
+const NO_PURGE: OptionChange = { flags: ['--no-purge-history'], field: 'spec.keyRotation.purgeHistory', value: false };
+const INVALIDATE: OptionChange = {
   flags: ['--old-tokens', 'invalidate'],
   field: 'spec.keyRotation.oldTokens',
   value: 'Invalidate',
@@ -31,7 +35,7 @@ function forApproval(context: Context): Remedy[] {
         `Only the pair's policy approves this revision. Where the Active's policy is, run ichor policy approve ${policy}.`,
       ),
     ];
-  const approval: Change = { flags: ['--approve'], field: 'spec.keyRotation.awaitApproval', value: false };
+  const approval: OptionChange = { flags: ['--approve'], field: 'spec.keyRotation.awaitApproval', value: false };
   return [rotateWith(context, 'Let the API servers use the new keys.', approval)];
 }
 

@@ -36,7 +36,7 @@ export function usesRevoked(seen: Seen, machine: KnownMachine, targets: readonly
  * Whether a node cannot become healthy before its repair. A kubelet keeps its certificate for as long as the worker
  * accepts that CA, and needs the current bootstrap token to request another.
  */
-export function isCutOff(seen: Seen, machine: KnownMachine): boolean {
+export function isCutOffByDrift(seen: Seen, machine: KnownMachine): boolean {
   if (usesRevoked(seen, machine, CUTS_OFF)) return true;
   if (machine.role !== 'worker' || !machine.node.known || machine.node.value?.ready === true) return false;
   const hasOldCa = revokedOn(seen, machine).some(({ target }) => CUTS_OFF.includes(target));
@@ -72,7 +72,7 @@ export function staleOn<T extends Target>(seen: Seen, { name }: KnownMachine, ta
 }
 
 /** Whether a control plane's etcd and kube-apiserver both work. */
-export function isServing({ talos, apiServer }: KnownMachine): boolean {
+export function servesEtcdAndApi({ talos, apiServer }: KnownMachine): boolean {
   const { etcd, etcdService } = talos.value;
   const hasLeader = etcd?.known === true && etcd.value.leaderId !== undefined;
   return hasLeader && etcdService?.healthy === true && apiServer?.known === true && apiServer.value.ready;

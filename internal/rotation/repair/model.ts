@@ -79,7 +79,7 @@ export function repairOf({ observation }: Seen): RepairObservation {
 }
 
 /** The drift of the nodes that the repair works on, which leaves out excluded workers. */
-export function secretsOf(seen: Seen): SecretDrift[] {
+export function secretDriftsOf(seen: Seen): SecretDrift[] {
   const names = new Set(seen.observation.machines.map(({ name }) => name));
   return repairOf(seen).secrets.filter(({ machine }) => names.has(machine));
 }

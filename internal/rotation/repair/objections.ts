@@ -4,8 +4,8 @@ import { type Context, isKnown, type KnownMachine } from '../context.ts';
 import { type Delivery, JOIN_DESCRIPTORS } from '../join/targets.ts';
 import { changesEncryption } from '../keys/targets.ts';
 import type { MachineObservation } from '../observation.ts';
-import { isServing, revokedOn, usesRevoked } from './drift.ts';
-import { repairOf, type Seen, secretsOf } from './model.ts';
+import { revokedOn, servesEtcdAndApi, usesRevoked } from './drift.ts';
+import { repairOf, type Seen, secretDriftsOf } from './model.ts';
 import { isRecentlyApplied } from './restore.ts';
 
 /** Why a repair must not start, and what to do instead. */
@@ -28,7 +28,7 @@ export function whyUnrepairable(context: Context): string | undefined {
       ? context.observation.machines
           .filter(isKnown)
           .some(({ talos }) => talos.value.standing[target].stage === 'Foreign')
-      : secretsOf(context).some((each) => each.target === target);
+      : secretDriftsOf(context).some((each) => each.target === target);
   const outdated = replaced.find(isDue);
   if (outdated !== undefined)
     return `a rotation has replaced the bundle's own ${outdated}. Restore the current bundle. If it is lost, rotate ${outdated} again, and exclude the workers that differ`;
@@ -46,7 +46,7 @@ export function whyUnrepairable(context: Context): string | undefined {
       return `the ${unknown} CA of ${machine.name} is neither the bundle's nor a retired one. ${byHand(machine.name)}`;
     }
     if (holdsRevokedQuorum(context, machine)) {
-      const lacksKey = secretsOf(context).some(
+      const lacksKey = secretDriftsOf(context).some(
         (each) => each.machine === machine.name && changesEncryption([each.target]),
       );
       const advice = lacksKey
@@ -77,7 +77,7 @@ function holdsRevokedQuorum(context: Context, machine: KnownMachine): boolean {
 export function secretObjection(seen: Seen): Objection | undefined {
   const { machines } = seen.observation;
   const { earlier } = repairOf(seen);
-  const secrets = secretsOf(seen);
+  const secrets = secretDriftsOf(seen);
   const planes = machines.filter(({ role }) => role === 'controlplane');
   const key = keyObjection(seen);
   if (key !== undefined) return key;
@@ -127,7 +127,7 @@ function keyObjection(seen: Seen): Objection | undefined {
       return refused(problem, `${byHand(unknown.machine)}.`);
     }
     // API servers that work with a retired key alone show that etcd was restored from a backup.
-    if (changesEncryption([target]) && withOldKeys.length > 0 && planes.every(isServing)) continue;
+    if (changesEncryption([target]) && withOldKeys.length > 0 && planes.every(servesEtcdAndApi)) continue;
     if (stale.length > 0 && planes.every(({ name }) => stale.some(({ machine }) => machine === name))) {
       return refused(
         `no control plane has the bundle's ${target} key`,

@@ -2,8 +2,8 @@ import { READ_AT_START } from '../ca/targets/repair.ts';
 import { type Context, isKnown, type KnownMachine, waitedSince } from '../context.ts';
 import type { Decision } from '../decision.ts';
 import { act } from '../decision.ts';
-import { isServing, needingReboot, usesRevoked } from './drift.ts';
-import { type RepairRecord, repairOf, secretsOf } from './model.ts';
+import { needingReboot, servesEtcdAndApi, usesRevoked } from './drift.ts';
+import { type RepairRecord, repairOf, secretDriftsOf } from './model.ts';
 import { appliedInBoot, LOAD_MS } from './restore.ts';
 
 /** The record with what the nodes show now. A restored config no longer shows why its node needs a reboot. */
@@ -14,10 +14,10 @@ export function updatedRecord(context: Context): RepairRecord {
   const suspects = known.filter((node) => usesRevoked(context, node, READ_AT_START));
   const restored = known.filter((node) => record.rebootIfDown.includes(bootOf(node)) && !suspects.includes(node));
   const down = restored.filter(
-    (node) => !isServing(node) && waitedSince(context, appliedInBoot(context, node)?.appliedAt) >= LOAD_MS,
+    (node) => !servesEtcdAndApi(node) && waitedSince(context, appliedInBoot(context, node)?.appliedAt) >= LOAD_MS,
   );
-  const settled = [...down, ...restored.filter(isServing)].map(bootOf);
-  const tokenIds = secretsOf(context).flatMap((each) => each.bootstrapTokenId ?? []);
+  const settled = [...down, ...restored.filter(servesEtcdAndApi)].map(bootOf);
+  const tokenIds = secretDriftsOf(context).flatMap((each) => each.bootstrapTokenId ?? []);
   return {
     abandoned: record.abandoned,
     rebootRequired: union(record.rebootRequired, [...needingReboot(context), ...down].map(bootOf)),

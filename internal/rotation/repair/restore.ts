@@ -11,7 +11,7 @@ import { type Context, type KnownMachine, waitedSince } from '../context.ts';
 import { JOIN_DESCRIPTORS } from '../join/targets.ts';
 import { changesEncryption } from '../keys/targets.ts';
 import type { Change } from '../track.ts';
-import { isCutOff, isServing, revokedOn, staleOn, usesRevoked } from './drift.ts';
+import { isCutOffByDrift, revokedOn, servesEtcdAndApi, staleOn, usesRevoked } from './drift.ts';
 import { repairOf } from './model.ts';
 
 /** How long a node gets to load a config. Also longer than a lost call can take to land, even through a proxy. */
@@ -52,7 +52,7 @@ export function unrendered(context: Context, node: KnownMachine): string | undef
  */
 export function change(context: Context, node: KnownMachine): Change | undefined {
   if (loadingOn(context, node).length > 0) return undefined;
-  const isDown = isCutOff(context, node);
+  const isDown = isCutOffByDrift(context, node);
   const isPartial = !isDown && usesRevoked(context, node, RESTARTS_NOTHING);
   const cas = isPartial ? RESTARTS_NOTHING : [...new Set(revokedOn(context, node).map(({ target }) => target))];
   // A worker needs the current Talos token to get a certificate. The bootstrap token restarts the kubelet.
@@ -87,7 +87,7 @@ export function change(context: Context, node: KnownMachine): Change | undefined
     changesCas: false,
     isLagging: false,
     // An API server that cannot decrypt the stored Secrets never becomes ready, and nor does a node outside the mesh.
-    isCutOff: isDown || (changesEncryption(keys) && !isServing(node)) || isOutsideMesh(context, node, join),
+    isCutOff: isDown || (changesEncryption(keys) && !servesEtcdAndApi(node)) || isOutsideMesh(context, node, join),
     mark: () => ({ restored: [...others, entry] }),
   };
 }

@@ -16,11 +16,11 @@ import { readmit } from '../reboot/evacuation.ts';
 import { rebooting } from '../reboot/rebooting.ts';
 import { roll } from '../reboot/roll.ts';
 import type { BootChange, Track } from '../track.ts';
-import { isCutOff, isServing, needingReboot, usesRevoked } from './drift.ts';
+import { isCutOffByDrift, needingReboot, servesEtcdAndApi, usesRevoked } from './drift.ts';
 import { jointReboot } from './joint-reboot.ts';
 import { AUTHENTICATION, oldPublishedCas } from './leftovers.ts';
 import { awaitLegacyCalls, legacyStatus } from './legacy.ts';
-import { repairOf, secretsOf } from './model.ts';
+import { repairOf, secretDriftsOf } from './model.ts';
 import { objectionText, whyUnrepairable } from './objections.ts';
 import { recordKept } from './record.ts';
 import { appliedInBoot, change, LOAD_MS, loadingOn, unrendered } from './restore.ts';
@@ -92,11 +92,11 @@ function loaded(context: Context): Decision | undefined {
 /** Nodes that a revoked CA has cut off come first and with weaker gates: the cluster cannot be healthy without them. */
 function reconnect(context: Context): Decision | undefined {
   const known = context.observation.machines.filter(isKnown);
-  const node = known.find((each) => isCutOff(context, each) || usesRevoked(context, each, RESTARTS_NOTHING));
+  const node = known.find((each) => isCutOffByDrift(context, each) || usesRevoked(context, each, RESTARTS_NOTHING));
   if (node === undefined) return undefined;
-  if (!isCutOff(context, node)) return apply(context, [node]);
+  if (!isCutOffByDrift(context, node)) return apply(context, [node]);
   const isAffected = (each: KnownMachine): boolean =>
-    isCutOff(context, each) ||
+    isCutOffByDrift(context, each) ||
     repairOf(context).record.rebootIfDown.includes(each.talos.value.bootId) ||
     bootChange(context, each)?.isDown === true ||
     (appliedInBoot(context, each) !== undefined && unproved(context, each) !== undefined);
@@ -141,7 +141,7 @@ function bootChange(context: Context, node: KnownMachine): BootChange | undefine
   const due = needingReboot(context);
   // A node whose config still has the CA would load it again.
   if (!due.includes(node) || node.talos.value.standing.etcd.stage === 'Foreign') return undefined;
-  const down = due.filter((each) => !isServing(each));
+  const down = due.filter((each) => !servesEtcdAndApi(each));
   const isMinority = down.length === 1 || down.length * 2 < controlPlanes(context).length;
   return { what: "the bundle's etcd CA", blocker: nothingStaged(context), isDown: isMinority && down.includes(node) };
 }
@@ -150,7 +150,7 @@ function bootChange(context: Context, node: KnownMachine): BootChange | undefine
 function revokeEarly(context: Context): Decision | undefined {
   const { oldTokenIds } = repairOf(context);
   // Up to Talos 1.12, a control plane with a stale token would create its Secret again.
-  const isRecreated = secretsOf(context).some(
+  const isRecreated = secretDriftsOf(context).some(
     ({ machine, bootstrapTokenId }) => bootstrapTokenId && controlPlanes(context).some(({ name }) => name === machine),
   );
   return oldTokenIds?.known && oldTokenIds.value.length > 0 && !isRecreated ? revokeTokens(context) : undefined;

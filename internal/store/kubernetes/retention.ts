@@ -4,7 +4,7 @@ import type { KubeClient } from '../../../pkg/kube/index.ts';
 import { Secret } from '../../../pkg/pki/index.ts';
 import { decodeText } from '../../../pkg/yaml/index.ts';
 import { readBackupKeys } from '../backup-keys.ts';
-import { type Completion, completionOf, updateHistory } from '../cluster-history.ts';
+import { type StoredCompletion, storedCompletionOf, updateHistory } from '../cluster-history.ts';
 import { readEvidence } from '../evidence.ts';
 import { fileSecrets } from './file-secrets.ts';
 import type { KubernetesStore } from './store.ts';
@@ -85,10 +85,10 @@ async function openWithAny(
 export async function pruneEvidence(store: KubernetesStore, limit: number, existing: readonly string[]): Promise<void> {
   const names = (await store.listDocuments()).flatMap((name) => /^evidence-(.+)\.yaml$/.exec(name)?.[1] ?? []);
   if (names.length <= limit || names.every((name) => existing.includes(name))) return;
-  const found: Completion[] = [];
+  const found: StoredCompletion[] = [];
   for (const name of names) {
     const evidence = await readEvidence(store, name);
-    if (evidence?.operation === name) found.push(completionOf(evidence));
+    if (evidence?.operation === name) found.push(storedCompletionOf(evidence));
   }
   const old = found
     .sort((a, b) => b.completedAt.localeCompare(a.completedAt))

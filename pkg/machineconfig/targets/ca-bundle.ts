@@ -13,7 +13,7 @@ import { short } from './ca.ts';
 export function bundleTarget(path: string, caOf: (access: Access) => IssuingCa | undefined): TargetRenderer<CaChange> {
   return {
     stand: (access, change) =>
-      roleOf(access) === 'worker' ? { stage: 'NotConcerned' } : standingOf(path, caOf(access), change),
+      roleOf(access) === 'worker' ? { stage: 'NotConcerned' } : caBundleStanding(path, caOf(access), change),
     render(access, change, { stage }) {
       const ca = caOf(access);
       return ca === undefined ? [] : render(ca, change, stage);
@@ -29,7 +29,7 @@ function wanted(change: CaChange, stage: RenderStage): readonly Certificate[] {
   return { Accepting: [older, newer], Issuing: [newer, older], Dropping: [newer] }[stage];
 }
 
-function standingOf(path: string, ca: IssuingCa | undefined, change: CaChange): Standing {
+function caBundleStanding(path: string, ca: IssuingCa | undefined, change: CaChange): Standing {
   if (ca === undefined) return { stage: 'Foreign', reason: `${path} holds no CA` };
   const ids = ca.certificates.map(({ fingerprint }) => fingerprint);
   const [first] = ca.certificates;

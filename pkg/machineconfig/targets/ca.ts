@@ -22,7 +22,7 @@ export function caTarget({ homeOf }: CaTargetOptions): TargetRenderer<CaChange> 
   return {
     stand(access, change) {
       const home = homeOf(access);
-      return home === undefined ? { stage: 'NotConcerned' } : standingOf(home, change, roleOf(access));
+      return home === undefined ? { stage: 'NotConcerned' } : caStanding(home, change, roleOf(access));
     },
     render(access, change, request) {
       const home = homeOf(access);
@@ -46,7 +46,7 @@ export function singleCertificate({ certificates }: IssuingCa): Certificate | un
   return certificates.length === 1 ? certificates[0] : undefined;
 }
 
-function standingOf(home: CaHome, change: CaChange, role: 'controlplane' | 'worker'): Standing {
+function caStanding(home: CaHome, change: CaChange, role: 'controlplane' | 'worker'): Standing {
   const entries = home.accepted?.entries ?? [];
   const hasOld = holds(entries, blockOf(change.old.certificate));
   const hasNew = holds(entries, blockOf(change.new.certificate));

@@ -35,7 +35,7 @@ import { needsNewerTalos } from './ca.ts';
 export const etcdEncryption: TargetRenderer<EncryptionChange> = {
   stand(access, change) {
     if (roleOf(access) === 'worker') return { stage: 'NotConcerned' };
-    return standingOf(readEncryption(access), change);
+    return encryptionStanding(readEncryption(access), change);
   },
   render(access, change, request) {
     const encryption = readEncryption(access);
@@ -68,7 +68,7 @@ function concerned({ rules }: EncryptionRules, change: EncryptionChange): Encryp
   );
 }
 
-function standingOf(encryption: EncryptionRules | undefined, change: EncryptionChange): Standing {
+function encryptionStanding(encryption: EncryptionRules | undefined, change: EncryptionChange): Standing {
   const rules = encryption === undefined ? [] : concerned(encryption, change);
   const expected = `the old ${label(change.old)} or the new ${label(change.new)}`;
   if (rules.length === 0) return { stage: 'Foreign', reason: `no encryption rule holds ${expected}` };

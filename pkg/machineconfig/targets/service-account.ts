@@ -46,7 +46,7 @@ export interface ServiceAccountHome {
 export const serviceAccount: TargetRenderer<ServiceAccountChange> = {
   stand(access, change) {
     if (roleOf(access) === 'worker') return { stage: 'NotConcerned' };
-    return standingOf(serviceAccountHome(access), change);
+    return serviceAccountStanding(serviceAccountHome(access), change);
   },
   render(access, change, request) {
     const home = serviceAccountHome(access);
@@ -129,7 +129,7 @@ export function blockOf(key: ServiceAccountKey): Block {
   return { id: key.fingerprint, pem: key.publicKey };
 }
 
-function standingOf(home: ServiceAccountHome | undefined, change: ServiceAccountChange): Standing {
+function serviceAccountStanding(home: ServiceAccountHome | undefined, change: ServiceAccountChange): Standing {
   if (home === undefined) return { stage: 'Foreign', reason: 'no service-account key is set' };
   const found = home.issuer;
   const entries = home.accepted?.entries ?? [];

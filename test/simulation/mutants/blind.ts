@@ -105,7 +105,7 @@ export const BLIND_MUTANTS: readonly Mutant[] = [
         '[...needingReboot(context), ...down].map(bootOf)',
         'down.map(bootOf)',
       ),
-      edit('internal/rotation/repair/record.ts', 'isServing, needingReboot,', 'isServing,'),
+      edit('internal/rotation/repair/record.ts', 'needingReboot, servesEtcdAndApi,', 'servesEtcdAndApi,'),
     ],
   },
   {

@@ -2,7 +2,7 @@ import { resolve } from 'node:path';
 import { type Rehearsal, readRehearsal } from '../../../lab/index.ts';
 import type { LiveNode } from '../../../lab/rehearsal.ts';
 import { createClusterView } from '../../../operations/cluster-view.ts';
-import { CliError, explain } from '../../cli-error.ts';
+import { CliError, explainError } from '../../cli-error.ts';
 import { flag, type Invocation, text } from '../../command.ts';
 import { credentialsOf, openCluster } from '../../open-cluster.ts';
 
@@ -49,7 +49,7 @@ async function liveNodesOf(invocation: Invocation, dir: string): Promise<LiveNod
       ),
     );
   } catch (error) {
-    output.say(`warning: cannot read the running cluster: ${explain(error).message}`);
+    output.say(`warning: cannot read the running cluster: ${explainError(error).message}`);
     return [];
   }
 }

@@ -1,4 +1,4 @@
-import { standingOf } from '../../../../internal/operations/status/progress.ts';
+import { operationStanding } from '../../../../internal/operations/status/progress.ts';
 import { type Check, type Facts, hasStarted, isRefusal, isRotation, type Result } from './facts.ts';
 
 export function noCrash(): Check {
@@ -43,7 +43,7 @@ export function leakStartsAlone({ world }: Facts): Check {
       const response = after.operations.findLast(({ spec }) => spec.rotation?.compromised);
       const ahead = after.operations.find(({ status }) => !['Pending', 'Done'].includes(status.stage));
       if (response?.status.stage !== 'Pending' || ahead === undefined) return undefined;
-      if (standingOf(ahead).state === 'Blocked') return undefined;
+      if (operationStanding(ahead).state === 'Blocked') return undefined;
       return `${response.metadata.name} waits for ${ahead.metadata.name}: ${ahead.status.message}`;
     },
   };
