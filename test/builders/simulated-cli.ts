@@ -3,14 +3,8 @@ import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
 import { EXIT_CODES } from '../../internal/cli/exit-codes.ts';
 import { runCli } from '../../internal/cli/run-cli.ts';
-import {
-  addSecrets,
-  BRISK,
-  createWorld,
-  type Mint,
-  type StorageKey,
-  type World,
-} from '../../internal/simulator/index.ts';
+import type { StorageKey } from '../../internal/simulator/encryption.ts';
+import { addSecrets, BRISK, createWorld, type Mint, type World } from '../../internal/simulator/index.ts';
 import { createFaultPlan, createProcess, createSimConnections } from '../simulation/ports/index.ts';
 import { aCliEnvironment, aFolder, type CliRun } from './cli.ts';
 import { aTalosconfig } from './talosconfig.ts';
