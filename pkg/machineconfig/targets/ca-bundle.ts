@@ -22,7 +22,7 @@ export function bundleTarget(path: string, caOf: (access: Access) => IssuingCa |
   };
 }
 
-/** The CAs of the change that a stage has in the bundle, in order; the first one signs. */
+/** The CAs that the certificate field must hold at a stage, in order. The first one signs. */
 function wanted(change: CaChange, stage: RenderStage): readonly Certificate[] {
   const older = change.old.certificate;
   const newer = change.new.certificate;
@@ -53,7 +53,7 @@ function caBundleStanding(path: string, ca: IssuingCa | undefined, change: CaCha
 function render(ca: IssuingCa, change: CaChange, stage: RenderStage): Edit[] {
   const ours = wanted(change, stage);
   const ids = new Set([change.old.certificate.fingerprint, change.new.certificate.fingerprint]);
-  // Whatever else is trusted stays trusted, behind ours.
+  // Other CAs stay trusted, after the old and new ones.
   const others = ca.certificates.filter(({ fingerprint }) => !ids.has(fingerprint));
   const bundle = [...ours, ...others];
   const isSame =

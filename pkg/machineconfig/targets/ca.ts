@@ -7,9 +7,9 @@ import { roleOf } from '../role.ts';
 import { holds, inOrder, withBlock, withoutBlocks } from '../trust-list.ts';
 import type { Edit } from '../yaml/edits.ts';
 
-/** What differs between the CAs that have an accepted list. */
+/** The settings for one of the CAs that have an accepted list. */
 export interface CaTargetOptions {
-  /** Where the CA lives in this configuration; undefined where it does not concern the machine. */
+  /** Finds the CA's fields in a config. Returns undefined if the node does not use this CA. */
   readonly homeOf: (access: Access) => CaHome | undefined;
 }
 
@@ -41,7 +41,10 @@ export function short(fingerprint: Fingerprint | string): string {
   return `sha256:${fingerprint.slice(0, 16)}`;
 }
 
-/** The single certificate of an issuing CA. Several would make the controller manager exit and hide who signs. */
+/**
+ * The certificate of an issuing CA, or undefined if the field has several. Several would hide which one signs, and make
+ * kube-controller-manager exit.
+ */
 export function singleCertificate({ certificates }: IssuingCa): Certificate | undefined {
   return certificates.length === 1 ? certificates[0] : undefined;
 }
@@ -114,7 +117,7 @@ function renderCa(home: CaHome, accepted: AcceptedList, change: CaChange, stage:
   const isSigner = singleCertificate(home.issuing)?.fingerprint === signer.certificate.fingerprint;
   const signing = isSigner ? home.issuing.terminate() : home.issuing.set(signer.certificate.pem, signer.key);
   if (stage === 'Dropping') return [...signing, ...accepted.arrange(withoutBlocks(entries, [older, newer]))];
-  // The CA that signs is accepted anyway. Where someone listed it too, it stays listed while it signs.
+  // The signing CA is trusted implicitly. If the user also listed the old CA, it stays listed while it signs.
   const [wanted, other] = stage === 'Accepting' ? [newer, older] : [older, newer];
   return [
     ...signing,
@@ -173,14 +176,14 @@ function listDrift(
   return [];
 }
 
-/** A fingerprint with its part in the change. */
+/** Labels a fingerprint as the old CA, the new CA or another CA. */
 function named(id: string, change: CaChange): string {
   if (id === change.old.certificate.fingerprint) return `old CA ${short(id)}`;
   if (id === change.new.certificate.fingerprint) return `new CA ${short(id)}`;
   return `other CA ${short(id)}`;
 }
 
-/** The refusal for a machine that runs a Talos without what a target needs. */
+/** The error for a node whose Talos version is too old to rotate a target. */
 export function needsNewerTalos(
   access: Access,
   request: RenderRequest,

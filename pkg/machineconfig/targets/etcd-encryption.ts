@@ -26,11 +26,9 @@ import type { Value } from '../yaml/emit.ts';
 import { needsNewerTalos } from './ca.ts';
 
 /**
- * The key that encrypts objects in etcd. In every rule that holds the old key,
- * the new one stands behind it, then before it, then alone; other keys, other
- * providers and rules without it are carried along. The old fields know one key
- * a provider (Talos `k8stemplates/apiserver.go`), so they move to the document,
- * with the names that they stand for.
+ * Renders the etcd encryption key. In every rule that has the old key, the new key is placed after it, then before it,
+ * and finally replaces it. Other keys, providers and rules are preserved. The legacy fields allow one key per provider
+ * (Talos `k8stemplates/apiserver.go`), so they move to the typed document and keep their implied key names.
  */
 export const etcdEncryption: TargetRenderer<EncryptionChange> = {
   stand(access, change) {
@@ -53,7 +51,7 @@ function sameName(a: EncryptionKey, b: EncryptionKey): boolean {
   return a.provider === b.provider && a.name === b.name;
 }
 
-/** How a key is named in messages: never by its bytes. */
+/** Names a key in messages without revealing it. */
 function label({ provider, name }: EncryptionKey): string {
   return `${provider} key ${name}`;
 }
@@ -128,7 +126,7 @@ function providerValue(key: EncryptionKey): Value {
   return { [key.provider]: { keys: [keyValue(key)] } };
 }
 
-/** The keys of the change in the order of a stage. */
+/** The old and new keys in the order that a stage requires. */
 function wanted(change: EncryptionChange, stage: RenderStage): readonly EncryptionKey[] {
   return { Accepting: [change.old, change.new], Issuing: [change.new, change.old], Dropping: [change.new] }[stage];
 }
@@ -159,7 +157,7 @@ function positions(rule: EncryptionRule, change: EncryptionChange): Position[] {
   );
 }
 
-/** Both keys are of one provider: names and secrets change places inside its list. */
+/** Renders a change within one provider by swapping names and secrets in its key list. */
 function renderSameProvider(
   access: Access,
   rule: EncryptionRule,
@@ -183,7 +181,7 @@ function renderSameProvider(
   return [...edits, ...changes.addItems(list, last.key + 1, order.slice(found.length).map(keyValue))];
 }
 
-/** The keys are of two providers: the new one has an entry of its own beside the old one's. */
+/** Renders a change between two providers. The new key gets its own provider entry next to the old one. */
 function renderOtherProvider(
   access: Access,
   rule: EncryptionRule,
@@ -196,7 +194,7 @@ function renderOtherProvider(
   const newer = found.find(({ slot }) => sameName(slot.key, change.new));
   if (rule.list === undefined) return [];
   if (older === undefined) {
-    // Backwards from Dropping: the old key comes back beside the new one.
+    // Rolling back from Dropping: restore the old key next to the new one.
     if (newer === undefined) return [];
     const at = stage === 'Accepting' ? newer.provider : newer.provider + 1;
     return changes.addItems(rule.list, at, [providerValue(change.old)]);
@@ -218,7 +216,7 @@ function renderOtherProvider(
   return edits;
 }
 
-/** Removes a key, and its provider where it was the only one. */
+/** Removes a key, and its provider if that has no other key. */
 function removeSlot(access: Access, rule: EncryptionRule, { provider, key }: Position): Edit[] {
   const entry = rule.providers[provider];
   if (entry?.list === undefined || rule.list === undefined) return [];
@@ -226,7 +224,7 @@ function removeSlot(access: Access, rule: EncryptionRule, { provider, key }: Pos
   return access.changes.removeItems(entry.list, new Set([key]));
 }
 
-/** The old fields become the document that means the same, at the stage. */
+/** Replaces the legacy fields with an equivalent typed document, rendered for `stage`. */
 function moveToDocument(
   access: Access,
   encryption: EncryptionRules,

@@ -26,22 +26,21 @@ import { needsNewerTalos, short } from './ca.ts';
 
 const KIND = 'KubeServiceAccountConfig';
 
-/** Where the service-account key lives on a control plane. */
+/** The fields that hold the service-account key on a control plane. */
 export interface ServiceAccountHome {
   readonly shape: Shape['name'];
   readonly path: string;
-  /** Of the public half of the key that signs. */
+  /** The fingerprint of the signing key's public half. */
   readonly issuer: Fingerprint;
   readonly scalar: Scalar.Parsed;
-  /** The public keys that are accepted besides the issuer's own; absent in the old shape. */
+  /** The public keys that are accepted in addition to the signing key. Absent in the legacy shape. */
   readonly accepted: AcceptedList | undefined;
 }
 
 /**
- * The key that signs service-account tokens: `KubeServiceAccountConfig` with its
- * accepted public keys, or the old single `cluster.serviceAccount.key`. Issuer
- * URLs and audiences are never touched; where the old field moves to the document,
- * the issuer is the cluster endpoint, as Talos derives it for the old field.
+ * Renders the service-account key, in `KubeServiceAccountConfig` with its accepted public keys or in the legacy
+ * `cluster.serviceAccount.key`. Issuer URLs and audiences never change. When the legacy field moves to the document,
+ * the issuer is set to the cluster endpoint, which is what Talos derives for the legacy field.
  */
 export const serviceAccount: TargetRenderer<ServiceAccountChange> = {
   stand(access, change) {
@@ -106,7 +105,7 @@ function acceptedKeys(access: Access): AcceptedList | undefined {
       publicKeysIn(access, field, pem).map((key) => ({ id: key.fingerprint, pem: key.pem })),
   };
   if (accepted === undefined) {
-    // A field with nothing behind its colon is no list yet.
+    // The field may exist with a null value, so remove it before creating the list.
     const clear = () => changes.removeField(map, 'accepted');
     return readList(access, {
       ...location,
@@ -187,7 +186,7 @@ function moveToDocument(
   ];
 }
 
-/** The endpoint of the old document: the issuer that Talos derives for the old key. */
+/** The cluster endpoint in the v1alpha1 document, which Talos uses as the token issuer for the legacy key. */
 function endpointOf(access: Access): string {
   const cluster = clusterOf(access);
   const controlPlane = cluster && access.fields.map(cluster, 'controlPlane', 'cluster.controlPlane');
