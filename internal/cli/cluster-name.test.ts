@@ -14,8 +14,8 @@ async function saidBy(check: () => void | Promise<void>) {
   }
 }
 
-describe('the name of a cluster', () => {
-  it('is not compared, and not even asked for, where none is on the command line', async () => {
+describe('the cluster NAME argument', () => {
+  it('is not checked, and the cluster is not queried, if it is omitted', async () => {
     const asked: string[] = [];
     const view = {
       clusterName: async () => {
@@ -29,7 +29,7 @@ describe('the name of a cluster', () => {
     assert.deepEqual(asked, []);
   });
 
-  it('is one of those that it has', async () => {
+  it('must match one of the names that the cluster is known by', async () => {
     const names = [
       { name: 'prod', by: 'its directory' },
       { name: 'blue', by: 'its talosconfig' },
@@ -44,7 +44,7 @@ describe('the name of a cluster', () => {
     );
   });
 
-  it('ends the command where the control planes say another one', async () => {
+  it('is refused if the control planes report a different name', async () => {
     const said = await saidBy(() => checkLiveName('prod', { clusterName: async () => 'seed' }));
 
     assert.deepEqual(said, {

@@ -49,7 +49,7 @@ it('exports every file that a finalizer protects', () => {
   expect(records.filter(isRecordFile).filter(isRotationFile)).toEqual(records);
 });
 
-describe('of two encryption patches', () => {
+describe('merging two encryption patches', () => {
   const keys = {
     own: { ...bundleEncryptionKeys(bundle)[0], provider: 'aesgcm' },
     a: createEncryptionKey('aesgcm', 'a'),
@@ -70,7 +70,7 @@ describe('of two encryption patches', () => {
     ['the bundle was set back to the replaced key', ['b', 'own'], ['own'], 'b'],
     ['only the stored one has the key of the bundle', ['own'], ['a'], 'own'],
     ['nothing shows their order', ['a'], ['b'], 'b'],
-  ])('keeps the right one and every key if %s', async (_situation, stored, exported, expected) => {
+  ])('keeps the current patch and every key if %s', async (_situation, stored, exported, expected) => {
     const [texts, incoming] = [await side(stored), await side(exported)];
 
     await mergeDocuments(documentsIn(texts), incoming, bundle);
@@ -84,7 +84,7 @@ describe('of two encryption patches', () => {
     expect(texts).toEqual(once);
   });
 
-  it('does not take the key of the displaced one for a replaced key', async () => {
+  it('does not record the key of the discarded patch as replaced', async () => {
     const store = documentsIn(await side(['a']));
     await mergeDocuments(store, await side(['b']), bundle);
     expect(await readReplacedKeys(store)).toEqual([]);

@@ -23,7 +23,7 @@ function withStatus(operation: TalosOperation, status: Partial<OperationStatus>)
 }
 
 describe('nodeProgressOf', () => {
-  it('does not call the last applied node done', () => {
+  it('does not mark the node that got the latest config as done', () => {
     expect(column(anOperation({ status: { applied } }), 0)).toEqual(['done', 'applied', 'pending', 'pending']);
   });
 
@@ -76,7 +76,7 @@ describe('a rotation of several kinds of secret', () => {
       'pending pending pending',
     ],
   ] as [Target[], string, string][])(
-    'of %j shows its own stages, and those that change a worker',
+    'of %j shows only its own stages, and marks those that change a worker',
     (targets, stages, worker) => {
       const operation = rotation(targets);
 
@@ -107,7 +107,7 @@ describe('operationStanding', () => {
     ],
     ['Queued', withStatus(anOperation(), { phase: 'Pending', reason: 'CallFailed', remedies: [{ action: 'fix' }] })],
     ['ActionRequired', withStatus(anOperation(), { reason: 'AwaitingCredentials' })],
-  ])('is %s in case %#', (state, operation) => {
+  ])('returns the state %s (case %#)', (state, operation) => {
     expect(operationStanding(operation).state).toBe(state);
   });
 });
