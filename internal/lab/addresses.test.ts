@@ -19,7 +19,7 @@ describe('addressesOf', () => {
 
 describe('reserveAddresses', () => {
   it('suggests the command that adds loopback addresses if the host lacks them, as on macOS', async () => {
-    // 192.0.2.0/24 is for documentation: no host has it; the block with number 1 is as foreign.
+    // 192.0.0.0/16 is not a loopback network, so the host cannot listen on the addresses of block 1.
     const reserving = reserveAddresses({ controlPlanes: 1, workers: 1 }, '192.0');
 
     await assert.rejects(reserving, {

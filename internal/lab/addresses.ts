@@ -11,13 +11,13 @@ export interface LabAddresses {
   worker(number: number): string;
 }
 
-/** Port of the Kubernetes API on the endpoint; on the machines it is that of their configurations. */
+/** Port of the Kubernetes API on the cluster endpoint. Each node uses the port in its own config. */
 export const KUBERNETES_PORT = 6443;
 
-/** Labs that one host can run beside each other. */
+/** How many labs can run on one host at the same time. */
 const BLOCKS = 200;
 
-/** The loopback addresses that labs take theirs from, by their first two numbers. */
+/** The first two octets of the loopback addresses that labs use. */
 const NETWORK = '127.77';
 
 /** Addresses of the lab with this number, counted from 1. */
@@ -30,16 +30,15 @@ export function addressesOf(block: number, network = NETWORK): LabAddresses {
   };
 }
 
-/** A lab's addresses, and the server on its endpoint, whose listening reserves them. */
+/** A lab's addresses, and the server that reserves them by listening on the endpoint. */
 export interface Reserved {
   readonly addresses: LabAddresses;
   readonly server: Server;
 }
 
 /**
- * Takes the first block of loopback addresses that no other lab has.
- * Errors: {@link LabError} `addresses` where the host has no such addresses, with
- * what to run (macOS has 127.0.0.1 alone), or where all are taken.
+ * Reserves the first block of loopback addresses that no other lab uses. Errors: {@link LabError} `addresses` if all
+ * blocks are taken, or if the host lacks the addresses (macOS has only 127.0.0.1), with the command that adds them.
  */
 export async function reserveAddresses(
   counts: { readonly controlPlanes: number; readonly workers: number },
@@ -51,7 +50,7 @@ export async function reserveAddresses(
     const failure = await listen(server, addresses.endpoint, KUBERNETES_PORT);
     if (failure === undefined) {
       if (await isUnused(addresses.controlPlane(1))) return { addresses, server };
-      // A lab that is ending has let go of its endpoint, but not of its machines.
+      // A lab that is shutting down has released its endpoint, but its nodes are still listening.
       server.close();
       continue;
     }
@@ -75,7 +74,7 @@ export function allAddresses(
   return [addresses.endpoint, ...count(controlPlanes, addresses.controlPlane), ...count(workers, addresses.worker)];
 }
 
-/** What to run where an operating system gives out loopback addresses one by one. */
+/** The error for a host on which each loopback address must be added by hand. It includes the command to run. */
 function unusable(addresses: LabAddresses, counts: Parameters<typeof allAddresses>[1], code: string): LabError {
   const list = allAddresses(addresses, counts).join(' ');
   return new LabError(
@@ -89,7 +88,7 @@ function unusable(addresses: LabAddresses, counts: Parameters<typeof allAddresse
   );
 }
 
-/** Whether no machine of another lab listens there. */
+/** Returns true if no node of another lab listens on the address. */
 async function isUnused(address: string): Promise<boolean> {
   const probe = createServer();
   const failure = await listen(probe, address, APID_PORT);
@@ -98,8 +97,8 @@ async function isUnused(address: string): Promise<boolean> {
 }
 
 /**
- * Errors: {@link LabError} `addresses` where the port that a machine's configuration has for
- * kube-apiserver cannot be listened on: those below 1024 are often for root alone.
+ * Checks that a node's configured kube-apiserver port can be opened. Errors: {@link LabError} `addresses` if it cannot;
+ * ports below 1024 often require root.
  */
 export async function checkFree(machine: string, address: string, port: number): Promise<void> {
   const probe = createServer();
@@ -113,7 +112,7 @@ export async function checkFree(machine: string, address: string, port: number):
   );
 }
 
-/** The error's code, or nothing once the server listens. */
+/** Starts listening. Resolves with the error code, or with undefined on success. */
 function listen(server: Server, host: string, port: number): Promise<string | undefined> {
   return new Promise((resolve) => {
     const onError = (error: NodeJS.ErrnoException): void => resolve(error.code ?? error.message);

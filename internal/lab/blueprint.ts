@@ -6,18 +6,18 @@ import { shapeFor } from '../simulator/configuration.ts';
 import { type Placement, writeConfiguration } from '../simulator/index.ts';
 import { KUBERNETES_PORT, type LabAddresses } from './addresses.ts';
 
-/** Everything that a lab's machines begin with. */
+/** The secrets and configs that a lab's nodes start with. */
 export interface Blueprint {
   readonly clusterName: string;
   readonly bundle: BundleDocument;
   readonly placements: readonly Placement[];
 }
 
-/** How many machines, and of what. */
+/** The size, Talos version and addresses of a new lab. */
 export interface BlueprintOptions {
   readonly controlPlanes: number;
   readonly workers: number;
-  /** Version of Talos, `1.14.1`: decides the shape of the configurations. */
+  /** Talos version, such as `1.14.1`. It determines the config format. */
   readonly talosVersion: string;
   readonly addresses: LabAddresses;
   /** Milliseconds since the epoch. */
@@ -33,7 +33,7 @@ export async function newBlueprint(options: BlueprintOptions): Promise<Blueprint
   return { clusterName: CLUSTER_NAME, bundle, placements: placementsOf(bundle, options) };
 }
 
-/** Machines of one bundle, with configurations of their own. */
+/** Places every node, and generates its machine config from the bundle. */
 export function placementsOf({ bundle }: BundleDocument, options: BlueprintOptions): Placement[] {
   const shape = shapeFor(options.talosVersion);
   return slotsOf(options).map(({ name, role, address }) => ({
@@ -95,7 +95,7 @@ export async function newBundle(now: number): Promise<BundleDocument> {
     kubernetes: ca('kubernetes'),
     etcd: ca('etcd'),
     aggregator: ca('kubernetes-aggregator'),
-    // Talos takes RSA 4096 here, which takes seconds to make; nothing in a lab signs with it.
+    // Talos uses RSA 4096 here, but that takes seconds to generate, and nothing in a lab signs with this key.
     serviceAccount: await createServiceAccountKey({ algorithm: 'ecdsa-p256' }),
   };
   return bundleFromParts(parts, { path: 'secrets.yaml' });

@@ -42,7 +42,7 @@ export function createCertificates(options: { now(): number }): Certificates {
         const issuer = ca.certificate.fingerprint;
         const leaf = await issueLikeTalos(ca, leafProfile(subject, use, options.now()));
         const key = keyOf(subject.name, use, issuer);
-        // Somebody else may have prepared it meanwhile: the first one stays, as it may be on the wire.
+        // A concurrent call may have issued it meanwhile. Keep the first one, because it may already be in use.
         const inputs = inputsOf(subject, use);
         if (leaves.get(key)?.inputs === inputs) return;
         leaves.set(key, { leaf, inputs });
@@ -113,7 +113,7 @@ function issueLikeTalos(ca: CertificateAndKey, profile: LeafProfile): Promise<Ce
   return issueLeaf(ca, { ...profile, anySigner: true, now: Math.min(profile.now, ca.certificate.notAfter) });
 }
 
-/** By signature alone: neither time nor usage decide who signed. */
+/** Finds the signing CA by signature alone, regardless of validity period and key usage. */
 function signerAmong(certificate: Certificate, cas: readonly Certificate[]): Fingerprint | undefined {
   for (const usage of ['client', 'server'] as const) {
     const options = { now: certificate.notBefore, usage, clockSkewMs: Number.POSITIVE_INFINITY };

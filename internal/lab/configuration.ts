@@ -12,10 +12,10 @@ import {
   scanCertificates,
 } from '../../pkg/pki/index.ts';
 
-/** A mapping as it stands in a configuration; every scalar is text. */
+/** A YAML mapping of a machine config. Every scalar is a string. */
 export type Fields = { readonly [key: string]: unknown };
 
-/** A machine configuration as the machine itself reads it: everything, keys included. Nothing of it is ever printed. */
+/** The complete machine config as the node reads it, including keys. It is never printed. */
 export interface FullConfiguration {
   readonly machine: Fields;
   readonly cluster: Fields;
@@ -24,13 +24,13 @@ export interface FullConfiguration {
 }
 
 /**
- * Reads a whole configuration. What it says about CAs is read by
- * `pkg/machineconfig`; this is for the rest that a machine shows or uses.
+ * Parses a complete machine config. `pkg/machineconfig` reads the CAs; this covers the other fields that a node shows
+ * or uses.
  *
- * @throws Error for text that is no YAML or has no v1alpha1 document, without quoting it
+ * @throws Error if the text is not YAML or has no v1alpha1 document; the message does not quote the text
  */
 export function readFullConfiguration(text: string): FullConfiguration {
-  // Scalars stay text: a token of digits is not a number.
+  // Keep scalars as strings, so that a token of digits is not parsed as a number.
   const documents = parseAllDocuments(text, { schema: 'failsafe', prettyErrors: false });
   const all = (Array.isArray(documents) ? documents : []).map((document) => {
     if (document.errors.length > 0) throw new Error('the configuration is not YAML');
@@ -45,22 +45,22 @@ export function readFullConfiguration(text: string): FullConfiguration {
   };
 }
 
-/** The mapping in a value; an empty one where it is none. */
+/** Returns the value if it is a mapping, and otherwise an empty mapping. */
 export function asFields(value: unknown): Fields {
   return typeof value === 'object' && value !== null && !Array.isArray(value) ? (value as Fields) : {};
 }
 
-/** The text in a value; an empty one where it is none. */
+/** Returns the value if it is a string, and otherwise an empty string. */
 export function asText(value: unknown): string {
   return typeof value === 'string' ? value : '';
 }
 
-/** The list in a value; an empty one where it is none. */
+/** Returns the value if it is a list, and otherwise an empty list. */
 export function asList(value: unknown): readonly unknown[] {
   return Array.isArray(value) ? value : [];
 }
 
-/** Text out of a base64 field, as the old document holds PEM. */
+/** Decodes a base64 field, which is how the v1alpha1 document stores PEM. */
 export function fromBase64(value: unknown): string {
   return Buffer.from(asText(value), 'base64').toString('utf8');
 }
@@ -71,7 +71,7 @@ export interface CaPem {
   readonly key: string;
 }
 
-/** Where each CA stands: in its document where there is one, which wins as in Talos, else in the old fields. */
+/** Reads a CA from its typed document, which takes precedence as in Talos, or else from the v1alpha1 fields. */
 export function caPemOf(configuration: FullConfiguration, target: CaTarget): CaPem {
   const { machine, cluster } = configuration;
   switch (target) {
@@ -86,7 +86,9 @@ export function caPemOf(configuration: FullConfiguration, target: CaTarget): CaP
   }
 }
 
-/** The CA that a machine with this configuration signs with; undefined where it has no key, or one that does not fit. */
+/**
+ * The CA that a node with this config signs with. Undefined if the key is missing or does not match the certificate.
+ */
 export function signingCaOf(configuration: FullConfiguration, target: CaTarget): CertificateAndKey | undefined {
   const { certificates, key } = caPemOf(configuration, target);
   const [certificate] = scanCertificates(certificates).certificates;
@@ -95,12 +97,12 @@ export function signingCaOf(configuration: FullConfiguration, target: CaTarget):
   try {
     return keyFits(certificate, pair.key) ? pair : undefined;
   } catch {
-    // A key that cannot be read signs nothing; Talos's own controllers stop at it, too.
+    // An unreadable key cannot sign. Talos's own controllers fail on it too.
     return undefined;
   }
 }
 
-/** Every private key of a configuration, those that fit nothing included; what is no key is left out. */
+/** Every private key in a config, including keys that match no certificate. Values that do not parse are skipped. */
 export function privateKeysOf(configuration: FullConfiguration): readonly PrivateKeyPem[] {
   const texts = [...CA_TARGETS.map((target) => caPemOf(configuration, target).key), serviceAccountKeyOf(configuration)];
   return texts.flatMap((text) => {

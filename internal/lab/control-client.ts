@@ -7,9 +7,7 @@ import { crashPath, readLabRecord } from './lab-directory.ts';
 import { LabError } from './lab-error.ts';
 import type { LogLine } from './logs.ts';
 
-/**
- * Asks the lab in a directory. Errors: `not-running`; whatever the lab answers.
- */
+/** Sends a request to the lab that runs in a directory. Errors: `not-running`, or the error that the lab returns. */
 export async function askLab<T>(directory: string, request: Exclude<ControlRequest, { do: 'logs' }>): Promise<T> {
   for await (const reply of replies(directory, request)) {
     if ('value' in reply) return reply.value as T;
@@ -17,7 +15,7 @@ export async function askLab<T>(directory: string, request: Exclude<ControlReque
   throw new LabError('not-running', `the lab in ${directory} stopped before it responded`);
 }
 
-/** The lines of a lab, and with `follow` those that come until the lab ends or `signal` aborts. */
+/** Yields a lab's log lines. With `follow`, it continues until the lab stops or `signal` aborts. */
 export async function* readLogs(
   directory: string,
   request: Omit<Extract<ControlRequest, { do: 'logs' }>, 'do'>,

@@ -36,7 +36,7 @@ export async function serveControl(lab: Lab, down: () => void): Promise<Control>
   const server = createServer((socket) => {
     sockets.add(socket);
     socket.on('close', () => sockets.delete(socket));
-    // A client that went away is no mistake of ours.
+    // A client that disconnects is not an error of the lab.
     socket.on('error', () => socket.destroy());
     createInterface(socket).once('line', (line) => void reply(lab, socket, line, down));
   });
@@ -53,7 +53,7 @@ export async function serveControl(lab: Lab, down: () => void): Promise<Control>
 function listen(server: Server, path: string): Promise<void> {
   return new Promise((resolve, reject) => {
     server.once('error', reject);
-    // The socket is its owner's from the first moment on.
+    // Set the umask so that the socket is owner-only from the moment it is created.
     const before = process.umask(0o177);
     server.listen(path, () => resolve());
     process.umask(before);
@@ -69,7 +69,7 @@ async function reply(lab: Lab, socket: Socket, line: string, down: () => void): 
     request = JSON.parse(line) as ControlRequest;
     if (request.do === 'logs') {
       const lines = lab.logs.of(request.machine);
-      // What was removed still has its lines; a name without any may be mistyped, and is looked for.
+      // A removed node still has log lines. A name with no lines may be a typo, so check that the node exists.
       if (lines.length === 0 && request.machine !== undefined && request.machine !== 'cluster') {
         machineNamed(lab.world, request.machine);
       }

@@ -4,7 +4,7 @@ import type { LabErrorKind } from './lab-error.ts';
 import type { LogLine } from './logs.ts';
 import type { NodeChange } from './nodes.ts';
 
-/** What a lab can be asked over its control socket; one JSON document on one line. */
+/** A request on a lab's control socket, sent as one line of JSON. */
 export type ControlRequest =
   | NodeChange
   | { readonly do: 'status' }
@@ -14,20 +14,20 @@ export type ControlRequest =
   | { readonly do: 'mend'; readonly fault?: string; readonly machine?: string }
   | { readonly do: 'logs'; readonly machine?: string; readonly follow?: boolean };
 
-/** What it answers, one JSON document on a line; `logs` answers with many lines, the others with one. */
+/** A reply, as one line of JSON. `logs` gets many replies, and other requests get one. */
 export type ControlReply =
   | { readonly ok: true; readonly value: unknown }
   | { readonly ok: true; readonly line: LogLine }
   | { readonly ok: false; readonly error: ControlError };
 
-/** An error as it travels. */
+/** An error as it is sent over the control socket. */
 export interface ControlError {
   readonly kind: LabErrorKind;
   readonly message: string;
   readonly advice: string | undefined;
 }
 
-/** Longest path of a socket, in bytes: 104 with its end on macOS, 108 on Linux. */
+/** Maximum length of a socket path in bytes. Including the final NUL, macOS allows 104 and Linux 108. */
 export const LONGEST_SOCKET_PATH = 103;
 
 /** Where the control socket of a lab is; relative to the working directory where that is shorter. */

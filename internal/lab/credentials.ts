@@ -2,7 +2,7 @@ import { type Certificate, kubernetesAdminProfile, talosAdminProfile, writeCerti
 import { writeTalosconfig } from '../../pkg/talos/index.ts';
 import type { LabWorld } from './served.ts';
 
-/** What an administrator's kubeconfig is made of. */
+/** The inputs for an admin kubeconfig. */
 export interface KubeconfigParts {
   readonly clusterName: string;
   /** `https://127.77.1.10:6443` */

@@ -25,13 +25,13 @@ async function listening(server: Server, host: string, port: number): Promise<nu
   return typeof address === 'object' && address !== null ? address.port : 0;
 }
 
-/** A cluster whose API servers say the address that they are at, and hang up. */
+/** A cluster with fake API servers that send their own address and then disconnect. */
 async function aCluster(): Promise<{ world: World; ask: () => Promise<string> }> {
   const addresses = addressesOf(251);
   const world = createWorld({ seed: 1, controlPlanes: 3, workers: 0, mint });
   for (const [index, machine] of world.planes().entries()) {
     const address = addresses.controlPlane(index + 1);
-    // The machines of a search have addresses on which nobody can listen.
+    // Simulated nodes have addresses that this host cannot listen on, so replace them.
     Object.assign(machine, { address });
     await listening(
       createServer((socket) => socket.end(address)),

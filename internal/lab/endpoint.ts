@@ -7,9 +7,8 @@ export interface Endpoint {
 }
 
 /**
- * Forwards every connection to one API server that is ready, each in turn, and
- * closes it where none is. It knows nothing of TLS: a connection ends with the
- * API server behind it.
+ * Forwards connections round-robin to the ready API servers, and closes a connection if none is ready. It works at the
+ * TCP level, so a connection ends when its API server goes away.
  */
 export function forward(server: Server, world: World): Endpoint {
   const sockets = new Set<Socket>();

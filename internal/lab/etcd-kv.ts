@@ -5,7 +5,10 @@ import { historyOf } from '../simulator/kube/index.ts';
 import type { LabWorld } from './served.ts';
 import { type Route, unary } from './talos/grpc.ts';
 
-/** The calls that Ichor makes on etcd's client port. A read is of one key, and every comparison holds. */
+/**
+ * The calls that Ichor makes on etcd's client port. A range reads one key, and a transaction's comparisons always
+ * succeed.
+ */
 export const ETCD_KV_ROUTES: readonly Route<LabWorld>[] = [
   unary(KVService.range, ({ world }: LabWorld, { key }) => {
     const revision = BigInt(historyOf(world).latest());

@@ -4,8 +4,8 @@ import { asFields, asList, asText } from './configuration.ts';
 import type { LabWorld, Served } from './served.ts';
 
 /**
- * The plain port of etcd for metrics and health, where `listen-metrics-urls` asks for
- * it. Arguments are read when etcd starts: another one takes a reboot to be seen.
+ * Serves etcd's plain HTTP port for metrics and health, if `listen-metrics-urls` is set. etcd reads its arguments at
+ * startup, so a change takes effect only after a reboot.
  */
 export function serveEtcdMetrics(lab: LabWorld, machine: SimMachine): Served {
   let open: { readonly port: number; readonly server: Server } | undefined;
@@ -36,7 +36,7 @@ export function serveEtcdMetrics(lab: LabWorld, machine: SimMachine): Served {
   };
 }
 
-/** Port of the first URL; a lab's machines have one address each, whichever the URL names. */
+/** The port of the first URL. The host is ignored, because a lab node has only one address. */
 function metricsPort(startedWith: string | undefined): number | undefined {
   if (startedWith === undefined) return undefined;
   const given = asFields(asFields(JSON.parse(startedWith)).extraArgs)['listen-metrics-urls'];

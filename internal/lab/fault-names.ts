@@ -1,4 +1,4 @@
-/** The names of the faults of a lab, apart from what they do: a shell that starts completes them without the whole world. */
+/** The names of the lab's faults. They are in their own module so that shell completion need not load the simulator. */
 export const FAULT_NAMES = [
   'power-loss',
   'cut-off',
@@ -12,5 +12,5 @@ export const FAULT_NAMES = [
   'move-leader',
 ] as const;
 
-/** The name of one. */
+/** The name of a lab fault. */
 export type FaultName = (typeof FAULT_NAMES)[number];

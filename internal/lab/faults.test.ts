@@ -12,7 +12,7 @@ beforeAll(async () => {
 
 const aWorld = (): World => createWorld({ seed: 1, controlPlanes: 3, workers: 1, mint });
 
-/** Everything that a fault can be seen by. */
+/** Serializes all the state that a fault can change. */
 function look(world: World): string {
   const { etcd, kubernetes } = world;
   return JSON.stringify([
@@ -28,7 +28,7 @@ const pass = (world: World, seconds: number): Promise<void> => world.clock.run(w
 
 const concerned = (fault: LabFault): string | undefined => (fault.concerns === 'cluster' ? undefined : 'cp2');
 
-/** Faults whose effect is not in what `look` sees: connections alone. */
+/** Faults that affect only connections, which `look` does not capture. */
 const UNSEEN = ['cut-etcd'];
 
 describe('LAB_FAULTS', () => {

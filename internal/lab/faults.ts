@@ -14,18 +14,18 @@ import {
 import type { FaultName } from './fault-names.ts';
 import { LabError } from './lab-error.ts';
 
-/** A fault of the world by its name. */
+/** A named fault that can be injected into a lab. */
 export interface LabFault {
   readonly name: FaultName;
   readonly summary: string;
-  /** Which machines can have it; `cluster` for a fault of the whole. */
+  /** The kind of node that the fault applies to, or `cluster` if it affects the whole cluster. */
   readonly concerns: 'machine' | 'controlplane' | 'cluster';
   start(world: World, machine: SimMachine): void;
-  /** Ends it; absent where it is over at once. */
+  /** Ends the fault. Absent for a one-time fault. */
   end?(world: World, machine: SimMachine): void;
-  /** Whether the machine still has it; asked of every fault that has an end, because others may end it as well. */
+  /** Whether the fault is still active. Every fault with `end` needs this, because something else may end it too. */
   isInForce?(world: World, machine: SimMachine): boolean;
-  /** It is of something that runs: there has to be some, and the next boot starts it anew. */
+  /** The fault affects a running process, so the node must be up, and a reboot ends the fault. */
   readonly isOfProcess?: true;
 }
 
@@ -122,7 +122,7 @@ export const LAB_FAULTS: readonly LabFault[] = [
   },
 ];
 
-/** What a budget asked for before it was filled. */
+/** The `minAvailable` of each disruption budget before the `full-budget` fault. */
 const budgetsBefore = new WeakMap<SimDeployment, number | undefined>();
 
 function fillBudgets({ kubernetes }: World): void {
@@ -132,7 +132,7 @@ function fillBudgets({ kubernetes }: World): void {
   }
 }
 
-/** A budget that somebody has changed since stays as it is. */
+/** Restores the budgets, except those that were edited since the fault began. */
 function restoreBudgets({ kubernetes }: World): void {
   for (const each of kubernetes.workloads.deployments.filter(isFull)) each.minAvailable = budgetsBefore.get(each);
 }
@@ -145,12 +145,12 @@ function setFrozen({ plane }: SimMachine, isFrozen: boolean): void {
   if (plane !== undefined) plane.apiServer.isFrozen = isFrozen;
 }
 
-/** A fault in force, and in which boot of its machine. */
+/** An active fault, and the boot of its node in which it was injected. */
 interface Entry extends FaultInForce {
   readonly boot: number | undefined;
 }
 
-/** A fault in force. */
+/** An active fault. */
 export interface FaultInForce {
   readonly fault: string;
   /** Absent for a fault of the whole cluster. */
@@ -159,7 +159,7 @@ export interface FaultInForce {
   readonly since: string;
 }
 
-/** The fault of that name. Errors: `usage`, with all names. */
+/** Finds a fault by name. Errors: `usage`, listing the valid names. */
 export function faultNamed(name: string): LabFault {
   const found = LAB_FAULTS.find((fault) => fault.name === name);
   if (found !== undefined) return found;
@@ -169,20 +169,23 @@ export function faultNamed(name: string): LabFault {
   );
 }
 
-/** What is broken in one lab. */
+/** The active faults of one lab. */
 export interface Faults {
-  /** What is broken now: what a boot or somebody else has mended is not. */
+  /** The active faults, excluding those that a reboot or another client has ended. */
   readonly inForce: readonly FaultInForce[];
-  /** Errors: `usage` where the machine cannot have it; `refused` where it has it already, or where nothing of it runs. */
+  /**
+   * Injects a fault. Errors: `usage` if it does not apply to the node; `refused` if it is already active, or if it
+   * affects a process and the node is down.
+   */
   start(fault: string, machine: string | undefined): void;
-  /** Ends what matches; everything where nothing is named. Returns what was ended. Errors: `usage` for unknown names. */
+  /** Ends and returns the matching faults, or all of them if nothing is named. Errors: `usage` for unknown names. */
   end(fault: string | undefined, machine: string | undefined): readonly FaultInForce[];
 }
 
-/** Nothing is broken yet. */
+/** Creates the fault tracker of a lab, with no active faults. */
 export function createFaults(world: World): Faults {
   let entries: readonly Entry[] = [];
-  /** Who a fault is handed: one of the whole any machine, which it does not look at. */
+  /** The node to pass to a fault. A cluster-wide fault ignores it, so any node will do. */
   const subjectOf = (machine: string | undefined): SimMachine | undefined =>
     machine === undefined ? world.machines()[0] : world.find(machine);
   function isStillThere({ fault: name, machine, boot }: Entry): boolean {
@@ -245,7 +248,7 @@ function concerned(
   throw new LabError('usage', `${name} applies only to control planes; ${machine.name} is a worker`);
 }
 
-/** The machine of that name. Errors: `usage`, with all names. */
+/** Finds a node by name. Errors: `usage`, listing the valid names. */
 export function machineNamed(world: World, name: string | undefined): SimMachine {
   const machine = world.find(name ?? '');
   if (machine !== undefined) return machine;

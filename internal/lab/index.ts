@@ -1,4 +1,4 @@
-// Public: the lab and who asks it.
+// The public interface of the lab and its control client.
 export { askLab, readLogs } from './control-client.ts';
 export { type DemoOptions, type DemoResult, runDemo } from './demo/demo.ts';
 export { demoSummary } from './demo/summary.ts';

@@ -3,7 +3,7 @@ import type { Issuer } from '../simulator/index.ts';
 import { otherInputs } from './other-inputs.ts';
 import type { Certificates } from './served.ts';
 
-/** The certificates of a lab as its world sees them: machines hold exactly what they show on the wire. */
+/** Adapts a lab's certificates for the simulator, so that nodes hold the same certificates that they serve. */
 export function createIssuer(certificates: Certificates): Issuer & Required<Pick<Issuer, 'learn'>> {
   const learning = new Map<string, Promise<void>>();
   return {
@@ -13,7 +13,7 @@ export function createIssuer(certificates: Certificates): Issuer & Required<Pick
     },
     otherInputs,
     learn(machine, config) {
-      // One configuration of a machine at a time, in their order; a failed one does not hold up the next.
+      // Process a node's configs one at a time and in order. A failure does not block the next config.
       const before = learning.get(machine.name) ?? Promise.resolve();
       const next = before.catch(() => undefined).then(() => certificates.learn(machine, config));
       learning.set(machine.name, next);

@@ -74,7 +74,7 @@ describe('the Kubernetes API of a lab', () => {
 
   it('keeps the pod on a dry-run eviction or deletion, whether dryRun is in the query or the body', async () => {
     const { workloads } = lab.lab.world.kubernetes;
-    // The test before may have evicted the other one, which comes back when it does.
+    // The previous test may have evicted the other CoreDNS pod, which may not be back yet.
     const [dns] = workloads.pods.filter((pod) => pod.app === 'coredns' && !pod.leaving);
     const path = `/api/v1/namespaces/kube-system/pods/${dns?.name}`;
     const eviction = { apiVersion: 'policy/v1', kind: 'Eviction', metadata: { name: dns?.name } };
@@ -87,7 +87,7 @@ describe('the Kubernetes API of a lab', () => {
     const inBody = { dryRun: ['All'] };
 
     await client.request({ ...evict, body: eviction, query: { dryRun: 'All' } });
-    // As `kubectl drain` and `kubectl delete` ask for it with --dry-run=server.
+    // `kubectl drain` and `kubectl delete` send --dry-run=server in the body, like this.
     await client.request({ ...evict, body: { ...eviction, deleteOptions: inBody } });
     await client.request({ method: 'DELETE', path, body: inBody, contentType: 'application/json', doing: 'delete' });
 
@@ -106,7 +106,7 @@ describe('the Kubernetes API of a lab', () => {
     expect(BigInt(updated.resourceVersion)).toBeGreaterThan(BigInt(created.resourceVersion));
     await expect(updateLease(client, created, { ...spec, holder: 'c' })).rejects.toMatchObject({ kind: 'conflict' });
     await expect(createLease(client, of, spec)).rejects.toMatchObject({ kind: 'already-exists' });
-    // What one API server stored is read through any other: storage is etcd's.
+    // All API servers share etcd, so another one returns the same object.
     expect((await readLease(lab.client('cp2'), of))?.holder).toBe('b');
   });
 
@@ -217,7 +217,7 @@ describe('the Kubernetes API of a lab', () => {
 
 describe('the Kubernetes API of a lab in a rotation', () => {
   it('reloads its serving certificate and client CAs without a restart, also for open connections', async () => {
-    // No process restarts in the time of this test: what changes, changes because files are read again.
+    // No process restarts during this test, so any change comes from reloading files.
     const timing = { staticPodPoll: [60_000, 60_000] } as const;
     await using lab = await aKubeLab({ block: 2, controlPlanes: 1, workers: 0, timing });
     const { kubernetes } = lab.bundle;
@@ -257,13 +257,13 @@ describe('the Kubernetes API of a lab in a rotation', () => {
 
     await lab.rotate('kubernetes-aggregator', next, 'Accepting');
     await lab.until(() => !apiServerOf(lab).isRunning);
-    // What the kernel had accepted before the port was closed is reset.
+    // Retry, because connections that the kernel accepted before the port closed are reset instead.
     await vi.waitFor(() => expect(statusOf(lab, '/readyz')).rejects.toMatchObject({ code: 'ECONNREFUSED' }), 2_500);
     await expect(watching).rejects.toSatisfy((error) => isKubeError(error, 'unreachable'));
     await untilListening(lab.machine('cp1').address, 6443);
 
     expect(await statusOf(lab, '/readyz')).toBe(200);
-    // The caches of the new process begin with its start: it cannot tell what happened before.
+    // The new process starts with a fresh watch cache, so it has no earlier events.
     await expect(nextOf(client, before)).rejects.toMatchObject({ kind: 'expired' });
   });
 });
@@ -328,7 +328,7 @@ async function isServedBy(lab: KubeLab, ca: Certificate): Promise<boolean> {
   }
 }
 
-/** Version of the whole, as a list gives it. */
+/** The resourceVersion of a list, which is the cluster's latest revision. */
 async function versionOf(client: KubeClient): Promise<string> {
   const { metadata } = await client.request<{ metadata: { resourceVersion: string } }>({
     method: 'GET',

@@ -9,8 +9,8 @@ import type { LabWorld, Served } from './served.ts';
 const KUBELET_PORT = 10_250;
 
 /**
- * Serves Kubernetes on one machine: its kubelet, and on control planes kube-apiserver. A port is open while its process
- * runs; what is read again when a file changes is served from the next handshake on, what is read at a start from then.
+ * Serves the kubelet of one node and, on a control plane, kube-apiserver. A port is open while its process runs. Files
+ * that the process reloads take effect at the next handshake, and the others when it restarts.
  */
 export function serveKubernetes(lab: LabWorld, machine: SimMachine): Served {
   const { world } = lab;
@@ -48,11 +48,11 @@ export function serveKubernetes(lab: LabWorld, machine: SimMachine): Served {
   );
 
   let awaited = 0;
-  /** A process is of use a while after its start, and nothing else happens at that moment. */
+  /** Schedules a sync for when the API server becomes ready, because no other event fires at that moment. */
   function awaitReadiness(): void {
     const { isRunning, instance, readyAt } = machine.plane?.apiServer ?? { isRunning: false, instance: 0, readyAt: 0 };
     const left = readyAt - world.clock.monotonic();
-    // One that is stopping never becomes ready.
+    // A process that is stopping never becomes ready.
     if (!isRunning || awaited === instance || left <= 0 || !Number.isFinite(left)) return;
     awaited = instance;
     world.clock.schedule(left, lab.changed);
@@ -66,11 +66,11 @@ export function serveKubernetes(lab: LabWorld, machine: SimMachine): Served {
       if (state !== undefined && state.instance !== began.instance) {
         const history = historyOf(world);
         history.refresh();
-        // Its caches begin with what there is at its start; it knows no change before.
+        // A new process fills its watch cache from the current state, and knows no earlier changes.
         began = { instance: state.instance, revision: history.latest() };
       }
       api.follow(state);
-      // Changes that nobody asked for reach those who watch.
+      // Deliver changes that the simulation made by itself to watchers.
       world.kubernetes.history?.refresh();
     },
     async close() {
@@ -84,7 +84,7 @@ function apiState({ world, certificates }: LabWorld, machine: SimMachine): Proce
   if (plane === undefined || !isListening(world, machine)) return undefined;
   const { instance, isFrozen, port } = plane.apiServer;
   const served = certificates.leaf(machine, 'kube-apiserver', servingIssuer(machine));
-  // The names of these go into the certificate request; whether a certificate is taken is asked at every request.
+  // These CAs are only advertised in the TLS certificate request. The client is authenticated on each request.
   const accepts = [...(taken.kubernetes?.accepted ?? []), ...(taken.aggregator?.accepted ?? [])];
   return { port, material: { served, accepts, isOptional: true }, instance, isFrozen };
 }
@@ -106,8 +106,8 @@ function kubeletState(
 }
 
 /**
- * The serving certificate of a kubelet: it makes one by itself at its first start, under a CA of which it keeps nothing,
- * and has it for good. Nobody can verify it, as on a real machine without rotation of serving certificates.
+ * Issues the kubelet's serving certificate. A kubelet creates it at first start, from a CA that it discards, and keeps
+ * it forever. No client can verify it, as on a real node without serving certificate rotation.
  */
 async function selfIssued({ name, address }: SimMachine, now: number): Promise<CertificateAndKey> {
   const ca = await createCa('kubernetes', { now });

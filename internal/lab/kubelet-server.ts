@@ -6,11 +6,11 @@ import { identify } from './kubernetes/identity.ts';
 import type { Request, Response } from './kubernetes/port.ts';
 import type { LabWorld } from './served.ts';
 
-/** What came in on the port of a kubelet. */
+/** A request to a kubelet. */
 export interface KubeletRequest {
   readonly request: Request;
   readonly response: Response;
-  /** What the client showed, verified or not. */
+  /** The client's certificate, which has not been verified. */
   readonly certificate: Certificate | undefined;
 }
 

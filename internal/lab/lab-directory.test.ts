@@ -14,7 +14,7 @@ import {
 
 const NOW = Date.UTC(2026, 10, 5, 12);
 
-/** Makes the record one of another process. */
+/** Rewrites the lab record so that it belongs to another process. */
 function giveTo(directory: string, pid: number): void {
   const path = join(directory, 'lab', 'lab.json');
   const record = JSON.parse(readFileSync(path, 'utf8')) as { process: { pid: number; startedAt: string } };
@@ -23,7 +23,7 @@ function giveTo(directory: string, pid: number): void {
   writeFileSync(path, JSON.stringify(record));
 }
 
-/** As the system says it: field 22 of /proc/PID/stat; nothing where there is no such file. */
+/** The start time of a process: field 22 of /proc/PID/stat, or an empty string if that file does not exist. */
 function startOf(pid: number): string {
   const path = `/proc/${pid}/stat`;
   if (!existsSync(path)) return '';
@@ -31,7 +31,7 @@ function startOf(pid: number): string {
   return text.slice(text.lastIndexOf(')') + 2).split(' ')[19] ?? '';
 }
 
-/** Process numbers of Linux end below 4,194,304, those of macOS at 99,998. */
+/** Assigns the lab to a PID that cannot exist: PIDs are below 4,194,304 on Linux, and at most 99,998 on macOS. */
 function killOwner(directory: string): void {
   giveTo(directory, 4_999_999);
 }
@@ -99,7 +99,7 @@ describe('releaseDirectory', () => {
   it('leaves the files of a lab that another process runs', async () => {
     using folder = aFolder();
     await claimDirectory(folder.path, NOW);
-    // Whoever runs this test lives for as long as it does.
+    // The parent process stays alive for the whole test.
     giveTo(folder.path, process.ppid);
 
     await releaseDirectory(folder.path);

@@ -6,12 +6,12 @@ import { createProcesses, isStoreName, type ProcessIdentity } from '../store/ind
 import { LabError } from './lab-error.ts';
 import { writePrivate } from './private-file.ts';
 
-/** What stands in a directory while a lab runs there, for whoever comes later. */
+/** The record that marks a directory as used by a lab, for other processes to read. */
 export interface LabRecord {
   readonly process: ProcessIdentity;
   /** RFC 3339. */
   readonly startedAt: string;
-  /** Whether the lab made the directory, and takes it away again. */
+  /** Whether the lab created the directory, and so removes it when it stops. */
   readonly madeDirectory: boolean;
 }
 
@@ -24,16 +24,16 @@ function recordPath(directory: string): string {
   return join(labFolder(directory), 'lab.json');
 }
 
-/** Where the process of a lab says why it ended by a mistake of its own. */
+/** The file to which a lab's process writes its error if it crashes. */
 export function crashPath(directory: string): string {
   return join(labFolder(directory), 'crash.txt');
 }
 
-/** What a cluster directory can hold: made by the lab, or by ichor while it worked on the lab. */
+/** The files that the lab, or ichor while working on the lab, may create in the directory. */
 const CLUSTER_FILES =
   /^(secrets\.yaml|secrets\.previous-[0-9a-f]{12}\.yaml|(key|join)?rotation\.yaml|(talosconfig|kubeconfig)(\.new|\.old|\.backup-[0-9a-f]{12})?|audit\.jsonl|operations|documents|archive|lock|lab|\..+\.tmp)$/;
 
-/** Who runs a lab in a directory, and whether that process lives. */
+/** Reads the lab record of a directory, and checks whether its process is alive. */
 export async function readLabRecord(
   directory: string,
 ): Promise<{ readonly record: LabRecord; readonly isAlive: boolean } | undefined> {
@@ -47,16 +47,16 @@ export async function readLabRecord(
   return { record, isAlive: createProcesses().liveness(record.process) !== 'dead' };
 }
 
-/** How a directory was taken. */
+/** The result of claiming a directory. */
 export interface Claim {
-  /** Whether what an earlier lab left behind was removed: its process had ended without doing so. */
+  /** Whether leftover files were removed, because an earlier lab exited without cleaning up. */
   readonly cleaned: boolean;
 }
 
 /**
- * Takes a directory for a lab of this process: it must be empty, hold nothing of a
- * cluster, or hold what a lab left behind whose process is dead, which is removed.
- * Errors: `refused` where a lab runs there; `directory` where another cluster is.
+ * Claims a directory for this process's lab. The directory must contain no cluster files, except those of a lab whose
+ * process is dead, which are removed. Errors: `refused` if a lab is running there; `directory` if it contains another
+ * cluster.
  */
 export async function claimDirectory(directory: string, now: number): Promise<Claim> {
   const found = await readLabRecord(directory);
@@ -92,9 +92,8 @@ async function refuseClusters(directory: string, isThere: boolean): Promise<void
 }
 
 /**
- * Removes everything of this process's lab, or of one whose process is dead, and
- * the directory where the lab made it and nothing else is in it. Nothing happens
- * where no lab is, or one of another process.
+ * Removes the files of this process's lab, or of a lab whose process is dead. It also removes the directory if the lab
+ * created it and it is now empty. Does nothing if there is no lab, or if another live process owns it.
  */
 export async function releaseDirectory(directory: string): Promise<void> {
   const found = await readLabRecord(directory);
@@ -104,14 +103,14 @@ export async function releaseDirectory(directory: string): Promise<void> {
 }
 
 /**
- * Whether everything of the lab with this record is gone from its directory. The
- * record itself goes before the folder that it is in, and that before the directory.
+ * Whether all of a lab's files are gone from its directory. A missing record is not enough, because the record is
+ * removed before its folder, and the folder before the directory.
  */
 export async function isReleased(directory: string, { madeDirectory }: LabRecord): Promise<boolean> {
   const names = await readdir(directory).catch(() => undefined);
   if (names === undefined) return true;
   if (names.some((name) => CLUSTER_FILES.test(name))) return false;
-  // An empty one that the lab made is about to go; one that holds something else stays.
+  // If the lab created the directory, it is about to be removed, unless it contains other files.
   return !madeDirectory || names.length > 0;
 }
 
@@ -122,17 +121,17 @@ function isOurs({ process: other }: LabRecord): boolean {
 
 async function removeFiles(directory: string): Promise<void> {
   const names = await readdir(directory).catch((): string[] => []);
-  // The record goes last: whoever is interrupted here is finished by the next start.
+  // Remove the record last, so that the next start can finish an interrupted cleanup.
   const ordered = [...names.filter((name) => name !== 'lab'), ...names.filter((name) => name === 'lab')];
   for (const name of ordered) {
     if (CLUSTER_FILES.test(name)) await rm(join(directory, name), { recursive: true, force: true });
   }
 }
 
-/** How often a lab looks whether its directory is still there. */
+/** How often a lab checks that its directory still exists. */
 const LOOK_MS = 1_000;
 
-/** Calls `gone` once when the directory, or this process's record in it, is not there any more. */
+/** Calls `gone` once when the directory, or this process's record in it, disappears. */
 export function watchDirectory(directory: string, gone: () => void): () => void {
   let timer: NodeJS.Timeout | undefined;
   let isOver = false;

@@ -1,4 +1,4 @@
-/** Why a lab cannot do what was asked, in words for people; `advice` says what to do. */
+/** A lab error with a message for the user. `advice` says what to do. */
 export class LabError extends Error {
   override readonly name = 'LabError';
   readonly kind: LabErrorKind;
@@ -12,8 +12,7 @@ export class LabError extends Error {
 }
 
 /**
- * `usage`: what was asked for does not exist. `refused`: not in this state.
- * `directory`: the directory cannot be used. `addresses`: the host has no free
- * loopback addresses. `not-running`: there is no lab.
+ * `usage`: the request is invalid. `refused`: not possible in the current state. `directory`: the directory cannot be
+ * used. `addresses`: the host has no free loopback addresses. `not-running`: there is no lab.
  */
 export type LabErrorKind = 'usage' | 'refused' | 'directory' | 'addresses' | 'not-running';

@@ -25,21 +25,21 @@ import { type LabStatus, machineStatus } from './status.ts';
 import { serveTalos } from './talos-server.ts';
 import { labTiming } from './timing.ts';
 
-/** What a lab is made of. */
+/** The options for starting a lab. */
 export interface LabOptions {
-  /** Gets `secrets.yaml`, `talosconfig` and `kubeconfig`; made where it is not there. */
+  /** Receives `secrets.yaml`, `talosconfig` and `kubeconfig`. It is created if it does not exist. */
   readonly directory: string;
   readonly controlPlanes: number;
   readonly workers: number;
   /** Version of Talos on every machine, `1.14.1`. */
   readonly talosVersion: string;
-  /** How long a machine boots; everything else keeps its proportion. */
+  /** How long a node takes to boot. All other durations scale in proportion. */
   readonly bootSeconds: number;
-  /** Makes secrets and configurations; a new cluster unless given. */
+  /** Provides the secrets and machine configs. By default, a new cluster is generated. */
   readonly blueprint?: (options: BlueprintOptions) => Promise<Blueprint>;
-  /** The first two numbers of its loopback addresses. One network has room for 200 labs. */
+  /** The first two octets of the loopback addresses. One network has room for 200 labs. */
   readonly network?: string;
-  /** The system's unless given. */
+  /** Defaults to the system clock. */
   readonly clock?: Clock;
 }
 
@@ -50,11 +50,11 @@ export interface Lab extends AsyncDisposable {
   readonly logs: Logs;
   /** As `ichor lab status` shows it. */
   status(): LabStatus;
-  /** Errors: `usage` without such a machine; `refused` where it is off or reboots already. */
+  /** Reboots a node. Errors: `usage` for an unknown node; `refused` if it is off or already rebooting. */
   reboot(machine: string): void;
   /** Errors: as {@link Faults.start}. */
   break(fault: string, machine?: string): void;
-  /** Ends what matches; all faults where nothing is named. */
+  /** Ends the matching faults, or all faults if nothing is named. */
   mend(fault?: string, machine?: string): readonly FaultInForce[];
   /** Adds, replaces or moves a node. Errors: as {@link changeNodes}. */
   changeNodes(change: NodeChange): Promise<ChangedNode>;
@@ -98,7 +98,7 @@ export async function startLab(options: LabOptions): Promise<Lab> {
 /** The most workers that a lab can have. */
 export const MAX_WORKERS = 20;
 
-/** Errors: {@link LabError} `usage` for what no lab can be. */
+/** Errors: {@link LabError} `usage` if a node count or the boot time is out of range. */
 export function checkLabOptions({
   controlPlanes,
   workers,
@@ -154,11 +154,11 @@ async function serve({ options, host, reserved, blueprint }: Serving): Promise<L
   const close = async (): Promise<void> => {
     clock.stop();
     clock.onEvent = undefined;
-    // What is on its way to be followed must not open what is closed here.
+    // A sync that is already scheduled must not reopen the listeners.
     isClosed = true;
     await Promise.all([...servers.values()].flat().map((served) => served.close()));
     servers.clear();
-    // Last: it is what keeps other labs off the addresses.
+    // Close the endpoint last, because it reserves the addresses against other labs.
     await endpoint.close();
   };
   try {
@@ -222,7 +222,7 @@ async function serve({ options, host, reserved, blueprint }: Serving): Promise<L
   };
 }
 
-/** Machines that are new are served, those that are gone are not any more, all others follow. */
+/** Starts servers for new nodes, closes those of removed nodes, and syncs the rest. */
 function follow(lab: LabWorld, servers: Map<SimMachine, readonly Served[]>): void {
   const machines = lab.world.machines();
   for (const [machine, served] of servers) {
@@ -237,7 +237,7 @@ function follow(lab: LabWorld, servers: Map<SimMachine, readonly Served[]>): voi
   }
 }
 
-/** Many events of one turn are followed once. */
+/** Coalesces all calls in one turn of the event loop into one. */
 function once(act: () => void): () => void {
   let isDue = false;
   return () => {
@@ -261,7 +261,7 @@ async function untilServed(world: World): Promise<void> {
   await Promise.all(ports.map(({ address, port }) => untilListening(address, port)));
 }
 
-/** A line of the trace belongs to the machine that it begins with. */
+/** Attributes a trace line to the node that its first word names, or else to the cluster. */
 function attributed(world: World, what: string): [machine: string, line: string] {
   const [first = '', ...rest] = what.split(' ');
   return world.find(first) === undefined ? ['cluster', what] : [first, rest.join(' ')];

@@ -5,10 +5,10 @@ import { join } from 'node:path';
 import { LabError } from './lab-error.ts';
 import type { LabStatus } from './status.ts';
 
-/** What a lab in the background says when it is ready. */
+/** The message that a background lab sends when it is ready. */
 export interface Launched {
   readonly status: LabStatus;
-  /** Whether what an earlier lab had left was removed. */
+  /** Whether the leftover files of an earlier lab were removed. */
   readonly cleaned: boolean;
 }
 
@@ -16,11 +16,11 @@ export interface Launched {
 const READY_MS = 60_000;
 
 /**
- * Starts a lab in a process of its own, which outlives this one, and resolves when
- * it is ready. What it says until then becomes the error where it is not.
+ * Starts a lab in a detached process, and resolves when it is ready. If the process exits first, its standard error
+ * becomes the error message.
  */
 export async function launchLab(options: {
-  /** How ichor is started. */
+  /** The command that starts ichor. */
   readonly program: readonly string[];
   readonly args: readonly string[];
   readonly directory: string;
@@ -64,7 +64,7 @@ function late(directory: string): LabError {
   return new LabError('refused', `the lab in ${directory} was not ready within ${READY_MS / 1000} s`);
 }
 
-/** Exit codes of ichor that say why: see its exit codes. */
+/** The error kinds that ichor's exit codes correspond to. */
 const KINDS: Readonly<Record<number, LabError['kind']>> = { 2: 'usage', 6: 'directory' };
 
 function failed(code: number | null, said: string): LabError {

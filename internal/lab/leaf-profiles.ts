@@ -4,20 +4,20 @@ import type { LeafProfile } from '../../pkg/pki/index.ts';
 import type { AskedNames } from './other-inputs.ts';
 import type { LeafUse } from './served.ts';
 
-/** Whom a leaf is for. */
+/** The node that a leaf certificate is issued for. */
 export interface LeafSubject {
   readonly name: string;
   readonly address: string;
   readonly role: 'controlplane' | 'worker';
   /** The cluster endpoint as the configuration has it, such as `https://10.0.0.1:6443`. */
   readonly endpoint: string | undefined;
-  /** What its configuration asks for besides. */
+  /** The extra SANs in the node's config. */
   readonly asked: AskedNames;
-  /** The trustd token: another one makes Talos issue the certificates of its own API anew. */
+  /** The trustd token. When it changes, Talos reissues the certificates of its own API. */
   readonly token: string;
 }
 
-/** What a certificate follows from besides its CA: where it differs, another one is issued. */
+/** The inputs of a certificate other than its CA. The certificate is reissued when they change. */
 export function inputsOf(subject: LeafSubject, use: LeafUse): string {
   const { address, asked, token, endpoint } = subject;
   if (use === 'kube-apiserver') return JSON.stringify([address, endpoint, asked.apiServer]);
@@ -26,10 +26,13 @@ export function inputsOf(subject: LeafSubject, use: LeafUse): string {
   return use === 'etcd-server' || use === 'etcd-peer' ? address : '';
 }
 
-/** Longer than any rehearsal. Real ones live a day (Talos API), a year (Kubernetes) or ten (etcd) and are renewed; a lab's are not. */
+/**
+ * Longer than any rehearsal, because a lab does not renew certificates. Real ones last a day (Talos API), a year
+ * (Kubernetes) or ten years (etcd), and are renewed.
+ */
 const VALIDITY_MS = 365 * 86_400_000;
 
-/** First address of the service network that Talos configures unless told otherwise: the API server's own service. */
+/** The IP of the `kubernetes` Service: the first address of Talos's default service network. */
 const API_SERVICE_IP = '10.96.0.1';
 
 const USES: Readonly<Record<CaTarget, Readonly<Record<'controlplane' | 'worker', readonly LeafUse[]>>>> = {
@@ -45,7 +48,7 @@ const USES: Readonly<Record<CaTarget, Readonly<Record<'controlplane' | 'worker',
   'kubernetes-aggregator': { controlplane: ['front-proxy'], worker: [] },
 };
 
-/** What a machine of that role has of a CA. */
+/** The certificates that a CA issues for a node of this role. */
 export function usesOf(target: CaTarget, role: 'controlplane' | 'worker'): readonly LeafUse[] {
   return USES[target][role];
 }
@@ -102,7 +105,7 @@ function etcdNames({ name, address }: LeafSubject): Pick<LeafProfile, 'ips' | 'd
   return { ips: [...new Set([address, '127.0.0.1', '::1'])], dns: [name, 'localhost'] };
 }
 
-/** Names and addresses with those that a configuration asks for. */
+/** Adds a config's extra SANs to the default DNS names and IP addresses. */
 function withAsked(
   { ips, dns }: { readonly ips: readonly string[]; readonly dns: readonly string[] },
   asked: readonly string[],

@@ -2,12 +2,15 @@ import { connect } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { LabError } from './lab-error.ts';
 
-/** How long a listener of our own may take to appear. */
+/** How long to wait for one of the lab's listeners to open. */
 const PATIENCE_MS = 60_000;
 
 const BETWEEN_MS = 10;
 
-/** Resolves when something accepts connections there. Errors: {@link LabError} `addresses` after a minute, so that a busy computer has the time. */
+/**
+ * Resolves when the port accepts connections. Errors: {@link LabError} `addresses` after a minute, which allows for a
+ * busy host.
+ */
 export async function untilListening(address: string, port: number): Promise<void> {
   const until = performance.now() + PATIENCE_MS;
   for (;;) {

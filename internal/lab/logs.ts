@@ -2,17 +2,17 @@
 export interface LogLine {
   /** RFC 3339. */
   readonly at: string;
-  /** `cluster` for what concerns no machine alone. */
+  /** The node's name, or `cluster` for a line that is not about one node. */
   readonly machine: string;
   readonly line: string;
 }
 
-/** The last lines of a lab. */
+/** The most recent log lines of a lab. */
 export interface Logs {
   add(machine: string, line: string): void;
-  /** Of one machine, or of all. */
+  /** Returns the lines of one node, or all lines if `machine` is undefined. */
   of(machine: string | undefined): readonly LogLine[];
-  /** Calls `listener` for every line from now on, until the result is called. */
+  /** Calls `listener` for every new line. Returns a function that unsubscribes. */
   follow(listener: (line: LogLine) => void): () => void;
 }
 

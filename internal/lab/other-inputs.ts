@@ -1,7 +1,7 @@
 import type { OtherInputs } from '../simulator/index.ts';
 import { asFields, asList, asText, type FullConfiguration, readFullConfiguration } from './configuration.ts';
 
-/** Names that certificates are asked to be for, besides those that they have anyway. */
+/** The extra SANs that a config adds to the default names of certificates. */
 export interface AskedNames {
   readonly machine: readonly string[];
   readonly apiServer: readonly string[];
@@ -12,7 +12,7 @@ const KUBE_PRISM_PORT = '7445';
 /** Providers that Talos can write into the file of the API server (`k8s.EtcdEncryptionConfig`). */
 const PROVIDERS: ReadonlySet<string> = new Set(['secretbox', 'aescbc', 'aesgcm', 'identity', 'kms']);
 
-/** The names that a configuration asks for. */
+/** Reads the extra SANs from a config. */
 export function askedNames(configuration: FullConfiguration): AskedNames {
   const typed = configuration.document('KubeAPIServerConfig')?.certExtraSANs;
   const legacy = asFields(configuration.cluster.apiServer).certSANs;
@@ -22,14 +22,14 @@ export function askedNames(configuration: FullConfiguration): AskedNames {
   };
 }
 
-/** Where the kubelet of a machine finds API servers: KubePrism on the machine itself. */
+/** The port of KubePrism, the local proxy through which a node's kubelet reaches the API servers. */
 export function kubePrismPort({ document, machine }: FullConfiguration): string {
   const typed = document('KubePrismConfig')?.port;
   const legacy = asFields(asFields(machine.features).kubePrism).port;
   return asText(typed ?? legacy) || KUBE_PRISM_PORT;
 }
 
-/** What a configuration says besides its CAs, as far as a machine of a lab acts on it. */
+/** The config fields, other than CAs, that a lab node reacts to. */
 export function otherInputs(config: string): OtherInputs {
   const configuration = readFullConfiguration(config);
   const { machine, cluster, document } = configuration;

@@ -1,20 +1,20 @@
 import type { Clock } from '../../pkg/clock/index.ts';
 import { sleepOn, type VirtualClock } from '../simulator/index.ts';
 
-/** A clock of a world whose events happen in real time. */
+/** A simulator clock that runs in real time. */
 export interface RealClock extends VirtualClock {
-  /** Calls off everything that is still to happen, for good. */
+  /** Cancels all pending events permanently. */
   stop(): void;
 }
 
-/** What is on its way, and how it is called off. */
+/** A pending event and its timer. */
 interface Due {
   readonly timer: NodeJS.Timeout;
-  /** Tells whoever sleeps that nothing will wake him. */
+  /** Rejects the pending sleep when the clock is stopped. */
   readonly forsake: (() => void) | undefined;
 }
 
-/** A clock over the host's: one timer for each event. Its monotonic time starts at 0, as a world's does. */
+/** Wraps the host's clock, with one timer for each event. Monotonic time starts at 0, as in a simulation. */
 export function createRealClock(host: Clock): RealClock {
   const begin = host.monotonic();
   const due = new Set<Due>();

@@ -43,7 +43,7 @@ const wanted = (controlPlanes: number, workers: number, talosVersion = '1.14.1')
   now: NOW,
 });
 
-/** Everything in a bundle that nobody else may see. */
+/** The secret values of a bundle, in the forms in which they could appear in a config. */
 function secretsOf(bundle: SecretsBundle): string[] {
   const keys = [bundle.talos.key, bundle.kubernetes.key, bundle.etcd.key, bundle.aggregator.key];
   const pems = [...keys, bundle.serviceAccount.privateKey].map((key) => key.expose());

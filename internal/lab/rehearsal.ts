@@ -25,13 +25,13 @@ import {
 import { LabError } from './lab-error.ts';
 import { type Copy, replaceKeys } from './replace-keys.ts';
 
-/** What a rehearsal is made from. */
+/** The source of a rehearsal, which is a lab that copies a real cluster. */
 export interface RehearsalOptions {
   /** A directory with `secrets.yaml` and machine configurations, or a bundle alone. */
   readonly from: string;
   /** New keys, certificates and tokens in the place of the real ones. */
   readonly replaceKeys: boolean;
-  /** What opens an encrypted bundle. */
+  /** The credentials that decrypt an encrypted bundle. */
   readonly credentials: BundleCredentials;
   /** Reads the running cluster, if the directory does not name its nodes. Resolves with none if it cannot. */
   readonly liveNodes?: (() => Promise<readonly LiveNode[]>) | undefined;
@@ -44,7 +44,7 @@ export interface LiveNode {
   readonly talosVersion: string;
 }
 
-/** A rehearsal: how many machines it has by itself, and what they begin with. */
+/** A rehearsal: its default node counts, and the secrets and configs that its nodes start with. */
 export interface Rehearsal {
   readonly controlPlanes: number;
   readonly workers: number;
@@ -60,14 +60,13 @@ interface Found {
   readonly file: string;
   readonly text: string;
   readonly view: MachineConfigView;
-  /** Empty where the configuration names no machine: it is one for any machine of its role. */
+  /** Empty if the config has no hostname, which makes it a template for any node of its role. */
   readonly hostname: string;
 }
 
 /**
- * Reads what a rehearsal is made from; the files are copied, never changed.
- * Errors: `directory` where something does not fit together; BundleError and
- * MachineConfigError as their readers say.
+ * Reads the source of a rehearsal. Its files are copied and never changed. Errors: `directory` if the files are
+ * inconsistent; BundleError and MachineConfigError if they cannot be parsed.
  */
 export async function readRehearsal(options: RehearsalOptions): Promise<Rehearsal> {
   const { from } = options;
@@ -135,7 +134,7 @@ function missing(path: string): never {
   );
 }
 
-/** One configuration without a name is a template for as many machines as a usual cluster has. */
+/** Counts the nodes of a role. No config, or a single one without a hostname, gives the default count. */
 function countOf(found: readonly Found[], usual: number): number {
   return found.length === 0 || (found.length === 1 && found[0]?.hostname === '') ? usual : found.length;
 }
@@ -147,7 +146,7 @@ async function configurationsIn(directory: string): Promise<Found[]> {
     const file = join(directory, name);
     const bytes = await readInput(file);
     const text = new TextDecoder(encodingOf(bytes)).decode(bytes);
-    // Other files of a cluster directory: patches, secrets, Ichor's own.
+    // Skip the other YAML files of a cluster directory: patches, secrets and Ichor's records.
     if (!/^machine:/m.test(text) || !/^\s+type:\s+["']?(controlplane|worker|init)/m.test(text)) continue;
     const hostname = mapYamlError(
       () => hostnameOf(text),
@@ -165,7 +164,7 @@ function hostnameOf(text: string): string {
   return stringAt(typed, 'hostname') ?? stringAt(legacy, 'machine', 'network', 'hostname') ?? '';
 }
 
-/** A configuration of another cluster would make machines that nobody can talk to. */
+/** Rejects a config from another cluster, because the lab's credentials could not reach such a node. */
 function checkFits({ bundle, path }: BundleDocument, { file, view }: Found): void {
   const found = view.talos.issuing ?? view.talos.accepted[0];
   if (found?.fingerprint === bundle.talos.certificate.fingerprint) return;
@@ -194,7 +193,10 @@ interface Placing {
   readonly wanted: BlueprintOptions;
 }
 
-/** Configurations go round where there are fewer than machines; a role without any gets those that Talos would make. */
+/**
+ * Assigns configs to nodes, round-robin if there are fewer configs than nodes. A role with no config gets generated
+ * ones.
+ */
 function place({ planes, workers, texts, bundle, wanted }: Placing): Placement[] {
   const made = new Map(placementsOf(bundle, wanted).map((each) => [each.name, each]));
   const taken = new Set<string>();
@@ -210,7 +212,7 @@ function place({ planes, workers, texts, bundle, wanted }: Placing): Placement[]
   });
 }
 
-/** The machines of a lab must not even name the real endpoint. */
+/** Replaces the cluster endpoint with the lab's, so that no lab config refers to the real cluster. */
 function atEndpoint(text: string, { view, file }: Found, { addresses }: BlueprintOptions): string {
   if (view.endpoint === undefined) {
     throw new LabError('directory', `${basename(file)} names no endpoint of the Kubernetes API; expected one`);

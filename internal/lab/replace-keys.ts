@@ -13,9 +13,8 @@ export interface Copy {
 }
 
 /**
- * The same cluster with other secrets: every CA, key and token of the bundle is
- * new, in the configurations as well; what they hold besides stays as it is.
- * Errors: `refused` where a secret of the real cluster would stay in a configuration.
+ * Copies a cluster with new secrets. Every CA, key and token is replaced in the bundle and in the configs, and
+ * everything else is unchanged. Errors: `refused` if a secret of the real cluster would remain in a config.
  */
 export async function replaceKeys(
   { document, configurations }: Copy,
@@ -52,7 +51,10 @@ function changesOf(old: SecretsBundle, next: SecretsBundle): Change[] {
   ];
 }
 
-/** Whether a configuration still has the old material: in a document of Talos 1.14, where it is a block of lines. */
+/**
+ * Whether a config still has the old material. Talos 1.14 documents store it as multi-line PEM, which the string
+ * replacement misses.
+ */
 function isIn(text: string, change: Change): boolean {
   const view = readMachineConfig(text, 'the copied configuration');
   if (change.target === 'service-account') return view.serviceAccount?.issuer === change.old.fingerprint;
@@ -64,7 +66,7 @@ function isIn(text: string, change: Change): boolean {
   return held.some((certificate) => certificate.fingerprint === fingerprint);
 }
 
-/** Secrets that stand in a configuration as one word; long enough that they stand for nothing else. */
+/** Old and new values of the secrets that a config stores as one string. They are long enough to match nothing else. */
 function replacedTexts(old: SecretsBundle, next: SecretsBundle): [string, string][] {
   const pem = (text: string): string => Buffer.from(text).toString('base64');
   const pairs: [string | undefined, string | undefined][] = [

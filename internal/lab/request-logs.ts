@@ -71,7 +71,7 @@ export function auditFilesOf(machine: SimMachine, now: number): ReadonlyMap<stri
 export interface LoggedCall {
   readonly path: string;
   readonly code: string;
-  /** Of the client certificate. */
+  /** The organizations in the client certificate. */
   readonly organizations: readonly string[];
   readonly metadata: Readonly<Record<string, string | readonly string[] | undefined>>;
 }

@@ -5,18 +5,18 @@ import { type Lab, type LabOptions, startLab } from './lab.ts';
 import { claimDirectory, crashPath, releaseDirectory, watchDirectory } from './lab-directory.ts';
 import type { LabStatus } from './status.ts';
 
-/** A lab that others can ask over its control socket, and that leaves nothing behind. */
+/** A lab that serves a control socket, and removes its files when it is closed. */
 export interface OpenLab extends AsyncDisposable {
   readonly lab: Lab;
-  /** Whether what an earlier lab had left in the directory was removed. */
+  /** Whether the leftover files of an earlier lab were removed from the directory. */
   readonly cleaned: boolean;
-  /** Resolves when somebody asks it to end, or its directory is gone. It must be closed then. */
+  /** Resolves when a client asks the lab to stop, or its directory is deleted. The caller must then close it. */
   readonly ended: Promise<void>;
-  /** Ends everything, and removes everything of it from the directory. */
+  /** Stops the lab and removes its files from the directory. */
   close(): Promise<void>;
 }
 
-/** Takes the directory, starts a lab in it and listens on its control socket. Errors: {@link LabError}. */
+/** Claims the directory, starts a lab in it and listens on its control socket. Errors: {@link LabError}. */
 export async function openLab(options: LabOptions): Promise<OpenLab> {
   const { directory } = options;
   const { cleaned } = await claimDirectory(directory, (options.clock ?? createSystemClock()).now());
@@ -27,7 +27,7 @@ export async function openLab(options: LabOptions): Promise<OpenLab> {
   const close = async (): Promise<void> => {
     unwatch?.();
     await lab?.close();
-    // The files go before the socket: who waits for its end finds nothing of the lab.
+    // Remove the files before closing the socket, so that a client that waits for the socket finds them gone.
     await releaseDirectory(directory);
     await control?.close();
   };
@@ -42,23 +42,22 @@ export async function openLab(options: LabOptions): Promise<OpenLab> {
   }
 }
 
-/** How a lab is run by a process that does nothing else. */
+/** The options for running a lab in a dedicated process. */
 export interface RunLabOptions extends LabOptions {
   /** Ends the lab. */
   readonly signal: AbortSignal;
-  /** Called once, when everything answers. */
+  /** Called once, when every API is listening. */
   readonly onReady: (status: LabStatus, cleaned: boolean) => void;
 }
 
 /**
- * Runs a lab until it is asked to end over its control socket, `signal` aborts, or
- * its directory is removed; then nothing of it is left, in the directory neither.
- * Errors: {@link LabError}.
+ * Runs a lab until a client stops it over the control socket, `signal` aborts, or its directory is deleted. Then it
+ * closes the lab and removes its files. Errors: {@link LabError}.
  */
 export async function runLab(options: RunLabOptions): Promise<void> {
   await using open = await openLab(options);
   const { directory, signal } = options;
-  // Nobody reads what a process in the background says: the next who asks is told where it stands.
+  // A background process has no visible output, so write a crash to a file that the next command points to.
   const onCrash = (error: Error): void =>
     writeFileSync(crashPath(directory), `${error.stack ?? error.message}\n`, { mode: 0o600 });
   process.once('uncaughtExceptionMonitor', onCrash);

@@ -1,46 +1,49 @@
 import type { Certificate, CertificateAndKey, Fingerprint, LeafProfile, PrivateKeyPem } from '../../pkg/pki/index.ts';
 import type { CertificateUse, SimMachine, World } from '../simulator/index.ts';
 
-/** What listens for one machine. */
+/** The listeners of one node. */
 export interface Served {
-  /** Follows the machine after something happened: opens and closes listeners, swaps certificates. Must be cheap where nothing changed. */
+  /**
+   * Brings the listeners in line with the node's state: opens and closes ports, and swaps certificates. Must be cheap
+   * if nothing changed.
+   */
   sync(): void;
   /** Ends every listener and every connection. */
   close(): Promise<void>;
 }
 
-/** What a certificate is for: decides its subject, its usages and its names, as on a real machine. */
+/** The purpose of a certificate. It determines the subject, key usages and SANs, as on a real node. */
 export type LeafUse = CertificateUse;
 
-/** Real certificates for whatever CAs the configurations of a lab's machines hold, the user's own included. */
+/** Issues real certificates from the CAs in a lab's machine configs, including CAs that the user adds. */
 export interface Certificates {
   /**
-   * Takes up the CAs of a configuration, with their keys where it has them, and
-   * issues what every machine known so far needs of them. Idempotent. When it
-   * resolves, `leaf` answers at once for those CAs. Never called twice at a time
-   * for one machine. The world waits for it before its controllers take the
-   * configuration up.
+   * Registers the CAs of a config, with any keys, and issues the certificates that every known node needs from them.
+   * Idempotent. Once it resolves, `leaf` works synchronously for those CAs. It is never called concurrently for one
+   * node. The simulated controllers wait for it before they act on the config.
    */
   learn(machine: Pick<SimMachine, 'name' | 'address' | 'role'>, config: string): Promise<void>;
-  /** Who signed a certificate, by its signature, of all CAs learned; a CA is its own issuer. */
+  /** Finds the registered CA that signed a certificate. A CA is its own issuer. */
   issuerOf(certificate: Certificate): Fingerprint | undefined;
-  /** A CA by its fingerprint; undefined where it was never learned. */
+  /** Finds a registered CA by its fingerprint. */
   ca(fingerprint: Fingerprint): Certificate | undefined;
   /**
-   * The certificate of one machine for one purpose, of one CA: the same one at every
-   * call, the one that is on the wire and in the machine's resources. Throws an Error
-   * that names CA, machine and use where the CA's key was not learned.
+   * The certificate that a CA issued to a node for one purpose. Every call returns the same one, which the node both
+   * serves and shows in its resources. If the CA's key is unknown, throws an Error that names the CA, node and use.
    */
   leaf(machine: Pick<SimMachine, 'name' | 'address'>, use: LeafUse, issuer: Fingerprint): CertificateAndKey;
-  /** The private key to a public one by its fingerprint, of every key learned or made; for resources, which hold both. */
+  /** Finds a registered or generated private key by its public key's fingerprint. Talos resources contain both. */
   key(publicKey: Fingerprint): PrivateKeyPem | undefined;
-  /** A certificate for somebody else: kubeconfig, client configuration, signing request. Rejects where the CA's key was not learned. */
+  /**
+   * Issues a certificate that is not a node's own, such as for a kubeconfig or talosconfig. Rejects if the CA's key is
+   * unknown.
+   */
   issue(issuer: Fingerprint, profile: LeafProfile): Promise<CertificateAndKey>;
   /** A server certificate for a signing request in PEM. Rejects as `issue`, and for a request that cannot be signed. */
   sign(issuer: Fingerprint, request: string): Promise<Certificate>;
 }
 
-/** A world that is served over sockets. */
+/** A simulated cluster that is served over real sockets. */
 export interface LabWorld {
   readonly world: World;
   readonly certificates: Certificates;
@@ -48,6 +51,6 @@ export interface LabWorld {
   readonly endpoint: { readonly address: string; readonly port: number };
   /** One line for `ichor lab logs MACHINE`. Never a secret. */
   log(machine: string, line: string): void;
-  /** To be called after changing the world outside of its own events, so that all servers follow. */
+  /** Syncs all servers. Call it after changing the simulation from outside its own events. */
   changed(): void;
 }

@@ -16,10 +16,10 @@ export interface MachineStatus {
   /** Whether its Node is Ready. */
   readonly node: 'Ready' | 'NotReady' | 'Unknown';
   readonly schedulable: boolean;
-  /** Absent on workers, as the two below. */
+  /** Absent on workers, as are the next two fields. */
   readonly etcd?: 'leader' | 'healthy' | 'unhealthy';
   readonly apiServer?: 'ready' | 'not ready';
-  /** Where it listens. */
+  /** The port that kube-apiserver listens on. */
   readonly apiServerPort?: number;
 }
 

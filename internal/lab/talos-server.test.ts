@@ -38,10 +38,10 @@ async function failureOf(promise: Promise<unknown>): Promise<TalosError> {
   throw new Error('expected the call to fail');
 }
 
-/** grpc-js shows an address as server name, which TLS does not allow: the machine's name is in its certificate, too. */
+/** grpc-js would send the IP address as the SNI name, which TLS forbids. The node's name is in its certificate too. */
 const named = (name: string) => ({ 'grpc.ssl_target_name_override': name });
 
-/** Hostname through an apid, with routing metadata that our own client never sends. */
+/** Calls Hostname through a node's apid, with routing metadata that Ichor's own client never sends. */
 function hostnameThrough(lab: TalosLab, name: string, routing: Record<string, string>): Promise<HostnameResponse> {
   const { bundle, admin } = lab;
   const pem = (text: string): Buffer => Buffer.from(text);

@@ -15,7 +15,7 @@ import { createTlsListener, type TlsClient, type TlsListener, type TlsMaterial }
 const ETCD_CLIENT_PORT = 2_379;
 const ETCD_PEER_PORT = 2_380;
 
-/** One port: when it is there, what it has in memory, and what it does with a client. */
+/** One port of a node: its current TLS material and its connection handler. */
 interface Port {
   readonly port: number;
   readonly alpn: readonly string[];
@@ -25,9 +25,8 @@ interface Port {
 }
 
 /**
- * The Talos API of one machine (apid), and the TLS of trustd and etcd. Which
- * certificate is served and who is accepted is what the process of the world has in
- * its memory at the moment of each handshake.
+ * Serves a node's Talos API (apid), trustd and etcd ports. Each handshake uses the certificate and client CAs that the
+ * simulated process has loaded at that moment.
  */
 export function serveTalos(lab: LabWorld, machine: SimMachine): Served {
   let boot: Boot | undefined;
@@ -125,7 +124,7 @@ function open(lab: LabWorld, machine: SimMachine, port: Port, material: TlsMater
   return listener;
 }
 
-/** What is done with clients that were let in. */
+/** The handlers for clients that passed the TLS handshake. */
 interface Services {
   apid(client: TlsClient): void;
   trustd(client: TlsClient): void;
@@ -155,7 +154,7 @@ function portsOf(lab: LabWorld, machine: SimMachine, serve: Services): readonly 
   const trustd: Port = {
     port: TRUSTD_PORT,
     alpn: ['h2'],
-    // It knows its callers by their token, not by a certificate.
+    // trustd authenticates callers by token, so it needs no client CAs.
     material: () => ({ served: certificates.leaf(machine, 'trustd-server', machine.api.issuer), accepts: undefined }),
     serve: serve.trustd,
   };

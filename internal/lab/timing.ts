@@ -1,6 +1,6 @@
 import { MEASURED, type Span, type Timing } from '../simulator/index.ts';
 
-/** Middle of what a boot takes on real parts, in seconds. */
+/** The midpoint of the boot times that were measured on real components, in seconds. */
 const MEASURED_BOOT_S = (MEASURED.boot[0] + MEASURED.boot[1]) / 2_000;
 
 const FASTEST_PACE = 0.2;
@@ -8,9 +8,8 @@ const FASTEST_PACE = 0.2;
 const SHORTEST_SHUTDOWN_MS = 1_000;
 
 /**
- * How long things take in a lab whose machines boot in `bootSeconds`: everything
- * keeps the proportions of what was measured on real parts, so that a lab of 13
- * seconds is as slow as the real thing.
+ * The durations for a lab whose nodes boot in `bootSeconds`. They scale in proportion to those measured on real
+ * components, so a boot time of 13 seconds gives real speed.
  */
 export function labTiming(bootSeconds: number): Timing {
   const scale = bootSeconds / MEASURED_BOOT_S;
@@ -25,13 +24,13 @@ export function labTiming(bootSeconds: number): Timing {
     podStart: scaled(MEASURED.podStart),
     kubeletStart: scaled(MEASURED.kubeletStart),
     kubeletHealthy: scaled(MEASURED.kubeletHealthy),
-    // Whoever follows a reboot by its events still sees them, as on real machines.
+    // Keep the shutdown long enough for clients to receive the reboot events, as on real nodes.
     shutdown: [Math.max(SHORTEST_SHUTDOWN_MS, shutdown[0]), Math.max(SHORTEST_SHUTDOWN_MS, shutdown[1])],
     boot: scaled(MEASURED.boot),
     etcdStart: scaled(MEASURED.etcdStart),
     podsAfterBoot: scaled(MEASURED.podsAfterBoot),
     eviction: scaled(MEASURED.eviction),
-    // Loops that come too often cost more than they save; slower than real they would break what waits for them.
+    // Faster control loops would cost more than they save, and slower than real ones would break what waits for them.
     pace: Math.min(1, Math.max(FASTEST_PACE, scale)),
   };
 }

@@ -1,8 +1,8 @@
 import { createCipheriv, createDecipheriv, createHmac } from 'node:crypto';
 
 /**
- * Alerts by which Go's TLS refuses a client certificate (RFC 8446, 6.2): a CA that
- * it does not know, none at all, a time outside the validity, and the rest.
+ * The alerts with which Go's TLS rejects a client certificate (RFC 8446, 6.2): an unknown CA, no certificate, a
+ * certificate outside its validity period, and any other problem.
  */
 export const ALERTS = {
   'unknown-ca': 48,
@@ -14,7 +14,9 @@ export const ALERTS = {
 /** Why a server hangs up on a client. */
 export type AlertName = keyof typeof ALERTS;
 
-/** The one cipher suite that servers of a lab offer, so that an alert can be sealed here; every TLS 1.3 client has it. */
+/**
+ * The only cipher suite that lab servers offer, so that this module can encrypt alerts. Every TLS 1.3 client has it.
+ */
 export const CIPHERS = 'TLS_AES_128_GCM_SHA256';
 
 const HEADER_BYTES = 5;
@@ -24,13 +26,12 @@ const ALERT = 21;
 const FATAL = 2;
 
 /**
- * The TLS 1.3 record of a fatal alert, sealed for a connection whose handshake is over.
+ * Builds the encrypted TLS 1.3 record of a fatal alert, for a connection that has completed its handshake.
  *
- * Node's TLS lets every client certificate pass the handshake and then hangs up
- * without a word, while Go, which all servers of Talos are written in, says why.
- * Clients act on that word, so it is said here: with the traffic secret that Node
- * gives out for key logs, and the sequence number that follows from what the server
- * has sent already (its session tickets).
+ * Node.js lets any client certificate through the handshake and then disconnects without an alert. Talos's servers are
+ * written in Go, which sends an alert, and clients act on it. So the alert is built here, from the traffic secret that
+ * Node.js exposes for key logs and a sequence number derived from the records that the server has already sent (its
+ * session tickets).
  *
  * @param secret SERVER_TRAFFIC_SECRET_0 of the connection
  * @param sent every byte that the server has sent
@@ -46,7 +47,7 @@ export function sealedAlert(alert: AlertName, secret: Buffer, sent: Buffer): Buf
   return Buffer.concat([header, cipher.update(plain), cipher.final(), cipher.getAuthTag()]);
 }
 
-/** How many of the records are sealed with this key: those before it are of the handshake. */
+/** Counts the records that are encrypted with this key. The records before them belong to the handshake. */
 function recordsUnder(key: Buffer, iv: Buffer, sent: Buffer): number {
   let sequence = 0;
   for (let at = 0; at + HEADER_BYTES <= sent.length; ) {

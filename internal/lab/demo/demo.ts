@@ -14,7 +14,7 @@ import { kubeconfigCredentials, startTraffic, type Traffic, type TrafficReport }
 
 /** How a demo is run. */
 export interface DemoOptions {
-  /** How ichor is started. */
+  /** The command that starts ichor. */
   readonly program: readonly string[];
   /** Rotates only the two keys. */
   readonly keys?: boolean;
@@ -26,29 +26,29 @@ export interface DemoOptions {
   /** Where `ichor` prints: the terminal of this process, or nowhere. */
   readonly stdio: 'inherit' | 'ignore';
   readonly say: (line: string) => void;
-  /** Ends it early; everything is torn down. */
+  /** Stops the demo early and tears everything down. */
   readonly signal?: AbortSignal;
 }
 
-/** How it went. */
+/** The result of a demo. */
 export interface DemoResult {
   readonly keys?: boolean | undefined;
-  /** Of `ichor cluster rotate`. */
+  /** Exit code of `ichor cluster rotate`. */
   readonly exitCode: number;
-  /** What `ichor` said on standard error, where its output went nowhere. */
+  /** The standard error of `ichor`, captured only if it was not shown on the terminal. */
   readonly said: string;
   readonly rotationMs: number;
   readonly stages: readonly StageTime[];
   readonly reboots: readonly { readonly machine: string; readonly times: number }[];
   readonly traffic: TrafficReport;
   readonly proofs: readonly Proof[];
-  /** Rotated, every proof holds, no request failed and no write was lost. */
+  /** True if the rotation completed, every check passed, no request failed and no write was lost. */
   readonly isWhole: boolean;
 }
 
 /**
- * A lab, steady traffic through all of its API servers, all nine secrets rotated by
- * `ichor` in a process of its own, the proofs, and nothing left at the end.
+ * Starts a lab, sends steady traffic through all its API servers, and rotates all nine secrets with `ichor` in a child
+ * process. Then it verifies the result and removes everything.
  */
 export async function runDemo(options: DemoOptions): Promise<DemoResult> {
   const folder = await mkdtemp(join(tmpdir(), 'ichor-demo-'));
@@ -91,7 +91,7 @@ async function rotate(options: DemoOptions, directory: string, status: () => Lab
   const stages = await watch.stop();
   traffic.use(kubeconfigCredentials(await readFile(kubeconfig, 'utf8')));
   const bundle = await bundleIn(directory);
-  // Nothing is proved of a rotation that did not end.
+  // Skip the checks if the rotation did not complete.
   const proofs = exitCode === 0 ? (await Promise.all(checks.map((check) => check(bundle)))).flat() : [];
   const report = await traffic.stop();
   return {
@@ -136,7 +136,7 @@ async function bundleIn(directory: string): Promise<SecretsBundle> {
 
 const LOOK_MS = 100;
 
-/** Clients take over whatever kubeconfig stands in the file, as people do after a hand-off. */
+/** Switches the clients to the kubeconfig file whenever it changes, as users do after a hand-off. */
 function followKubeconfig(file: string, traffic: Traffic): NodeJS.Timeout {
   let known = '';
   async function look(): Promise<void> {
@@ -148,7 +148,7 @@ function followKubeconfig(file: string, traffic: Traffic): NodeJS.Timeout {
   return setInterval(() => void look(), LOOK_MS);
 }
 
-/** Resolves when it has ended; a signal is handed on, and `ichor` ends between two steps. */
+/** Runs `ichor` until it exits. An abort is forwarded as SIGINT, which stops `ichor` between two steps. */
 function runIchor(
   options: DemoOptions,
   directory: string,

@@ -66,7 +66,7 @@ async function prepare(before: KubeClient, name: string): Promise<(after: KubeCl
   };
 }
 
-/** A check that needs no explanation. */
+/** Builds a check result that has no details to report. */
 export function proof(what: string, holds: boolean): Proof {
   return { what, holds, found: holds ? 'confirmed' : 'not confirmed' };
 }

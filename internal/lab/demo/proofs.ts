@@ -14,12 +14,12 @@ import {
 import { proveRefused } from '../../../pkg/talos/index.ts';
 import type { MachineStatus } from '../status.ts';
 
-/** One question to one port, and what came back. */
+/** One check after the rotation, and its result. */
 export interface Proof {
   /** `cp1: the Talos API refuses the old talosconfig`. */
   readonly what: string;
   readonly holds: boolean;
-  /** What was found, in words. */
+  /** A description of what was observed. */
   readonly found: string;
 }
 
@@ -33,14 +33,14 @@ const PROFILES: Readonly<Record<CaTarget, (now: number) => LeafProfile>> = {
   'kubernetes-aggregator': (now) => frontProxyClientProfile({ now }),
 };
 
-/** Clients with full rights, signed by the CAs of a bundle; good for a day at least. */
+/** Issues admin client certificates from the CAs of a bundle. They are valid for at least a day. */
 export async function clientsOf(bundle: SecretsBundle, now: number): Promise<ClientCertificates> {
   const entries: [CaTarget, CertificateAndKey][] = [];
   for (const target of CA_TARGETS) entries.push([target, await issueLeaf(caOf(bundle, target), PROFILES[target](now))]);
   return Object.fromEntries(entries) as ClientCertificates;
 }
 
-/** What the proofs are made with. */
+/** The inputs for verifying a rotation. */
 export interface ProofOptions {
   readonly machines: readonly MachineStatus[];
   /** The bundle as it is after the rotation. */
@@ -50,8 +50,8 @@ export interface ProofOptions {
 }
 
 /**
- * Asks every port of every machine with an old certificate, and with a new one
- * before and after: what is down refuses everything, which would prove nothing.
+ * Checks that the ports of every node reject an old certificate. A new certificate is tried before and after as a
+ * control, because a server that is down would also reject the old one.
  */
 export async function proveRotation(options: ProofOptions): Promise<Proof[]> {
   const proofs: Proof[] = [];
@@ -65,7 +65,7 @@ export async function proveRotation(options: ProofOptions): Promise<Proof[]> {
   return proofs;
 }
 
-/** What a front proxy says of whom it asks for. */
+/** The headers with which a front proxy identifies its user. */
 const PROXIED = { 'X-Remote-User': 'demo', 'X-Remote-Group': 'system:masters' };
 
 async function refusesTls(
@@ -108,7 +108,7 @@ async function refusesHttp(
   };
 }
 
-/** How long one question may take. */
+/** Timeout for one request. */
 const ASK_MS = 5_000;
 
 function statusOf(options: {

@@ -7,9 +7,9 @@ export interface StageTime {
   readonly ms: number;
 }
 
-/** Looks at the operation in a directory until it is stopped. */
+/** Polls the operation in a directory until it is stopped. */
 export interface StageWatch {
-  /** The stages that were left, and the one of now. */
+  /** Stops polling, and returns the time spent in each stage, including the current one. */
   stop(): Promise<readonly StageTime[]>;
 }
 

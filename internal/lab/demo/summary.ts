@@ -1,6 +1,6 @@
 import type { DemoResult } from './demo.ts';
 
-/** What happened in a demo, for people; no final newline. */
+/** Formats the result of a demo for the terminal, without a final newline. */
 export function demoSummary(result: DemoResult): string {
   const { traffic, stages, reboots, proofs, rotationMs, exitCode, said, isWhole } = result;
   const failed = proofs.filter((proof) => !proof.holds);

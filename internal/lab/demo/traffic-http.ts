@@ -1,6 +1,6 @@
 import { Agent, request } from 'node:https';
 
-/** Who asks, and whom it trusts; PEM texts. */
+/** The client certificate, its key and the trusted CA, in PEM. */
 export interface TrafficCredentials {
   readonly ca: string;
   readonly cert: string;
@@ -14,7 +14,7 @@ export interface Call {
   readonly body?: string;
 }
 
-/** An answer that was not a good one: the server is there, but not well. */
+/** The server responded, but with an error status. */
 export class BadAnswerError extends Error {
   override readonly name = 'BadAnswerError';
 }
@@ -32,12 +32,12 @@ export function connect({ ca, cert, key }: TrafficCredentials) {
       return found;
     },
     close,
-    /** Requests in flight on old connections finish; a timeout ends those that never would. */
+    /** Closes the connections after a delay, so that requests in flight can finish. */
     closeWhenIdle: () => setTimeout(close, 5_000).unref(),
   };
 }
 
-/** One attempt: the body of a good answer, or an error that says what came instead. */
+/** Sends a request once. Resolves with the body on success, and otherwise rejects with the status or error. */
 export function ask(options: Call & { server: string; agent: Agent; timeoutMs: number }): Promise<string> {
   const { server, agent, timeoutMs, method, path, body } = options;
   return new Promise((resolve, reject) => {

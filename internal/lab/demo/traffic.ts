@@ -4,7 +4,7 @@ import { ask, BadAnswerError, type Call, connect, type TrafficCredentials } from
 
 export type { TrafficCredentials } from './traffic-http.ts';
 
-/** How often and how long something was missing. */
+/** The number and duration of outages. */
 export interface Outage {
   readonly times: number;
   readonly totalMs: number;
@@ -13,7 +13,7 @@ export interface Outage {
 
 /** What steady clients of the Kubernetes API saw. */
 export interface TrafficReport {
-  /** Requests, however often they were tried. */
+  /** Number of requests, not counting retries. */
   readonly requests: number;
   /** Requests whose first attempt failed. */
   readonly retried: number;
@@ -21,17 +21,17 @@ export interface TrafficReport {
   readonly failed: number;
   /** Longest time that one client waited for one answer, its retry included. */
   readonly longestStallMs: number;
-  /** Times at which no API server answered at all. */
+  /** Periods in which no API server responded. */
   readonly allDown: Outage;
-  /** Times at which no API server called itself ready; all of them do not while etcd has no leader. */
+  /** Periods in which no API server reported ready. None does while etcd has no leader. */
   readonly noneReady: Outage;
   /** Acknowledged writes that a later read did not find. */
   readonly lostWrites: number;
-  /** The first requests that failed, each with its moment and what each API server said. */
+  /** The first failed requests, each with its time and the error from each API server. */
   readonly failures: readonly string[];
-  /** The first attempts that failed, in words. */
+  /** Descriptions of the first failed attempts. */
   readonly examples: readonly string[];
-  /** When the first times began at which no API server answered: what else happened then is in other logs. */
+  /** Start times of the first periods in which no API server responded, for correlating with other logs. */
   readonly silentSince: readonly string[];
   /** Failed attempts by API server. */
   readonly failedAttempts: Readonly<Record<string, number>>;
@@ -41,7 +41,7 @@ export interface TrafficReport {
 export interface Traffic extends AsyncDisposable {
   /** What was seen so far. */
   report(): TrafficReport;
-  /** From the next connection on, ask as somebody else or trust somebody else. */
+  /** Uses different client credentials or a different CA for new connections. */
   use(credentials: TrafficCredentials): void;
   /** Ends all clients, checks that no acknowledged write is lost, and reports. */
   stop(): Promise<TrafficReport>;
@@ -55,26 +55,24 @@ export interface TrafficOptions {
   /** Default 2 of each. */
   readonly readers?: number;
   readonly writers?: number;
-  /** Pause of a client between two requests; default 50. Availability is sampled as often, but at most every 100 ms. */
+  /** Pause between a client's requests; default 50. Availability is sampled at this interval, or 100 ms if longer. */
   readonly everyMs?: number;
-  /** When an attempt counts as failed; default 3000. */
+  /** Timeout for one attempt; default 3000. */
   readonly timeoutMs?: number;
 }
 
 const NAMESPACE = 'default';
 
-/** Pause before a failed attempt is followed by the next one, by how many have failed. */
+/** Pause before a retry, by the number of attempts that have failed. */
 const PAUSES_MS = [100, 400];
 
 /**
- * Starts readers and writers that know all API servers. Each starts at a server
- * of its own, stays there while it answers, and after a failed attempt tries the
- * next one after a short pause, until each was tried once (a single one is tried
- * twice). A request counts as failed when every attempt failed.
+ * Starts readers and writers that know all API servers. Each starts on a different server and stays there while it
+ * responds. After a failed attempt, it pauses briefly and tries the next server, until it has tried each once (a single
+ * server is tried twice). A request counts as failed only if every attempt failed.
  *
- * Two attempts without a pause were not enough, on a cluster that had lost nothing:
- * while the leader of etcd hands over, it refuses writes at once and drops the ones
- * that followers pass on to it, which they give up after 7 s
+ * Two attempts without a pause are not enough, even on a healthy cluster. While the etcd leader transfers leadership,
+ * it rejects direct writes at once and drops those that followers forward, which time out after 7 s
  * (docs/reference/talos-observed.md).
  */
 export function startTraffic(options: TrafficOptions): Traffic {
@@ -147,7 +145,7 @@ export function startTraffic(options: TrafficOptions): Traffic {
 
 type Send = (server: string, call: Call) => Promise<string>;
 
-/** A client's way to ask: answers the body, or undefined when every attempt failed. */
+/** Sends a request with retries. Resolves with the body, or with undefined if every attempt failed. */
 type SteadyRequest = (call: Call) => Promise<string | undefined>;
 
 function createClient(options: {
@@ -185,7 +183,7 @@ function createClient(options: {
   };
 }
 
-/** What a server says of itself. */
+/** Probes a server's `/readyz`. */
 async function stateOf(server: string, send: Send): Promise<'ready' | 'answers' | 'down'> {
   try {
     await send(server, { method: 'GET', path: '/readyz' });
@@ -195,7 +193,7 @@ async function stateOf(server: string, send: Send): Promise<'ready' | 'answers' 
   }
 }
 
-/** How many acknowledged changes a later read does not find; an unreadable one counts whole. */
+/** Counts acknowledged writes that a later read does not find. If the read fails, all writes to that object count. */
 async function countLostWrites(request: SteadyRequest, acknowledged: ReadonlyMap<string, number>): Promise<number> {
   let lost = 0;
   for (const [name, sequence] of acknowledged) {
@@ -206,17 +204,17 @@ async function countLostWrites(request: SteadyRequest, acknowledged: ReadonlyMap
   return lost;
 }
 
-/** Server-side apply creates and changes alike. */
+/** Uses server-side apply, which both creates and updates. */
 function applyConfigMap(name: string, sequence: number): Call {
   const body = { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name }, data: { sequence: String(sequence) } };
   const path = `/api/v1/namespaces/${NAMESPACE}/configmaps/${name}?fieldManager=ichor-traffic&force=true`;
   return { method: 'PATCH', path, body: JSON.stringify(body) };
 }
 
-/** How many events of one kind are kept in words. */
+/** How many descriptions are kept for each kind of event. */
 const KEPT = 20;
 
-/** Takes down that something happened now, and what, as one of the first of its kind. */
+/** Appends a timestamped description, unless the list is full. */
 function keep(list: string[], ...what: readonly string[]): void {
   if (list.length < KEPT) list.push([new Date().toISOString(), ...what].join(' '));
 }
@@ -254,7 +252,7 @@ function createCounts() {
   };
 }
 
-/** Adds up the times at which nothing answered. */
+/** Tracks the periods in which no server was available. */
 function createAvailability() {
   let downSince: number | undefined;
   const began: string[] = [];

@@ -22,20 +22,20 @@ import { type Form, formOf, type Printing, represent } from './representation.ts
 import { review } from './reviews.ts';
 import { watch } from './watch.ts';
 
-/** One API server that answers. */
+/** The context in which one API server handles requests. */
 export interface ApiOptions {
   readonly world: World;
   readonly machine: SimMachine;
-  /** First version that this instance of the API server knows changes after. */
+  /** The revision at which this API server process started. It knows only later changes. */
   beganAt(): number;
-  /** After every request that may have changed something. */
+  /** Called after every request that may have changed something. */
   changed(): void;
   log(line: string): void;
 }
 
 const ANONYMOUS: ApiUser = { name: 'system:anonymous', groups: ['system:unauthenticated'] };
 
-/** Answers one request of somebody who showed this certificate, or none. */
+/** Handles one request. `certificate` is the client's, if it presented one. */
 export async function serveRequest(
   options: ApiOptions,
   request: Request,
@@ -88,7 +88,7 @@ function serveObjects(options: ApiOptions, asked: ObjectRequest, { response, for
     send(response, unrouted(reply, path));
     return;
   }
-  // What is wrong with a request or the storage is said before a watch begins; an object may come only later.
+  // Request and storage errors are returned before a watch starts. A named object need not exist yet.
   const isWatch = method === 'GET' && (query.watch === 'true' || query.watch === '1');
   if (!isWatch || (reply.status !== 200 && route.name === undefined)) {
     send(response, represent(reply, route.resource, form, printing()));
@@ -115,21 +115,21 @@ function discovered(path: string, accept: string | undefined): HttpReply | undef
   return discovery(path, accept);
 }
 
-/** What nobody can create here is refused for that, however its body is written. */
+/** Refuses to create a resource that the lab cannot create, even if the request body is unreadable. */
 function neverCreated(method: string, path: string): ApiReply | undefined {
   const route = method === 'POST' ? routeOf(path) : undefined;
   if (route === undefined || route.name !== undefined || route.resource.create !== undefined) return undefined;
   return notAllowed(route.resource, 'create');
 }
 
-/** Outside of every group nothing is JSON. */
+/** A 404 outside every API group is plain text instead of JSON. */
 function unrouted(reply: ApiReply, path: string): ApiReply {
   const known = groupVersions().map((each) => `${each.group === '' ? '/api' : '/apis'}/${apiVersionOf(each)}/`);
   const isInside = known.some((prefix) => path.startsWith(prefix));
   return reply.status === 404 && !isInside ? { status: 404, body: '404 page not found\n' } : reply;
 }
 
-/** The user, if he may use the path at all; a refusal otherwise. */
+/** Authenticates and authorizes a request. Returns the user, or the error reply. */
 function admitted(
   { world, machine, log }: ApiOptions,
   request: Request,
@@ -137,7 +137,7 @@ function admitted(
   certificate: Certificate | undefined,
 ): ApiUser | ApiReply {
   const { kubernetes, aggregator } = machine.taken;
-  // Both files are read again at once when they change, and every request is judged by what they say now.
+  // kube-apiserver reloads both CA files when they change, so each request is checked against their current content.
   const cas = { client: kubernetes?.accepted ?? [], requestheader: aggregator?.accepted ?? [], now: world.clock.now() };
   const { headers, method = 'GET' } = request;
   const userOfToken = (token: string): ApiUser | undefined => bootstrapUser(world, machine, token);

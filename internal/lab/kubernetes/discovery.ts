@@ -17,7 +17,7 @@ interface Listed {
 
 const AGGREGATED = /application\/json\s*;[^,]*\bas=APIGroupDiscoveryList\b/;
 
-/** Answers what clients ask to learn what is served; undefined for paths of another kind. */
+/** Handles API discovery and OpenAPI requests. Returns undefined for other paths. */
 export function discovery(path: string, accept: string | undefined): HttpReply | undefined {
   const at = path.length > 1 ? path.replace(/\/$/, '') : path;
   if (at === '/api' || at === '/apis') {
@@ -106,7 +106,7 @@ function listed(group: string): Listed[] {
   return [...own, ...reviews];
 }
 
-/** Everything of one root in one reply: what kubectl asks for first. */
+/** Aggregated discovery: all of `/api` or `/apis` in one reply. kubectl requests this first. */
 function aggregated(isCore: boolean): HttpReply {
   const groups = groupVersions().filter(({ group }) => (group === '') === isCore);
   const items = groups.map(({ group, version }) => ({
@@ -154,7 +154,7 @@ function openapiIndex(): object {
 
 const FIELD_VALIDATION = { name: 'fieldValidation', in: 'query', schema: { type: 'string', uniqueItems: true } };
 
-/** Which kinds can be written. Their fields are not described: kubectl leaves their validation to the server then. */
+/** Lists the kinds that can be written, without schemas. kubectl then leaves field validation to the server. */
 function openapi(path: string): object {
   const resources = RESOURCES.filter((each) => path === (each.group === '' ? 'api/v1' : `apis/${apiVersionOf(each)}`));
   const paths = resources.map((resource) => {

@@ -3,16 +3,16 @@ import { type ApiReply, failure } from '../../simulator/kube/index.ts';
 import type { Request, Response } from './port.ts';
 import { readProtobuf } from './protobuf.ts';
 
-/** etcd takes no object above 1.5 MiB; kube-apiserver reads twice that. */
+/** etcd limits an object to 1.5 MiB, and kube-apiserver limits a request body to twice that. */
 const MAX_BODY_BYTES = 3 * 1024 * 1024;
 
-/** A body, or the refusal of one. */
+/** A parsed request body, or the error reply for it. */
 export type Body = { readonly ok: true; readonly value: unknown } | { readonly ok: false; readonly reply: ApiReply };
 
 const PROTOBUF = 'application/vnd.kubernetes.protobuf';
 const JSON_TYPES = /^application\/(json|[a-z-]+-patch\+json)$/;
 
-/** Reads the body of a request: JSON, or what Go clients make of the kinds that they know. */
+/** Parses a request body: JSON, apply YAML, or the protobuf that Go clients send for built-in kinds. */
 export async function readBody(request: Request): Promise<Body> {
   const chunks: Buffer[] = [];
   let size = 0;
@@ -52,7 +52,7 @@ export function mediaTypeOf(request: Request): string {
   return (request.headers['content-type'] ?? '').split(';')[0]?.trim() ?? '';
 }
 
-/** Path and query of a request; a field that comes twice counts once, the last time. */
+/** The path and query of a request. If a parameter is repeated, the last value wins. */
 export function addressOf(request: Request): {
   readonly path: string;
   readonly query: Readonly<Record<string, string>>;

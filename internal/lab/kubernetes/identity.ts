@@ -2,7 +2,7 @@ import { X509Certificate } from 'node:crypto';
 import { type Certificate, verifyChain } from '../../../pkg/pki/index.ts';
 import type { ApiUser } from '../../simulator/kube/index.ts';
 
-/** What a server knows of who is on the other side of a request. */
+/** The credentials that a request carries. */
 export interface Credentials {
   /** The client certificate, verified or not. */
   readonly certificate: Certificate | undefined;
@@ -10,10 +10,10 @@ export interface Credentials {
   readonly headers: Readonly<Record<string, string | readonly string[] | undefined>>;
 }
 
-/** The CAs of a server as it has read them. */
+/** The client CAs that a server has loaded. */
 export interface ClientCas {
   readonly client: readonly Certificate[];
-  /** Of front proxies; empty where none are taken. */
+  /** The CAs for front proxies. Empty if the server accepts no front proxy. */
   readonly requestheader: readonly Certificate[];
   /** Milliseconds since the epoch. */
   readonly now: number;
@@ -21,7 +21,7 @@ export interface ClientCas {
   readonly userOfToken?: (token: string) => ApiUser | undefined;
 }
 
-/** Who somebody is: a user, nobody in particular, or somebody whose credentials are refused. */
+/** The result of authentication: a user, an anonymous client, or rejected credentials. */
 export type Identified =
   | { readonly kind: 'user'; readonly user: ApiUser }
   | { readonly kind: 'anonymous' }
@@ -33,9 +33,9 @@ const FRONT_PROXY = 'front-proxy-client';
 const AUTHENTICATED = 'system:authenticated';
 
 /**
- * Who sends a request, in the order of kube-apiserver: front proxies by their certificate and the headers of the user
- * whom they speak for, then users by their own certificate. One that succeeds is enough; credentials that none of
- * them takes are refused, and so is a bearer token that is not a bootstrap token.
+ * Authenticates a request in the same order as kube-apiserver: first as a front proxy, by its certificate and user
+ * headers, then as a user, by the client certificate. One success is enough. Other credentials are rejected, including
+ * any bearer token that is not a bootstrap token.
  */
 export function identify({ certificate, headers }: Credentials, cas: ClientCas): Identified {
   if (headers.authorization !== undefined) {
@@ -57,7 +57,7 @@ export function identify({ certificate, headers }: Credentials, cas: ClientCas):
   return { kind: 'user', user: { name: commonName, groups: [...organizations, AUTHENTICATED] } };
 }
 
-/** For whom a request speaks in the end: for who sent it, for somebody else, or for nobody, because it may not. */
+/** The effective user after impersonation, or why impersonation was refused. */
 export type SpokenFor =
   | { readonly kind: 'user'; readonly user: ApiUser }
   | { readonly kind: 'forbidden'; readonly name: string }
@@ -66,8 +66,8 @@ export type SpokenFor =
 const SERVICE_ACCOUNT = /^system:serviceaccount:([^:]+):[^:]+$/;
 
 /**
- * Whom `user` speaks for by the headers `Impersonate-User` and `Impersonate-Group` (`kubectl --as`), which is for
- * administrators: everything that follows is judged as if that one had asked. `nobody`: groups of no user.
+ * Applies the `Impersonate-User` and `Impersonate-Group` headers (`kubectl --as`), which only administrators may use.
+ * The request is then authorized as the impersonated user. Returns `nobody` for groups without a user.
  */
 export function spokenFor(user: ApiUser, headers: Credentials['headers']): SpokenFor {
   const name = headers['impersonate-user'];
@@ -82,7 +82,7 @@ export function spokenFor(user: ApiUser, headers: Credentials['headers']): Spoke
 }
 
 function groupsOf(header: string | readonly string[] | undefined): readonly string[] {
-  // Node joins headers that come more than once.
+  // Node.js joins repeated headers with commas.
   const text = typeof header === 'string' ? header : (header ?? []).join(',');
   return text
     .split(',')
@@ -107,14 +107,14 @@ const OPEN_PATHS = /^\/(healthz|livez|readyz)(\/|$)|^\/version\/?$/;
 const DISCOVERY_PATHS = /^\/(api|apis|openapi)(\/[^/]+){0,2}\/?$/;
 const OWN_REVIEWS = /^\/apis\/(authentication|authorization)\.k8s\.io\/v1\/selfsubject\w+$/;
 
-/** Whether a path is for everybody, known or not. */
+/** Whether anonymous clients may use a path. */
 export function isOpen(path: string): boolean {
   return OPEN_PATHS.test(path);
 }
 
 /**
- * Whether a user may do anything at all with a path: administrators everything, everybody who is known the discovery
- * and the questions about himself. Roles and their bindings are not modelled.
+ * Whether a user may use a path. Administrators may use all paths, and other authenticated users only the open paths,
+ * discovery and self-subject reviews. RBAC roles and bindings are not modelled.
  */
 export function mayUse({ groups }: ApiUser, path: string): boolean {
   if (groups.includes('system:masters')) return true;

@@ -4,12 +4,12 @@ import type { TLSSocket } from 'node:tls';
 import { type Certificate, certificateFromDer } from '../../../pkg/pki/index.ts';
 import { createTlsListener, type TlsListener, type TlsMaterial } from '../tls-listener.ts';
 
-/** A request over either version of HTTP. */
+/** An HTTP/1.1 or HTTP/2 request. */
 export type Request = IncomingMessage | Http2ServerRequest;
-/** The reply to one; that of HTTP/2 has the same methods. */
+/** An HTTP response. The HTTP/2 response has the same methods. */
 export type Response = ServerResponse;
 
-/** A process that listens, with what it serves. A process has one port for as long as it runs. */
+/** A listening process and its TLS material. Its port does not change while it runs. */
 export interface Process {
   readonly port: number;
   readonly material: TlsMaterial;
@@ -17,39 +17,38 @@ export interface Process {
   readonly isFrozen: boolean;
 }
 
-/** One port of HTTP over TLS that comes and goes with a process. */
+/** An HTTPS port that opens and closes with its process. */
 export interface Port {
   /**
-   * Listens with this material from the next handshake on, or closes the port with every connection where there is
-   * none. `instance` is the process: another one has none of the connections of the one before. Cheap where nothing
-   * changed.
+   * Uses the process's TLS material from the next handshake on. If `state` is undefined, it closes the port and all
+   * connections. A new `instance` is a restarted process, so existing connections are closed. Cheap if nothing changed.
    */
   follow(state: Process | undefined): void;
-  /** Closes the port for good. */
+  /** Closes the port permanently. */
   close(): Promise<void>;
 }
 
-/** Who serves a port, and where. */
+/** The address and handlers of a port. */
 export interface PortOptions {
   readonly address: string;
   /** Milliseconds since the epoch. */
   now(): number;
   onRequest(request: Request, response: Response, certificate: Certificate | undefined): void;
-  /** Of a port that could not be opened. */
+  /** Called if the port cannot be opened. */
   onFailure(error: Error): void;
 }
 
-/** As kube-apiserver: it lets idle connections be for one and a half minutes. */
+/** Idle connections stay open for 90 seconds, as in kube-apiserver. */
 const IDLE_MS = 90_000;
 
-/** A port that is closed until it is told to follow something. */
+/** Creates a port that stays closed until `follow` is called with a process. */
 export function createPort(options: PortOptions): Port {
   const known = new WeakMap<object, Certificate | undefined>();
   const answer = (request: Request, response: Response): void =>
     options.onRequest(request, response, certificateOf(request, known));
   const http1 = createServer({ keepAliveTimeout: IDLE_MS }, answer);
   const http2 = createHttp2Server((request, response) => answer(request, response as unknown as Response));
-  // A connection that ends in the middle of something is the client's affair.
+  // A connection that the client drops mid-request is not a server error.
   http2.on('sessionError', () => undefined);
   let open: { readonly listener: TlsListener; readonly instance: number; isFrozen: boolean } | undefined;
   let closing: Promise<void> = Promise.resolve();
@@ -65,7 +64,7 @@ export function createPort(options: PortOptions): Port {
       alpn: ['h2', 'http/1.1'],
       now: options.now,
       onClient({ socket }) {
-        // Node says so only of sockets that its own TLS server accepted; HTTP/2 would wait for it for ever.
+        // Node.js clears this flag only on sockets from its own TLS server. HTTP/2 would wait for that forever.
         Object.assign(socket, { secureConnecting: false });
         (socket.alpnProtocol === 'h2' ? http2 : http1).emit('connection', socket);
       },
@@ -98,7 +97,7 @@ export function createPort(options: PortOptions): Port {
       if (state === undefined || open?.instance !== state.instance) shut();
       if (state === undefined) return;
       if (open === undefined) {
-        // Two listeners cannot have one port.
+        // Wait for the previous listener to release the port.
         void closing.then(listen);
         return;
       }
@@ -113,11 +112,11 @@ export function createPort(options: PortOptions): Port {
   };
 }
 
-/** What the client showed in its handshake, verified or not; read once for each connection. */
+/** The unverified client certificate from the handshake, cached for each connection. */
 function certificateOf(request: Request, known: WeakMap<object, Certificate | undefined>): Certificate | undefined {
   const connection = 'authority' in request ? (request.stream.session ?? request.stream) : request.socket;
   if (known.has(connection)) return known.get(connection);
-  // Over HTTP/2 the socket is one that only shows what may be read.
+  // With HTTP/2, the socket is a restricted proxy of the real one.
   const raw = (request.socket as TLSSocket).getPeerX509Certificate()?.raw;
   const certificate = raw === undefined ? undefined : certificateFromDer(raw);
   known.set(connection, certificate);

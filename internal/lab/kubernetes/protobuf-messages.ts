@@ -92,7 +92,10 @@ const accessSpec: Message = {
   2: ['nonResourceAttributes', { message: { 1: ['path', 'text'], 2: ['verb', 'text'] } }],
 };
 
-/** Field numbers of `k8s.io/api` and `k8s.io/apimachinery` 0.37 (`generated.proto`), of the kinds that kubectl creates with a client of their own. */
+/**
+ * Field numbers from `k8s.io/api` and `k8s.io/apimachinery` 0.37 (`generated.proto`), for the kinds that kubectl
+ * creates with a typed client.
+ */
 const KINDS: Readonly<Record<string, Message>> = {
   'v1 ConfigMap': {
     1: head,
@@ -142,9 +145,9 @@ export function messageOf(apiVersion: string, kind: string): Message | undefined
   return KINDS[`${apiVersion} ${kind}`];
 }
 
-/** Messages that others are made of. */
+/** Messages that are shared by several kinds. */
 export const MESSAGES = {
-  /** What is around every object. */
+  /** The envelope around every object. */
   unknown: { 1: ['typeMeta', { message: { 1: ['apiVersion', 'text'], 2: ['kind', 'text'] } }], 2: ['raw', 'raw'] },
   time: { 1: ['seconds', 'number'], 2: ['nanos', 'number'] },
   numberOrText: { 1: ['type', 'number'], 2: ['number', 'number'], 3: ['text', 'text'] },

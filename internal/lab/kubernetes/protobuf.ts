@@ -1,15 +1,15 @@
 import { toMicroTime, toTime } from '../../../pkg/kube/index.ts';
 import { type FieldType, MESSAGES, type Message, messageOf } from './protobuf-messages.ts';
 
-/** What every body in this format begins with. */
+/** The prefix of every Kubernetes protobuf body. */
 const MAGIC = Buffer.from('k8s\0', 'latin1');
 
-/** A body that cannot be read; the message is for whoever sent it. */
+/** A body cannot be decoded. The message is returned to the client. */
 export class ProtobufError extends Error {}
 
 /**
- * Reads an object that a Go client sent in protobuf, which it prefers for kinds of its own: those that kubectl creates.
- * The result is what it would have sent as JSON. Throws a {@link ProtobufError}.
+ * Decodes an object that a Go client sent as protobuf, as kubectl does for the built-in kinds that it creates. Returns
+ * the JSON equivalent. Throws a {@link ProtobufError}.
  */
 export function readProtobuf(bytes: Buffer): unknown {
   if (!bytes.subarray(0, 4).equals(MAGIC)) throw new ProtobufError('it does not begin with k8s and a zero byte');
@@ -23,7 +23,7 @@ export function readProtobuf(bytes: Buffer): unknown {
   return { apiVersion, kind, ...readMessage(raw ?? Buffer.alloc(0), message) };
 }
 
-/** One field off the wire: a number, or the bytes of anything longer. */
+/** One wire-format field. A varint is a number, and any other value is bytes. */
 interface Field {
   readonly number: number;
   readonly value: bigint | Buffer;
@@ -73,7 +73,7 @@ function readMessage(bytes: Buffer, message: Message): Record<string, unknown> {
   const result: Record<string, unknown> = {};
   for (const { number, value } of fieldsOf(bytes)) {
     const field = message[number];
-    // What is not described is not taken up by the lab either.
+    // Skip fields that are not described. The lab does not use them.
     if (field === undefined) continue;
     const [name, type] = field;
     if (typeof type === 'object' && 'list' in type) {
@@ -83,7 +83,7 @@ function readMessage(bytes: Buffer, message: Message): Record<string, unknown> {
       result[name] = { ...(result[name] as object | undefined), [String(entry.key ?? '')]: entry.value ?? '' };
     } else {
       const read = readValue(type, value);
-      // Go writes an empty text where nothing was set.
+      // Go encodes an unset string as an empty one.
       if (read !== '' && read !== undefined) result[name] = read;
     }
   }
@@ -126,7 +126,7 @@ function readValue(type: FieldType, value: bigint | Buffer): unknown {
   }
 }
 
-/** A moment; undefined for the one that stands for none. */
+/** Decodes a timestamp. Returns undefined for the zero time. */
 function timeOf(bytes: Buffer, type: 'time' | 'micro-time'): string | undefined {
   const { seconds, nanos = 0 } = readMessage(bytes, MESSAGES.time) as { seconds?: number; nanos?: number };
   if (seconds === undefined) return undefined;

@@ -21,7 +21,7 @@ interface ListBody {
   readonly items: readonly KubeObject[];
 }
 
-/** What a table shows its rows with. */
+/** Options for rendering a Table reply. */
 export interface Printing {
   /** Milliseconds since the epoch. */
   readonly now: number;
@@ -29,7 +29,7 @@ export interface Printing {
   readonly includeObject: string | undefined;
 }
 
-/** A reply about objects of a resource in the form that was asked for; refusals stay as they are. */
+/** Converts a reply to the form that the client requested. Error replies are unchanged. */
 export function represent(reply: ApiReply, resource: Resource, form: Form, printing: Printing): ApiReply {
   if (reply.status >= 300) return reply;
   const body = reply.body as Partial<ListBody> & KubeObject;
@@ -46,7 +46,7 @@ export function represent(reply: ApiReply, resource: Resource, form: Form, print
   return { ...reply, body: { ...kind, metadata: body.metadata, items } };
 }
 
-/** One event of a watch in the form that was asked for. Only the first table says what its columns are. */
+/** Converts a watch event to the requested form. Only the first Table includes the column definitions. */
 export function representEvent(
   event: { readonly type: Change['type'] | 'BOOKMARK'; readonly object: KubeObject },
   resource: Resource,
@@ -61,7 +61,7 @@ export function representEvent(
   return { type, object: tableOf(resource, rows, printing, { metadata, withColumns: printing.isFirst }) };
 }
 
-/** Within a list objects do not say what they are: the list does. */
+/** Removes `apiVersion` and `kind`, which list items do not carry. */
 function bare(object: KubeObject): object {
   const {
     apiVersion: _apiVersion,

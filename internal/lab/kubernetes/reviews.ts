@@ -1,7 +1,7 @@
 import { type ApiReply, type ApiUser, failure } from '../../simulator/kube/index.ts';
 import { mayUse } from './identity.ts';
 
-/** A question that somebody asks about himself. */
+/** A self-subject review, in which users ask about their own identity or permissions. */
 export interface Review {
   readonly group: 'authentication.k8s.io' | 'authorization.k8s.io';
   readonly kind: string;
@@ -54,7 +54,7 @@ export const REVIEWS: readonly Review[] = [
   },
 ];
 
-/** Answers a question; undefined for a path that is none. */
+/** Handles a self-subject review. Returns undefined for other paths. */
 export function review(path: string, method: string, user: ApiUser, body: unknown): ApiReply | undefined {
   const found = REVIEWS.find(({ group, plural }) => path === `/apis/${group}/v1/${plural}`);
   if (found === undefined) return undefined;
@@ -65,7 +65,7 @@ export function review(path: string, method: string, user: ApiUser, body: unknow
     kind: found.kind,
     apiVersion: `${found.group}/v1`,
     metadata: { creationTimestamp: null },
-    // One of the three has nothing to ask for.
+    // A SelfSubjectReview has no spec.
     ...(spec === undefined ? {} : { spec }),
     status,
   };

@@ -18,20 +18,20 @@ export interface WatchOptions {
   readonly query: Readonly<Record<string, string>>;
   readonly form: Form;
   printing(): Printing;
-  /** Changes before this are not known to the API server that is asked: it began with this version. */
+  /** The revision at which this API server started. It does not know earlier changes. */
   readonly beganAt: number;
 }
 
-/** A watch ends after a time between these two, unless the client names one. */
+/** Unless the client sets a timeout, a watch ends after this time plus a random part of `SPREAD_MS`. */
 const SHORTEST_MS = 30 * 60_000;
 const SPREAD_MS = 30 * 60_000;
 
 const BOOKMARK_MS = 60_000;
 
-/** So much may be on its way to somebody who watches. */
+/** The most data that may be buffered for one watcher. */
 const MAX_UNREAD_BYTES = 8 * 1024 * 1024;
 
-/** Sends what happens to a resource until the client goes, the time is over or the connection ends. */
+/** Streams the changes of a resource until the client disconnects or the watch times out. */
 export function watch(response: Response, options: WatchOptions): void {
   const { history, resource, selection, query } = options;
   history.refresh();
@@ -41,7 +41,7 @@ export function watch(response: Response, options: WatchOptions): void {
     const form = representEvent(event, resource, options.form, { ...options.printing(), isFirst });
     isFirst = false;
     response.write(`${JSON.stringify(form)}\n`);
-    // Whoever does not read is let go, as kube-apiserver does: he can list again.
+    // Disconnect a client that does not read, as kube-apiserver does. It can list again.
     if (response.writableLength > MAX_UNREAD_BYTES) response.destroy();
   };
   const asked = query.resourceVersion ?? '';
@@ -67,7 +67,7 @@ export function watch(response: Response, options: WatchOptions): void {
     }
     at = history.latest();
   };
-  // A head without a body does not leave by itself.
+  // Node.js would not send the headers until the first event.
   response.flushHeaders();
   const end = history.subscribe(pass);
   pass();
@@ -88,7 +88,10 @@ interface Event {
   readonly object: KubeObject;
 }
 
-/** What a change is for somebody who sees only a selection: what leaves it is deleted, what enters it is new. */
+/**
+ * Maps a change to an event for a filtered watch. An object that leaves the selection is DELETED, and one that enters
+ * it is ADDED.
+ */
 function eventOf({ type, object, before }: Change, { matches }: Selection): Event | undefined {
   const is = matches(object);
   const was = before !== undefined && matches(before);

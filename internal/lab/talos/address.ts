@@ -1,6 +1,6 @@
 import { isIPv6 } from 'node:net';
 
-/** An address as Go's netip writes it to the wire: 4 or 16 bytes. Loopback addresses of a lab are the former. */
+/** Encodes an address as Go's netip does: 4 bytes for IPv4, which labs use, or 16 bytes for IPv6. */
 export function addressBytes(address: string): Buffer {
   if (!isIPv6(address)) return Buffer.from(address.split('.').map(Number));
   const [head = '', tail] = address.split('::');

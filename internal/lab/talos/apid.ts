@@ -11,10 +11,10 @@ import type { ApidProxy } from './proxy.ts';
 import { IMPERSONATOR, mayCall, rolesOf } from './roles.ts';
 import { ROUTES } from './routes.ts';
 
-/** What an apid works with. */
+/** The dependencies of a node's apid. */
 export interface Apid {
   readonly lab: LabWorld;
-  /** The boot of now; undefined where the machine is off. */
+  /** The current boot, or undefined if the node is off. */
   boot(): Boot | undefined;
   readonly proxy: ApidProxy;
 }
@@ -26,7 +26,7 @@ const STREAMS = new Set([
   ...['PacketCapture', 'Read', 'HealthCheck'],
 ]);
 
-/** Serves HTTP/2 to a client that was let in; ends with the connection. */
+/** Serves HTTP/2 to a client that passed the TLS handshake, until the connection closes. */
 export function serveApid(apid: Apid, { socket, certificate }: TlsClient): void {
   const session: Http2Session = performServerHandshake(socket);
   const roles = certificate === undefined ? [] : rolesOf(certificate);
@@ -60,11 +60,11 @@ interface Incoming {
   readonly call: Call;
   readonly request: Buffer;
   readonly reply: Reply;
-  /** Of the client certificate. */
+  /** The roles in the client certificate. */
   readonly roles: readonly string[];
 }
 
-/** To this machine, to another, or to several (`apid/pkg/director`). */
+/** Routes a call to this node, to another node, or to several (`apid/pkg/director`). */
 async function route(apid: Apid, incoming: Incoming): Promise<void> {
   const { call, roles } = incoming;
   const isProxied = call.metadata('proxyfrom').length > 0;
@@ -139,7 +139,7 @@ function isSelf(apid: Apid, node: string): boolean {
   return machine !== undefined && (node === machine.address || node === machine.name);
 }
 
-/** An address, or that of the machine of that name: machines know each other's names. */
+/** Resolves a node's name to its address, as nodes can in a real cluster. An IP address is returned unchanged. */
 function addressOf({ lab }: Apid, node: string): string {
   const address = lab.world.find(node)?.address ?? node;
   if (isIP(address) !== 0) return address;

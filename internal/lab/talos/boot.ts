@@ -6,12 +6,12 @@ import { createEventLog, type EventLog } from './event-log.ts';
 import { createResourceStore, type ResourceStore } from './resource-store.ts';
 import { createServiceLog, type ServiceLog } from './service-log.ts';
 
-/** What resources are made of. */
+/** The state from which a node's Talos resources are built. */
 export interface BootFacts {
   readonly lab: LabWorld;
   readonly machine: SimMachine;
   readonly id: string;
-  /** When it began, in milliseconds since the epoch. */
+  /** When the boot began, in milliseconds since the epoch. */
   readonly startedAt: number;
   readonly services: ServiceLog;
   status(): MachineStatus;
@@ -19,19 +19,19 @@ export interface BootFacts {
   readonly firstEndpoint: string | undefined;
   /** When the container of a static pod was started, in milliseconds since the epoch. */
   podStartedAt(app: string): number;
-  /** The configuration that runs, keys included. */
+  /** The active machine config, including keys. */
   configuration(): FullConfiguration;
 }
 
-/** Talos on one machine, from one boot to the next: what it remembers goes with the boot. */
+/** The state of Talos on one node during one boot. It is lost when the node reboots. */
 export interface Boot extends BootFacts {
   readonly events: EventLog;
   readonly resources: ResourceStore;
   /** Lines of the kernel log, oldest first. */
   readonly console: readonly ConsoleLine[];
-  /** Whose reboot this is, for the events of it. */
+  /** Sets the actor ID for the events of the coming reboot. */
   expectReboot(actorId: string): void;
-  /** Takes up what happened in the world. */
+  /** Updates the events and resources from the simulation's current state. */
   observe(): void;
 }
 
@@ -54,8 +54,8 @@ const REBOOT_PHASES: readonly (readonly [phase: string, task: string])[] = [
 ];
 
 /**
- * The boot that a machine is in. One that is there when the lab begins has been up
- * for long; any other one is followed from its first moment.
+ * Creates the state of a node's current boot. The first boot counts as already complete when the lab starts. Later
+ * boots are tracked from their beginning.
  */
 export function createBoot(lab: LabWorld, machine: SimMachine, firstEndpoint: string | undefined): Boot {
   const { world } = lab;

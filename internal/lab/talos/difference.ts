@@ -1,7 +1,7 @@
-/** Lines around a change that a difference shows. */
+/** The number of context lines in a diff. */
 const CONTEXT = 3;
 
-/** What changed between two texts, as one hunk of a unified difference; `No changes.` where nothing did. */
+/** Returns a unified diff with a single hunk, or `No changes.` if the texts are equal. */
 export function differenceOf(before: string, after: string): string {
   if (before === after) return 'No changes.';
   const [old, now] = [before.split('\n'), after.split('\n')];

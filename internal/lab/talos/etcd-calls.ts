@@ -6,10 +6,10 @@ import { removeEtcdMember } from '../../simulator/talos-answers.ts';
 import { type Call, CODE, GrpcError, type Route, streaming, unary } from './grpc.ts';
 import { answering, type Session } from './session.ts';
 
-/** How long an etcd without a leader lets a caller wait who sets no deadline of his own. */
+/** How long a call waits for etcd to have a leader, unless the caller cancels it first. */
 const PATIENCE_MS = 5_000;
 
-/** etcd through the machine that runs it. */
+/** The etcd methods of the Talos API. */
 export const ETCD_ROUTES: readonly Route<Session>[] = [
   unary(MachineServiceService.etcdMemberList, async (session: Session, _request, call) => {
     const members = await served(session, call, () => etcdMembers(session.boot.lab.world, session.boot.machine));
@@ -32,7 +32,7 @@ export const ETCD_ROUTES: readonly Route<Session>[] = [
   unary(MachineServiceService.etcdStatus, async (session: Session, _request, call) => {
     const { lab, machine } = session.boot;
     const status = await served(session, call, () => etcdStatus(lab.world, machine));
-    // Every change of an object is an entry of the log: an index is never below the newest version.
+    // Every change to an object is a Raft log entry, so the index is never below the latest revision.
     const index = BigInt(historyOf(lab.world).latest());
     return {
       messages: [
@@ -96,12 +96,12 @@ export const ETCD_ROUTES: readonly Route<Session>[] = [
 /** Talos streams files in pieces of this size (`pkg/chunker/stream`). */
 const CHUNK_BYTES = 1_024;
 
-/** The pieces in which Talos sends bytes. */
+/** Splits bytes into chunks of the size that Talos streams. */
 export function* chunksOf(content: Buffer): Generator<Buffer> {
   for (let at = 0; at < content.length; at += CHUNK_BYTES) yield content.subarray(at, at + CHUNK_BYTES);
 }
 
-/** An etcd without a leader answers when one is there, or not at all. */
+/** Runs an etcd call. If etcd has no leader, it retries until there is one or the call times out. */
 async function served<T>({ boot }: Session, call: Call, run: () => T): Promise<T> {
   const { lab, machine } = boot;
   answering(() => planeOf(machine, call.path.split('/').at(-1) ?? ''));

@@ -5,7 +5,7 @@ import { CODE, GrpcError, type Route, streaming, unary } from './grpc.ts';
 import { createQueue } from './queue.ts';
 import type { Session } from './session.ts';
 
-/** Events and the clock of the machine. */
+/** The event and time methods of the Talos API. */
 export const EVENT_ROUTES: readonly Route<Session>[] = [
   streaming(MachineServiceService.events, async function* ({ boot }: Session, request, call) {
     const { tailEvents, tailId, tailSeconds, withActorId } = request;
@@ -15,7 +15,7 @@ export const EVENT_ROUTES: readonly Route<Session>[] = [
     const queue = createQueue<LoggedEvent>(call.signal);
     const stop = boot.events.follow((event) => queue.push(event));
     try {
-      // The hello that says that the subscription stands.
+      // An empty first event confirms the subscription.
       yield { metadata: undefined, data: { typeUrl: '', value: Buffer.alloc(0) }, id: '', actorId: '' };
       const isAsked = ({ actorId }: LoggedEvent): boolean => withActorId === '' || actorId === withActorId;
       for (const event of past(boot.events.list(), request, boot.lab.world.clock.now()).filter(isAsked)) {

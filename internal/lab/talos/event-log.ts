@@ -30,11 +30,11 @@ export interface EventLog {
   add(event: EventContent, actorId?: string): void;
   /** Oldest first. */
   list(): readonly LoggedEvent[];
-  /** Called with every new one; returns what ends it. */
+  /** Calls `listener` for every new event. Returns a function that unsubscribes. */
   follow(listener: (event: LoggedEvent) => void): () => void;
 }
 
-/** What an event says. */
+/** The payload of an event. */
 export type EventContent =
   | { readonly type: 'sequence'; readonly sequence: string; readonly action: 'START' | 'STOP' }
   | { readonly type: 'phase'; readonly phase: string; readonly action: 'START' | 'STOP' }
@@ -49,7 +49,7 @@ export type EventContent =
 
 const KEPT = 1_000;
 
-/** A log without events; `now` in milliseconds since the epoch. */
+/** Creates an empty event log. `now` returns milliseconds since the epoch. */
 export function createEventLog(now: () => number): EventLog {
   const events: LoggedEvent[] = [];
   const listeners = new Set<(event: LoggedEvent) => void>();

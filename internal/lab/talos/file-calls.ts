@@ -13,7 +13,7 @@ import { CODE, GrpcError, type Route, streaming, unary } from './grpc.ts';
 import { createQueue } from './queue.ts';
 import { answering, type Session } from './session.ts';
 
-/** Whatever a machine sends as a stream of bytes: files, kubeconfig, logs. */
+/** The Talos API methods that stream bytes: files, the kubeconfig and logs. */
 export const FILE_ROUTES: readonly Route<Session>[] = [
   streaming(MachineServiceService.read, function* ({ boot }: Session, { path }) {
     const content = fileOf(boot, path);
@@ -66,7 +66,7 @@ function logOf(boot: Boot, id: string): string[] | undefined {
     ?.events.map(({ at, state, message }) => `${new Date(at).toISOString()} ${state}: ${message}`);
 }
 
-/** A new administrator's certificate in a kubeconfig, at each call. */
+/** Builds a kubeconfig with a newly issued admin certificate. */
 async function kubeconfigOf(boot: Boot): Promise<Buffer> {
   const { lab, machine } = boot;
   const ca = machine.taken.kubernetes;
@@ -79,8 +79,8 @@ async function kubeconfigOf(boot: Boot): Promise<Buffer> {
 }
 
 /**
- * The lab's own endpoint stands for the one that the machines began with, which may
- * lead to a real cluster; one that was configured since is given as it is.
+ * The server URL for a kubeconfig. The lab's endpoint replaces the initially configured one, which may point to a real
+ * cluster. An endpoint that was configured later is returned unchanged.
  */
 function apiServerOf({ lab, machine, firstEndpoint }: Boot): string {
   const { endpoint } = machine.view;

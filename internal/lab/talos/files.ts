@@ -7,7 +7,9 @@ import type { Boot } from './boot.ts';
 
 type Content = (boot: Boot) => string | undefined;
 
-/** The trust file of etcd, and that of the API server towards it: the bundle, whether a process has read it or not. */
+/**
+ * The etcd CA file of etcd and of kube-apiserver. It has the current CAs, whether or not the process has loaded them.
+ */
 const etcdTrust: Content = ({ machine }) => {
   const bundle = machine.taken.etcd?.bundle;
   return bundle === undefined ? undefined : writeCertificates(bundle);
@@ -48,7 +50,7 @@ const FILES: Readonly<Record<string, Content>> = {
   },
 };
 
-/** With what a kubelet without a certificate asks for one: the bootstrap token, through KubePrism. */
+/** The kubeconfig with which a kubelet requests its client certificate. It uses the bootstrap token and KubePrism. */
 function bootstrapKubeconfig({ machine, configuration }: Boot): string {
   const token = asText(configuration().cluster.token);
   const trust = Buffer.from(writeCertificates(machine.taken.kubelet)).toString('base64');

@@ -2,10 +2,9 @@ import type { Http2Session, IncomingHttpHeaders, ServerHttp2Stream } from 'node:
 import { Data } from '../../../proto/generated/talos/common.ts';
 
 /**
- * gRPC's framing over Node's HTTP/2, rather than the server of grpc-js: apid passes
- * the frames of any method on to other machines unread, judges each connection by
- * its own handshake, and swaps certificates under open ones; grpc-js serves only
- * methods that were registered, over sockets that it accepted itself.
+ * Implements gRPC framing on Node.js HTTP/2 instead of using the grpc-js server. apid forwards the frames of any method
+ * to other nodes without decoding them, authenticates each connection by its own handshake, and swaps certificates
+ * while connections are open. grpc-js serves only registered methods, on sockets that it accepted itself.
  */
 
 /** Status codes of gRPC, by name. */
@@ -42,7 +41,7 @@ export const CODE_NAMES: Readonly<Record<number, string>> = {
   16: 'Unauthenticated',
 };
 
-/** A refusal with its code. */
+/** An error with a gRPC status code. */
 export class GrpcError extends Error {
   readonly code: number;
 
@@ -53,7 +52,7 @@ export class GrpcError extends Error {
   }
 }
 
-/** Limit of Talos, both ways (`constants.GRPCMaxMessageSize`). */
+/** Talos's message size limit, for both requests and replies (`constants.GRPCMaxMessageSize`). */
 const MAX_MESSAGE_BYTES = 32 * 1024 * 1024;
 const FRAME_BYTES = 5;
 
@@ -67,7 +66,7 @@ export interface Call {
   readonly headers: IncomingHttpHeaders;
   /** Fires when the caller goes away. */
   readonly signal: AbortSignal;
-  /** Resolves when the caller has read the answer to its end, or is no longer there to read it. */
+  /** Resolves when the caller has read the whole reply, or has disconnected. */
   over(): Promise<void>;
   /** Values of a metadata key; several in one header are separated by commas. */
   metadata(key: string): readonly string[];
@@ -86,7 +85,7 @@ export interface Definition<Request, Response> {
   readonly responseSerialize: (message: Response) => Buffer;
 }
 
-/** A method and what it answers. */
+/** A gRPC method and its handler. */
 export interface Route<Context> {
   readonly path: string;
   answer(context: Context, call: Call, request: Buffer, reply: Reply): Promise<void>;
@@ -130,7 +129,7 @@ function decode<Request>(definition: Definition<Request, never>, bytes: Buffer):
   }
 }
 
-/** Reads the request of a stream, has it answered, and ends with a status. */
+/** Serves one call: reads the request, runs the handler, and sends the final status. */
 export async function serveCall(
   stream: ServerHttp2Stream,
   headers: IncomingHttpHeaders,
@@ -169,12 +168,14 @@ export async function serveCall(
   end(stream, status);
 }
 
-/** A ping arrives behind all that was sent before it: who answers it has read that. */
+/**
+ * Calls `act` once the peer has read everything sent so far. A ping is queued behind that data, so its ack shows this.
+ */
 function afterAllSent(session: Http2Session | undefined, act: () => void): void {
   if (session === undefined || session.destroyed || !session.ping(() => act())) act();
 }
 
-/** Any failure as a status. A plain one is UNKNOWN with its text, as in Go. */
+/** Converts any error to a gRPC status. An ordinary error becomes UNKNOWN with its message, as in Go. */
 export function asGrpcError(error: unknown): GrpcError {
   if (error instanceof GrpcError) return error;
   return new GrpcError(CODE.unknown, error instanceof Error ? error.message : String(error));
@@ -196,7 +197,7 @@ export function frame(message: Uint8Array): Buffer {
   return framed;
 }
 
-/** Cuts bytes into messages; what is left over waits for more. */
+/** Returns a function that splits incoming bytes into messages, and buffers an incomplete one. */
 export function createUnframer(): (chunk: Buffer) => Buffer[] {
   let rest: Buffer = Buffer.alloc(0);
   return (chunk) => {
@@ -214,7 +215,9 @@ export function createUnframer(): (chunk: Buffer) => Buffer[] {
   };
 }
 
-/** The one message of a request. Listened for, not iterated: leaving a loop over a stream would end the call. */
+/**
+ * Reads the single message of a request. It uses listeners, because leaving a `for await` loop would close the stream.
+ */
 function readRequest(stream: ServerHttp2Stream): Promise<Buffer> {
   const { promise, resolve, reject } = Promise.withResolvers<Buffer>();
   const unframe = createUnframer();

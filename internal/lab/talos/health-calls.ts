@@ -4,10 +4,10 @@ import type { LabWorld } from '../served.ts';
 import { CODE, GrpcError, type Route, streaming } from './grpc.ts';
 import type { Session } from './session.ts';
 
-/** One thing that has to hold; undefined where it does, else what is found. */
+/** A named health check. It returns undefined if it passes, and otherwise describes the problem. */
 type Check = readonly [name: string, look: (lab: LabWorld, machines: readonly SimMachine[]) => string | undefined];
 
-/** Checks of `talosctl health` in its order (`pkg/cluster/check/default.go`), as far as a lab has what they look at. */
+/** The checks of `talosctl health` that apply to a lab, in the same order (`pkg/cluster/check/default.go`). */
 const CHECKS: readonly Check[] = [
   ['etcd to be healthy', (lab) => named(lab.world.planes(), (plane) => lab.world.etcd.isHealthy(plane))],
   [
@@ -41,10 +41,10 @@ const CHECKS: readonly Check[] = [
 ];
 
 const POLL_MS = 500;
-/** `talosctl health` waits this long unless told otherwise. */
+/** The default timeout of `talosctl health`. */
 const WAIT_MS = 20 * 60_000;
 
-/** The checks of the whole cluster, made by one machine. */
+/** The cluster health check, which one node runs for all. */
 export const HEALTH_ROUTES: readonly Route<Session>[] = [
   streaming(ClusterServiceService.healthCheck, async function* ({ boot }: Session, { waitTimeout, clusterInfo }, call) {
     const { lab } = boot;
@@ -71,7 +71,7 @@ function said(message: string): HealthCheckProgress {
   return { metadata: undefined, message };
 }
 
-/** The addresses of those for which it does not hold. */
+/** Lists the addresses of the nodes that fail a condition. Returns undefined if none does. */
 function named(machines: readonly SimMachine[], holds: (machine: SimMachine) => boolean): string | undefined {
   const failing = machines.filter((machine) => !holds(machine)).map(({ address }) => address);
   return failing.length === 0 ? undefined : `not so on ${failing.join(', ')}`;

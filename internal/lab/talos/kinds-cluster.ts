@@ -15,7 +15,7 @@ import { addressBytes } from './address.ts';
 import type { BootFacts } from './boot.ts';
 import type { Kind, MadeResource } from './resource-store.ts';
 
-/** The machines of the cluster as discovery knows them, and etcd. */
+/** The Talos resources for cluster discovery and etcd. */
 export const CLUSTER_KINDS: readonly Kind[] = [
   {
     type: 'Members.cluster.talos.dev',
@@ -135,7 +135,7 @@ export const CLUSTER_KINDS: readonly Kind[] = [
 
 const ETCD_IMAGE = 'registry.k8s.io/etcd:v3.6.12';
 
-/** What the configuration says of etcd besides its CA. */
+/** The etcd settings in the machine config, other than the CA. */
 function etcdFields({ configuration }: BootFacts) {
   const etcd = configuration().document('EtcdMemberConfig') ?? asFields(configuration().cluster.etcd);
   const texts = (value: unknown): string[] => asList(value).map(asText);
@@ -173,7 +173,7 @@ function etcdSpec(facts: BootFacts): MadeResource {
   };
 }
 
-/** The identity of a machine in discovery; stays over boots. */
+/** A node's discovery identity, which is stable across reboots. */
 function nodeIdOf({ name, address }: SimMachine): string {
   return createHash('sha256').update(`${name}/${address}`).digest('base64url');
 }

@@ -8,7 +8,7 @@ import {
 import type { BootFacts } from './boot.ts';
 import type { Kind, MadeResource } from './resource-store.ts';
 
-/** What the components of Kubernetes are started with, as far as `talosctl health` looks at it. */
+/** The config resources of the Kubernetes components, with only the fields that `talosctl health` reads. */
 export const COMPONENT_KINDS: readonly Kind[] = [
   {
     type: 'KubeletConfigs.kubernetes.talos.dev',
@@ -52,7 +52,7 @@ export const COMPONENT_KINDS: readonly Kind[] = [
   }),
 ];
 
-/** One resource of a control plane in the namespace of its components. */
+/** Defines a kind with a single resource in the `controlplane` namespace, which exists only on control planes. */
 function componentKind(
   name: string,
   display: string,

@@ -5,7 +5,7 @@ import { PeerStatusSpec } from '../../../proto/generated/talos/resources/kubespa
 import { peersOf } from '../../simulator/index.ts';
 import type { Kind } from './resource-store.ts';
 
-/** What follows from the cluster identity. */
+/** The Talos resources that depend on the cluster identity. */
 export const JOIN_KINDS: readonly Kind[] = [
   {
     type: 'DiscoveryConfigs.cluster.talos.dev',

@@ -11,7 +11,7 @@ import { containerId, type SimMachine } from '../../simulator/index.ts';
 import type { BootFacts } from './boot.ts';
 import type { Kind, MadeResource } from './resource-store.ts';
 
-/** What Talos knows of Kubernetes on the machine. */
+/** The Talos resources that describe Kubernetes on a node. */
 export const KUBERNETES_KINDS: readonly Kind[] = [
   {
     type: 'Nodenames.kubernetes.talos.dev',
@@ -79,7 +79,7 @@ export const KUBERNETES_KINDS: readonly Kind[] = [
         {
           id: 'k8s',
           version: machine.versions.get('EtcdEncryptionConfig') ?? 1n,
-          // Nobody reads it typed: it is there for people and for its version.
+          // No client decodes the protobuf. Only the YAML and the version are used.
           proto: Buffer.alloc(0),
           yaml: { configuration: machine.others?.encryption ?? '' },
         },
@@ -125,7 +125,7 @@ function onPlanes(machine: SimMachine, made: MadeResource[]): MadeResource[] {
   return machine.plane === undefined ? [] : made;
 }
 
-/** The manifest of a static pod: another one where the files that it reads have changed. */
+/** The manifest of a static pod. It changes when the secrets that the pod reads change. */
 function staticPod({ machine }: BootFacts, app: string): MadeResource {
   const secrets = String(machine.versions.get('KubernetesSecrets') ?? 1n);
   const pod = {
@@ -141,7 +141,7 @@ function staticPod({ machine }: BootFacts, app: string): MadeResource {
   return { id: app, proto: StaticPodSpec.encode({ pod }).finish(), yaml: pod };
 }
 
-/** The PodStatus of a static pod, as the kubelet told it last. */
+/** The PodStatus of a static pod, as the kubelet last reported it. */
 function podStatus({ machine, podStartedAt }: BootFacts, app: string): MadeResource {
   const { plane, podsReady, name } = machine;
   const processes = {

@@ -11,7 +11,7 @@ export const NAMESPACES: readonly string[] = [
   ...['kubespan', 'meta', 'network', 'network-config', 'perf', 'runtime', 'secrets', 'security', 'storage'],
 ];
 
-/** What `talosctl get` finds the others by. */
+/** The resource definitions and namespaces, with which `talosctl get` resolves resource names. */
 export function metaKinds(kinds: () => readonly Kind[]): readonly Kind[] {
   return [
     {
@@ -61,7 +61,7 @@ function definitionOf(kind: Kind): { proto: Uint8Array; yaml: unknown } {
   return { proto: ResourceDefinitionSpec.encode(spec).finish(), yaml };
 }
 
-/** The singular in lower case and its capitals, these also with an s (`pkg/resource/meta/spec`). */
+/** A kind's aliases: its name in lower case, its initials, and its initials with an s (`pkg/resource/meta/spec`). */
 function aliasesOf(display: string): readonly string[] {
   const capitals = display.replaceAll(/[^A-Z]/g, '').toLowerCase();
   if (capitals.length < 2) return [display.toLowerCase()];

@@ -108,7 +108,7 @@ export const RUNTIME_KINDS: readonly Kind[] = [
     type: 'Diagnostics.runtime.talos.dev',
     namespace: 'runtime',
     display: 'Diagnostic',
-    // Nothing that Talos warns of is in a lab.
+    // A lab never has a condition that Talos would warn about.
     list: () => [],
   },
   {
@@ -151,7 +151,7 @@ function configuration(id: string, { config, version }: ReturnType<typeof config
     id,
     version,
     proto: MachineConfigSpec.encode({ yamlMarshalled: Buffer.from(config, 'utf8') }).finish(),
-    // A scalar that holds the text, which the annotation announces.
+    // The YAML spec is one string with the config's text, as the annotation indicates.
     yaml: `${JSON.stringify(config)}\n`,
     annotations: { 'talos.dev/yaml-spec': '1' },
   };

@@ -31,13 +31,13 @@ import { addressBytes } from './address.ts';
 import type { BootFacts } from './boot.ts';
 import type { Kind, MadeResource } from './resource-store.ts';
 
-/** A CA or leaf on the wire and in YAML; both hold PEM, the latter in base64. */
+/** A certificate and its key, in PEM. The YAML form of a resource encodes both as base64. */
 interface Pair {
   readonly crt: Buffer;
   readonly key: Buffer;
 }
 
-/** Everything that holds keys: what the world's machines have, with the keys that belong to it. */
+/** The Talos resources that contain secrets: each simulated node's certificates, with their private keys. */
 export const SECRET_KINDS: readonly Kind[] = [
   secretKind('OSRootSecrets', 'OSRootSecret', 'os', (facts, spec: OsRoot) => {
     const issuingCa = pairOf(facts, spec.issuing);
@@ -230,7 +230,7 @@ function kubernetesDynamic(
   };
 }
 
-/** The names that certificates of the machine, and of the API server on it, are for. */
+/** The SANs of the node's certificates and of its API server's certificate. */
 function certificateNames(facts: BootFacts): MadeResource[] {
   const { machine } = facts;
   const asked = askedNames(facts.configuration());

@@ -30,7 +30,7 @@ const MODES = Object.fromEntries(
   Object.entries(ApplyConfigurationRequest_Mode).map(([name, mode]) => [mode, name as ApplyMode]),
 );
 
-/** What the machine itself answers: version, configuration, reboot, services, and what it runs. */
+/** The Talos API methods for a node's version, config, reboots, services and processes. */
 export const MACHINE_ROUTES: readonly Route<Session>[] = [
   unary(MachineServiceService.version, ({ boot }: Session) => ({
     messages: [
@@ -140,7 +140,7 @@ function apply({ boot }: Session, request: ApplyConfigurationRequest): ApplyConf
   };
   const before = machine.config;
   const result = answering(() => {
-    // The mode comes first, as in Talos: REBOOT is not there whatever the configuration.
+    // As in Talos, the mode is checked first: REBOOT is rejected even if the config is invalid.
     if (asked.mode !== 'REBOOT') checkFields(asked.config);
     return applyConfiguration(lab.world, machine, asked);
   });
@@ -158,10 +158,13 @@ function apply({ boot }: Session, request: ApplyConfigurationRequest): ApplyConf
   };
 }
 
-/** How long a machine waits for who asked for its reboot to read the reply. */
+/** How long a node waits for the caller to read the reply before it reboots. */
 const REPLY_READ_MS = 5_000;
 
-/** Real machines take seconds to go down, so that the reply is always read; how quick a lab is must not change that. */
+/**
+ * Runs `act` once the caller has read the reply. A real node takes seconds to go down, so its reply always arrives, and
+ * a fast lab must behave the same.
+ */
 async function afterReply({ lab, machine, id }: Boot, call: Call, act: () => void): Promise<void> {
   const tooLate = new AbortController();
   const read = call.over().then(() => tooLate.abort());

@@ -2,9 +2,9 @@ import { Metadata } from '../../../proto/generated/talos/common.ts';
 import { CODE_NAMES, type GrpcError } from './grpc.ts';
 
 /**
- * What an apid makes of the replies of several machines (siderolabs/grpc-proxy
- * `proxy/handler_one2many.go`): it does not know the messages, but that every reply
- * is `{messages = 1}` and every message has `metadata = 1`, to which it adds.
+ * Merges the replies of several nodes as apid does (siderolabs/grpc-proxy `proxy/handler_one2many.go`). It does not
+ * decode the messages. It relies on every reply being `{messages = 1}` and on every message having `metadata = 1`,
+ * which it appends.
  */
 
 /** A length-delimited field number 1. */
@@ -20,7 +20,7 @@ export function namedMessage(message: Buffer, hostname: string): Buffer {
   return Buffer.concat([message, field(metadata({ hostname, error: '', status: undefined }))]);
 }
 
-/** The message that stands for a machine whose call failed. */
+/** Builds the message that reports a failed call to one node. */
 export function failedMessage(hostname: string, { code, message }: GrpcError): Buffer {
   const error = `rpc error: code = ${CODE_NAMES[code] ?? code} desc = ${message}`;
   return field(metadata({ hostname, error, status: { code, message, details: [] } }));

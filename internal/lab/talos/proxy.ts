@@ -10,22 +10,22 @@ import { type Certificate, type CertificateAndKey, toPkcs8 } from '../../../pkg/
 import { type Call, CODE, createUnframer, frame, GrpcError } from './grpc.ts';
 import { createQueue } from './queue.ts';
 
-/** Who an apid is to the others, and whom it takes them for. */
+/** The CAs that an apid trusts, and the client certificate that it presents, when it proxies to other nodes. */
 export interface ProxyIdentity {
   readonly trust: readonly Certificate[];
   readonly credentials: CertificateAndKey;
 }
 
-/** Connections of one apid to others, over which it passes calls on. */
+/** The connections over which one apid proxies calls to other nodes. */
 export interface ApidProxy {
-  /** The replies of another machine to a call, as they come. Throws its status as a {@link GrpcError}. */
+  /** Forwards a call to another node and yields its replies. Throws an error status as a {@link GrpcError}. */
   forward(address: string, call: Call, request: Buffer, roles: readonly string[]): AsyncIterable<Buffer>;
-  /** Opens no new stream over the connections that are there: the next call makes its own, with what is trusted then. */
+  /** Stops using the existing connections for new calls. The next call reconnects with the current identity. */
   flush(): void;
   close(): void;
 }
 
-/** Metadata that stays between the caller and the apid that he reached. */
+/** Metadata that apid does not forward from the caller to the target node. */
 const NOT_PASSED_ON = new Set(['node', 'nodes', 'talos-role', 'proxyfrom', 'host', 'te', 'content-type', 'connection']);
 
 /** A connection to another apid, and how many calls are on it. */
@@ -36,7 +36,7 @@ interface Line {
   isRetired: boolean;
 }
 
-/** No connection yet; `identity` is asked for each one. */
+/** Creates a proxy that connects on demand, and calls `identity` for each new connection. */
 export function createProxy(options: { readonly port: number; identity(): ProxyIdentity }): ApidProxy {
   const lines = new Map<string, Line>();
 
@@ -99,8 +99,8 @@ function headersOf(call: Call, roles: readonly string[], address: string) {
 }
 
 /**
- * Connects, and waits for the other side's settings: a server that does not take our
- * certificate says so only after the handshake, in their place.
+ * Connects, and waits for the peer's HTTP/2 settings. A server that rejects the client certificate sends an alert
+ * instead of them, only after the handshake.
  */
 function dial(address: string, port: number, { trust, credentials }: ProxyIdentity): Promise<ClientHttp2Session> {
   const { promise, resolve, reject } = Promise.withResolvers<ClientHttp2Session>();
@@ -126,7 +126,7 @@ function dial(address: string, port: number, { trust, credentials }: ProxyIdenti
   return promise;
 }
 
-/** In the words of grpc-go, as far as people know them. */
+/** Describes a connection error in grpc-go's wording, for the common cases. */
 function describe(error: Error, address: string, port: number): string {
   const code = 'code' in error ? String(error.code) : '';
   if (code === 'ECONNREFUSED') {

@@ -1,7 +1,7 @@
-/** What is pushed from one side and iterated on the other. */
+/** An asynchronous queue: a producer pushes items, and a consumer iterates over them. */
 export interface Queue<T> extends AsyncIterable<T> {
   push(item: T): void;
-  /** Nothing more comes: iterating ends when what is there was taken. */
+  /** Closes the queue. Iteration ends after the remaining items. */
   end(): void;
 }
 

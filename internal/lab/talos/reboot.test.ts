@@ -14,14 +14,16 @@ afterEach(async () => {
   for (const each of opened.splice(0)) await each[Symbol.asyncDispose]();
 });
 
-/** A machine that is down as soon as its reboot has begun. */
+/** A lab whose node goes down as soon as its reboot begins. */
 async function aLab(): Promise<TalosLab> {
   const lab = await aTalosLab({ controlPlanes: 1, workers: 0, timing: { shutdown: [0, 0] } });
   opened.push(lab);
   return lab;
 }
 
-/** A caller of cp1 who asks for a reboot and does not read the reply, which has come when this resolves; then he may. */
+/**
+ * Requests a reboot of cp1, and resolves when the reply has arrived unread. The caller can then read it or disconnect.
+ */
 async function askWithoutReading({ admin, bundle, machine }: TalosLab) {
   const { address } = machine('cp1');
   const raw = connectTcp(APID_PORT, address);
@@ -56,7 +58,7 @@ async function askWithoutReading({ admin, bundle, machine }: TalosLab) {
     },
   });
   await new Promise((resolve) => session.once('remoteSettings', resolve));
-  // What comes after this answer belongs to the reply.
+  // Any data after this ping's ack belongs to the reboot's reply.
   await new Promise((resolve) => session.ping(resolve));
   isDeaf = true;
   sendReboot(session);
@@ -100,7 +102,7 @@ describe('a reboot of a lab node', () => {
 
     const { read } = await askWithoutReading(lab);
 
-    // Round trips, in which it would be down by now.
+    // Without the wait, the node would go down during these round trips.
     for (let trips = 0; trips < 5; trips += 1) expect((await lab.client('cp1').version()).tag).toBe('v1.14.1');
     expect(machine).toMatchObject({ boot, isRebooting: false });
     read();

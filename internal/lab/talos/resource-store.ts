@@ -4,7 +4,7 @@ import { talosLacks } from '../../../pkg/machineconfig/index.ts';
 import type { BootFacts } from './boot.ts';
 import { KINDS } from './kinds.ts';
 
-/** What a kind of resource is, and which of it a machine has. */
+/** A kind of Talos resource, and how to list its resources on a node. */
 export interface Kind {
   /** `Members.cluster.talos.dev`. */
   readonly type: string;
@@ -18,13 +18,13 @@ export interface Kind {
   list(facts: BootFacts): readonly MadeResource[];
 }
 
-/** One resource as a kind makes it. */
+/** One resource as its kind's `list` builds it. */
 export interface MadeResource {
   readonly id: string;
-  /** Where the world counts it; counted here by content otherwise. */
+  /** The version, if the simulator tracks one. Otherwise the store increments it when the content changes. */
   readonly version?: bigint | undefined;
   readonly proto: Uint8Array;
-  /** The same for people, as YAML; text stands as it is. */
+  /** The spec to render as YAML. A string is used unchanged. */
   readonly yaml: unknown;
   readonly annotations?: Readonly<Record<string, string>>;
 }
@@ -34,7 +34,7 @@ export interface StoredResource {
   readonly kind: Kind;
   readonly id: string;
   readonly version: bigint;
-  /** Milliseconds since the epoch, as the next one. */
+  /** In milliseconds since the epoch, as is `updated`. */
   readonly created: number;
   readonly updated: number;
   readonly proto: Buffer;
@@ -42,21 +42,21 @@ export interface StoredResource {
   readonly annotations: Readonly<Record<string, string>>;
 }
 
-/** A change that watchers are told. */
+/** A change that is sent to watchers. */
 export type ResourceChange =
   | { readonly type: 'created' | 'destroyed'; readonly resource: StoredResource }
   | { readonly type: 'updated'; readonly resource: StoredResource; readonly old: StoredResource };
 
 /** The resources of one boot. */
 export interface ResourceStore {
-  /** By type, upper and lower case as written. */
+  /** Finds a kind by its type name, which is case-sensitive. */
   kind(type: string): Kind | undefined;
   /** Sorted by ID. */
   list(kind: Kind): readonly StoredResource[];
   get(kind: Kind, id: string): StoredResource | undefined;
-  /** Told of every change of that kind from now on; returns what ends it. */
+  /** Calls `listener` for every later change to a resource of this kind. Returns a function that unsubscribes. */
   watch(kind: Kind, listener: (change: ResourceChange) => void): () => void;
-  /** Takes up what happened in the world. */
+  /** Notifies watchers of the changes in the simulation since the last call. */
   observe(): void;
 }
 
@@ -106,7 +106,7 @@ export function createResourceStore(facts: BootFacts): ResourceStore {
     get: (kind, id) => list(kind).find((resource) => resource.id === id),
     watch(kind, listener) {
       const listeners = watches.get(kind) ?? new Set();
-      // What is there already is no change.
+      // Record the existing resources, so that they are not reported as changes.
       if (listeners.size === 0) seen.set(kind, list(kind));
       watches.set(kind, listeners.add(listener));
       return () => listeners.delete(listener);

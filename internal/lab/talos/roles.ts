@@ -6,7 +6,7 @@ const ADMIN = 'os:admin';
 const OPERATOR = 'os:operator';
 const READER = 'os:reader';
 const BACKUP = 'os:etcd:backup';
-/** May pass on the roles of somebody else: an apid that proxies. */
+/** The role of a proxying apid, which may forward the roles of its caller. */
 export const IMPERSONATOR = 'os:impersonator';
 
 const MACHINE = '/machine.MachineService/';

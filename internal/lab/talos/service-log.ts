@@ -1,6 +1,6 @@
 import type { ServiceFact } from '../../simulator/index.ts';
 
-/** States of a service that are told (`internal/app/machined/pkg/system/events`). */
+/** The service states that a lab reports (`internal/app/machined/pkg/system/events`). */
 export type ServiceStateName = 'Preparing' | 'Running' | 'Stopping' | 'Finished';
 
 /** Something that happened to a service. */
@@ -15,7 +15,7 @@ export interface ServiceEvent {
 export interface ServiceRecord {
   readonly id: string;
   readonly state: ServiceStateName;
-  /** Undefined where it is not checked, or not yet. */
+  /** Undefined if the service has no health check, or has not been checked yet. */
   readonly healthy: boolean | undefined;
   readonly healthMessage: string;
   readonly healthChangedAt: number;
@@ -25,7 +25,7 @@ export interface ServiceRecord {
 
 /** The services of one boot of a machine. */
 export interface ServiceLog {
-  /** Takes the state of now up; what is new since the last time, in order. */
+  /** Records the current state of the services. Returns the new events, in order. */
   observe(facts: readonly ServiceFact[], now: number): readonly (ServiceEvent & { readonly id: string })[];
   list(): readonly ServiceRecord[];
   find(id: string): ServiceRecord | undefined;
@@ -37,7 +37,7 @@ interface Entry extends ServiceRecord {
   readonly instance: number;
 }
 
-/** A log that has seen nothing yet. */
+/** Creates an empty service log. */
 export function createServiceLog(): ServiceLog {
   const entries = new Map<string, Entry>();
   return {

@@ -3,10 +3,10 @@ import { Refusal } from '../../simulator/index.ts';
 import type { Boot } from './boot.ts';
 import { CODE, GrpcError } from './grpc.ts';
 
-/** What a call is answered from: the boot that it arrived in, and who made it. */
+/** The context of a call: the node's current boot, and the caller's roles. */
 export interface Session {
   readonly boot: Boot;
-  /** Of the client certificate, or those that an apid in between passes on. */
+  /** The roles in the client certificate, or those that a proxying apid forwarded. */
   readonly roles: readonly string[];
 }
 
@@ -19,7 +19,7 @@ const CODES: Readonly<Partial<Record<TalosErrorKind, number>>> = {
   timeout: CODE.deadlineExceeded,
 };
 
-/** Runs what a machine answers; its refusal becomes the status that Talos gives. */
+/** Runs a simulator call, and converts its `Refusal` to the gRPC status that Talos returns. */
 export function answering<T>(run: () => T): T {
   try {
     return run();

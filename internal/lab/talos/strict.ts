@@ -19,9 +19,8 @@ const CLUSTER_FIELDS: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Refuses what Talos's decoder refuses: text that is no configuration, fields that
- * it does not know in the two parts of the v1alpha1 document, and anything but a
- * certificate in a list of accepted CAs.
+ * Rejects what Talos's decoder rejects: text that is not a config, unknown fields directly under `machine` and
+ * `cluster`, and any field but `crt` in a list of accepted CAs.
  *
  * @throws {Refusal} `invalid`
  */

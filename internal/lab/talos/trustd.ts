@@ -6,7 +6,10 @@ import type { TlsClient } from '../tls-listener.ts';
 import type { Boot } from './boot.ts';
 import { type Call, CODE, GrpcError, type Route, serveCall, unary } from './grpc.ts';
 
-/** Signs the server certificates of workers, for who has the token (`internal/app/trustd`, `pkg/grpc/middleware/auth/basic`). */
+/**
+ * Signs a worker's server certificate if the caller has the Talos token (`internal/app/trustd`,
+ * `pkg/grpc/middleware/auth/basic`).
+ */
 const CERTIFICATE: Route<Boot> = unary(SecurityServiceService.certificate, async (boot: Boot, { csr }, call) => {
   checkToken(boot, call);
   const { lab, machine } = boot;
@@ -21,7 +24,7 @@ const CERTIFICATE: Route<Boot> = unary(SecurityServiceService.certificate, async
   }
 });
 
-/** Serves trustd to a caller, who shows no certificate. */
+/** Serves trustd on one connection. Callers present no client certificate. */
 export function serveTrustd(boot: () => Boot | undefined, { socket }: TlsClient): void {
   const session = performServerHandshake(socket);
   session.on('error', () => undefined);
