@@ -11,18 +11,21 @@ import {
 import { type AlertName, CIPHERS, sealedAlert } from './tls-alert.ts';
 import { type Wire, wireOver } from './wire.ts';
 
-/** What a process has in its memory at this moment; a connection is judged by what was true at its handshake. */
+/** The certificates that a process has loaded. A connection uses those that were loaded at its handshake. */
 export interface TlsMaterial {
-  /** What it serves, the chain behind the leaf included. */
+  /** The serving certificate and its key. `behind` is the rest of its chain. */
   readonly served: CertificateAndKey;
   readonly behind?: readonly Certificate[];
-  /** CAs whose clients it takes; undefined where it asks for no certificate. */
+  /** The CAs of the clients that it accepts. Undefined if it requests no client certificate. */
   readonly accepts: readonly Certificate[] | undefined;
-  /** Takes clients without a certificate, or with one by another CA, as kube-apiserver does: `client` is then undefined. */
+  /**
+   * Also admits clients with no certificate or an untrusted one, as kube-apiserver does. Their `certificate` is
+   * undefined.
+   */
   readonly isOptional?: boolean;
 }
 
-/** A client that was let in. */
+/** A client that passed the TLS handshake. */
 export interface TlsClient {
   readonly socket: TLSSocket;
   readonly certificate: Certificate | undefined;
@@ -30,9 +33,9 @@ export interface TlsClient {
 
 /** One port of a machine over TLS 1.3. */
 export interface TlsListener {
-  /** Serves and accepts other material from the next handshake on; open connections stay. */
+  /** Uses new certificates from the next handshake on. Open connections are not affected. */
   use(material: TlsMaterial): void;
-  /** Freezes every connection and answers no new one, as a network does that loses every packet; ended by `thaw`, which resets them. */
+  /** Simulates total packet loss: existing connections stall and new ones get no response. `thaw` resets them all. */
   freeze(): void;
   thaw(): void;
   /** Ends the listener and every connection at once. */
@@ -49,14 +52,14 @@ export interface TlsListenerOptions {
   readonly port: number;
   readonly material: TlsMaterial;
   readonly alpn: readonly string[];
-  /** Milliseconds since the epoch: validity of client certificates is judged by it. */
+  /** The time against which client certificates are validated, in milliseconds since the epoch. */
   now(): number;
   onClient(client: TlsClient): void;
-  /** Of a client that was refused, in the words that Go logs. */
+  /** Called when a client is rejected, with the message that Go would log. */
   onRefusal?(detail: string): void;
 }
 
-/** Listens at once; each connection gets the material of its own moment. */
+/** Starts listening immediately. Each connection uses the TLS material that is current when it is accepted. */
 export function createTlsListener(options: TlsListenerOptions): TlsListener {
   let { material } = options;
   let isFrozen = false;
@@ -105,7 +108,7 @@ export function createTlsListener(options: TlsListenerOptions): TlsListener {
     },
     close() {
       const closed = new Promise<void>((resolve) => server.close(() => resolve()));
-      // A process that ends hangs up; what it sent before is there for who reads on.
+      // Close gracefully, as an exiting process does, so that clients can still read what was sent.
       for (const wire of wires) wire.hangUp();
       for (const raw of held) raw.destroy();
       return closed;
@@ -114,8 +117,8 @@ export function createTlsListener(options: TlsListenerOptions): TlsListener {
 }
 
 /**
- * One handshake and the verdict on its client. A TLS server of its own for each
- * connection: material and secret then belong to it by construction.
+ * Runs one handshake and verifies the client. Each connection gets its own TLS server, so its certificates and traffic
+ * secret cannot be confused with another's.
  */
 function admit(wire: Wire, raw: Socket, { material, alpn, now, onClient, onRefusal }: TlsListenerOptions): void {
   const asks = material.accepts !== undefined;
@@ -130,7 +133,7 @@ function admit(wire: Wire, raw: Socket, { material, alpn, now, onClient, onRefus
     const found = /^SERVER_TRAFFIC_SECRET_0 \S+ (\S+)/.exec(line.toString('latin1'))?.[1];
     if (found !== undefined) secret = Buffer.from(found, 'hex');
   });
-  // A client that hangs up or speaks no TLS is its own affair.
+  // Drop a client that disconnects or does not speak TLS, without reporting an error.
   server.on('tlsClientError', () => wire.stream.destroy());
   server.on('secureConnection', (socket: TLSSocket) => {
     socket.on('error', () => undefined);
@@ -143,7 +146,7 @@ function admit(wire: Wire, raw: Socket, { material, alpn, now, onClient, onRefus
     const verdict = asks ? judge(certificate, material.accepts ?? [], now()) : undefined;
     if (verdict !== undefined && material.isOptional !== true) {
       onRefusal?.(verdict.detail);
-      // The session tickets leave after this event: the alert comes behind them.
+      // The session tickets are sent after this event, and the alert must follow them.
       setImmediate(() =>
         wire.refuse((sent) => (secret && sealedAlert(verdict.alert, secret, sent)) ?? Buffer.alloc(0)),
       );
@@ -168,7 +171,7 @@ const BY_REASON: Readonly<Partial<Record<VerifyReason, AlertName>>> = {
   'not-yet-valid': 'certificate-expired',
 };
 
-/** As Go's `crypto/tls` judges and answers (`processCertsFromClient`). */
+/** Verifies a client certificate and chooses the alert, as Go's `crypto/tls` does (`processCertsFromClient`). */
 function judge(
   certificate: Certificate | undefined,
   accepts: readonly Certificate[],
@@ -189,7 +192,7 @@ function contextOf({ served, behind = [], accepts }: TlsMaterial): SecureContext
   return {
     cert: [served.certificate, ...behind].map(({ pem }) => pem).join(''),
     key: toPkcs8(served.key).expose(),
-    // For the names in the certificate request alone; the verdict is ours.
+    // These CAs only supply the names in the certificate request. `judge` does the verification.
     ca: (accepts ?? []).map(({ pem }) => pem),
     minVersion: 'TLSv1.3',
     ciphers: CIPHERS,

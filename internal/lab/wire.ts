@@ -1,25 +1,28 @@
 import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 
-/** The bytes of one TCP connection, between the socket and the TLS on top. */
+/** The byte stream of one TCP connection, between the socket and the TLS layer. */
 export interface Wire {
   readonly stream: Duplex;
-  /** Sends last bytes, made of all that was sent before, and ends the connection in order, so that the other side reads them. */
+  /**
+   * Sends the bytes that `last` derives from everything sent so far, then closes gracefully so that the peer reads
+   * them.
+   */
   refuse(last: (sent: Buffer) => Buffer): void;
-  /** Keeps what is sent no longer. */
+  /** Stops recording the bytes that are sent. */
   forget(): void;
-  /** Nothing comes in and nothing goes out any more. */
+  /** Stops all traffic in both directions. */
   freeze(): void;
-  /** Hangs up behind what was sent, which the other side can still read. */
+  /** Closes the connection after flushing, so that the peer can still read what was sent. */
   hangUp(): void;
   /** Breaks the connection (RST). */
   reset(): void;
 }
 
-/** How long a client may keep its half of a connection that was given up. */
+/** How long a client may keep its side of a closed connection open. */
 const LINGER_MS = 5_000;
 
-/** Takes a connection over. */
+/** Wraps a TCP socket in a {@link Wire}. */
 export function wireOver(raw: Socket): Wire {
   let sent: Buffer[] | undefined = [];
   let isFrozen = false;
@@ -30,7 +33,7 @@ export function wireOver(raw: Socket): Wire {
     },
     write(chunk: Buffer, _encoding, done) {
       sent?.push(chunk);
-      // Never done: what is lost is not told.
+      // Never complete the write, because a sender is not notified of lost packets.
       if (isFrozen) return;
       if (raw.destroyed) done();
       else raw.write(chunk, () => done());
@@ -55,7 +58,8 @@ export function wireOver(raw: Socket): Wire {
     stream,
     refuse(last) {
       if (raw.destroyed) return;
-      // Closing with unread bytes would reset the connection and lose the alert: read on, for who does not hang up a while.
+      // Closing with unread bytes would reset the connection and lose the alert. Keep reading until the client closes
+      // or times out.
       isRefused = true;
       raw.resume();
       raw.setTimeout(LINGER_MS, () => raw.destroy());

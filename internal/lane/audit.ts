@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Clock } from '../../pkg/clock/index.ts';
 
-/** One line of `audit.jsonl`, as docs/reference/cluster-folder.md describes it: an effect before it was sent, or after. */
+/** One line of `audit.jsonl` (docs/reference/cluster-folder.md). It records an effect before or after it is sent. */
 export interface AuditLine {
   readonly operation: string;
   readonly stage: string;
@@ -12,7 +12,7 @@ export interface AuditLine {
   readonly outcome?: string;
 }
 
-/** The trail of a cluster directory; empty where there is none, and without a last line that is still being written. */
+/** Reads the audit log of a cluster directory. Returns nothing if there is none, and skips a partly written line. */
 export async function readAudit(directory: string): Promise<readonly AuditLine[]> {
   let text: string;
   try {
@@ -30,21 +30,21 @@ export async function readAudit(directory: string): Promise<readonly AuditLine[]
   });
 }
 
-/** How one waits for an entry of the trail. */
+/** The options for waiting for an audit log entry. */
 export interface AuditWait {
   readonly audit: () => Promise<readonly AuditLine[]>;
   readonly clock: Clock;
-  /** Entries up to here are not looked at. */
+  /** The number of earlier entries to skip. */
   readonly seen: number;
   readonly fits: (line: AuditLine) => boolean;
-  /** Ends the wait: the process that writes the trail has ended. */
+  /** Whether the process that writes the log has exited, which ends the wait. */
   readonly over: () => boolean;
 }
 
-/** How often the trail is read. A kill between the marker and the call has to come within the time of one call. */
+/** How often the audit log is polled. It is short so that a kill can land between an entry and the end of its call. */
 const LOOK_MS = 10;
 
-/** The first entry that fits, or `undefined` when the process ended without one. */
+/** Waits for the first matching entry. Returns `undefined` if the process exits without writing one. */
 export async function untilAudit({ audit, clock, seen, fits, over }: AuditWait): Promise<AuditLine | undefined> {
   for (;;) {
     const wasOver = over();

@@ -1,16 +1,16 @@
 import type { Check } from './model.ts';
 
-/** Collects what one step looked at. A check that fails does not end the step: what follows is worth knowing as well. */
+/** Collects the checks of one step. A failed check does not end the step, because later results are still useful. */
 export interface Checks {
-  /** Notes whether something is as it should be, with what was found. */
+  /** Records a check, whether it passed, and what was found. */
   that(what: string, ok: boolean, found: string): void;
-  /** Notes something that was measured and is not judged. */
+  /** Records a measurement that does not affect the outcome. */
   figure(name: string, value: string | number): void;
   readonly list: readonly Check[];
   readonly figures: Readonly<Record<string, string | number>>;
 }
 
-/** An empty list; `onCheck` sees every check as it is noted. */
+/** Creates an empty list of checks. `onCheck` is called for each check that is recorded. */
 export function createChecks(onCheck: (check: Check) => void = () => undefined): Checks {
   const list: Check[] = [];
   const figures: Record<string, string | number> = {};

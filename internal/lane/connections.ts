@@ -3,16 +3,15 @@ import { createKubeClient, fromKubeconfig, isKubeError, type KubeClient } from '
 import { readApiServerPort } from '../../pkg/machineconfig/index.ts';
 import { createTalosMachine, type Identity, isTalosError, type TalosMachine } from '../../pkg/talos/index.ts';
 
-/** Where a machine is. */
+/** A node's name and address. */
 export interface Place {
   readonly name: string;
   readonly address: string;
 }
 
 /**
- * Connections that follow a rotation: credentials come from the talosconfig of the
- * directory as it is now, and an API server's from the machine that it runs on.
- * Whoever refuses them is asked once more with what stands there then.
+ * Connections that survive a rotation. Talos credentials come from the current talosconfig, and each API server's
+ * kubeconfig comes from its own node. If credentials are rejected, they are reloaded and the call is retried once.
  */
 export interface Connections extends Disposable {
   talos<T>(machine: Place, work: (client: TalosMachine) => Promise<T>): Promise<T>;
@@ -22,7 +21,7 @@ export interface Connections extends Disposable {
 /** Reads the cluster's current talosconfig context, which changes at every hand-off. */
 export type ReadContext = () => Promise<Identity & { readonly endpoints: readonly string[] }>;
 
-/** Opens nothing before the first call. */
+/** Creates the connections lazily, on first use. */
 export function createConnections(readContext: ReadContext, clock: Clock): Connections {
   const machines = new Map<string, TalosMachine>();
   const servers = new Map<string, KubeClient>();

@@ -1,12 +1,12 @@
 import { spawn } from 'node:child_process';
 
-/** How one `ichor` ended, and all that it printed. */
+/** The exit code and full output of an `ichor` process. */
 export interface IchorEnd {
   readonly code: number;
   readonly output: string;
 }
 
-/** One `ichor` that runs. */
+/** A running `ichor` process. */
 export interface IchorRun {
   /** Resolves with the exit code; 137 after a kill. */
   readonly ended: Promise<IchorEnd>;
@@ -14,21 +14,21 @@ export interface IchorRun {
   isOver(): boolean;
   /** What it has printed so far. */
   output(): string;
-  /** SIGKILL: it gets no chance to tidy up. */
+  /** Sends SIGKILL, so the process cannot clean up. */
   kill(): void;
 }
 
-/** The program under test, as people run it: a process of its own. */
+/** The program under test, which runs in its own process as it does for users. */
 export interface Ichor {
   /** Starts `ichor ARGS` on the cluster under test. */
   start(args: readonly string[]): IchorRun;
-  /** The same, to its end. */
+  /** Runs `ichor ARGS` and waits for it to exit. */
   run(args: readonly string[]): Promise<IchorEnd>;
 }
 
 /** What the program is started with. */
 export interface IchorOptions {
-  /** Program and first arguments: `['ichor']`, or Node and the file of the command. */
+  /** The program and its leading arguments: `['ichor']`, or Node.js and the entry file. */
   readonly command: readonly [string, ...string[]];
   /** The arguments that select the cluster, such as `--dir DIRECTORY`. */
   readonly selection: readonly string[];
@@ -61,7 +61,10 @@ export function createIchor({ command, selection }: IchorOptions): Ichor {
   return { start, run: (args) => start(args).ended };
 }
 
-/** The last line that says something: what `ichor` ended with. Its messages name machines and files, never a key. */
+/**
+ * The last non-empty line of the output, which is `ichor`'s final message. It may name nodes and files, but never a
+ * key.
+ */
 export function lastLine(output: string): string {
   return output.trimEnd().split('\n').at(-1) ?? '';
 }

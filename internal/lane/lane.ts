@@ -12,7 +12,7 @@ import { assertNoSecrets, reportText } from './report.ts';
 import { runLane } from './run.ts';
 import { STEPS } from './steps/index.ts';
 
-/** How the lane ends, as an exit code. */
+/** The exit code for each outcome of a run. */
 export const LANE_EXIT = { passed: 0, failed: 1, incomplete: 3 } as const satisfies Record<
   LaneReport['outcome'],
   number
@@ -30,7 +30,7 @@ export interface LaneTarget extends Pick<LaneContext, 'audit' | 'bundle' | 'chan
 export interface LaneRun
   extends Pick<LaneContext, 'reports' | 'ask' | 'say' | 'clock'>,
     Pick<LaneOptions, 'yes' | 'only' | 'powerOff' | 'powerOn'> {
-  /** How the `ichor` under test is started. */
+  /** The command that starts the `ichor` under test. */
   readonly command: readonly [string, ...string[]];
   /** A shell command that kills the controller. */
   readonly killController: string | undefined;
@@ -102,7 +102,7 @@ function powerOf({ powerOff, powerOn }: LaneRun): Power | undefined {
   return { off: (machine) => shell(powerOff, machine), on: (machine) => shell(powerOn, machine) };
 }
 
-/** Its output goes to ours, so that whoever watches sees what it says. */
+/** Runs a user's shell command with the node's name as `$1`. Its output goes to this process's standard error. */
 function shell(command: string, machine: string): Promise<void> {
   return new Promise((done, failed) => {
     const child = spawn('sh', ['-c', command, 'lane', machine], { stdio: ['ignore', process.stderr, 'inherit'] });

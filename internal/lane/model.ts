@@ -5,32 +5,34 @@ import type { Checks } from './checks.ts';
 import type { Ichor } from './ichor.ts';
 import type { Machine, Readings } from './readings.ts';
 
-/** One thing that was looked at: what should be, whether it is, and what was found. */
+/** One check: what was expected, whether it passed, and what was found. */
 export interface Check {
   readonly what: string;
   readonly ok: boolean;
   readonly found: string;
 }
 
-/** How a step ended; `not-done` says why in `why`. */
+/** The outcome of a step. For `not-done`, the report gives the reason in `why`. */
 export type Outcome = 'passed' | 'failed' | 'not-done';
 
 /** One step, as the report shows it. */
 export interface StepReport {
   readonly id: string;
   readonly title: string;
-  /** The steps of the two hardware verification lists that it stands for. */
+  /** The items of the two hardware verification checklists that this step covers. */
   readonly stands: readonly string[];
   readonly outcome: Outcome;
   readonly why?: string;
   readonly startedAt: string;
   readonly tookMs: number;
   readonly checks: readonly Check[];
-  /** What was measured on the way; no judgement. */
+  /** Measurements that do not affect the outcome. */
   readonly figures: Readonly<Record<string, string | number>>;
 }
 
-/** Everything that one run found. Holds names, versions, fingerprints and counts; no key, no token, no output of a program. */
+/**
+ * The results of one run. It contains names, versions, fingerprints and counts, but no keys, tokens or program output.
+ */
 export interface LaneReport {
   readonly format: 'ichor-lane/1';
   readonly startedAt: string;
@@ -46,7 +48,7 @@ export interface LaneReport {
   readonly steps: readonly StepReport[];
 }
 
-/** How one machine is switched off and on from outside; absent where nobody told us. */
+/** Powers a node off and on from outside the cluster. Absent if the user gave no commands for it. */
 export interface Power {
   off(machine: string): Promise<void>;
   on(machine: string): Promise<void>;
@@ -57,7 +59,7 @@ export type ChangeEndpoints = (
   change: (endpoints: readonly string[]) => readonly string[],
 ) => Promise<readonly string[]>;
 
-/** What a step works with. */
+/** The cluster and tools that a step uses. */
 export interface LaneContext {
   readonly changeEndpoints: ChangeEndpoints;
   /** Present if a controller runs the rotations. `kill` is absent if the user gave no command for it. */
@@ -68,20 +70,20 @@ export interface LaneContext {
   readonly readings: Readings;
   readonly ichor: Ichor;
   readonly clock: Clock;
-  /** The audit trail of the directory, as it is now. */
+  /** Reads the current audit log. */
   audit(): Promise<readonly AuditLine[]>;
-  /** The bundle of the directory as it is now, or another file that is closed in the same way. */
+  /** Reads the current bundle, or another bundle file that is encrypted in the same way. */
   bundle(path?: string): Promise<SecretsBundle>;
   readonly power: Power | undefined;
-  /** A question to the person at the terminal; absent where nobody is there. */
+  /** Asks the user a question. Absent if there is no terminal. */
   readonly ask: ((question: string) => Promise<boolean>) | undefined;
-  /** One line for the person who watches. */
+  /** Prints one line of progress. */
   say(line: string): void;
   /** What earlier steps left for later ones. */
   readonly memory: LaneMemory;
 }
 
-/** Notes of the first step, which later ones compare with. */
+/** Values that the first step records for later steps to compare with. */
 export interface LaneMemory {
   configMap?: string;
   snapshot?: { readonly path: string; readonly sha256: string };
@@ -93,14 +95,17 @@ export interface Step {
   readonly id: string;
   readonly title: string;
   readonly stands: readonly string[];
-  /** What it does to the cluster, as the question before it says; absent: it only reads. */
+  /** How the step disrupts the cluster, as shown in the confirmation prompt. Absent for a step that needs no prompt. */
   readonly disturbs?: string;
-  /** Steps that must have passed before; without them it has nothing to look at. */
+  /** The steps that must have run first, because this step uses their results. */
   readonly needs?: readonly string[];
   run(context: LaneContext, checks: Checks): Promise<void>;
 }
 
-/** Thrown by a step that cannot be done here, with the reason for the report; it is no failure. */
+/**
+ * Thrown by a step that cannot run on this cluster. The step is reported as skipped, with the reason, and does not
+ * fail.
+ */
 export class NotDone extends Error {
   constructor(reason: string) {
     super(reason);

@@ -2,14 +2,17 @@ import type { Checks } from './checks.ts';
 import { lastLine } from './ichor.ts';
 import type { LaneContext } from './model.ts';
 
-/** Notes which operations have not ended; one that has ended names every phase in its history. */
+/**
+ * Checks that no operation is unfinished. It parses the JSON, because a finished one lists earlier phases in its
+ * history.
+ */
 export async function checkNoneUnderWay({ ichor }: Pick<LaneContext, 'ichor'>, checks: Checks): Promise<void> {
   const { code, output } = await ichor.run(['operation', 'list', '-o', 'json']);
   const left = code === 0 ? underWay(output) : [lastLine(output)];
   checks.that('no operation is left', left.length === 0, left.join(', ') || 'all have finished');
 }
 
-/** Their names; what was printed if that is no list. */
+/** The names of the unfinished operations, or the last line of the output if it is not a JSON list. */
 function underWay(output: string): string[] {
   try {
     const { items } = JSON.parse(output) as {

@@ -1,11 +1,11 @@
 import { parseArgs } from 'node:util';
 import { STEPS } from './steps/index.ts';
 
-/** What the command line says. */
+/** The parsed command line. */
 export interface LaneOptions {
   readonly directory: string;
   readonly yes: boolean;
-  /** The steps to do; all unless named. */
+  /** The steps to run. Undefined means all. */
   readonly only: readonly string[] | undefined;
   readonly reports: string | undefined;
   readonly identity: string | undefined;
@@ -35,10 +35,10 @@ ${STEPS.map(({ id, title, disturbs }) => `  ${id.padEnd(12)} ${title}${disturbs 
 Exit codes: 0 passed, 1 a check failed, 2 invalid command line, 3 some steps were skipped.
 `;
 
-/** A command line that is wrong, with what is wrong about it. */
+/** The command line is invalid. The message says why. */
 export class UsageError extends Error {}
 
-/** Reads the command line; `help` where that was asked for. */
+/** Parses the command line. Returns `help` for --help. */
 export function readOptions(argv: readonly string[]): LaneOptions | 'help' {
   const values = parsed(argv);
   if (values.help === true) return 'help';

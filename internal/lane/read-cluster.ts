@@ -15,13 +15,13 @@ import type { Connections, Place } from './connections.ts';
 import type { EtcdPki, Machine, Readings } from './readings.ts';
 import { trySecrets } from './try-secrets.ts';
 
-/** Namespace of the ConfigMap that is written before and read after. */
+/** The namespace of the test ConfigMap, which is written before the rotations and read after them. */
 const NAMESPACE = 'default';
 
-/** How long one answer may take, ms: a machine that is busy is not a machine that is gone. */
+/** Timeout for one request, in ms. It is long enough that a busy node does not count as down. */
 const DEADLINE_MS = 5_000;
 
-/** The machines as Kubernetes lists them now, control planes first; asked through the first endpoint that answers. */
+/** Lists the cluster's Nodes, control planes first, through the first endpoint that responds. */
 export async function listMachines(
   endpoints: readonly string[],
   connections: Connections,
@@ -42,7 +42,7 @@ export async function listMachines(
   return [...machines].sort((a, b) => (a.role === b.role ? 0 : a.role === 'controlplane' ? -1 : 1));
 }
 
-/** Reads over the machines' own APIs; what is cluster-wide through the first control plane that answers. */
+/** Reads each node through its own APIs, and cluster-wide state through the first control plane that responds. */
 export function createReadings(machines: readonly Machine[], connections: Connections, clock: Clock): Readings {
   const planes = machines.filter((machine) => machine.role === 'controlplane');
   const anyKube = <T>(work: (client: KubeClient) => Promise<T>): Promise<T> =>
@@ -109,7 +109,7 @@ export function createReadings(machines: readonly Machine[], connections: Connec
   };
 }
 
-/** The first answer of any place, in their order; throws what the last one said where none answers. */
+/** Tries the nodes in order and returns the first result. If all fail, throws the last error. */
 async function firstAnswer<P extends Place, T>(places: readonly P[], ask: (place: P) => Promise<T>): Promise<T> {
   let last: unknown = new Error('the talosconfig has no endpoints');
   for (const place of places) {

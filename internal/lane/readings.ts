@@ -18,13 +18,15 @@ export interface NodeNow {
   readonly cordoned: boolean;
 }
 
-/** What the etcd of one machine holds: fingerprints of its trust file in order, and whether the first of them signed its leaf. */
+/**
+ * A node's etcd PKI: the fingerprints of its trusted CAs in order, and whether the first one signed its certificate.
+ */
 export interface EtcdPki {
   readonly trusted: readonly string[];
   readonly leafByFirst: boolean;
 }
 
-/** An API that another server answers for. */
+/** An aggregated API, which an extension server provides. */
 export interface ExtensionApi {
   readonly name: string;
   readonly available: boolean;
@@ -46,8 +48,8 @@ export interface Bundles {
 }
 
 /**
- * What the lane reads of a cluster and the little that it writes, each off the
- * machine that is named. Every method throws where nobody answers; none retries.
+ * The lane's reads of a cluster, and its few writes. A method with a `machine` argument queries that node. Every method
+ * throws if it gets no response, and none retries.
  */
 export interface Readings {
   nodes(): Promise<readonly NodeNow[]>;
@@ -66,7 +68,7 @@ export interface Readings {
   /** Fingerprints in `requestheader-client-ca-file` of extension-apiserver-authentication. */
   requestHeaderCas(): Promise<readonly string[]>;
   extensionApis(): Promise<readonly ExtensionApi[]>;
-  /** How many nodes the metrics API (`kubectl top nodes`) has figures of; `undefined` where it is not installed. */
+  /** The number of nodes in the metrics API (`kubectl top nodes`), or `undefined` if that API is not installed. */
   nodeMetrics(): Promise<number | undefined>;
   trySecrets(machine: Machine, bundles: Bundles): Promise<readonly SecretTrial[]>;
   createConfigMap(name: string, value: string): Promise<void>;

@@ -53,9 +53,8 @@ function seconds(ms: number): string {
 }
 
 /**
- * Refuses a text that holds key material, before it is written anywhere. Reports
- * are put where others read them; none of what the lane notes should ever be a
- * key, and this is what keeps it so.
+ * Throws if a report contains key material. Reports are shared with others, so this runs before one is written, even
+ * though the lane should never record a key.
  */
 export function assertNoSecrets(text: string, secrets: readonly string[]): void {
   const found =

@@ -7,21 +7,21 @@ import type { Machine } from './readings.ts';
 import type { Watched } from './tally.ts';
 import { watchCluster } from './watch.ts';
 
-/** A rotation that was run to its end, and what was seen meanwhile. */
+/** A finished rotation, and what was observed while it ran. */
 export interface Rotated {
   readonly code: number;
   readonly output: string;
-  /** What the audit trail says of it. */
+  /** The audit log entries of the rotation. */
   readonly trail: readonly AuditLine[];
   readonly watched: Watched;
 }
 
-/** The command line of a rotation that needs nobody. */
+/** The arguments for an unattended rotation. */
 export function rotateArgs(targets: readonly Target[]): readonly string[] {
   return ['cluster', 'rotate', '--only', targets.join(','), '--yes', '--follow'];
 }
 
-/** Runs a rotation with the cluster under watch; `during` may do something else while it runs. */
+/** Runs a rotation while watching the cluster. `during` runs concurrently with it. */
 export async function rotate(
   context: LaneContext,
   args: readonly string[],
@@ -40,7 +40,7 @@ export async function rotate(
   return { code, output, trail: (await context.audit()).slice(seen), watched };
 }
 
-/** Every rotation: it ends well, and the cluster is whole after it. */
+/** The checks after every rotation: it succeeded, an API server was always ready, and the cluster is healthy. */
 export async function checkEnd(context: LaneContext, checks: Checks, rotated: Rotated): Promise<void> {
   const { code, output, trail, watched } = rotated;
   checks.that('ichor exits with code 0', code === 0, code === 0 ? 'exit code 0' : `${code}: ${lastLine(output)}`);
@@ -56,15 +56,18 @@ export async function checkEnd(context: LaneContext, checks: Checks, rotated: Ro
   await checkWhole(context, checks);
 }
 
-/** An effect that was sent and taken. */
+/** Whether an audit entry records that an effect was sent successfully. */
 export function isSent(line: AuditLine, effect: string): boolean {
   return line.effect === effect && line.phase === 'after' && line.outcome === 'ok';
 }
 
-/** How long a cluster may take to be whole again after the last thing that was done to it, ms. */
+/** How long a cluster may take to become healthy after the last change, in ms. */
 const WHOLE_WITHIN_MS = 10 * 60_000;
 
-/** Waits until every Node is ready and uncordoned, every API server ready and every etcd healthy, and notes what was not in the end. */
+/**
+ * Waits until every Node is Ready and uncordoned, every API server is ready and etcd is healthy. Records any problems
+ * that remain at the deadline.
+ */
 export async function checkWhole(context: LaneContext, checks: Checks): Promise<boolean> {
   const { clock } = context;
   const deadline = clock.monotonic() + WHOLE_WITHIN_MS;
@@ -113,12 +116,12 @@ async function planeProblem(machine: Machine, members: number, readings: LaneCon
   }
 }
 
-/** The control planes of the lane. */
+/** The control planes of the cluster under test. */
 export function planesOf({ machines }: Pick<LaneContext, 'machines'>): readonly Machine[] {
   return machines.filter((machine) => machine.role === 'controlplane');
 }
 
-/** What an error says. */
+/** The message of an error. */
 export function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }

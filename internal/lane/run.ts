@@ -13,9 +13,8 @@ export interface RunOptions {
 }
 
 /**
- * Goes through the steps. A step that fails ends what disturbs the cluster: what
- * is broken is to be looked at as it is. Steps that only read, and the one that
- * tidies up, are still done where what they need is there.
+ * Runs the steps in order. After a failure, disruptive steps are skipped so that the cluster can be inspected as it is.
+ * Read-only steps and the cleanup still run if the steps that they need have run.
  */
 export async function runLane(options: RunOptions): Promise<LaneReport> {
   const { context, steps } = options;
@@ -52,7 +51,7 @@ function whyNot(step: Step, reports: readonly StepReport[]): string | undefined 
   if (step.disturbs !== undefined && failed !== undefined) {
     return `the step ${failed.id} failed; the cluster is left as it is for inspection`;
   }
-  // What a failed step left is still there to be looked at.
+  // A failed step satisfies `needs`, because its results can still be inspected.
   const missing = (step.needs ?? []).find((id) => (outcomes.get(id) ?? 'not-done') === 'not-done');
   return missing === undefined ? undefined : `the step ${missing} was skipped`;
 }

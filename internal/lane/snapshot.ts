@@ -3,19 +3,15 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { backupKey, createEnvelope, type SecretsBundle } from '../../pkg/bundle/index.ts';
 import { Secret } from '../../pkg/pki/index.ts';
 
-/** Larger databases are not held in memory; their owner takes a snapshot with the tools that are there for it. */
+/** The largest snapshot that is held in memory. For a larger database, the user takes a snapshot with other tools. */
 export const LARGEST_SNAPSHOT_BYTES = 512 * 1024 * 1024;
 
-/** A snapshot that was taken, or why it is none. */
+/** A snapshot, or the reason why it could not be taken. */
 export type Taken =
   | { readonly ok: true; readonly bytes: Buffer; readonly sha256: string }
   | { readonly ok: false; readonly problem: string };
 
-/**
- * Collects a snapshot and checks it by the sum that etcd appends: the last 32
- * bytes are the SHA-256 of all before them (etcd's own `snapshot restore` checks
- * the same).
- */
+/** Collects a snapshot and verifies the SHA-256 that etcd appends as its last 32 bytes, as `snapshot restore` does. */
 export async function collectSnapshot(chunks: AsyncIterable<Uint8Array>): Promise<Taken> {
   const parts: Uint8Array[] = [];
   let size = 0;
@@ -44,7 +40,9 @@ export async function sealSnapshot(bytes: Uint8Array, bundle: SecretsBundle, pat
   await writeFile(path, await envelopeOf(bundle).seal(bytes, path), { mode: 0o600, flag: 'wx' });
 }
 
-/** Opens such a file with the backup key of the bundle as it is now, and checks it again. Throws where that key does not open it. */
+/**
+ * Decrypts a snapshot file with the bundle's backup key, and verifies its checksum. Throws if the key does not match.
+ */
 export async function openSnapshot(path: string, bundle: SecretsBundle): Promise<{ whole: boolean; sha256: string }> {
   const bytes = await envelopeOf(bundle).open(await readFile(path), path);
   return { whole: isWhole(bytes), sha256: Buffer.from(bytes.subarray(-32)).toString('hex') };

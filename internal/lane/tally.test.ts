@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'vitest';
 import { createTally, type Look } from './tally.ts';
 
-/** A look at a cluster of two control planes in which nothing is wrong. */
+/** An observation of a healthy cluster with two control planes. */
 function aLook(at: number, overrides: Partial<Look> = {}): Look {
   return {
     at,

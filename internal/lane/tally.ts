@@ -1,30 +1,30 @@
-/** What was seen of a cluster while something was done to it. */
+/** A summary of what was observed while a cluster was being changed. */
 export interface Watched {
-  /** Most Nodes that were cordoned at once, and every one that ever was. */
+  /** The most Nodes that were cordoned at once. `cordoned` lists every Node that was cordoned at any time. */
   readonly cordonedAtOnce: number;
   readonly cordoned: readonly string[];
-  /** `machine: member` for every etcd member that a list did not hold. */
+  /** `node: member` for each etcd member that was missing from a node's member list. */
   readonly lostMembers: readonly string[];
-  /** What `/system/secrets/etcd/ca.crt` of each control plane held, one entry for every change, the first being what it held before. */
+  /** The successive contents of `/system/secrets/etcd/ca.crt` on each control plane, starting with the initial one. */
   readonly trustFiles: Readonly<Record<string, readonly (readonly string[])[]>>;
-  /** How often each machine was seen on another boot. */
+  /** The number of reboots that were observed on each node. */
   readonly boots: Readonly<Record<string, number>>;
-  /** Most control planes whose Talos API did not answer at once. */
+  /** The most control planes whose Talos API was unreachable at the same time. */
   readonly silentAtOnce: number;
   /** Longest time without `/readyz`, per control plane, ms. */
   readonly longestUnreadyMs: Readonly<Record<string, number>>;
   /** How often no API server was ready. */
   readonly allUnready: number;
-  /** What requestheader-client-ca-file held, one entry for every change. */
+  /** The successive contents of requestheader-client-ca-file. */
   readonly requestHeader: readonly (readonly string[])[];
-  /** Longest time that an extension API was said not to be available, ms. */
+  /** The longest time that each extension API was reported as unavailable, in ms. */
   readonly longestUnavailableMs: Readonly<Record<string, number>>;
-  /** How often the metrics API was asked and did not answer, of how many times. */
+  /** The number of requests to the metrics API, and how many of them failed. */
   readonly metrics: { readonly asked: number; readonly failed: number };
   readonly looks: number;
 }
 
-/** Everything that one look saw; what could not be read is `undefined`. */
+/** One observation of the cluster. A value that could not be read is `undefined`. */
 export interface Look {
   /** Monotonic, ms. */
   readonly at: number;
@@ -43,7 +43,7 @@ interface PlaneLook {
   readonly ready: boolean;
 }
 
-/** Adds looks up; holds the last value of everything to see it change. */
+/** Accumulates observations. It keeps the last value of each field to detect changes. */
 export interface Tally {
   add(look: Look): void;
   watched(): Watched;
@@ -131,7 +131,7 @@ function createBoots(planes: readonly string[]) {
   };
 }
 
-/** The first list that any machine gives is what every later one must hold. */
+/** Tracks lost etcd members. Every member list must contain all the members of the first one. */
 function createMembers() {
   const lost = new Set<string>();
   let first: readonly string[] | undefined;
@@ -145,7 +145,7 @@ function createMembers() {
   };
 }
 
-/** How long each of several things lasted at most, from the look that first saw it to the look that last did. */
+/** Tracks the longest outage for each name, from the first observation that saw it to the last. */
 function createGaps() {
   const since = new Map<string, number>();
   const longest = new Map<string, number>();

@@ -98,7 +98,7 @@ interface Caller {
   readonly headers?: Readonly<Record<string, string>>;
 }
 
-/** Every authenticated caller may ask who it is, and an anonymous one may not. */
+/** Sends a SelfSubjectReview, which succeeds for any authenticated caller and fails for an anonymous one. */
 function reviewSelf(server: { host: string; port: number; ca: string }, { client, headers }: Caller): Promise<Outcome> {
   const options = {
     ...server,

@@ -2,22 +2,22 @@ import type { Clock } from '../../pkg/clock/index.ts';
 import type { Machine, Readings } from './readings.ts';
 import { createTally, type Tally, type Watched } from './tally.ts';
 
-/** A watch that runs. */
+/** A running watch of the cluster. */
 export interface Watch {
-  /** Ends it, after one more look at how things are now. */
+  /** Takes a final observation and stops. */
   stop(): Promise<Watched>;
 }
 
-/** How one watches. */
+/** The options for watching a cluster. */
 export interface WatchOptions {
   readonly machines: readonly Machine[];
   readonly readings: Readings;
   readonly clock: Clock;
-  /** From one look to the next, ms; 1,000 unless given. */
+  /** The interval between observations, in ms. Defaults to 1,000. */
   readonly everyMs?: number;
 }
 
-/** Looks at the cluster again and again, each time at everything at once. What cannot be read in a look is not counted. */
+/** Polls the cluster, reading everything concurrently each time. Values that cannot be read are not counted. */
 export function watchCluster(options: WatchOptions): Watch {
   const { clock, everyMs = 1_000 } = options;
   const planes = options.machines.filter((machine) => machine.role === 'controlplane');
@@ -29,7 +29,7 @@ export function watchCluster(options: WatchOptions): Watch {
       const begun = clock.monotonic();
       await look(options, planes, tally);
       if (isLast) return;
-      // A look that took long is followed by the next at once.
+      // If an observation took longer than the interval, start the next one immediately.
       await clock.sleep(Math.max(0, everyMs - (clock.monotonic() - begun)), stopping.signal).catch(() => undefined);
     }
   })();

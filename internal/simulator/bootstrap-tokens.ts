@@ -20,7 +20,7 @@ const CACHE_MS = 10_000;
 /** The Secrets in Talos's manifest inventory, by world. */
 const inventories = new WeakMap<World, Set<string>>();
 
-/** Until when each API server accepts a token without looking, by process and token. */
+/** When each API server's cached acceptance of a token expires, by process instance and token. */
 const caches = new WeakMap<ApiServer, Map<string, number>>();
 
 /**

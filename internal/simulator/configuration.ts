@@ -13,17 +13,17 @@ export function shapeFor(version: string): GeneratedShape {
   return talosHas(version, 'kubernetesDocuments') ? 'typed' : 'legacy';
 }
 
-/** Which configuration is written. */
+/** The options for generating a machine config. */
 export interface ConfigurationOptions {
   readonly role: 'controlplane' | 'worker';
   readonly shape: GeneratedShape;
   readonly bundle: SecretsBundle;
   readonly hostname: string;
-  /** URL of the Kubernetes API; one that leads nowhere unless given. */
+  /** The URL of the Kubernetes API. Defaults to one that does not resolve. */
   readonly endpoint?: string;
-  /** `simulated` unless given. */
+  /** Defaults to `simulated`. */
   readonly clusterName?: string;
-  /** Where kube-apiserver of a control plane listens; written where it is not 6443. */
+  /** The port of kube-apiserver on a control plane. It is written to the config only if it is not 6443. */
   readonly apiServerPort?: number | undefined;
   readonly kubeSpan?: boolean | undefined;
   readonly virtualIp?: boolean | undefined;
@@ -31,8 +31,8 @@ export interface ConfigurationOptions {
 }
 
 /**
- * A machine configuration as `talosctl gen config` lays it out, with a comment that must survive every change.
- * The same text for the same options: the machines of all worlds over one bundle are born with it.
+ * Generates a machine config in the layout of `talosctl gen config`, with a comment that must survive every change. The
+ * text is cached, because all simulated clusters with the same bundle start with the same configs.
  */
 export function writeConfiguration(options: ConfigurationOptions): string {
   const { bundle, role, shape, hostname, endpoint, clusterName, apiServerPort } = options;
@@ -44,7 +44,7 @@ export function writeConfiguration(options: ConfigurationOptions): string {
   return text;
 }
 
-/** Forgotten together with the bundle. */
+/** The cache of generated configs. Its entries are garbage-collected with their bundle. */
 const written = new WeakMap<SecretsBundle, Map<string, string>>();
 
 function write(options: ConfigurationOptions): string {
@@ -102,7 +102,9 @@ const ENDPOINT = 'https://cluster.simulated:6443';
 
 const USUAL_PORT = 6443;
 
-/** kube-apiserver does not start with the first document alone: it says who may do what, and asks the other two. */
+/**
+ * kube-apiserver does not start with only KubeAPIServerConfig. It also needs authentication and authorizer documents.
+ */
 function apiServerDocuments(port: number): string[][] {
   return [
     head('KubeAPIServerConfig', 'image: registry.k8s.io/kube-apiserver:v1.36.3', `apiPort: ${port}`),

@@ -3,15 +3,15 @@ import { prints } from './material.ts';
 import { storeConfiguration } from './transitions.ts';
 import type { World } from './world.ts';
 
-/** What somebody or something does to a cluster, and its end; searches and labs alike. */
+/** Faults that can be injected into a simulated cluster and ended. The fault search and the lab both use them. */
 
-/** Nobody reaches the machine any more, although it runs; or they do again. */
+/** Cuts a running node off the network, or reconnects it. */
 export function setCutOff(world: World, machine: SimMachine, isCutOff: boolean): void {
   machine.isCutOff = isCutOff;
   world.etcd.update();
 }
 
-/** etcd of one control plane crashes and stays away; everything else on the machine runs. */
+/** Crashes etcd on one control plane and keeps it down. The rest of the node keeps running. */
 export function stopEtcd(world: World, { plane }: SimMachine): void {
   if (plane === undefined) return;
   plane.etcd.isRunning = false;
@@ -20,7 +20,7 @@ export function stopEtcd(world: World, { plane }: SimMachine): void {
   world.etcd.update();
 }
 
-/** etcd is started again, and reads its trust and arguments as at every start. */
+/** Restarts etcd, which reloads its trusted CAs and arguments. */
 export function startEtcd(world: World, machine: SimMachine): void {
   const { plane, taken, others } = machine;
   if (plane === undefined) return;
@@ -38,7 +38,7 @@ export function isEdited({ config }: SimMachine): boolean {
   return config.startsWith(COMMENT);
 }
 
-/** Somebody adds a comment to the configuration, or takes it away again. */
+/** Simulates another client that adds a comment to the config, or removes it if it is there. */
 export function editConfiguration(world: World, machine: SimMachine): void {
   const { config } = machine;
   const edited = isEdited(machine) ? config.slice(COMMENT.length) : COMMENT + config;

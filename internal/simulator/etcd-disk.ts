@@ -10,7 +10,7 @@ export interface EtcdDisk {
   liveBytes: number;
   /** What each superseded revision adds. */
   revisionBytes: number;
-  /** How long a superseded revision lasts until the API servers compact it. */
+  /** How long a superseded revision is kept before the API servers compact it. */
   retentionMs: number;
   /** Superseded revisions, oldest first. */
   history: (EtcdEntry & { readonly at: number })[];

@@ -10,7 +10,10 @@ export function etcdGet(world: World, key: string): EtcdEntry | undefined {
   return etcdEntries(world).find((entry) => entry.key === key);
 }
 
-/** Overwrites an object in etcd. Only its key is modelled: the one of a control plane that opens the value, if any. */
+/**
+ * Overwrites an object in etcd. Only its encryption key is modelled: the control plane key that decrypts the value, if
+ * any.
+ */
 export function etcdPut(world: World, entry: EtcdEntry): void {
   const object = storedObjects(world).find((each) => etcdKeyOf(each) === entry.key);
   const key = world

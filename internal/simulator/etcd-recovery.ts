@@ -6,10 +6,12 @@ import type { SimMachine } from './machine.ts';
 import { planeOf, Refusal } from './talos-answers.ts';
 import type { World } from './world.ts';
 
-/** A snapshot holds placeholders, so each world keeps what its own snapshots stand for, by their SHA-256. */
+/**
+ * Snapshots contain only placeholders, so each world keeps a restore function for each of its snapshots, by SHA-256.
+ */
 const taken = new WeakMap<World, Map<string, () => void>>();
 
-/** Creates a snapshot with an index of its own, and remembers the objects of this moment for it. */
+/** Creates a snapshot with a unique index, and records the current objects so that it can be restored. */
 export function restorable(world: World, create: (index: number) => Buffer): Buffer {
   const known = taken.get(world) ?? new Map<string, () => void>();
   const snapshot = create(known.size + 1);
@@ -17,7 +19,10 @@ export function restorable(world: World, create: (index: number) => Buffer): Buf
   return snapshot;
 }
 
-/** Returns what puts the objects back. Nodes keep their health and workloads keep running, as they do in a real restore. */
+/**
+ * Returns a function that restores the current objects. Node health and running workloads are unaffected, as in a real
+ * restore.
+ */
 function capture(world: World): () => void {
   const { kubernetes } = world;
   const { storage, secrets, rootCas, bundledAt, namespaces } = kubernetes;

@@ -29,7 +29,9 @@ export function startedEtcdCas(machine: SimMachine): string | undefined {
   return restartsForEtcdCas(machine) && etcd?.isRunning ? caSetFingerprint(etcd.pool) : writtenEtcdCas(machine);
 }
 
-/** Restarts etcd if it trusts another set of CAs than its files name. No other member is asked. */
+/**
+ * Restarts etcd if the CAs that it loaded differ from those in its files. It does not coordinate with other members.
+ */
 export function restartEtcdIfStale(world: World, machine: SimMachine): void {
   const [low, high] = UNTIL_STOP;
   later(world, machine, [low, high * world.timing.pace], () => {

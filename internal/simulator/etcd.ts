@@ -4,58 +4,60 @@ import type { SimMachine } from './machine.ts';
 import type { Random } from './random.ts';
 import type { VirtualClock } from './virtual-clock.ts';
 
-/** One member as the others know it. */
+/** One entry in etcd's member list. */
 export interface SimMember {
   readonly id: string;
   readonly name: string;
-  /** Where it listens; undefined for one that nobody ever saw. */
+  /** The member's address. Undefined if it has never started. */
   readonly address: string | undefined;
   readonly learner: boolean;
 }
 
 /**
- * The etcd of a world: processes that trust what they read at their start, leaves
- * that change under them, and connections between them that live on until one
- * side restarts. Quorum follows from the connections, nothing else.
+ * The simulated etcd cluster. A process loads its trusted CAs at startup, but its own certificates can change while it
+ * runs. A connection between members lasts until one of them restarts. Quorum depends only on these connections.
  */
 export interface SimEtcd {
   members: SimMember[];
   leader: string | undefined;
   alarms: string[];
-  /** Whether a new connection between two running members would come about, in both directions. */
+  /** Whether two running members could open new connections to each other, in both directions. */
   canDial(a: SimMachine, b: SimMachine): boolean;
-  /** Whether the member of this machine serves: it runs, and is connected to a leader that a majority follows. */
+  /** Whether this node's member is running and connected to a leader that has a majority. */
   isHealthy(machine: SimMachine): boolean;
-  /** Looks at who is connected to whom, and elects where there is no leader. */
+  /** Opens any missing connections, and starts an election if there is no leader. */
   update(): void;
-  /** Breaks every connection: what then comes about is what new handshakes allow. */
+  /** Drops every connection, so members reconnect only if a new handshake succeeds. */
   cut(): void;
   forfeit(machine: SimMachine): string | undefined;
-  /** The member that a machine is, by what is in its data directory; undefined where it is none (any more). */
+  /** The member whose ID is in the node's data directory. Undefined if there is none, or if it was removed. */
   memberOf(machine: SimMachine): SimMember | undefined;
-  /** Adds the machine as a learner, after removing a member of its name; false where etcd or the handshake refuses. */
+  /**
+   * Adds the node as a learner, after removing any member with its name. Returns false if etcd or the handshake
+   * refuses.
+   */
   admit(machine: SimMachine): boolean;
   /** Replaces all members with a new one on this machine, as a recovery from a snapshot does. */
   found(machine: SimMachine): void;
-  /** Lets a learner vote that has caught up; false where it has not, or nobody leads. */
+  /** Promotes a learner to a voter. Returns false if there is no leader, or the learner is not connected to it. */
   promote(machine: SimMachine): boolean;
-  /** Whether the data of enough members would be left for a quorum if this machine's disk were gone for good. */
+  /** Whether enough members would remain for a quorum if this node's disk were lost permanently. */
   canLose(machine: SimMachine): boolean;
-  /** Removes a member; false where etcd refuses, because those that are left would have no quorum. */
+  /** Removes a member. Returns false if etcd refuses because the remaining members would have no quorum. */
   remove(id: string): boolean;
 }
 
-/** How long the others take to elect a leader. */
+/** How long a leader election takes. */
 const ELECTION_MS = 1_200;
 
-/** An etcd of these control planes; `machines` is asked anew at every look. */
+/** Creates an etcd cluster on the control planes. `planes` is called on every use, so the set can change. */
 export function createEtcd(options: {
   readonly clock: VirtualClock;
   readonly random: Random;
   readonly planes: () => readonly SimMachine[];
 }): SimEtcd {
   const { clock, planes } = options;
-  /** Connections by either end and the other: the processes at the two. */
+  /** The open connections, by the nodes at both ends. Each holds the instance numbers of the two etcd processes. */
   const links = new Map<SimMachine, Map<SimMachine, readonly [number, number]>>();
   let electing = false;
   let made = 0;
@@ -95,7 +97,7 @@ export function createEtcd(options: {
     linkOneWay(a, b);
     linkOneWay(b, a);
   };
-  // Asked at every call of every look.
+  // A hot path: it runs for every call of every observation.
   const quorum = (): number => {
     let count = 0;
     for (const member of etcd.members) if (!member.learner) count += 1;
@@ -126,7 +128,7 @@ export function createEtcd(options: {
     etcd.leader = planes().find(canLead)?.name;
   }
 
-  /** A member with an ID that no other has had; it goes into the data directory of its machine. */
+  /** Creates a member with a unique ID, and writes the ID to the node's data directory. */
   function createMember(machine: SimMachine, learner: boolean): SimMember {
     const id = (0x1000 + made).toString(16).padStart(16, '0');
     made += 1;
@@ -139,7 +141,9 @@ export function createEtcd(options: {
     return undefined;
   }
 
-  /** Whether a newcomer and a voter take each other's certificates; what the newcomer trusts is what lies on its disk. */
+  /**
+   * Whether a joining node and a voter accept each other's certificates. The joining node trusts the CAs on its disk.
+   */
   function knows(newcomer: SimMachine, voter: SimMachine): boolean {
     const [{ plane, taken }, pool] = [newcomer, voter.plane?.etcd.pool ?? []];
     const trusted = (taken.etcd?.bundle ?? []).map((ca) => ca.fingerprint);
@@ -148,7 +152,7 @@ export function createEtcd(options: {
     );
   }
 
-  /** `isConnectedFullySince`: etcd takes a member only while every voter is connected to the one that is asked. */
+  /** etcd's `isConnectedFullySince`: a member accepts a new one only while it is connected to every voter. */
   function isWholeAround(machine: SimMachine): boolean {
     return voters().every((voter) => {
       const other = machineOf(voter);
@@ -189,7 +193,7 @@ export function createEtcd(options: {
     memberOf,
     admit(machine) {
       if (leaderOf() === undefined) return false;
-      // Talos removes a member of the same name before it adds itself: its data directory is empty.
+      // The data directory is empty, so Talos removes any member with the same name before it adds this node.
       const namesake = etcd.members.find((member) => member.name === machine.name);
       if (namesake !== undefined && !etcd.remove(namesake.id)) return false;
       // etcd refuses a second member with the same peer URL.
@@ -223,7 +227,7 @@ export function createEtcd(options: {
       if (leader === undefined || member === undefined) return member === undefined;
       const machine = machineOf(member);
       const isActive = machine !== undefined && isLinked(leader, machine);
-      // `mayRemoveMember`: who is down may go; who is up, only while the others that are up have quorum without it.
+      // etcd's `mayRemoveMember`: an active voter can be removed only if the other active voters keep a quorum.
       if (!member.learner && isActive && followers(leader) - 1 < 1 + Math.floor((voters().length - 1) / 2))
         return false;
       etcd.members = etcd.members.filter((each) => each !== member);

@@ -3,7 +3,7 @@ import type { VirtualClock } from './virtual-clock.ts';
 
 const starts = new WeakMap<VirtualClock, number>();
 
-/** Fixes the true time of a world at its start. A later jump of the wall clock is one of this host alone. */
+/** Records the true time at the start of a simulation. Later jumps of the wall clock affect only Ichor's host. */
 export function startTrueTime(clock: VirtualClock): void {
   starts.set(clock, clock.now() - clock.monotonic());
 }

@@ -2,7 +2,7 @@ import type { Fingerprint } from '../../pkg/pki/index.ts';
 import type { CertificatesOfKey } from '../../pkg/talos/index.ts';
 import type { OtherInputs } from './material.ts';
 
-/** What a certificate of a machine is for. */
+/** The purpose of a node's certificate. */
 export type CertificateUse =
   | 'apid-server'
   | 'apid-client'
@@ -19,24 +19,27 @@ export type CertificateUse =
   | 'admin-client'
   | 'front-proxy';
 
-/** Whose certificate, and what for. */
+/** The node that holds a certificate, and the certificate's purpose. */
 export interface Holder {
   readonly machine: { readonly name: string; readonly address: string };
   readonly use: CertificateUse;
 }
 
-/** Who signs in a world. The search has one leaf for each CA; a lab has what its servers show. */
+/**
+ * Provides the certificates of a simulation. The fault search uses one leaf for each CA, and a lab uses those that its
+ * servers present.
+ */
 export interface Issuer {
-  /** The certificate that a machine holds of a CA, as its resources show it. */
+  /** The certificate that a CA issued to a node, as the node's Talos resources show it. */
   pair(ca: Fingerprint, holder: Holder): CertificatesOfKey;
   /**
-   * Takes up the CAs of a configuration before the machine's controllers do, and
-   * issues what they will need. Absent where every CA is known from the start.
+   * Registers the CAs of a config and issues their certificates, before the node's controllers act on it. Absent if all
+   * CAs are known from the start.
    */
   learn?(
     machine: { readonly name: string; readonly address: string; readonly role: 'controlplane' | 'worker' },
     config: string,
   ): Promise<void>;
-  /** What a configuration says besides its CAs. Absent where nothing else is ever changed, as in a search. */
+  /** Reads the config fields other than CAs. Absent if they never change, as in the fault search. */
   otherInputs?(config: string): OtherInputs;
 }

@@ -14,7 +14,7 @@ export interface LoadedJoin {
   readonly hasKubeSpan: boolean;
 }
 
-/** apid. A client's connection lasts as long as one process. */
+/** The state of a node's apid. Restarting the process closes all client connections. */
 export interface Apid {
   /** Counts restarts. */
   restarts: number;

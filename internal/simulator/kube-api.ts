@@ -14,8 +14,8 @@ import { isApiServerReady, reachesEtcd } from './transitions.ts';
 import type { World } from './world.ts';
 
 /**
- * Answers a request as the API server of `machine` does, out of a view of the world; straight from the world unless
- * given. Storage is etcd: without it everything but the checks is a 500.
+ * Handles a request as the API server on `machine` would. `view` defaults to reading the simulation directly. If etcd
+ * is unreachable, everything but the health checks returns 500.
  */
 export function answer(
   world: World,
@@ -23,7 +23,7 @@ export function answer(
   request: ApiRequest,
   view: View = plainView(world),
 ): ApiReply {
-  // Nearly every path is one of the API's own.
+  // Test the cheap prefix first, because nearly every path starts with /api.
   if (!request.path.startsWith('/api') && HEALTH.test(request.path)) return health(world, machine, request);
   if (!reachesEtcd(world, machine)) return failure(500, 'InternalError', 'etcdserver: request timed out');
   const keyed = reviewBootstrapToken(world, machine, request) ?? answerWithKeys(world, machine, request);
@@ -79,7 +79,7 @@ function answerBelow(target: Parameters<typeof read>[0], subresource: string): A
   return below.serve(world, found.body as Parameters<typeof below.serve>[1], request);
 }
 
-/** `ok`, or one line a check where that was asked for or something fails. */
+/** Handles a health check. Returns `ok`, or one line for each check if `verbose` is set or a check fails. */
 function health(world: World, machine: SimMachine, { path, query }: ApiRequest): ApiReply {
   const isUnsynced = reachesEtcd(world, machine) && !hasSyncedSecrets(world, machine);
   if (isUnsynced && path === '/readyz') return UNSYNCED;
@@ -101,7 +101,7 @@ const failed = once((path): ApiReply => {
   return { status: 500, body: `[+]ping ok\n[-]etcd failed: reason withheld\n${checkOf(path)} check failed\n` };
 });
 
-/** `readyz` of `/readyz/ping`. */
+/** The name of a health endpoint, such as `readyz` for `/readyz/ping`. */
 function checkOf(path: string): string {
   return path.split('/')[1] ?? '';
 }

@@ -21,7 +21,7 @@ export interface AuthenticationMap {
   readonly createdAt: number;
 }
 
-/** A certificate that a kubelet asked for and was given. */
+/** A client certificate that was issued to a kubelet. */
 export interface SignedRequest {
   readonly machine: string;
   /** Milliseconds since the epoch. */
@@ -29,7 +29,7 @@ export interface SignedRequest {
   readonly certificate: Certificate;
 }
 
-/** What Kubernetes stores, and the controllers that change it. Which API server answers is the API's business. */
+/** The simulated Kubernetes state and the controllers that change it. Request handling is in `kube-api.ts`. */
 export interface SimKubernetes {
   readonly workloads: Workloads;
   /** `kube-root-ca.crt` by namespace, in PEM. */
@@ -37,43 +37,46 @@ export interface SimKubernetes {
   /** The root CA bundle annotation of that ConfigMap, by namespace. */
   readonly bundledAt: Map<string, string>;
   authentication: AuthenticationMap | undefined;
-  /** What was said about namespaces; one that is not there is as old as the cluster. */
+  /** The namespaces that clients created or changed. Any other has the cluster's creation time. */
   readonly namespaces: Map<string, NamespaceState>;
-  /** Objects that only clients know the meaning of. */
+  /** The objects that clients wrote and that do not affect the simulation. */
   readonly storage: Storage;
-  /** Versions and changes of every object, once somebody watches. */
+  /** The change history of all objects. It is created on first use. */
   history: History | undefined;
   /** Certificates that kubelets were given, the newest last. */
   readonly requests: SignedRequest[];
-  /** No request of a kubelet is approved before then; virtual milliseconds. */
+  /** No kubelet's certificate request is approved before this time, in virtual milliseconds. */
   approvesFrom: number;
-  /** No status that a kubelet reports shows in its Node before then; virtual milliseconds. */
+  /** No status from a kubelet appears in its Node before this time, in virtual milliseconds. */
   nodeStatusFrom: number;
-  /** The key that each Secret is stored under: one is as old as the cluster, and each API server writes one when it has started. */
+  /**
+   * The encryption key of each built-in Secret. One Secret dates from the cluster's creation, and each API server
+   * writes one after it starts.
+   */
   readonly secrets: Map<string, StorageKey>;
   begin(world: World): void;
-  /** The kubelet renews its Lease and its Node's status, if any API server takes it. */
+  /** Renews a kubelet's Lease and Node status, if an API server accepts the kubelet. */
   heartbeat(world: World, machine: SimMachine): void;
-  /** Machine whose controller manager leads. */
+  /** The node whose controller manager is the working leader. */
   leader(world: World): SimMachine | undefined;
-  /** Who holds the Lease of the controller manager, whether it works or not. */
+  /** The holder of the controller manager's Lease, even if it is not running. */
   lead(): { readonly name: string; readonly instance: number } | undefined;
-  /** One look of the controller manager: leadership, root CAs, lost Nodes. Every two seconds. */
+  /** Runs one controller manager pass, every two seconds: leader election, root CAs and unreachable Nodes. */
   control(world: World): void;
-  /** Every API server adds what it accepts; a missing map is written by the first alone. */
+  /** Each API server adds its CAs to the authentication ConfigMap. The first one recreates it if it is missing. */
   publish(world: World, servers: readonly SimMachine[]): void;
   deleteAuthentication(world: World): void;
 }
 
 /** A leader that is gone is replaced when its lease has run out. */
 const LEASE_MS = 15_000;
-/** Measured: a fresh start publishes in 7 s. */
+/** How long a new leader takes to publish the root CA. The measured time from a fresh start is 7 s. */
 const PUBLISH_MS = 5_000;
 const NODE_GRACE_MS = 40_000;
-/** A kubelet writes its status that often when there is no news. */
+/** How often a kubelet reports its Node status when nothing has changed. */
 const REPORT_MS = 300_000;
 
-/** Kubernetes of a healthy cluster. */
+/** Creates the Kubernetes state of a healthy cluster. */
 export function createKubernetes(): SimKubernetes {
   let lead: { name: string; instance: number; since: number; seenAt: number } | undefined;
   let maps = 0;
@@ -198,16 +201,15 @@ export function createKubernetes(): SimKubernetes {
   return kubernetes;
 }
 
-/** The same list where nothing is new. */
+/** Appends the certificates that are not yet present. Returns the same array if there are none. */
 function union(present: readonly Certificate[], added: readonly Certificate[]): readonly Certificate[] {
   const news = added.filter((each) => !present.some((other) => other.fingerprint === each.fingerprint));
   return news.length === 0 ? present : [...present, ...news];
 }
 
 /**
- * Whether the API server that the kubelet is connected to takes it. KubePrism
- * gives it any that is ready, knows nothing of refusals, and the connection
- * stays until the process at its other end is gone.
+ * Whether the kubelet's API server accepts its client certificate. KubePrism picks any ready server, regardless of
+ * authentication failures, and the connection lasts until that server's process exits.
  */
 function isServed(world: World, machine: SimMachine): boolean {
   const { kubelet } = machine;
@@ -231,7 +233,7 @@ function upstreamOf(world: World, machine: SimMachine): SimMachine | undefined {
   return next;
 }
 
-/** The Node of a kubelet that is new to the cluster. */
+/** Creates the Node of a kubelet that joins the cluster. */
 function register(world: World, { name, boot, bootId }: SimMachine): NodeState {
   world.trace(`${name} has a Node`);
   const [now, elapsed] = [world.clock.now(), world.clock.monotonic()];
@@ -239,7 +241,7 @@ function register(world: World, { name, boot, bootId }: SimMachine): NodeState {
 }
 
 function tellStatus(world: World, machine: SimMachine, node: NodeState): void {
-  // A kubelet that only restarts does not make its Node unready; one that boots does until it is well.
+  // A kubelet restart leaves the Node Ready. After a reboot, the Node is NotReady until the kubelet is healthy.
   const isHealthy = world.clock.monotonic() >= machine.kubelet.readyAt;
   const isNewBoot = node.bootId !== machine.bootId;
   if (isHealthy) tellReady(world, node, 'True');

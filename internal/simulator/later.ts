@@ -2,7 +2,9 @@ import type { SimMachine } from './machine.ts';
 import { draw, type Span } from './timing.ts';
 import type { World } from './world.ts';
 
-/** Something that happens later to a machine, if it is still in the same boot by then. */
+/**
+ * Schedules an action on a node after a random delay. It is skipped if the node has rebooted or been replaced by then.
+ */
 export function later(world: World, machine: SimMachine, span: Span, act: () => void): void {
   const { boot } = machine;
   world.clock.schedule(draw(world.random(`${machine.name}/${boot}/${world.clock.monotonic()}`), span), () => {

@@ -7,20 +7,20 @@ import { type Apid, joinOf, type LoadedJoin } from './join.ts';
 import { SERVER_TLS_BOOTSTRAP } from './kubelet-serving.ts';
 import { type Material, materialOf, type OtherInputs } from './material.ts';
 
-/** A process of a machine; another instance each time it starts. */
+/** A process on a node. `instance` increases each time it starts. */
 export interface Running {
   instance: number;
   /** When this instance started; milliseconds since the epoch. */
   startedAt: number;
   isRunning: boolean;
-  /** From when on it is of use; Infinity while it does not run. Virtual milliseconds. */
+  /** When it becomes ready, in virtual milliseconds. Infinity while it is not running. */
   readyAt: number;
 }
 
-/** The kubelet, with what it read at its start and what it shows API servers. */
+/** The kubelet, with the CAs that it loaded at startup and the certificates that it presents. */
 export interface Kubelet extends Running {
   trust: readonly Fingerprint[];
-  /** CA of its client certificate, which it keeps over restarts and boots; undefined while it asks for one. */
+  /** The CA of its client certificate, which survives restarts and reboots. Undefined while it is requesting one. */
   clientIssuer: Fingerprint | undefined;
   /** Its self-signed serving certificate in PEM; only a lab makes one. */
   servingCertificate?: string;
@@ -32,12 +32,12 @@ export interface Kubelet extends Running {
   upstream: { readonly name: string; readonly instance: number } | undefined;
 }
 
-/** kube-apiserver: its etcd pool, keys and port are read at start, everything else is read again when its file changes. */
+/** kube-apiserver. It loads its etcd CAs, keys and port at startup, and reloads its other files when they change. */
 export interface ApiServer extends Running {
   /** The instance with which its pod began; `undefined` while there is no pod. */
   pod: number | undefined;
   etcdPool: readonly Fingerprint[];
-  /** Instance of the etcd that it has a connection to; such a connection is never verified again. */
+  /** The instance of the etcd process that it is connected to. An open connection is never verified again. */
   etcdLink: number | undefined;
   /** Keys of encryption at rest; the first one writes. */
   storageKeys: readonly StorageKey[];
@@ -51,25 +51,25 @@ export interface ApiServer extends Running {
   staleKeyFiles?: string | undefined;
   /** The machine config that it started with. */
   config: string;
-  /** What it signs and verifies service-account tokens with. */
+  /** The keys with which it signs and verifies service-account tokens. */
   tokenKeys: MachineConfigView['serviceAccount'];
-  /** Where it listens. */
+  /** The port that it listens on. */
   port: number;
-  /** It takes connections and answers nothing, not even health checks, until it ends or goes on. */
+  /** Whether it accepts connections but never responds, not even to health checks, until it is restarted or thawed. */
   isFrozen: boolean;
 }
 
-/** kube-controller-manager: what it publishes as root CA is read at start. */
+/** kube-controller-manager. It loads the root CA that it publishes at startup. */
 export interface ControllerManager extends Running {
   rootCa: Certificate | undefined;
 }
 
-/** etcd: its trust is read at start, its leaves at every handshake. */
+/** etcd. It loads its trusted CAs at startup, and its own certificates at every handshake. */
 export interface EtcdProcess extends Running {
   pool: readonly Fingerprint[];
   /** The CA in the pool that lasts longest. When it expires, the model drops the open connections too. */
   lastToExpire: Certificate | undefined;
-  /** Image, arguments and subnets as they were at its start; undefined in worlds where nothing but CAs changes. */
+  /** The image, arguments and subnets that it started with. Undefined in simulations where only CAs change. */
   startedWith: string | undefined;
 }
 
@@ -79,11 +79,11 @@ export interface Plane {
   readonly controllerManager: ControllerManager;
   readonly scheduler: Running;
   readonly etcd: EtcdProcess;
-  /** CA of etcd's leaves and of the API server's client certificate towards it. */
+  /** The CA that signed etcd's certificates and kube-apiserver's etcd client certificate. */
   etcdLeaf: Fingerprint;
-  /** The member of etcd that is in its data directory; undefined while that is empty. */
+  /** The etcd member ID in the data directory. Undefined while the directory is empty. */
   memberId: string | undefined;
-  /** Whether a restart of the static pods is due already. */
+  /** Whether a restart of the static pods is already scheduled. */
   podsDue: boolean;
 }
 
@@ -93,18 +93,18 @@ export interface NodeState {
   bootId: string;
   ready: 'True' | 'False' | 'Unknown';
   leaseAt: number;
-  /** The same in virtual time, which does not jump. */
+  /** `leaseAt` in virtual time, which does not jump. */
   beatAt: number;
   unschedulable: boolean;
-  /** Somebody else wants it cordoned now; no API shows that. */
+  /** Whether someone other than Ichor wants the Node cordoned. No API exposes this. */
   isCordonForeign: boolean;
   annotations: Record<string, string>;
-  /** What others put there; those of the kubelet follow from the machine. */
+  /** The labels that clients added. The kubelet's own labels are derived from the node. */
   labels: Readonly<Record<string, string>>;
   taints: readonly { readonly key: string; readonly value?: string; readonly effect: string }[];
-  /** When the kubelet wrote its status last: at news, and every five minutes. */
+  /** When the kubelet last wrote the status. It does so on every change, and every five minutes. */
   reportedAt: number;
-  /** Since when it is as ready as it is. */
+  /** When `ready` last changed. */
   readySince: number;
   resourceVersion: number;
   createdAt: number;
@@ -119,33 +119,33 @@ export interface SimMachine {
   version: string;
   boot: number;
   bootId: string;
-  /** When this boot began to answer; milliseconds since the epoch. */
+  /** When the Talos API came up in this boot, in milliseconds since the epoch. */
   upSince: number;
   /** Whether its Talos API answers. */
   isUp: boolean;
-  /** Nobody reaches it, although it runs. */
+  /** Whether the node is running but unreachable. */
   isCutOff: boolean;
   /** A reboot is under way. */
   isRebooting: boolean;
   config: string;
   persistent: string;
-  /** The configuration that it was made with. */
+  /** The config that the node was created with. */
   readonly born: string;
   /** Nothing can be written to its STATE partition. */
   isStateFull: boolean;
   readonly hardware: Hardware;
-  /** How far its clock is ahead of the true time; below 0 where it is behind. */
+  /** How far its clock is ahead of the true time. Negative if it is behind. */
   clockAheadMs: number;
-  /** Virtual time at which apid's certificate begins: when it was signed, by the clock of the signer. */
+  /** The virtual time from which apid's certificate is valid: the time of signing, by the signer's clock. */
   apiValidFrom: number;
-  /** Calls off that a tried configuration is taken back; undefined where none is tried. */
+  /** Cancels the pending rollback of a config applied in try mode. Undefined if there is none. */
   endTrial: (() => void) | undefined;
   view: MachineConfigView;
-  /** What its controllers have made of the configuration. */
+  /** The CAs that its Talos controllers have loaded from the config. */
   taken: Material;
-  /** What they have made of the rest of it; undefined in worlds where nothing but CAs changes. */
+  /** The other config fields that they have loaded. Undefined in simulations where only CAs change. */
   others: OtherInputs | undefined;
-  /** What apid serves and accepts; on a worker, what trustd gave it. */
+  /** The issuer of apid's certificate, and the CAs that apid accepts. A worker gets both from trustd. */
   api: { issuer: Fingerprint; accepted: readonly Certificate[] };
   readonly apid: Apid;
   join: LoadedJoin;
@@ -153,14 +153,14 @@ export interface SimMachine {
   meshJoinedAt: number;
   /** COSI versions by type; they start again with every boot. */
   readonly versions: Map<string, bigint>;
-  /** Counts every move of a version. */
+  /** Increases whenever a resource version changes. */
   revision: number;
   readonly kubelet: Kubelet;
   /** Its kubelet registers nowhere (`skipNodeRegistration`). */
   readonly isStandalone: boolean;
   readonly plane: Plane | undefined;
   node: NodeState | undefined;
-  /** Static pods as the kubelet last told. */
+  /** The readiness of each static pod, as the kubelet last reported it. */
   podsReady: Record<string, boolean>;
 }
 
@@ -169,7 +169,7 @@ export function minorOf(machine: Pick<SimMachine, 'version'>): number {
   return Number(machine.version.split('.')[1] ?? '0');
 }
 
-/** How a machine is made. */
+/** The inputs for creating a simulated node. */
 export interface MachineSeed {
   readonly name: string;
   readonly address: string;
@@ -180,21 +180,18 @@ export interface MachineSeed {
   /** Virtual milliseconds since the start. */
   readonly elapsed: number;
   readonly uid: string;
-  /** Which machine of its world it is, in the order in which they came; none of its boots or processes is ever another's. */
+  /** The node's position in order of creation. It keeps boot and process numbers distinct between nodes. */
   readonly number: number;
-  /** It joins with an empty disk: no Node, no certificate of its kubelet, no member of etcd. */
+  /** Whether it joins with an empty disk, and so has no Node, kubelet certificate or etcd member. */
   readonly isNew: boolean;
-  /** Its kubelet runs static pods alone, and registers nowhere. */
+  /** Whether its kubelet runs only static pods and does not register a Node. */
   readonly isStandalone: boolean;
 }
 
-/** Boots and instances of a machine that joins count from its own thousand. */
+/** A joining node numbers its boots and process instances from its own multiple of this. */
 const APART = 1_000;
 
-/**
- * A machine that has been up for long, every process with what the configuration
- * says; or one that is new, and has yet to boot.
- */
+/** Creates a node. An existing node is already running with its config loaded, and a new one has yet to boot. */
 export function createMachine(seed: MachineSeed): SimMachine {
   const { name, config, role, now, isNew } = seed;
   const view = viewOf(config, name);
@@ -304,7 +301,7 @@ export function newNode(
 
 const views = new Map<string, MachineConfigView>();
 
-/** The view of a configuration; each text is read once, as most machines of most worlds have the same ones. */
+/** Parses a config. Results are cached, because most simulated nodes have the same configs. */
 export function viewOf(config: string, where: string): MachineConfigView {
   const known = views.get(config);
   if (known !== undefined) return known;
@@ -314,13 +311,13 @@ export function viewOf(config: string, where: string): MachineConfigView {
   return view;
 }
 
-/** A boot ID in the form of the kernel, the same for the same boot of the same machine. */
+/** A boot ID in the kernel's format, derived from the node and its boot number. */
 export function bootIdOf(name: string, boot: number, uid: string): string {
   const hex = Buffer.from(`${name}${uid}`).toString('hex').padEnd(20, '0').slice(0, 20);
   return `${boot.toString(16).padStart(8, '0')}-${hex.slice(0, 4)}-4${hex.slice(4, 7)}-8${hex.slice(7, 10)}-${hex.slice(8, 20)}`;
 }
 
-/** Moves the version of resources. */
+/** Increments the versions of Talos resources. */
 export function bump(machine: SimMachine, ...types: readonly string[]): void {
   machine.revision += 1;
   for (const type of types) machine.versions.set(type, (machine.versions.get(type) ?? 1n) + 1n);

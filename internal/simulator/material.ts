@@ -1,55 +1,57 @@
 import type { MachineConfigView } from '../../pkg/machineconfig/index.ts';
 import type { Certificate, Fingerprint } from '../../pkg/pki/index.ts';
 
-/** What Talos's controllers make of a configuration: the CAs in its resources, in their order. */
+/** The CAs that Talos's controllers derive from a config, in the order in which its resources list them. */
 export interface Material {
   readonly talos: { readonly issuing: Certificate | undefined; readonly accepted: readonly Certificate[] };
-  /** Control planes only, as the two below. */
+  /** Set only on control planes, as are the next two fields. */
   readonly kubernetes: CaMaterial | undefined;
   readonly aggregator: CaMaterial | undefined;
   readonly etcd: EtcdMaterial | undefined;
   /** What the kubelet trusts. */
   readonly kubelet: readonly Certificate[];
-  /** Equal where KubernetesRootSecrets would be; any difference restarts the static pods. */
+  /** Changes whenever KubernetesRootSecrets would. A change restarts the static pods. */
   readonly kubernetesKey: string;
-  /** Where kube-apiserver is to listen: an argument of its static pod. */
+  /** The port of kube-apiserver, which is an argument of its static pod. */
   readonly apiServerPort: number | undefined;
 }
 
-/**
- * What a configuration says besides its CAs, as texts that are equal where Talos's
- * controllers would make the same of it.
- */
+/** The config fields other than CAs, serialized so that two strings are equal if Talos would treat them the same. */
 export interface OtherInputs {
-  /** What the certificates of apid and trustd are made of: token, names. */
+  /** The inputs of the apid and trustd certificates: the token and the SANs. */
   readonly talos: string;
-  /** Names of the machine that it asks for. */
+  /** The extra SANs of the node. */
   readonly machineNames: string;
   /** Everything else that KubernetesRootSecrets holds. */
   readonly kubernetes: string;
-  /** Names of the API server that it asks for, the endpoint's among them. */
+  /** The extra SANs of the API server, including the cluster endpoint. */
   readonly apiServerNames: string;
   /** What the kubelet is started with. */
   readonly kubelet: string;
   /** Image, arguments and subnets of etcd. */
   readonly etcd: string;
-  /** The rules of encryption at rest; undefined where they cannot be made into a file. */
+  /** The rules for encryption at rest. Undefined if Talos could not write them to a file. */
   readonly encryption: string | undefined;
 }
 
-/** A CA that signs on this machine, and everything that is accepted. */
+/** The issuing CA on a node, and all the CAs that it accepts. */
 export interface CaMaterial {
   readonly issuing: Certificate;
   readonly accepted: readonly Certificate[];
 }
 
-/** The bundle in etcd's trust file, and who signs its leaves: nobody where certificate and key do not fit. */
+/**
+ * The CAs in etcd's trust file, and the CA that signs its certificates. `signer` is undefined if the key does not
+ * match.
+ */
 export interface EtcdMaterial {
   readonly bundle: readonly Certificate[];
   readonly signer: Fingerprint | undefined;
 }
 
-/** Reads the material out of a configuration, in the order in which that version of Talos lists it; the same for the same view. */
+/**
+ * Reads the CAs of a config, in the order in which this Talos version lists them. The result is cached for each view.
+ */
 export function materialOf(view: MachineConfigView, minor: number): Material {
   const known = materials.get(view);
   if (known?.minor === minor) return known.material;
@@ -109,7 +111,7 @@ function signerOf(etcd: NonNullable<MachineConfigView['etcd']>): Fingerprint | u
   return first !== undefined && first.publicKeyFingerprint === etcd.keyFingerprint ? first.fingerprint : undefined;
 }
 
-/** Fingerprints in their order; the same list for the same list, which is never changed. */
+/** The fingerprints of certificates, in order. The result is cached for each array, which must not be modified. */
 export function prints(certificates: readonly Certificate[]): readonly Fingerprint[] {
   const known = printed.get(certificates);
   if (known !== undefined) return known;

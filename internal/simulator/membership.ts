@@ -5,20 +5,19 @@ import { prints } from './material.ts';
 import type { Span } from './timing.ts';
 import type { World } from './world.ts';
 
-/** How a control plane's etcd comes into being, and how it goes: what Talos does at a boot, at a reset, and what people do. */
+/** How a control plane joins and leaves etcd: at boot, at a reset, and through an operator's commands. */
 
-/** Talos asks to be let in again after three seconds and a part of one (`buildInitialCluster`). */
+/** Talos retries joining etcd after three to four seconds (`buildInitialCluster`). */
 const ASK_AGAIN: Span = [3_000, 4_000];
 /** From the start of a learner until it has caught up with a small database. */
 const CATCH_UP: Span = [1_000, 3_000];
-/** How often a person, or a reset, repeats what etcd refuses. */
+/** How often an operator, or a reset, retries a request that etcd refused. */
 const INSIST_MS = 5_000;
 
 /**
- * etcd of a booted control plane starts: as the member that its data directory
- * holds, or, where that is empty, as a learner once the others have let it in.
- * `onVoting` follows when it may vote: Talos starts the static pods only behind
- * an etcd that is healthy, and a learner answers no read.
+ * Starts etcd on a booted control plane, as the member in its data directory. If that is empty, it joins as a learner
+ * once the cluster admits it. `onVoting` is called when it is a voter, because Talos starts the static pods only when
+ * etcd is healthy, and a learner serves no reads.
  */
 export function startMember(world: World, machine: SimMachine, onVoting: () => void): void {
   if (world.etcd.memberOf(machine) === undefined && !world.etcd.admit(machine)) {
@@ -51,19 +50,22 @@ function vote(world: World, machine: SimMachine, onVoting: () => void): void {
   });
 }
 
-/** Repeats what etcd refuses as long as it does, as `talosctl reset` and people do; then `onDone` follows. */
+/** Retries until etcd accepts the request, as `talosctl reset` and operators do, then calls `onDone`. */
 function insist(world: World, machine: SimMachine, attempt: () => boolean, onDone: () => void): void {
-  // Another machine has its place.
+  // The node has been replaced.
   if (world.find(machine.name) !== machine) return;
   if (attempt()) onDone();
   else world.clock.schedule(INSIST_MS, () => insist(world, machine, attempt, onDone));
 }
 
-/** Takes a running machine out of etcd in order (`EtcdLeaveCluster`): it hands over, is removed, stops, and its data directory is emptied. */
+/**
+ * Removes a running node from etcd gracefully (`EtcdLeaveCluster`). It gives up leadership, its member is removed, and
+ * its data directory is emptied.
+ */
 export function leaveEtcd(world: World, machine: SimMachine, onDone: () => void): void {
   const attempt = (): boolean => {
     const { plane } = machine;
-    // Another sequence holds the machine: the reset is asked for again.
+    // The node is unavailable or busy with another sequence, so retry the reset later.
     if (plane === undefined || !machine.isUp || machine.isRebooting || machine.isCutOff) return false;
     const member = world.etcd.memberOf(machine);
     if (member !== undefined) {
@@ -77,8 +79,8 @@ export function leaveEtcd(world: World, machine: SimMachine, onDone: () => void)
 }
 
 /**
- * The disk of a machine is gone, and its member stays in the list. Gives what a
- * person does about that (`talosctl etcd remove-member`), repeated until etcd takes it.
+ * Wipes a node's etcd data but leaves its member in the list. Returns a function that removes the member, as `talosctl
+ * etcd remove-member` does, retrying until etcd accepts.
  */
 export function loseMember(world: World, machine: SimMachine): (onRemoved: () => void) => void {
   const member = world.etcd.memberOf(machine);

@@ -22,41 +22,43 @@ export const WORLD_START = Date.UTC(2026, 10, 5, 12);
 const DAY_MS = 86_400_000;
 
 /**
- * Real certificate authorities and leaves, made once and shared by every world of
- * a process: signing is what a world would spend nearly all its time with. Leaves
- * are kept by CA and subject. Nothing that a world hashes depends on their bytes.
+ * Real CAs and leaf certificates that are created once and shared by all simulations in a process, because signing
+ * would otherwise dominate their run time. Leaves are cached by CA and subject. No trace hash depends on their bytes.
  */
 export interface Mint extends Issuer {
   /** When its worlds begin; milliseconds since the epoch. */
   readonly startsAt: number;
-  /** A run replaces generation 0 by generation 1; the others are for rotations before it. */
+  /**
+   * Returns a generation of a CA. A run replaces generation 0 with generation 1, and the others are for earlier
+   * rotations.
+   */
   ca(target: CaTarget, generation: number): CertificateAndKey;
-  /** One leaf of a CA for servers and clients alike, whoever holds it. */
+  /** The single leaf of a CA, which every node uses as both server and client certificate. */
   pair(ca: Fingerprint): CertificatesOfKey;
-  /** The same leaf with its key. */
+  /** The leaf that `pair` returns, with its private key. */
   leaf(ca: Fingerprint): CertificateAndKey;
-  /** Like `issueLeaf`, from the stock. */
+  /** Like `issueLeaf`, but returns a cached certificate if there is one. */
   issue(ca: CertificateAndKey, profile: LeafProfile, clock: VirtualClock): Promise<CertificateAndKey>;
-  /** Who signed a certificate, of the CAs that were made here. */
+  /** Finds which of this mint's CAs signed a certificate. */
   issuerOf(certificate: Certificate): Fingerprint | undefined;
-  /** The document of the bundle that clusters are born with; it never changes. */
+  /** The initial bundle of every simulated cluster. It never changes. */
   bundle(): BundleDocument;
 }
 
-/** What is unusual about a stock. */
+/** Overrides for the dates and generations of a mint's CAs. */
 export interface MintOptions {
   /** {@link WORLD_START} unless given. */
   readonly startsAt?: number;
-  /** When a CA was made, where that is not a day before the start; it lasts 3,650 days. */
+  /** When a CA was created. Defaults to a day before the start. Each CA is valid for 3,650 days. */
   readonly madeAt?: (target: CaTarget, generation: number) => number | undefined;
-  /** The generation that clusters are born with; 0 unless given. */
+  /** The generation that clusters start with. Defaults to 0. */
   readonly bornWith?: (target: CaTarget) => number;
 }
 
-/** Makes the stock: `generations` of every CA. */
+/** Creates a mint with `generations` generations of every CA. */
 export async function createMint(generations = 3, options: MintOptions = {}): Promise<Mint> {
   const { startsAt = WORLD_START, madeAt, bornWith } = options;
-  // Leaves are signed once, whatever the CA's dates: whether it may sign is asked when one is handed out.
+  // Leaves are signed once, regardless of the CA's validity. `issue` checks that when it hands one out.
   const lasting = { now: startsAt, validityMs: 3_000 * DAY_MS, anySigner: true };
   const cas = new Map<CaTarget, CertificateAndKey[]>();
   const leaves = new Map<Fingerprint, CertificateAndKey>();
@@ -100,7 +102,7 @@ export async function createMint(generations = 3, options: MintOptions = {}): Pr
     pair: (ca) => found(pairs.get(ca), 'leaf'),
     leaf: (ca) => found(leaves.get(ca), 'leaf'),
     async issue(ca, profile, clock) {
-      // Whether an expired CA signs is for the product to say, not the stock.
+      // Run the real `issueLeaf`, so that the product, and not the cache, decides whether an expired CA may sign.
       if (ca.certificate.notAfter <= profile.now) await clock.hold(issueLeaf(ca, profile));
       const key = JSON.stringify([ca.certificate.fingerprint, profile.subject, profile.usages]);
       const kept = stock.get(key);

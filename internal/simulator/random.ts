@@ -1,4 +1,6 @@
-/** One stream of random numbers. Each purpose has its own, so that a fault more does not shift what everything else draws. */
+/**
+ * One stream of random numbers. Each purpose has its own, so that adding a fault does not change other random values.
+ */
 export interface Random {
   /** From 0 up to, not including, 1. */
   next(): number;
@@ -9,7 +11,7 @@ export interface Random {
   chance(probability: number): boolean;
 }
 
-/** The stream of that name under a seed: the same two give the same numbers on every machine. */
+/** Creates a named random stream. The same seed and name give the same numbers on every host. */
 export function createRandom(seed: number, stream: string): Random {
   let state = hashOf(`${seed}/${stream}`);
   // mulberry32: 32 bits of state, exact in doubles.

@@ -22,13 +22,13 @@ import type { SimMachine } from './machine.ts';
 import { containerId } from './talos-answers.ts';
 import type { World } from './world.ts';
 
-/** A resource of a machine: the name under which its version is counted, and its spec as the client decodes it. */
+/** A Talos resource of a node: the name under which its version is tracked, and its spec as the client decodes it. */
 export interface SimResource {
   readonly name: string;
   readonly spec: unknown;
 }
 
-/** What a machine has under a resource type; undefined for a type that it does not have. */
+/** Reads a node's resource of a type. Returns undefined if the node has none. */
 export function specOf(world: World, machine: SimMachine, type: string): SimResource | undefined {
   const read = READERS[type.split('.')[0] ?? ''];
   return read?.(world, machine);
@@ -41,7 +41,7 @@ function withKey(certificate: Certificate | undefined): CertificatesOfKey | unde
   return { certificates: [certificate], keyFingerprint: certificate.publicKeyFingerprint };
 }
 
-/** Files of a control plane that were written out of a resource, which they name the version of. */
+/** The status of the files that a control plane wrote from a resource. It includes that resource's version. */
 function written(machine: SimMachine, name: string, from: string): SimResource | undefined {
   if (machine.plane === undefined) return undefined;
   const etcdCas = writtenEtcdCas(machine);
@@ -151,7 +151,7 @@ const READERS: Readonly<Record<string, Reader>> = {
     };
     return { name: 'KubernetesSecrets', spec };
   },
-  // Of kube-apiserver alone.
+  // Only kube-apiserver's status is modelled here.
   StaticPodStatuses: (_world, { plane, kubelet, podsReady }) => {
     if (plane === undefined || !kubelet.hasPodStatus) return undefined;
     const { instance, isRunning, startedAt } = plane.apiServer;

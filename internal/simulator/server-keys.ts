@@ -62,7 +62,9 @@ function created(kind: string, status: object): ApiReply {
   return { status: 201, body: { apiVersion: 'authentication.k8s.io/v1', kind, status } };
 }
 
-/** The newest Kubernetes of the Talos versions that cannot run the simulator's own. Only the metrics show it. */
+/**
+ * The newest Kubernetes version for each Talos version too old for the simulator's default. Only the metrics show it.
+ */
 const OLDER_KUBERNETES: Readonly<Record<number, string>> = { 9: 'v1.32.4', 10: 'v1.33.6' };
 
 function metricsOf({ config, startedAt }: ApiServer, talos: string): string {
@@ -91,7 +93,7 @@ function publicKeysOf({ config }: ApiServer): KeyObject[] {
   return tokenKeysOf(config).accepted.map((pem) => publicKeyOf(pem)());
 }
 
-/** Behind a function, because `once` would freeze the key. */
+/** Wraps the key in a function, because `once` would freeze it. */
 const publicKeyOf = once((pem) => {
   const key = createPublicKey(pem.replaceAll('EC PUBLIC', 'PUBLIC'));
   return () => key;

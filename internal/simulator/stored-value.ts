@@ -16,7 +16,7 @@ export function storedValue(etcdKey: string, { provider, name, secret }: Storage
   return Buffer.concat([Buffer.from(`k8s:enc:${provider}:v1:${name}:`), ...body]);
 }
 
-/** Nonces come from the etcd key, so that runs repeat. */
+/** Derives nonces from the etcd key, so that runs are reproducible. */
 function encrypt(provider: string, key: Buffer, etcdKey: string): Uint8Array[] {
   const nonceOf = (bytes: number): Buffer => hash('sha256', etcdKey, 'buffer').subarray(0, bytes);
   if (provider === 'secretbox') return [nonceOf(24), xsalsa20poly1305(key, nonceOf(24)).encrypt(OBJECT)];

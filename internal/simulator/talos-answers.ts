@@ -18,12 +18,11 @@ import { withoutStack } from './without-stack.ts';
 import type { World } from './world.ts';
 
 /**
- * What a simulated machine answers to the calls of the Talos API, whoever asks and
- * over whatever: the client of the search calls it in process, the servers of the
- * lab put it on the wire.
+ * A simulated node's responses to Talos API calls, independent of the transport. The fault search calls them in
+ * process, and the lab serves them over gRPC.
  */
 
-/** A machine's refusal, before anything was done. */
+/** A node rejected a call without changing anything. */
 export class Refusal extends Error {
   readonly kind: TalosErrorKind;
 
@@ -41,7 +40,7 @@ function refusal(kind: TalosErrorKind, message: string): Refusal {
 const WITHOUT_REBOOT = 'Applied configuration without a reboot';
 const NOT_IMMEDIATE = "this config change can't be applied in immediate mode";
 const STAGED = 'Staged configuration to be applied after the next reboot';
-/** Until a tried configuration is taken back, unless the request says otherwise (`constants.ConfigTryTimeout`). */
+/** The default time after which a config applied in try mode is rolled back (`constants.ConfigTryTimeout`). */
 const TRY_MS = 60_000;
 
 /** A request to apply a configuration. */
@@ -52,7 +51,7 @@ export interface ApplyAsked {
   readonly tryTimeoutMs?: number;
 }
 
-/** Checks a configuration and, unless it is a dry run, takes it up. @throws {Refusal} */
+/** Validates a config and applies it, unless this is a dry run. @throws {Refusal} */
 export function applyConfiguration(world: World, machine: SimMachine, asked: ApplyAsked): ApplyResult {
   checkApply(machine, asked);
   if (asked.mode !== 'STAGED' && needsReboot(machine, asked.config)) return applyWithReboot(world, machine, asked);
@@ -87,7 +86,7 @@ function applyWithReboot(world: World, machine: SimMachine, { config, mode, dryR
   return result;
 }
 
-/** MachineService.Restart of apid, before the signal is sent. @throws {Refusal} */
+/** Checks that MachineService.Restart of apid can proceed, before the signal is sent. @throws {Refusal} */
 export function checkApidRestart({ apid }: SimMachine): void {
   if (apid.failsToRestart) throw refusal('refused', 'error pulling metrics');
 }
@@ -127,8 +126,9 @@ export function checkConfig(machine: Pick<SimMachine, 'name' | 'role' | 'version
 }
 
 /**
- * A stored configuration. After a boot from disk there is no persistent one until
- * something is applied (seen on Talos 1.14.1). @throws {Refusal} `not-found` then
+ * Returns the active or persistent config. After a boot from disk, there is no persistent config until one is applied
+ * (seen on Talos 1.14.1).
+ * @throws {Refusal} `not-found` if there is none
  */
 export function configurationOf(
   machine: SimMachine,
@@ -142,7 +142,7 @@ export function configurationOf(
   return { config: machine.persistent, version: version ?? 1n };
 }
 
-/** Names under which their versions are counted. */
+/** The names under which the versions of the two configs are tracked. */
 const CONFIGURATIONS = { active: 'MachineConfig/active', persistent: 'MachineConfig/persistent' } as const;
 
 /** The control plane of a machine. @throws {Refusal} `unsupported` on a worker */
@@ -151,7 +151,7 @@ export function planeOf(machine: SimMachine, call: string): NonNullable<SimMachi
   throw refusal('unsupported', `${call} is only available on control plane nodes`);
 }
 
-/** @throws {Refusal} where there is no etcd, or none that serves */
+/** @throws {Refusal} if the node's etcd is absent, stopped or unhealthy */
 function servingEtcd(world: World, machine: SimMachine, call: string): void {
   if (!planeOf(machine, call).etcd.isRunning) throw refusal('refused', 'etcd is not running');
   if (!world.etcd.isHealthy(machine)) throw refusal('timeout', 'context deadline exceeded');
@@ -160,7 +160,7 @@ function servingEtcd(world: World, machine: SimMachine, call: string): void {
 /** EtcdMemberList. @throws {Refusal} */
 export function etcdMembers(world: World, machine: SimMachine): readonly EtcdMember[] {
   servingEtcd(world, machine, 'EtcdMemberList');
-  // A change of the members is another list of them.
+  // A membership change replaces the array, so it can serve as the cache key.
   const { members } = world.etcd;
   return membersOf(members, { members });
 }
@@ -211,16 +211,16 @@ export function etcdAlarms(world: World, machine: SimMachine): readonly EtcdAlar
   return world.etcd.alarms.map((alarm) => ({ memberId, alarm: alarm as EtcdAlarm['alarm'] }));
 }
 
-/** ID of a member by its name; zero where it is none. */
+/** The ID of the etcd member with this name, or zeros if there is none. */
 export function memberIdOf(world: World, name: string): EtcdMember['id'] {
   const id = world.etcd.members.find((member) => member.name === name)?.id ?? '0'.repeat(16);
   return id as EtcdMember['id'];
 }
 
-/** A service of machined at this moment. */
+/** The current state of a Talos service. */
 export interface ServiceFact {
   readonly id: string;
-  /** Another one is another process. */
+  /** Changes when the service's process is replaced. */
   readonly instance: number;
   readonly isRunning: boolean;
   /** Undefined where Talos has no check for it. */

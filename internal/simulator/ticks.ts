@@ -2,12 +2,12 @@ import type { SimMachine } from './machine.ts';
 import { electVirtualIp } from './virtual-ip.ts';
 import type { World } from './world.ts';
 
-/** Kubelets renew their Leases every 10 s; this and the others at the pace of the world. */
+/** Kubelets renew their Leases every 10 s. All these intervals are scaled by the simulation's pace. */
 const LEASE_TICK_MS = 10_000;
 const CONTROL_TICK_MS = 2_000;
 const PUBLISH_TICK_MS = 60_000;
 
-/** Starts what goes on in a cluster for ever. */
+/** Starts the cluster's periodic loops, which never end. */
 export function startTicks(world: World): void {
   const { pace } = world.timing;
   every(world, CONTROL_TICK_MS * pace, () => {
@@ -26,7 +26,7 @@ function every(world: World, ms: number, act: () => void): void {
   });
 }
 
-/** Each kubelet at its own moment of the ten seconds. */
+/** Staggers the kubelets' heartbeats across the ten-second interval. */
 function beats(world: World): () => void {
   let turn = 0;
   return () => {

@@ -3,11 +3,11 @@ import type { Random } from './random.ts';
 /** A span in milliseconds, both ends included. */
 export type Span = readonly [low: number, high: number];
 
-/** How long things take in a world; the defaults are what was measured on real parts. */
+/** The durations in a simulation. The defaults were measured on real components. */
 export interface Timing {
-  /** From an accepted configuration to the resources that Talos's controllers make of it. */
+  /** From accepting a config until Talos's controllers have updated their resources. */
   readonly controllers: Span;
-  /** From a worker's need of a certificate to trustd's answer. */
+  /** From a worker needing a certificate until trustd responds. */
   readonly signing: Span;
   /** Until a kubelet sees that a static pod's file has changed. */
   readonly staticPodPoll: Span;
@@ -19,14 +19,16 @@ export interface Timing {
   readonly kubeletHealthy: Span;
   /** From the request of a reboot until the machine's API stops answering. */
   readonly shutdown: Span;
-  /** From there until the API answers again. */
+  /** From the shutdown until the Talos API responds again. */
   readonly boot: Span;
-  /** From there until etcd serves. */
+  /** From the Talos API responding until etcd serves. */
   readonly etcdStart: Span;
-  /** From there until the static pods are started. */
+  /** From etcd becoming a voter until the static pods start. */
   readonly podsAfterBoot: Span;
   readonly eviction: Span;
-  /** Factor on the periods of loops: Leases, elections of controller managers, the merging of the authentication map. */
+  /**
+   * Scales the intervals of loops: Lease renewals, controller manager elections and authentication ConfigMap updates.
+   */
   readonly pace: number;
 }
 
@@ -49,8 +51,8 @@ export const MEASURED: Timing = {
 };
 
 /**
- * The same world with short ways, for enumerations: what is asked there is what
- * comes before what, and a plan costs as much as there are looks in it.
+ * Shorter durations for exhaustive searches. They depend only on the order of events, and their cost grows with the
+ * number of observations.
  */
 export const BRISK: Partial<Timing> = {
   staticPodPoll: [500, 3_000],
@@ -64,7 +66,7 @@ export const BRISK: Partial<Timing> = {
   eviction: [300, 1_200],
 };
 
-/** One duration out of a span. */
+/** Picks a random duration within a span. */
 export function draw(random: Random, [low, high]: Span): number {
   return random.between(low, high);
 }

@@ -3,7 +3,7 @@ import { leaveEtcd, loseMember } from './membership.ts';
 import { powerOff, powerOn } from './transitions.ts';
 import type { World } from './world.ts';
 
-/** How a machine leaves: `reset` in order, as `talosctl reset` does it; `lost` without warning. */
+/** How a node leaves: `reset` is graceful, as with `talosctl reset`, and `lost` is without warning. */
 export type Departure = 'reset' | 'lost';
 
 /** The name and address of a machine. What is absent stays as it was. */
@@ -100,8 +100,8 @@ export function join(world: World, role: SimMachine['role'], name: string): void
 }
 
 /**
- * A machine goes for good, and `tidyMs` later someone removes its etcd member and its Node. One that is reset leaves etcd
- * first. Nothing happens if etcd would be lost with it.
+ * Removes a node permanently. `tidyMs` later, an operator removes its etcd member and its Node. A node that is reset
+ * leaves etcd first. Nothing happens if etcd would lose its quorum.
  */
 export function leave(world: World, machine: SimMachine, how: Departure, tidyMs: number): void {
   const remove = (): void => {

@@ -15,9 +15,9 @@ import { draw, type Span } from './timing.ts';
 import { electVirtualIp, releaseVirtualIp } from './virtual-ip.ts';
 import type { World } from './world.ts';
 
-/** Everything that Talos does to one machine by itself, in the order and with the pace of real Talos. */
+/** The state transitions that Talos performs on a node, with the order and timing of real Talos. */
 
-/** Stores a configuration as ApplyConfiguration does; the controllers take it up a moment later. */
+/** Stores a config as ApplyConfiguration does. Unless it is staged, the controllers act on it shortly afterwards. */
 export function storeConfiguration(
   world: World,
   machine: SimMachine,
@@ -32,8 +32,8 @@ export function storeConfiguration(
 }
 
 /**
- * Runs a configuration for a while, as mode TRY does; then the one before comes
- * back. Storing one meanwhile ends the trial, and staging one makes it last.
+ * Activates a config temporarily, as mode TRY does, then restores the previous one. Storing a config meanwhile cancels
+ * the rollback, so staging one leaves the tried config active.
  */
 export function tryConfiguration(world: World, machine: SimMachine, config: string, timeoutMs: number): void {
   endTrial(machine);
@@ -61,19 +61,19 @@ function activate(world: World, machine: SimMachine, config: string): void {
       return;
     }
     const { boot } = machine;
-    // A later configuration, or a boot, takes up what there is then.
+    // Skip this config if a newer one, or a reboot, has superseded it.
     const isCurrent = (): boolean => machine.boot === boot && machine.config === config;
     learned.then(() => isCurrent() && takeUp(world, machine), unlearned(world, machine));
   });
 }
 
-/** A CA that nothing can be issued of: the controllers keep what they have, as Talos's do. */
+/** Handles a CA that cannot issue certificates. The controllers keep their current ones, as Talos's do. */
 function unlearned(world: World, machine: SimMachine): (error: unknown) => void {
   return (error) =>
     world.trace(`${machine.name} keeps its material: ${error instanceof Error ? error.message : error}`);
 }
 
-/** The controllers make new resources of what the configuration is now. */
+/** Runs the Talos controllers: updates the resources from the active config, and restarts what depends on them. */
 export function takeUp(world: World, machine: SimMachine): void {
   const before = machine.taken;
   const next = materialOf(machine.view, minorOf(machine));
@@ -115,11 +115,11 @@ export function takeUp(world: World, machine: SimMachine): void {
     applyBootstrapManifest(world, machine);
     restartStaticPods(world, machine);
   }
-  // On a real machine kube-apiserver alone is started anew for it.
+  // A real node restarts only kube-apiserver for a port change.
   if (before.apiServerPort !== next.apiServerPort) restartStaticPods(world, machine);
   if (etcdKey(before) !== etcdKey(next)) {
     bump(machine, 'EtcdRoot');
-    // Certificate and key that do not fit stop the chain there: the old leaves stay.
+    // If the CA's certificate and key do not match, no new certificates are issued and the old ones stay.
     if (next.etcd?.signer !== undefined) {
       bump(machine, 'EtcdSecrets', 'PKIStatus');
       plane.etcdLeaf = next.etcd.signer;
@@ -135,7 +135,7 @@ function restartForEtcdCas(world: World, machine: SimMachine, before: SimMachine
   restartStaticPods(world, machine);
 }
 
-/** Resources that follow from one input alone. */
+/** The Talos resources that each depend on a single input. */
 const ALONE: readonly (readonly [keyof OtherInputs, readonly string[]])[] = [
   ['machineNames', ['CertSAN/api']],
   ['apiServerNames', ['CertSAN/k8s']],
@@ -143,12 +143,12 @@ const ALONE: readonly (readonly [keyof OtherInputs, readonly string[]])[] = [
   ['encryption', ['EtcdEncryptionConfig']],
 ];
 
-/** Takes up what a configuration says besides its CAs, and tells which of it is new. */
+/** Loads the config fields other than CAs, and returns those that changed. */
 function takeOthers(world: World, machine: SimMachine): ReadonlySet<keyof OtherInputs> {
   const before = machine.others;
   const next = world.mint.otherInputs?.(machine.config);
   if (before === undefined || next === undefined) return new Set();
-  // Rules that cannot be made into a file leave the file that is there.
+  // If the new encryption rules cannot be written, the existing file stays.
   machine.others = { ...next, encryption: next.encryption ?? before.encryption };
   const differs = (name: keyof OtherInputs): boolean => machine.others?.[name] !== before[name];
   const changed = new Set((Object.keys(next) as (keyof OtherInputs)[]).filter(differs));
@@ -190,7 +190,7 @@ function askTrustd(world: World, machine: SimMachine): void {
   bump(machine, 'ApiCertificates');
 }
 
-/** Stops the kubelet and starts it with what it should trust now; a client certificate of another CA is deleted. */
+/** Restarts the kubelet with the current CAs. Its client certificate is deleted if they do not include its issuer. */
 export function restartKubelet(world: World, machine: SimMachine): void {
   const { kubelet } = machine;
   if (kubelet.isRunning && kubelet.hasPodStatus) releaseVirtualIp(world, machine);
@@ -207,7 +207,7 @@ export function restartKubelet(world: World, machine: SimMachine): void {
     const random = world.random(`${machine.name}/kubelet/${kubelet.instance}`);
     kubelet.readyAt = world.clock.monotonic() + draw(random, world.timing.kubeletHealthy);
     if (kubelet.clientIssuer === undefined || !kubelet.trust.includes(kubelet.clientIssuer)) {
-      // Also one that went down before its certificate came asks again.
+      // This includes a kubelet that stopped before it received its certificate.
       kubelet.clientIssuer = undefined;
       askForCertificate(world, machine);
     }
@@ -245,12 +245,14 @@ function askForCertificate(world: World, machine: SimMachine): void {
   });
 }
 
-/** CA of the certificate that the API server of a control plane serves: its file is read again at once. */
+/**
+ * The CA of a control plane's kube-apiserver certificate. The server reloads that certificate as soon as it changes.
+ */
 export function servingIssuer(plane: SimMachine): Fingerprint {
   return plane.taken.kubernetes?.issuing.fingerprint ?? ('' as Fingerprint);
 }
 
-/** The kubelet sees within 20 s that the files changed and starts all three static pods anew. */
+/** Restarts all three static pods, once the kubelet notices that their files changed (within 20 s). */
 export function restartStaticPods(world: World, machine: SimMachine): void {
   const { plane } = machine;
   if (plane === undefined || plane.podsDue) return;
@@ -275,7 +277,7 @@ function stopPods({ plane, podsReady }: SimMachine): void {
 
 function startPods(world: World, machine: SimMachine): void {
   const { plane } = machine;
-  // After an apply during the boot, both ask for the pods. The kubelet starts them once.
+  // A boot and a config applied during it can both request the pods. The kubelet starts them only once.
   if (plane === undefined || plane.apiServer.pod !== undefined) return;
   if (!machine.kubelet.isRunning) {
     later(world, machine, [1_000, 1_000], () => startPods(world, machine));
@@ -322,9 +324,9 @@ export function startApiServer(world: World, machine: SimMachine, random: Random
 }
 
 /**
- * A kube-apiserver takes itself out of the Endpoints when it ends in order, and is there again when it is
- * ready. A worker learns that from another one, and has its certificate made anew by some trustd: it may be
- * issued, and told whom to accept, as that control plane is by then (docs/reference/talos-observed.md).
+ * A kube-apiserver leaves the Endpoints when it stops gracefully, and returns when it is ready. Workers see the change
+ * through another API server and request a new certificate from any trustd. They get the issuer and accepted CAs that
+ * this trustd's control plane has at that time (docs/reference/talos-observed.md).
  */
 export function endpointsChanged(world: World, ofPlane: SimMachine): void {
   if (!world.planes().some((plane) => plane !== ofPlane && isListening(world, plane))) return;
@@ -345,7 +347,7 @@ export function isListening(world: World, { plane, isUp, isCutOff }: SimMachine)
   return plane?.apiServer.isRunning === true && isUp && !isCutOff && world.clock.monotonic() >= plane.apiServer.readyAt;
 }
 
-/** Whether the API server has, or gets, a connection to the etcd of its machine, and that serves. */
+/** Whether the local etcd is healthy, and the API server has or can open a connection to it. */
 export function reachesEtcd(world: World, machine: SimMachine): boolean {
   const { plane } = machine;
   if (plane === undefined || !world.etcd.isHealthy(machine)) return false;
@@ -356,21 +358,21 @@ export function reachesEtcd(world: World, machine: SimMachine): boolean {
   return true;
 }
 
-/** Begins a reboot: the API goes away after a moment and comes back in another boot. */
+/** Starts a reboot. The Talos API goes down shortly afterwards, and returns in a new boot. */
 export function beginReboot(world: World, machine: SimMachine, usesKexec = true): void {
   if (machine.isRebooting) return;
   machine.isRebooting = true;
   world.trace(`${machine.name} reboot begins`);
   electVirtualIp(world);
   later(world, machine, world.timing.shutdown, () => {
-    // etcd hands over by itself when it is stopped in order.
+    // etcd transfers leadership when it is stopped gracefully.
     world.etcd.forfeit(machine);
     endpointsChanged(world, machine);
     powerOff(world, machine, usesKexec && machine.hardware.hangsAfterKexec ? undefined : world.timing.boot);
   });
 }
 
-/** Takes a machine away, and brings it back after `boot`; never where that is undefined. */
+/** Powers a node off. It boots again after a delay within `boot`, or stays off if that is undefined. */
 export function powerOff(world: World, machine: SimMachine, boot: Span | undefined): void {
   endTrial(machine);
   machine.isUp = false;
@@ -387,7 +389,7 @@ export function powerOff(world: World, machine: SimMachine, boot: Span | undefin
   if (boot !== undefined) later(world, machine, boot, () => powerOn(world, machine));
 }
 
-/** A boot: everything is read anew from what the machine stores. */
+/** Boots a node, which reloads everything from its persistent config. */
 export function powerOn(world: World, machine: SimMachine): void {
   if (machine.isUp) return;
   machine.isUp = true;
@@ -410,7 +412,7 @@ export function powerOn(world: World, machine: SimMachine): void {
   startServices(world, machine);
 }
 
-/** Starts the kubelet and etcd, once the node has the time. */
+/** Starts the kubelet and etcd, once the node's clock is synchronized. */
 function startServices(world: World, machine: SimMachine): void {
   if (!hasTime(machine, world.clock.now())) {
     later(world, machine, [1_000, 1_000], () => startServices(world, machine));

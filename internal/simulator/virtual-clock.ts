@@ -1,14 +1,16 @@
 import type { Clock } from '../../pkg/clock/index.ts';
 
-/** Time of a simulated world: it passes only when nobody has anything left to do, from one event to the next. */
+/** The clock of a simulation. It advances to the next event only when all other work is idle. */
 export interface VirtualClock extends Clock {
-  /** Does something after `delayMs`; returns what calls it off. Events of one moment happen in the order in which they were asked for. */
+  /**
+   * Runs `act` after `delayMs`, and returns a function that cancels it. Simultaneous events run in scheduling order.
+   */
   schedule(delayMs: number, act: () => void): () => void;
   /** Moves the wall clock alone, as a time server does. */
   jump(ms: number): void;
-  /** Keeps time from passing until a computation of the host itself (a signature in a thread) is over. */
+  /** Pauses virtual time until real asynchronous work, such as signing in a thread, has finished. */
   hold<T>(work: Promise<T>): Promise<T>;
-  /** Lets events happen until the promise is settled. Throws where nothing is left that could settle it. */
+  /** Runs events until the promise settles. Throws if no events are left before it does. */
   run<T>(promise: Promise<T>): Promise<T>;
   /** Called after every event. */
   onEvent: (() => void) | undefined;
@@ -18,7 +20,7 @@ interface Due {
   readonly at: number;
   readonly order: number;
   readonly act: () => void;
-  /** Whether somebody waits for it, who must get on before the next event. */
+  /** Whether the event wakes a sleeper, which must get to run before the next event. */
   readonly wakes: boolean;
 }
 
@@ -86,9 +88,8 @@ export function createVirtualClock(start: number): VirtualClock {
 }
 
 /**
- * A sleep as {@link Clock} promises it, on a queue of events: `arm` puts the waking
- * into the queue and returns what takes it out. `forsake` ends a sleep that nothing
- * will wake any more.
+ * Implements {@link Clock}'s sleep on an event queue. `arm` schedules the wake-up and returns a function that cancels
+ * it. `forsake` rejects a sleep that will never be woken.
  */
 export function sleepOn(
   signal: AbortSignal | undefined,
@@ -111,7 +112,7 @@ export function sleepOn(
   });
 }
 
-/** Everything that only waits for promises that are settled already runs before the next turn. */
+/** Waits for the next turn of the event loop, so that all pending promise callbacks run first. */
 function turn(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }

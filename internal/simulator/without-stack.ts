@@ -1,6 +1,6 @@
 /**
- * Makes an error that is a machine's answer. Whoever gets it goes by its kind and its words; where in the
- * simulator it was made nobody asks, and finding that out, through every await, takes longer than the call.
+ * Creates an error without a stack trace, for a simulated node's reply. Callers use only its kind and message, and
+ * capturing an async stack takes longer than the call itself.
  */
 export function withoutStack<E extends Error>(make: () => E): E {
   const { stackTraceLimit } = Error;

@@ -2,33 +2,35 @@ import type { SimMachine } from './machine.ts';
 import { draw } from './timing.ts';
 import type { World } from './world.ts';
 
-/** One pod that is no static pod. */
+/** A pod that is not a static pod. */
 export interface SimPod {
   readonly namespace: string;
   readonly name: string;
   readonly uid: string;
   readonly app: string;
   readonly owner: 'Deployment' | 'DaemonSet';
-  /** Machine that it runs on; undefined while no machine takes it. */
+  /** The node that it runs on. Undefined while it is unscheduled. */
   node: string | undefined;
   startedAt: number;
-  /** `restartedAt` of the template that it was made from: a rollout goes by that, not by any clock. */
+  /**
+   * The `restartedAt` of the template that it was created from. Rollouts compare this value instead of using a clock.
+   */
   readonly template?: number | undefined;
-  /** `restartedAt` as somebody has written it to the pod itself. */
+  /** The `restartedAt` annotation that a client set on the pod itself. */
   markedAt?: number | undefined;
   leaving: boolean;
-  /** When its end began; milliseconds since the epoch. */
+  /** When it started terminating, in milliseconds since the epoch. */
   leavingAt?: number;
   /** Since when it has been in a crash loop. */
   failedAt?: number;
 }
 
-/** The PodDisruptionBudget of a Deployment as an object; it is there while `minAvailable` is. */
+/** The metadata of a Deployment's PodDisruptionBudget, which exists while `minAvailable` is set. */
 export interface BudgetState {
   readonly name: string;
   readonly uid: string;
   readonly generation: number;
-  /** Undefined for one that is as old as the cluster; milliseconds since the epoch. */
+  /** In milliseconds since the epoch. Undefined for a budget that was created with the cluster. */
   readonly createdAt: number | undefined;
 }
 
@@ -49,7 +51,7 @@ export interface SimDeployment {
   restartedAt: number | undefined;
 }
 
-/** Pods and what keeps them alive. */
+/** The simulated pods and their controllers. */
 export interface Workloads {
   readonly pods: SimPod[];
   readonly deployments: SimDeployment[];
@@ -59,17 +61,17 @@ export interface Workloads {
   /** How often the mirror pod of that name was deleted. */
   readonly mirrors: Map<string, number>;
   begin(world: World): void;
-  /** Replaces what is missing and goes on with rollouts. */
+  /** Replaces missing pods and advances rollouts. */
   control(world: World): void;
-  /** Why the pod may not be evicted now; nothing where it may. */
+  /** The budget that blocks the pod's eviction, or undefined if it can be evicted. */
   held(world: World, pod: SimPod): HeldEviction | undefined;
   /** Ends a pod that may be evicted, within its grace period. */
   evict(world: World, pod: SimPod): void;
-  /** Ends a pod without asking any budget; at once where it is forced. */
+  /** Deletes a pod regardless of its budget. A forced deletion skips the grace period. */
   delete(world: World, pod: SimPod, options: { readonly force: boolean }): void;
   /** How many pods of a Deployment are healthy. */
   healthy(world: World, deployment: SimDeployment): number;
-  /** How many more pods of a Deployment may go. */
+  /** How many more pods of a Deployment its budget allows to be evicted. */
   allowed(world: World, deployment: SimDeployment): number;
   /** Whether a pod counts as healthy now. */
   isHealthy(world: World, pod: SimPod): boolean;
@@ -91,7 +93,7 @@ const bornBudget = (name: string): BudgetState => ({
   createdAt: undefined,
 });
 
-/** CoreDNS on the control planes, a web server anywhere, a DaemonSet everywhere. */
+/** Creates the default workloads: CoreDNS on the control planes, a web server on any node, and a DaemonSet. */
 export function createWorkloads(): Workloads {
   let made = 0;
   let daemons = 0;
@@ -173,7 +175,7 @@ export function createWorkloads(): Workloads {
     world.clock.schedule(grace, () => end(world, pod));
   }
 
-  /** A pod of the DaemonSet comes back on its machine; what replaces others is the business of `control`. */
+  /** Removes a pod. A DaemonSet pod is recreated on its node here, and `control` replaces other pods. */
   function end(world: World, pod: SimPod): void {
     if (!workloads.pods.includes(pod)) return;
     remove(pod);
@@ -222,7 +224,7 @@ export function createWorkloads(): Workloads {
     daemonsGeneration: 1,
     mirrors: new Map(),
     begin(world) {
-      // A single machine has nowhere to move pods to: a budget there would hold every drain for ever.
+      // A single node has nowhere to move pods to, so a budget would block every drain forever.
       if (world.machines().length === 1) for (const each of workloads.deployments) each.minAvailable = undefined;
       for (const deployment of workloads.deployments) {
         for (let index = 0; index < deployment.replicas; index += 1) place(world, deployment);

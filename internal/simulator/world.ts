@@ -12,7 +12,7 @@ import { startTicks } from './ticks.ts';
 import { MEASURED, type Timing } from './timing.ts';
 import { createVirtualClock, type VirtualClock } from './virtual-clock.ts';
 
-/** What a world of the search is made of. */
+/** The options of a simulated cluster for the fault search. */
 export interface WorldOptions {
   readonly seed: number;
   readonly controlPlanes: number;
@@ -41,7 +41,7 @@ export interface WorldOptions {
   readonly mint: Mint;
 }
 
-/** A machine that is there from the start, with its configuration. */
+/** A node that exists from the start, with its config. */
 export interface Placement {
   readonly name: string;
   readonly role: 'controlplane' | 'worker';
@@ -51,7 +51,7 @@ export interface Placement {
   readonly isStandalone?: boolean;
 }
 
-/** Everything that a world is founded on, whoever made it. */
+/** The inputs of a simulated cluster, whether for the fault search or a lab. */
 export interface Foundation<M extends Issuer> {
   readonly seed: number;
   readonly clock: VirtualClock;
@@ -65,11 +65,11 @@ export interface Foundation<M extends Issuer> {
   readonly closedPorts?: readonly number[];
   /** Workers that only the other nodes can reach. */
   readonly firewalled?: readonly string[];
-  /** Gets every line of the trace, which is then not kept: for worlds that live long. */
+  /** Receives every trace line instead of storing it, for long-running simulations. */
   readonly onTrace?: (line: TraceLine) => void;
 }
 
-/** One line of what happened: symbolic, so that it is the same on every machine. */
+/** One line of the trace. It is symbolic, so that it is identical on every host. */
 export interface TraceLine {
   /** Virtual milliseconds since the start. */
   readonly at: number;
@@ -95,7 +95,7 @@ export interface World<M extends Issuer = Issuer> {
   planes(): readonly SimMachine[];
   find(name: string): SimMachine | undefined;
   at(address: string): SimMachine | undefined;
-  /** A new machine with an empty disk and this configuration, still to be switched on; its Node appears with its first heartbeat. */
+  /** Adds a node with an empty disk, which the caller must then boot. Its Node appears with its first heartbeat. */
   add(options: Omit<Placement, 'address'> & { readonly address?: string }): SimMachine;
   remove(name: string): void;
   /** Puts `next` in the place of `machine`. */
@@ -103,20 +103,20 @@ export interface World<M extends Issuer = Issuer> {
   /** Machines that are destroyed. Each stays among `machines` until its Node is deleted or it is replaced. */
   readonly lost: WeakSet<SimMachine>;
   readonly strayNodes: Map<string, StrayNode>;
-  /** A stream of random numbers of its own. */
+  /** Returns an independent, named stream of random numbers. */
   random(stream: string): Random;
   trace(what: string): void;
   readonly lines: readonly TraceLine[];
-  /** The same for the same seed, on any machine. */
+  /** A hash of the trace, which is identical for the same seed on any host. */
   hash(): string;
 }
 
-/** Addresses of the machines of a search: nothing listens there. */
+/** The address of a node in the fault search. Nothing listens on it. */
 function addressOf(role: 'controlplane' | 'worker', number: number): string {
   return `10.5.${role === 'controlplane' ? 0 : 1 + (number >> 8)}.${number & 255}`;
 }
 
-/** A healthy cluster that has been up for long, for a search: CAs out of the stock, time that passes by itself. */
+/** Creates a healthy, long-running cluster for the fault search, with CAs from the mint and a virtual clock. */
 export function createWorld(options: WorldOptions): World<Mint> {
   const { mint } = options;
   const { bundle } = mint.bundle();
@@ -155,12 +155,12 @@ export function createWorld(options: WorldOptions): World<Mint> {
   });
 }
 
-/** A healthy cluster that has been up for long, of the machines given. */
+/** Creates a healthy, long-running cluster from the given nodes. */
 export function foundWorld<M extends Issuer>(foundation: Foundation<M>): World<M> {
   const { seed, clock, mint, bundle, version, onTrace } = foundation;
   startTrueTime(clock);
   const machines: SimMachine[] = [];
-  // Asked for many times in every look: kept as the list is, and made anew when a machine comes or goes.
+  // These indexes are read many times in every observation, so they are rebuilt only when the set of nodes changes.
   let controlPlanes: readonly SimMachine[] = [];
   let byName: ReadonlyMap<string, SimMachine> = new Map();
   let byAddress: ReadonlyMap<string, SimMachine> = new Map();

@@ -1,7 +1,7 @@
 import type { Step } from '../model.ts';
 import { checkWhole } from '../rotate.ts';
 
-/** What the lane itself wrote into the cluster is taken out again. */
+/** Removes what the lane wrote to the cluster. */
 export const after: Step = {
   id: 'after',
   title: 'Delete the test ConfigMap',

@@ -1,10 +1,12 @@
 import type { Step } from '../model.ts';
 import { checkEnd, rotate, rotateArgs } from '../rotate.ts';
 
-/** How long an extension API may be said not to be available while API servers restart one after the other, ms. */
+/** How long an extension API may be unavailable while the API servers restart in turn, in ms. */
 const UNAVAILABLE_AT_MOST_MS = 60_000;
 
-/** The aggregator CA alone: APIs of other servers go on, and the old CA leaves the ConfigMap that they trust by. */
+/**
+ * Rotates only the aggregator CA. Extension APIs must stay available, and the old CA must leave their trust ConfigMap.
+ */
 export const aggregator: Step = {
   id: 'aggregator',
   title: 'Rotate only the aggregator CA',

@@ -11,7 +11,7 @@ import { checkEnd, rotate, rotateArgs } from '../rotate.ts';
 import { checkRoll, checkTrustFiles } from './etcd.ts';
 import { watchOldSecrets } from './old-secrets.ts';
 
-/** The response to a leak, an abort that comes too late, and the export that a completed rotation asks for. */
+/** Runs a leak response, tries to abort it too late, and exports the bundle afterwards. */
 export const all: Step = {
   id: 'all',
   title: 'Rotate all secrets as after a leak, try to abort past the point of no return, and try the old secrets',
@@ -81,7 +81,7 @@ async function checkEarlierSnapshot({ ichor, memory, reports }: LaneContext, che
   }
 }
 
-/** The copy that people put away after a rotation is the bundle that the machines run with. It is removed again. */
+/** Checks that an export after the rotation matches the cluster's current bundle, then deletes the export. */
 async function checkExport(context: LaneContext, checks: Checks): Promise<void> {
   const path = join(context.reports, 'secrets-exported.yaml');
   try {

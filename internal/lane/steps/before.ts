@@ -3,7 +3,7 @@ import type { Step } from '../model.ts';
 import { checkWhole, planesOf } from '../rotate.ts';
 import { collectSnapshot, sealSnapshot } from '../snapshot.ts';
 
-/** What is taken down before anything is disturbed: a snapshot, the members, a ConfigMap to be read afterwards. */
+/** Before any disruption, takes an etcd snapshot, records the members, and writes a ConfigMap to read afterwards. */
 export const before: Step = {
   id: 'before',
   title: 'Take an etcd snapshot, record the members, and write a ConfigMap',

@@ -5,7 +5,10 @@ import { checkEnd, isSent, planesOf, type Rotated, rotate, rotateArgs } from '..
 import { collectSnapshot, openSnapshot } from '../snapshot.ts';
 import type { Watched } from '../tally.ts';
 
-/** The etcd CA alone: nothing is handed over, one control plane reboots at a time, and every trust file goes through its three contents. */
+/**
+ * Rotates only the etcd CA. There must be no hand-off, control planes must reboot one at a time, and each `ca.crt` must
+ * change three times.
+ */
 export const etcd: Step = {
   id: 'etcd',
   title: 'Rotate only the etcd CA',
@@ -32,7 +35,7 @@ export const etcd: Step = {
   },
 };
 
-/** Reboots one after the other: one cordoned Node, one silent machine, no member lost. */
+/** Checks the rolling reboot: at most one Node is cordoned or unreachable at a time, and etcd loses no member. */
 export function checkRoll(context: LaneContext, checks: Checks, { watched, trail }: Rotated): void {
   checks.that(
     'at most one Node is cordoned at a time',
@@ -63,7 +66,7 @@ export function checkRoll(context: LaneContext, checks: Checks, { watched, trail
   checks.that('no worker rebooted', rebooted.length === 0, rebooted.join(', ') || `${workers.length} workers, none`);
 }
 
-/** old · old, new · new, old · new: in this order on every control plane. */
+/** Checks that each control plane's etcd `ca.crt` held [old], [old, new], [new, old] and [new], in that order. */
 export function checkTrustFiles(context: LaneContext, checks: Checks, { trustFiles }: Watched): void {
   for (const { name } of planesOf(context)) {
     const found = trustFiles[name] ?? [];
@@ -82,7 +85,7 @@ function stagesOf({ trail }: Rotated): string {
   return [...new Set(trail.map((line) => line.stage))].join(' → ');
 }
 
-/** What is left of the old etcd CA, and whether everything of before can still be read. */
+/** Checks that the old etcd CA is gone, and that data from before the rotation is still readable. */
 export const etcdAfter: Step = {
   id: 'etcd-after',
   title: 'Check that earlier data is readable with the new etcd CA',
@@ -115,7 +118,7 @@ export const etcdAfter: Step = {
   },
 };
 
-/** The backup key never changes: the bundle of after opens the snapshot of before. */
+/** This rotation does not change the backup key, so the current bundle must decrypt the earlier snapshot. */
 async function checkSnapshotOfBefore(context: LaneContext, checks: Checks): Promise<void> {
   const { snapshot } = context.memory;
   if (snapshot === undefined) return;

@@ -1,7 +1,7 @@
 import type { Step } from '../model.ts';
 import { checkEnd, rotate, rotateArgs } from '../rotate.ts';
 
-/** The default pair, with one control plane as the only endpoint: its API server restarts while credentials are handed over. */
+/** Rotates the Talos and Kubernetes CAs through a single endpoint, whose API server restarts during the hand-off. */
 export const handOff: Step = {
   id: 'hand-off',
   title: 'Rotate the Talos and the Kubernetes CA through a single endpoint',

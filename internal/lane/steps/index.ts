@@ -9,8 +9,8 @@ import { interrupted } from './interrupted.ts';
 import { machineOff } from './machine-off.ts';
 
 /**
- * The two lists of hardware verification, in the order in which one cluster can go
- * through them: what is least certain first, what is left by nothing last.
+ * The steps that cover both hardware verification checklists, ordered so that one cluster can run them all. The least
+ * certain come first, and the cleanup is last.
  */
 export const STEPS: readonly Step[] = [
   before,

@@ -7,7 +7,9 @@ import { checkWhole, isSent, planesOf, rotateArgs } from '../rotate.ts';
 import type { Watched } from '../tally.ts';
 import { watchCluster } from '../watch.ts';
 
-/** Kills between the marker and the reboot and during the reboot, then a deletion before the point of no return. */
+/**
+ * Kills ichor just after it records a reboot and again during the reboot, then aborts before the point of no return.
+ */
 export const interrupted: Step = {
   id: 'interrupted',
   title: 'Kill ichor twice during the first reboot of an etcd rotation, then abort the rotation',
@@ -74,7 +76,7 @@ async function startAndAwait(
   fits: (line: AuditLine) => boolean,
 ): Promise<Awaited> {
   const seen = from ?? (await context.audit()).length;
-  // The step follows the cordon, which a single node gets only on request.
+  // This step waits for the uncordon, and a single-node cluster is cordoned only with --drain always.
   const run = context.ichor.start([...rotateArgs(['etcd']), '--drain', 'always']);
   const { audit, clock } = context;
   return { run, line: await untilAudit({ audit, clock, seen, fits, over: () => run.isOver() }) };
@@ -95,7 +97,7 @@ function checkOneAtATime(checks: Checks, watched: Watched, machine: string | und
   );
 }
 
-/** A rotation that stands in Accepting is deleted: nothing of it stays, and every machine is as it was. */
+/** Deletes a rotation that is paused in Accepting, and checks that every node is rolled back and nothing is left. */
 async function abandon(context: LaneContext, checks: Checks, before: Record<string, string>): Promise<void> {
   const { ichor, clock } = context;
   const stood = await ichor.run(['operation', 'get', '-o', 'json']);

@@ -3,7 +3,7 @@ import { type LaneContext, NotDone, type Power, type Step } from '../model.ts';
 import { checkNoneUnderWay } from '../operations.ts';
 import { checkWhole, planesOf } from '../rotate.ts';
 
-/** How long a machine that was switched off may go on answering, ms. */
+/** How long a node may keep responding after it is powered off, in ms. */
 const OFF_WITHIN_MS = 5 * 60_000;
 
 /** With one control plane off, an etcd rotation does not start, and leaves nothing behind. */

@@ -21,7 +21,7 @@ import { interrupted } from './interrupted.ts';
 import { machineOff } from './machine-off.ts';
 import { watchOldSecrets } from './old-secrets.ts';
 
-/** What a step found not to be as it should. */
+/** Runs a step and returns the names of its failed checks. */
 async function failures(step: Step, context: LaneContext): Promise<string[]> {
   const checks = createChecks();
   await step.run(context, checks);
@@ -29,7 +29,7 @@ async function failures(step: Step, context: LaneContext): Promise<string[]> {
   return checks.list.filter((check) => !check.ok).map((check) => check.what);
 }
 
-/** A folder with what a step reads and writes there. */
+/** A temporary folder with the bundle that a step reads. */
 async function aFolder(): Promise<{ path: string } & AsyncDisposable> {
   const path = await mkdtemp(join(tmpdir(), 'ichor-lane-'));
   await writeFile(join(path, 'secrets.yaml'), bundleFixture('secrets-v1.14.txt'));
@@ -41,7 +41,7 @@ const rotateEtcd: Script = async (_args, world, run) => {
   return 0;
 };
 
-/** What `operation list -o json` prints of one operation in that phase, which was in others before. */
+/** The output of `operation list -o json` for one operation in this phase, with an earlier phase in its history. */
 const listOf = (phase: string): string =>
   JSON.stringify({
     items: [{ metadata: { name: 'rotate-1' }, status: { phase, history: [{ phase: 'Pending' }, { phase }] } }],
@@ -108,7 +108,7 @@ describe('the lane step "etcd"', () => {
   for (const [name, harm, expected] of wrong) {
     it(`detects ${name}`, async () => {
       const { context } = aLane(async (_args, world, run) => {
-        // Seen by two looks, between a cluster as it was and a rotation as it should be.
+        // Keep the fault in place for several observations, then restore the cluster and rotate correctly.
         await world.looks();
         const { cordoned, silent, unready, members, trust } = world;
         const kept = structuredClone({ cordoned, silent, unready, members, trust });
@@ -220,7 +220,7 @@ describe('the lane step "aggregator"', () => {
 });
 
 describe('the lane step "interrupted"', () => {
-  /** One ichor that goes on where the one before it was killed; a deletion brings everything back, or not. */
+  /** A fake ichor that resumes after being killed. The options make its deletion leave something behind. */
   function resuming(options: { readonly loseDeletion?: boolean; readonly left?: string } = {}): Script {
     const trust = (world: LaneWorld, held: string[]) => {
       for (const machine of ['cp1', 'cp2', 'cp3']) world.trust[machine] = held;
@@ -374,7 +374,7 @@ describe('the lane step "machine-off"', () => {
 });
 
 describe('the check of the old secrets', () => {
-  /** What it finds, given the outcomes of the old secret before and after, and of the new one. */
+  /** The check's findings, given the outcomes of the old secret before and after the rotation, and of the new one. */
   async function found(...outcomes) {
     const { context, world } = aLane(rotateEtcd);
     const trySecrets = async () => [{ target: 'etcd', where: 'etcd on cp1', outcome: outcomes.shift() }];

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { type KubeObject, toTime } from '../../../pkg/kube/index.ts';
 import { isFields } from './fields.ts';
 
-/** Who applies what, as `metadata.managedFields` has it. */
+/** One entry of `metadata.managedFields`. */
 interface Manager {
   readonly manager: string;
   readonly operation: string;
@@ -17,16 +17,16 @@ interface Fields {
   readonly [field: string]: Fields;
 }
 
-/** What an apply comes to. */
+/** The result of a server-side apply. */
 export type Applied =
   | { readonly ok: true; readonly object: KubeObject }
-  /** Fields that somebody else owns and has set otherwise, as `.data.a`. */
+  /** Fields that another manager owns with a different value, as paths such as `.data.a`. */
   | { readonly ok: false; readonly conflicts: readonly { readonly path: string; readonly manager: string }[] };
 
-/** One server-side apply. */
+/** The options of a server-side apply. */
 export interface ApplyOptions {
   readonly manager: string;
-  /** Takes fields from whoever owns them. */
+  /** Takes ownership of conflicting fields from their managers. */
   readonly force: boolean;
   /** Milliseconds since the epoch. */
   readonly now: number;
@@ -35,8 +35,8 @@ export interface ApplyOptions {
 type Path = readonly string[];
 
 /**
- * Server-side apply: the fields of `applied` are set and owned by `manager`; what the same manager applied before and
- * does not any more goes, unless somebody else owns it too. Lists are owned as a whole.
+ * Server-side apply: sets the fields of `wanted` and makes `manager` their owner. Fields that this manager no longer
+ * applies are removed, unless another manager also owns them. Lists are atomic.
  */
 export function applied(before: KubeObject | undefined, wanted: KubeObject, options: ApplyOptions): Applied {
   const { manager, force } = options;
@@ -70,7 +70,7 @@ export function applied(before: KubeObject | undefined, wanted: KubeObject, opti
   };
   const isSame = isDeepStrictEqual(mine?.fieldsV1, entry.fieldsV1);
   const metadata = object.metadata as object;
-  // The time is that of the last change of what is owned.
+  // Keep the entry's timestamp if the set of owned fields is unchanged.
   const managedFields = [
     ...left.filter(({ fieldsV1 }) => Object.keys(fieldsV1).length > 0),
     isSame ? { ...entry, time: mine?.time } : entry,
@@ -82,7 +82,7 @@ function managersOf(object: KubeObject | undefined): readonly Manager[] {
   return (object?.metadata as { managedFields?: readonly Manager[] } | undefined)?.managedFields ?? [];
 }
 
-/** Identity is nobody's to own. */
+/** Whether a manager can own a field. Status and the fields that identify an object have no owner. */
 function isOwnable([first, second]: Path): boolean {
   if (first === 'apiVersion' || first === 'kind' || first === 'status') return false;
   return first !== 'metadata' || second === 'labels' || second === 'annotations' || second === 'finalizers';

@@ -33,7 +33,7 @@ function budgetObjects(world: World): KubeObject[] {
   });
 }
 
-/** The Deployment whose pods a budget picks; budgets of anything else protect nothing here and are refused. */
+/** The Deployment that a budget selects. Budgets for anything else would have no effect here, so they are rejected. */
 function deploymentOf(world: World, object: KubeObject): SimDeployment | undefined {
   const app = fieldOf(object, 'spec.selector.matchLabels.app');
   return world.kubernetes.workloads.deployments.find(

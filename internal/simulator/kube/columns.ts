@@ -2,7 +2,7 @@ import { type KubeObject, parseTime } from '../../../pkg/kube/index.ts';
 import { textOf } from './fields.ts';
 import type { Column } from './resource.ts';
 
-/** The first column of everything. */
+/** The Name column of `kubectl get`. */
 export const NAME_COLUMN: Column = {
   name: 'Name',
   type: 'string',
@@ -18,7 +18,7 @@ export function column(name: string, value: (object: KubeObject, now: number) =>
   return { name, type: 'string', value };
 }
 
-/** The same, only with `-o wide`. */
+/** A text column that appears only with `-o wide`. */
 export function wide(name: string, value: (object: KubeObject, now: number) => string | number): Column {
   return { name, type: 'string', wide: true, value };
 }
@@ -32,7 +32,7 @@ const MINUTE = 60;
 const HOUR = 60 * MINUTE;
 const DAY = 24 * HOUR;
 
-/** The time since a moment in the words of kubectl: two units at most, the coarser the longer it is. */
+/** Formats an age as kubectl does: with at most two units, which get coarser as the age grows. */
 export function ageOf(at: string | undefined, now: number): string {
   const since = parseTime(at);
   if (since === undefined) return '<unknown>';

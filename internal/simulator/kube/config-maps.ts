@@ -11,7 +11,7 @@ import { stored } from './stored.ts';
 
 const AUTHENTICATION = 'extension-apiserver-authentication';
 
-/** The ConfigMaps that a cluster keeps itself: every namespace's root CAs, and what extension API servers trust. */
+/** The ConfigMaps that the cluster manages: each namespace's root CAs, and the CAs that extension API servers trust. */
 function own(world: World): ConfigMapObject[] {
   const roots = [...world.kubernetes.rootCas].map(([namespace, pem]) => rootCaObject(world, namespace, pem));
   const map = authenticationObject(world);

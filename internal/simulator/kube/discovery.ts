@@ -18,7 +18,7 @@ export function discover(path: string): ApiReply | undefined {
   return { status: 200, body: { kind: 'APIResourceList', resources } };
 }
 
-/** The verbs of a resource, from what it can do. */
+/** The verbs that a resource supports, derived from the handlers that it has. */
 export function verbsOf(resource: Resource): string[] {
   return [
     ...(resource.create === undefined ? [] : ['create']),

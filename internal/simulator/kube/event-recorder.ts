@@ -7,7 +7,7 @@ import { PODS } from './pods.ts';
 import { EVENTS } from './records.ts';
 import { uidOf } from './storage.ts';
 
-/** What an event says, and who says it. */
+/** The content and source of an Event. */
 interface Told {
   readonly type: 'Normal' | 'Warning';
   readonly reason: string;
@@ -15,10 +15,10 @@ interface Told {
   readonly component: string;
 }
 
-/** Events are kept for an hour, as `--event-ttl` of kube-apiserver says unless told otherwise. */
+/** Events are kept for an hour, the default of kube-apiserver's `--event-ttl`. */
 const KEPT_MS = 3_600_000;
 
-/** Makes events of what happens to Nodes and pods, in the words of those who tell it in a real cluster. */
+/** Records Events for changes to Nodes and pods, with the reasons and messages that real components use. */
 export function recordEvents(world: World, history: History): void {
   let from = history.latest();
   let made = 0;
@@ -30,7 +30,7 @@ export function recordEvents(world: World, history: History): void {
     const event = {
       metadata: {
         name: `${name}.${made.toString(16).padStart(16, '0')}`,
-        // Those about objects of no namespace are kept in this one.
+        // Events about cluster-scoped objects go in the default namespace.
         namespace: namespace ?? 'default',
         uid: uidOf(`event/${made}`),
         resourceVersion: '',

@@ -12,14 +12,14 @@ export function fieldOf(object: unknown, path: string): unknown {
 
 const partsOf = once((path) => path.split('.'));
 
-/** The same as text; empty where there is none, as field selectors see it. */
+/** The value at a path as a string, or an empty string if there is none, as field selectors see it. */
 export function textOf(object: unknown, path: string): string {
   const value = fieldOf(object, path);
   if (typeof value === 'string') return value;
   return typeof value === 'number' || typeof value === 'boolean' ? String(value) : '';
 }
 
-/** The same as a list; empty where there is none. */
+/** The list at a path, or an empty list if there is none. */
 export function listOf<T = Readonly<Record<string, unknown>>>(object: unknown, path: string): readonly T[] {
   const value = fieldOf(object, path);
   return Array.isArray(value) ? (value as T[]) : [];

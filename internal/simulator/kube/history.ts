@@ -7,44 +7,44 @@ import type { View } from './view.ts';
 
 /** One thing that happened to one object. */
 export interface Change {
-  /** Version of the whole after it. */
+  /** The cluster-wide revision after this change. */
   readonly revision: number;
   readonly type: 'ADDED' | 'MODIFIED' | 'DELETED';
   readonly resource: Resource;
-  /** As it is after the change; a deleted one as it was last. */
+  /** The object after the change. For a deletion, its last state. */
   readonly object: KubeObject;
-  /** As it was before; undefined for a new one. */
+  /** The object before the change. Undefined for a new object. */
   readonly before: KubeObject | undefined;
 }
 
 /**
- * The objects of a world with versions that count every change, whoever made it, and the changes themselves: what
- * watches are made of. One for all API servers of a world, as the revisions are those of its etcd.
+ * The objects of a simulated cluster and the log of all their changes, from which watches are served. All API servers
+ * share one history, because revisions come from etcd.
  */
 export interface History extends View {
   /** The newest version. */
   latest(): number;
-  /** What happened to a resource after a version, oldest first; undefined where that is forgotten already. */
+  /** The changes to a resource after a revision, oldest first. Undefined if that revision is too old. */
   since(resource: Resource, revision: number): readonly Change[] | undefined;
-  /** Called after every look that found something. Returns what ends it. */
+  /** Calls `listener` after every refresh that finds a change. Returns a function that unsubscribes. */
   subscribe(listener: () => void): () => void;
 }
 
-/** So many changes are remembered; a watch that begins before them has to list again. */
+/** How many changes are kept. A watch that starts before them must list again. */
 const REMEMBERED = 4_000;
 
-/** Where the versions begin. */
+/** The initial revision. */
 const FIRST_REVISION = 1_000;
 
 interface Seen {
-  /** What the world gave; the same one again has not changed. */
+  /** The object as the simulator returned it. Getting the identical object again means that it is unchanged. */
   readonly raw: KubeObject;
-  /** Its bytes without the version. */
+  /** Its JSON without the resourceVersion. */
   readonly text: string;
   readonly object: KubeObject;
 }
 
-/** The history of a world from now on. */
+/** Starts recording the history of a simulated cluster. */
 export function createHistory(world: World, options: { readonly remembered?: number } = {}): History {
   const remembered = options.remembered ?? REMEMBERED;
   const seen = new Map<Resource, Map<string, Seen>>(RESOURCES.map((resource) => [resource, new Map()]));
@@ -72,7 +72,7 @@ export function createHistory(world: World, options: { readonly remembered?: num
     if (old?.raw === raw) return old;
     const text = JSON.stringify({ ...raw, metadata: { ...raw.metadata, resourceVersion: undefined } });
     if (old?.text === text) return { ...old, raw };
-    // Another one of the same name: the first one is gone.
+    // A different UID under the same name means that the old object was deleted.
     const isSame = old?.object.metadata.uid === raw.metadata.uid;
     if (old !== undefined && !isSame) drop(resource, key, old);
     const object = stamped(resource, raw);
@@ -105,7 +105,7 @@ export function createHistory(world: World, options: { readonly remembered?: num
   }
 
   refresh();
-  // What is there from the start is no news.
+  // The initial objects are not changes.
   changes = [];
   forgotten = revision;
   return {

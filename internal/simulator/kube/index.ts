@@ -1,4 +1,4 @@
-// The Kubernetes API of a simulated world, for whoever serves it over sockets.
+// The simulated Kubernetes API, exported for the lab to serve over sockets.
 
 export { verbsOf } from './discovery.ts';
 export { type Change, createHistory, type History } from './history.ts';

@@ -7,7 +7,9 @@ const NAME = /^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$/;
 const MAX_PREFIX = 253;
 const MAX_NAME = 63;
 
-/** Refuses an object whose labels Kubernetes would not take, in fewer words than it; undefined where they are right. */
+/**
+ * Validates labels as Kubernetes does, with shorter messages. Returns the error reply, or undefined if they are valid.
+ */
 export function wrongLabels(resource: Resource, { metadata }: KubeObject): ApiReply | undefined {
   const labels = Object.entries(metadata.labels ?? {});
   const key = labels.find(([each]) => !isKey(each))?.[0];

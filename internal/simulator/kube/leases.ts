@@ -29,7 +29,7 @@ const leaseOf = sharedByAll(
   }),
 );
 
-/** Who leads the controller managers; it is held by the one that works. */
+/** The leader election Lease of kube-controller-manager. */
 function leaderObject(world: World): KubeObject | undefined {
   const lead = world.kubernetes.lead();
   const [first] = world.planes();
@@ -51,7 +51,7 @@ const leaderOf = shared(
   }),
 );
 
-/** Leases: of kubelets, of the leading controller manager, and whatever else is held. */
+/** Leases: those of the kubelets and the controller manager, and any that clients create. */
 export const LEASES = stored({
   group: 'coordination.k8s.io',
   version: 'v1',

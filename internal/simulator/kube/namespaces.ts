@@ -6,7 +6,7 @@ import type { Resource } from './resource.ts';
 import { shared } from './shared.ts';
 import { stored } from './stored.ts';
 
-/** A namespace as the cluster remembers it. */
+/** The stored state of a namespace. */
 export interface NamespaceState {
   readonly uid: string;
   /** Milliseconds since the epoch. */
@@ -15,12 +15,12 @@ export interface NamespaceState {
   annotations: Readonly<Record<string, string>>;
 }
 
-/** Those that a cluster is born with. */
+/** The namespaces of a new cluster. */
 export const BORN_NAMESPACES = ['default', 'kube-node-lease', 'kube-public', 'kube-system'];
 
 const BORN_AT = Date.UTC(2026, 0, 1);
 
-/** A namespace of the cluster; one that was never created is as old as the cluster. */
+/** The state of a namespace. One that no client created has the cluster's creation time. */
 export function namespaceOf(world: World, name: string): NamespaceState {
   return world.kubernetes.namespaces.get(name) ?? BORN.get(name) ?? born(name);
 }
@@ -32,7 +32,7 @@ const born = (name: string): NamespaceState => ({
   annotations: {},
 });
 
-/** The same in every world. */
+/** The initial namespaces, shared by all simulations. */
 const BORN: ReadonlyMap<string, NamespaceState> = new Map(BORN_NAMESPACES.map((name) => [name, born(name)]));
 
 function namespaceObject(world: World, name: string): KubeObject {
@@ -117,7 +117,7 @@ export const SERVICE_ACCOUNTS = stored({
     })),
 });
 
-/** Services: the one of the API server and of CoreDNS, and what people write; nothing listens behind those. */
+/** Services: those of the API server and CoreDNS, and any that clients create. Nothing listens behind them. */
 export const SERVICES = stored({
   group: '',
   version: 'v1',

@@ -11,13 +11,13 @@ import { uidOf } from './storage.ts';
 /** kube-controller-manager deletes the pods of a Node that has been gone for 40 s, and checks every 20 s. */
 const POD_GC_MS = 60_000;
 
-/** Kubernetes of every simulated machine. */
+/** The Kubernetes version of every simulated node. */
 export const KUBERNETES_VERSION = 'v1.36.3';
 
 const CONTROL_PLANE_LABEL = 'node-role.kubernetes.io/control-plane';
 const UNSCHEDULABLE_TAINT = 'node.kubernetes.io/unschedulable';
 
-/** What a Node is made of: everything about the machine and its kubelet but the Lease, which is an object of its own. */
+/** The inputs of a Node object. The kubelet's Lease is a separate object. */
 type NodeFacts = Pick<SimMachine, 'name' | 'address' | 'role' | 'version'> &
   Omit<NodeState, 'leaseAt' | 'beatAt' | 'isCordonForeign'>;
 
@@ -77,7 +77,7 @@ function labelsOf({ name, role }: Pick<SimMachine, 'name' | 'role'>): Record<str
 type Taint = NonNullable<NodeObject['spec']['taints']>[number];
 
 function taintsOf(node: Pick<NodeState, 'taints' | 'unschedulable'>): readonly Taint[] {
-  // The node controller adds the taint a moment after the field; here it is there at once.
+  // The real node controller adds this taint shortly after the cordon. Here it appears immediately.
   return node.unschedulable ? [...node.taints, { key: UNSCHEDULABLE_TAINT, effect: 'NoSchedule' }] : node.taints;
 }
 
@@ -143,8 +143,8 @@ const identityOf = once((uid) => {
 });
 
 /**
- * Takes up what others than the kubelet may write: labels, annotations, taints, and whether pods are scheduled there.
- * Anything else of `spec` is refused: it would be forgotten without a word.
+ * Applies the changes that clients may make to a Node: labels, annotations, taints and `unschedulable`. Other `spec`
+ * fields are rejected, because they would be silently lost.
  */
 function update(world: World, { before, after }: Write): ApiReply | undefined {
   const { name } = before.metadata;
@@ -190,7 +190,7 @@ function readyText(object: KubeObject): string {
 const internalIp = (object: KubeObject): string =>
   String(listOf(object, 'status.addresses').find(({ type }) => type === 'InternalIP')?.address ?? '<none>');
 
-/** Nodes, each the doing of a machine's kubelet. */
+/** Nodes, which the simulated kubelets register. */
 export const NODES: Resource = {
   group: '',
   version: 'v1',

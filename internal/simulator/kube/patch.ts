@@ -1,10 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
 import { isFields } from './fields.ts';
 
-/** A patch that cannot be applied; the message is for whoever sent it. */
+/** A patch cannot be applied. The message is meant for the client. */
 export class PatchError extends Error {}
 
-/** The object that a patch makes of `before`, which stays as it is. Throws a {@link PatchError}. */
+/** Returns a patched copy of `before`. Throws a {@link PatchError}. */
 export function patched(before: unknown, patch: unknown, contentType: string): unknown {
   const type = contentType.split(';')[0]?.trim();
   if (type === 'application/json-patch+json') return jsonPatched(before, patch);
@@ -35,13 +35,13 @@ const MERGE_KEYS: Readonly<Record<string, string>> = {
   ownerReferences: 'uid',
 };
 
-/** Kubernetes' own merge: as RFC 7386, with some lists merged by a key, and directives in fields that begin with `$`. */
+/** Strategic merge patch: RFC 7386, plus lists that merge by key and directives in fields that start with `$`. */
 function strategic(before: unknown, patch: Readonly<Record<string, unknown>>): unknown {
   const { $patch: directive, ...fields } = patch;
   if (directive === 'delete') return undefined;
   const result: Record<string, unknown> = isFields(before) && directive !== 'replace' ? { ...before } : {};
   for (const [field, value] of Object.entries(fields)) {
-    // The order of merged lists and what is retained beside them: hints of kubectl apply that change no value here.
+    // Ignore kubectl apply's directives for list order and retained keys. They change no value here.
     if (field.startsWith('$')) continue;
     if (value === null) delete result[field];
     else if (Array.isArray(value)) result[field] = mergedList(result[field], value, MERGE_KEYS[field]);
@@ -104,7 +104,7 @@ function perform(root: { document: unknown }, operation: Operation): void {
   } else throw new PatchError(`the operation "${op}" is not known`);
 }
 
-/** Where a JSON pointer leads. */
+/** The location that a JSON pointer refers to. */
 interface Place {
   read(): unknown;
   add(value: unknown): void;

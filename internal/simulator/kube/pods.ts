@@ -50,7 +50,7 @@ interface MirrorFacts {
   readonly address: string;
   readonly ready: boolean;
   readonly createdAt: number;
-  /** How often it was started again since the machine is there. */
+  /** How often the container has restarted since the node was created. */
   readonly restarts: number;
   readonly startedAt: number;
   readonly deletions: number;
@@ -61,7 +61,7 @@ const mirrorOf = sharedByAll(
     metadata: {
       name: `${app}-${machine}`,
       namespace: 'kube-system',
-      // One that was deleted is another one.
+      // A mirror pod gets a new UID each time it is deleted.
       uid: `mirror-${app}-${machine}${deletions === 0 ? '' : `-${deletions}`}`,
       resourceVersion: '1',
       creationTimestamp: toTime(createdAt),
@@ -113,7 +113,7 @@ function conditions(status: 'True' | 'False') {
 const READY = conditions('True');
 const UNREADY = conditions('False');
 
-// A state that says why a container does not run; the type of what is read knows only running ones.
+// A waiting container state. It is typed as `object` because the client's type has only the running state.
 const waiting = (reason: string): object => ({ waiting: { reason } });
 
 /** A pod of a workload. */
@@ -141,9 +141,9 @@ interface PodFacts extends Omit<SimPod, 'leaving' | 'leavingAt' | 'failedAt'> {
   readonly failedAt: number | undefined;
   readonly leavingAt: number | undefined;
   readonly ready: boolean;
-  /** Number of its machine's pod network. */
+  /** The index of its node's pod subnet. */
   readonly network: number;
-  /** Address of its machine; undefined where it runs on none. */
+  /** The address of its node. Undefined if it is not scheduled. */
   readonly hostIP: string | undefined;
 }
 
@@ -213,7 +213,7 @@ const VOLUMES = frozen([
   },
 ]);
 
-/** Labels of the pods of a workload, those of Talos where it is one of its own. */
+/** The labels of a workload's pods. CoreDNS and kube-proxy also get the labels that Talos gives them. */
 export function podLabels(app: string): Record<string, string> {
   if (app === 'coredns') return { app, 'k8s-app': 'kube-dns' };
   return app === 'kube-proxy' ? { app, 'k8s-app': app } : { app };
@@ -264,7 +264,7 @@ function statusText(object: KubeObject): string {
   return reason ?? textOf(object, 'status.phase');
 }
 
-/** Pods. They come and go with their workloads; nobody else can create one. */
+/** Pods. Only workloads create them, and clients cannot. */
 export const PODS: Resource = {
   group: '',
   version: 'v1',
@@ -287,7 +287,7 @@ export const PODS: Resource = {
     wide('Readiness Gates', () => '<none>'),
   ],
   list: podObjects,
-  // Only the restart annotation is taken up.
+  // Only the restart annotation is stored.
   update(world, { before, after }) {
     const pod = simulated(world, before);
     if (pod !== undefined) pod.markedAt = parseTime(after.metadata.annotations?.['kubectl.kubernetes.io/restartedAt']);
@@ -297,7 +297,7 @@ export const PODS: Resource = {
     const pod = simulated(world, object);
     const { workloads } = world.kubernetes;
     const { name } = object.metadata;
-    // A mirror pod only shows what a kubelet runs from a file: it is there again at once.
+    // A mirror pod only reflects a static pod, so it is recreated immediately.
     if (pod === undefined) workloads.mirrors.set(name, (workloads.mirrors.get(name) ?? 0) + 1);
     else workloads.delete(world, pod, { force });
     return undefined;

@@ -14,7 +14,7 @@ function seenAt(object: KubeObject): string | undefined {
     .find((text) => text !== '');
 }
 
-/** What is listed of events; the two groups name whom an event is about, and its text, in words of their own. */
+/** The columns for Events. The two API groups use different field names for the object and the message. */
 function eventColumns(about: string, text: string): Resource['columns'] {
   return [
     column('Last Seen', (object, now) => ageOf(seenAt(object), now)),
@@ -39,7 +39,7 @@ export const EVENTS = stored({
   columns: eventColumns('involvedObject', 'message'),
 });
 
-/** The same event in the words of the other group. */
+/** Converts a core Event to the field names of `events.k8s.io`. */
 function inNewWords(object: KubeObject): KubeObject {
   const { involvedObject, message, source, reportingComponent, ...rest } = object as unknown as Record<string, unknown>;
   const controller = reportingComponent ?? fieldOf(source, 'component');
@@ -83,7 +83,7 @@ function conditionText(object: KubeObject): string {
   return [...(conditions.length === 0 ? ['Pending'] : conditions), ...issued].join(',');
 }
 
-/** What kubelets asked for; the leading controller manager approves and signs it in one go. */
+/** The kubelets' certificate signing requests. The leading controller manager approves and signs each in one step. */
 function ownRequests(world: World): KubeObject[] {
   return world.kubernetes.requests.map(({ machine, at, certificate }) => ({
     metadata: {
@@ -107,7 +107,7 @@ function ownRequests(world: World): KubeObject[] {
   }));
 }
 
-/** Certificate signing requests: those of kubelets. What others ask for stays pending, nobody signs it. */
+/** CertificateSigningRequests. Only those of kubelets are signed, and all others stay pending. */
 export const SIGNING_REQUESTS = stored({
   group: 'certificates.k8s.io',
   version: 'v1',

@@ -34,7 +34,7 @@ export const RESOURCES: readonly Resource[] = [
   apiServices(groupVersions),
 ];
 
-/** Groups that hold questions instead of objects. */
+/** The API groups that serve reviews instead of stored objects. */
 export const REVIEW_GROUPS = ['authentication.k8s.io', 'authorization.k8s.io'] as const;
 
 /** Every group with its one version, the core group first. */
@@ -47,7 +47,7 @@ export function groupVersions(): readonly { readonly group: string; readonly ver
 
 const byPath = new Map(RESOURCES.map((resource) => [`${apiVersionOf(resource)}/${resource.plural}`, resource]));
 
-/** A resource by `v1` or `apps/v1` and its plural. */
+/** Finds a resource by its API version, such as `apps/v1`, and its plural name. */
 export function resourceAt(apiVersion: string, plural: string): Resource | undefined {
   return byPath.get(`${apiVersion}/${plural}`);
 }

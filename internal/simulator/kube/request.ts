@@ -1,4 +1,4 @@
-/** Somebody whom an API server has authenticated. */
+/** An authenticated user. */
 export interface ApiUser {
   readonly name: string;
   readonly groups: readonly string[];
@@ -10,19 +10,19 @@ export interface ApiRequest {
   readonly path: string;
   readonly query: Readonly<Record<string, unknown>>;
   readonly body: unknown;
-  /** Media type of the body; says which kind of patch it is. A merge patch unless given. */
+  /** The media type of the body, which selects the kind of patch. Defaults to a merge patch. */
   readonly contentType?: string | undefined;
-  /** An administrator unless given. */
+  /** Defaults to an administrator. */
   readonly user?: ApiUser | undefined;
 }
 
-/** What it answers: JSON, or text for health checks. */
+/** An API server's reply. The body is JSON, or text for health checks. */
 export interface ApiReply {
   readonly status: number;
   readonly body: unknown;
 }
 
-/** What a Status says about the object that it is about. */
+/** The `details` of a Status, which identify the affected object. */
 export interface StatusDetails {
   readonly name?: string;
   readonly group?: string;
@@ -31,7 +31,7 @@ export interface StatusDetails {
   readonly causes?: readonly object[];
 }
 
-/** A refusal as a Status in the words of Kubernetes. */
+/** Builds an error reply with a Kubernetes Status body. */
 export function failure(status: number, reason: string, message: string, details?: StatusDetails): ApiReply {
   return {
     status,
@@ -48,7 +48,7 @@ export function failure(status: number, reason: string, message: string, details
   };
 }
 
-/** Where a path leads to nothing that is served: without details, as there is no object that it could mean. */
+/** The 404 for a path that is not served. Its details are empty, because the path names no object. */
 export function notServed(): ApiReply {
   return failure(404, 'NotFound', 'the server could not find the requested resource', {});
 }

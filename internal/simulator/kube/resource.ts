@@ -12,7 +12,7 @@ export interface Column {
   value(object: KubeObject, now: number): string | number;
 }
 
-/** A write that was let through to the world. */
+/** A validated update, with the object before and after it. */
 export interface Write {
   readonly before: KubeObject;
   readonly after: KubeObject;
@@ -25,7 +25,7 @@ export interface Removal {
   readonly force: boolean;
 }
 
-/** One resource of the API: what it is called, where its objects are, and what a write does to the world. */
+/** One API resource: its names, how to list its objects, and how writes change the simulation. */
 export interface Resource {
   /** Empty for the core group. */
   readonly group: string;
@@ -36,22 +36,22 @@ export interface Resource {
   readonly namespaced: boolean;
   readonly shortNames: readonly string[];
   readonly categories?: readonly string[];
-  /** Fields by which a list can be narrowed, besides name and namespace. */
+  /** The fields that field selectors support, besides name and namespace. */
   readonly fields?: readonly string[];
   readonly columns: readonly Column[];
   /** Every object as it is now, in any order. */
   list(world: World): readonly KubeObject[];
   /** One object, where that is cheaper than the whole list. */
   find?(world: World, name: string): KubeObject | undefined;
-  /** Takes a new object up. A reply is a refusal. */
+  /** Stores a new object. Returns a reply only if it rejects the object. */
   create?(world: World, object: KubeObject): ApiReply | undefined;
   update?(world: World, write: Write): ApiReply | undefined;
   remove?(world: World, removal: Removal): ApiReply | undefined;
-  /** What is posted or read below an object, by the last part of the path. */
+  /** The subresources, by the last segment of their path. */
   readonly subresources?: Readonly<Record<string, Subresource>>;
 }
 
-/** Something below an object, such as the eviction of a pod. */
+/** A subresource, such as a pod's eviction. */
 export interface Subresource {
   readonly kind: string;
   readonly group?: string;
@@ -70,14 +70,14 @@ export function qualifiedName({ group, plural }: Resource): string {
   return group === '' ? plural : `${plural}.${group}`;
 }
 
-/** The object is not there. */
+/** The 404 reply for a missing object. */
 export function notFound(resource: Resource, name: string): ApiReply {
   const { group, plural } = resource;
   const message = `${qualifiedName(resource)} "${name}" not found`;
   return failure(404, 'NotFound', message, { name, kind: plural, ...(group === '' ? {} : { group }) });
 }
 
-/** A precondition of a write does not hold. */
+/** The 409 reply for a write whose precondition fails. */
 export function conflict(resource: Resource, name: string, why: string): ApiReply {
   const { group, plural } = resource;
   const message = `Operation cannot be fulfilled on ${qualifiedName(resource)} "${name}": ${why}`;
@@ -89,7 +89,7 @@ const REASONS = [
   ['Forbidden', 'FieldValueForbidden'],
 ] as const;
 
-/** A field is not what it has to be. */
+/** The 422 reply for an invalid field. */
 export function invalid(resource: Resource, name: string, field: string, why: string): ApiReply {
   const reason = REASONS.find(([begin]) => why.startsWith(begin))?.[1] ?? 'FieldValueInvalid';
   const { group, kind } = resource;

@@ -1,7 +1,7 @@
 import { resourceAt } from './registry.ts';
 import type { Resource } from './resource.ts';
 
-/** Where the path of a request leads. */
+/** The resource and object that a request path refers to. */
 export interface Route {
   readonly resource: Resource;
   readonly namespace: string | undefined;
@@ -20,7 +20,7 @@ export function routeOf(path: string): Route | undefined {
   return route;
 }
 
-/** So many paths are remembered, then all are forgotten: clients ask for the same few again and again. */
+/** The size at which the route cache is cleared. Clients request the same few paths repeatedly. */
 const KEPT = 1_000;
 const routes = new Map<string, Route | undefined>();
 
@@ -30,13 +30,13 @@ function readRoute(path: string): Route | undefined {
   if (!isCore && parts[0] !== 'apis') return undefined;
   const apiVersion = parts.slice(1, isCore ? 2 : 3).join('/');
   const rest = parts.slice(isCore ? 2 : 3);
-  // A namespace is an object and the first part of what is in it: `namespaces/x` and `namespaces/x/pods`.
+  // `namespaces/x` is the Namespace object itself, while `namespaces/x/pods` is a resource inside it.
   const isInside = rest[0] === 'namespaces' && rest.length > 2 && rest[2] !== 'status' && rest[2] !== 'finalize';
   const [plural = '', name, subresource, more] = isInside ? rest.slice(2) : rest;
   const namespace = isInside ? rest[1] : undefined;
   const resource = more === undefined ? resourceAt(apiVersion, plural) : undefined;
   if (resource === undefined || (isInside && !resource.namespaced)) return undefined;
-  // Below a namespaced resource there is no object without its namespace.
+  // A namespaced object cannot be addressed without its namespace.
   if (name !== undefined && resource.namespaced && !isInside) return undefined;
   return { resource, namespace, name, subresource };
 }

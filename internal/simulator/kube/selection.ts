@@ -6,14 +6,14 @@ import type { Resource } from './resource.ts';
 /** Which objects a list or a watch is about. */
 export interface Selection {
   readonly namespace: string | undefined;
-  /** Whether it is about every object that there is. */
+  /** Whether every object matches. */
   readonly isAll: boolean;
-  /** The one name that it is about, where it says so. */
+  /** The name in a `metadata.name=` field selector, if there is one. */
   readonly name: string | undefined;
   matches(object: KubeObject): boolean;
 }
 
-/** A selection that nobody can read: a reply instead. */
+/** A selection, or the error reply for an invalid selector. */
 export type SelectionResult =
   | { readonly ok: true; readonly selection: Selection }
   | { readonly ok: false; readonly reply: ApiReply };
@@ -73,7 +73,7 @@ function requirementsOf(text: string): FieldRequirement[] | undefined {
 
 type Expression = NonNullable<LabelSelector['matchExpressions']>[number];
 
-/** The label selector of a query (`a=b,c in (d,e),!f`) as objects have it. */
+/** Parses a label selector from its query form (`a=b,c in (d,e),!f`) into a LabelSelector. */
 function labelsOf(text: string): LabelSelector | undefined {
   const expressions: Expression[] = [];
   // Commas inside brackets belong to a set.

@@ -1,8 +1,7 @@
 /**
- * Objects made out of facts, anew only when one of the facts is another than last
- * time: between two changes an object is listed a thousand times. `build` sees the
- * facts alone, so nothing else can make an object old. Facts are compared by
- * identity. What is made is frozen, all the way down: many hold it.
+ * Memoizes an object for each owner, and rebuilds it only when an input changes. Objects are listed far more often than
+ * they change. `build` sees only the inputs, which are compared by identity, so the result cannot go stale. The result
+ * is deeply frozen, because callers share it.
  */
 export function shared<Facts extends object, Made extends object>(
   build: (facts: Facts) => Made,
@@ -18,8 +17,8 @@ export function shared<Facts extends object, Made extends object>(
 }
 
 /**
- * The same for facts that are plain values: what is made of the same ones is the same object for every owner,
- * in all worlds. Runs of a search are alike for long, and their objects would be made anew in each.
+ * Like `shared`, for inputs that are plain values. Equal inputs give the same object for every owner in every
+ * simulation. Runs of the fault search are mostly alike, and would otherwise each rebuild the same objects.
  */
 export function sharedByAll<Facts extends object, Made extends object>(
   build: (facts: Facts) => Made,
@@ -42,14 +41,14 @@ function isSame<Facts extends object>(a: Facts, b: Facts): boolean {
   return true;
 }
 
-/** A part of objects that is the same for the same text, made once and frozen. */
+/** Memoizes a function of one string. Its results are frozen. */
 export function once<Made extends object>(build: (text: string) => Made): (text: string) => Made {
   const kept = new Map<string, Made>();
   return (text) => {
     const known = kept.get(text);
     if (known !== undefined) return known;
     const made = frozen(build(text));
-    // Names of workloads are few; where they are not, nothing is kept for long.
+    // There are usually few keys. Clear the cache if it grows anyway.
     if (kept.size >= KEPT) kept.clear();
     kept.set(text, made);
     return made;
@@ -58,7 +57,7 @@ export function once<Made extends object>(build: (text: string) => Made): (text:
 
 const KEPT = 1_000;
 
-/** The same value, which nobody can change any more. */
+/** Deeply freezes a value and returns it. */
 export function frozen<T>(value: T): T {
   if (typeof value !== 'object' || value === null || Object.isFrozen(value)) return value;
   if (Array.isArray(value)) for (const part of value) frozen(part);

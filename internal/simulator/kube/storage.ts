@@ -11,7 +11,7 @@ export interface StoredObject {
   readonly key: StorageKey;
 }
 
-/** Objects that somebody wrote and that mean nothing to the world itself: they are kept as they came. */
+/** Stores the objects that clients wrote and that do not affect the simulation. They are kept unchanged. */
 export interface Storage {
   /** Counts every write. */
   readonly revision: number;
@@ -68,12 +68,12 @@ export function createStorage(): Storage {
   };
 }
 
-/** How objects are told apart within a resource. */
+/** The key that identifies an object within its resource. */
 export function keyOf(namespace: string | undefined, name: string): string {
   return `${namespace ?? ''}/${name}`;
 }
 
-/** A UID that is the same for the same text. */
+/** Derives a deterministic UID from a string. */
 export function uidOf(text: string): string {
   const hex = createHash('sha256').update(text).digest('hex');
   return [hex.slice(0, 8), hex.slice(8, 12), `4${hex.slice(13, 16)}`, `8${hex.slice(17, 20)}`, hex.slice(20, 32)].join(

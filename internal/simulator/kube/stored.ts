@@ -3,19 +3,19 @@ import type { World } from '../world.ts';
 import type { ApiReply } from './request.ts';
 import type { Removal, Resource, Write } from './resource.ts';
 
-/** What is said about a resource whose objects people write; where its objects are follows. */
+/** Describes a resource whose objects clients can write. `stored` adds the storage methods. */
 export type StoredOptions = Omit<Resource, 'list' | 'find' | 'create' | 'update' | 'remove'> & {
-  /** Objects that the cluster itself keeps besides. */
+  /** The objects that the cluster manages itself, in addition to the stored ones. */
   readonly own?: (world: World) => readonly KubeObject[];
-  /** What becomes of the deletion of one of those. Without it that does nothing: the cluster writes it again. */
+  /** Handles the deletion of a cluster-managed object. By default it has no effect, as if the object were recreated. */
   readonly removeOwn?: (world: World, removal: Removal) => ApiReply | undefined;
-  /** What becomes of an update of one of those. Without it the update is lost. */
+  /** Handles an update to a cluster-managed object. By default the update is discarded. */
   readonly updateOwn?: (world: World, after: KubeObject) => undefined;
-  /** Completes or refuses what is about to be stored. */
+  /** Applies defaults to an object before it is stored, or rejects it. */
   readonly admit?: (object: KubeObject) => { readonly object: KubeObject } | { readonly refusal: ApiReply };
 };
 
-/** A resource that is kept as it is written, beside what the cluster itself keeps there. */
+/** Creates a resource that stores objects as clients write them, alongside those that the cluster manages. */
 export function stored(options: StoredOptions): Resource {
   const { own = () => [], removeOwn, updateOwn, admit = (object) => ({ object }), ...described } = options;
   const put = (world: World, object: KubeObject): ApiReply | undefined => {
@@ -34,7 +34,7 @@ export function stored(options: StoredOptions): Resource {
     },
     create: put,
     update(world, { before, after }: Write) {
-      // What the cluster keeps itself it writes over within seconds.
+      // A real cluster reverts changes to the objects that it manages within seconds.
       return isStored(world, before) ? put(world, after) : updateOwn?.(world, after);
     },
     remove(world, removal) {

@@ -8,7 +8,7 @@ import { selectionOf } from './selection.ts';
 import { uidOf } from './storage.ts';
 import type { View } from './view.ts';
 
-/** What one request is about. */
+/** The object that a request addresses, and its context. */
 export interface Target {
   readonly world: World;
   readonly view: View;
@@ -40,7 +40,7 @@ export function read({ view, resource, namespace, name }: Target): ApiReply {
 }
 
 const NAME = /^[a-z0-9]([-a-z0-9.:]*[a-z0-9])?$/;
-/** What Kubernetes appends to `generateName`: no vowels, nothing that looks like something else. */
+/** The characters of a `generateName` suffix. Kubernetes omits vowels and easily confused characters. */
 const SUFFIX = 'bcdfghjklmnpqrstvwxz2456789';
 
 /** Creates an object. */
@@ -128,7 +128,7 @@ export function remove(target: Target): ApiReply {
     const refusal = resource.remove(world, { object, force: String(grace) === '0' });
     if (refusal !== undefined) return refusal;
     view.refresh();
-    // What takes its time to end is shown as it is; of what is gone there is only its name.
+    // Return the object if it is still terminating, and otherwise a Status with its name.
     const left = view.find(resource, namespace, name);
     if (left?.metadata.uid === object.metadata.uid) return { status: 200, body: left };
   }
@@ -150,7 +150,7 @@ function unmet(
   return undefined;
 }
 
-/** Whether nothing is to be stored: by a parameter, or by the options that a deletion has as its body. */
+/** Whether a request is a dry run, by its query parameter or by the DeleteOptions in its body. */
 export function isDryRun({ method, query, body }: ApiRequest): boolean {
   return String(query.dryRun ?? '') === 'All' || (method === 'DELETE' && isFields(body) && saysDryRun(body));
 }
@@ -160,7 +160,7 @@ export function saysDryRun({ dryRun }: { readonly dryRun?: unknown }): boolean {
   return Array.isArray(dryRun) && dryRun.includes('All');
 }
 
-/** The simulated cluster has no such verb for the resource. */
+/** The 405 reply for a verb that the simulator does not support on a resource. */
 export function notAllowed(resource: Resource, verb: string): ApiReply {
   const message = `${verb} is not supported on resources of kind "${qualifiedName(resource)}"`;
   return failure(405, 'MethodNotAllowed', message);

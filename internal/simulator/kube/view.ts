@@ -2,17 +2,17 @@ import type { KubeObject } from '../../../pkg/kube/index.ts';
 import type { World } from '../world.ts';
 import type { Resource } from './resource.ts';
 
-/** The objects of a world as one reader sees them, with the versions that preconditions are compared with. */
+/** Read access to the simulated objects, with the versions that preconditions are checked against. */
 export interface View {
   /** To be called after a write, before anything is read again. */
   refresh(): void;
-  /** Version of the whole. */
+  /** The cluster-wide resourceVersion. */
   revision(): string;
   list(resource: Resource): readonly KubeObject[];
   find(resource: Resource, namespace: string | undefined, name: string): KubeObject | undefined;
 }
 
-/** Objects straight from the world: enough for whoever does not watch. */
+/** A view that reads objects directly from the simulation. It does not support watches. */
 export function plainView(world: World): View {
   return {
     refresh() {},

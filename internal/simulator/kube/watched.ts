@@ -2,7 +2,7 @@ import type { World } from '../world.ts';
 import { recordEvents } from './event-recorder.ts';
 import { createHistory, type History } from './history.ts';
 
-/** The history of a world, begun by whoever asks first; from then on events tell what happens. */
+/** Returns the history of a simulated cluster. The first call creates it and starts recording Events. */
 export function historyOf(world: World): History {
   const known = world.kubernetes.history;
   if (known !== undefined) return known;

@@ -9,7 +9,7 @@ import type { Resource, Write } from './resource.ts';
 const BORN_AT = Date.UTC(2026, 0, 1);
 const RESTARTED_AT = 'kubectl.kubernetes.io/restartedAt';
 
-/** The moment in the annotation with which a rollout is asked for. */
+/** The time in the `restartedAt` annotation, which requests a rollout. */
 function restartedAt(object: KubeObject): number | undefined {
   const annotations = fieldOf(object, 'spec.template.metadata.annotations') as Record<string, string> | undefined;
   return parseTime(annotations?.[RESTARTED_AT]);
@@ -93,7 +93,7 @@ const selectorOf = (object: KubeObject): string =>
     .join(',');
 const WIDE = [wide('Containers', containersOf), wide('Images', imagesOf), wide('Selector', selectorOf)];
 
-/** Deployments: those of the simulated cluster. A rollout can be asked for; the rest of a write is not taken up. */
+/** The Deployments of the simulated cluster. An update can request a restart, and its other changes are ignored. */
 export const DEPLOYMENTS: Resource = {
   group: 'apps',
   version: 'v1',

@@ -32,14 +32,14 @@ export function patch(target: Target): ApiReply {
   try {
     return write(target, (before) => patched(before, target.request.body, type));
   } catch (error) {
-    // What exactly is wrong with a patch kube-apiserver does not say.
+    // kube-apiserver does not say what is wrong with a patch.
     if (error instanceof PatchError)
       return failure(422, 'Invalid', 'the server rejected our request due to an error in our request', {});
     throw error;
   }
 }
 
-/** Server-side apply: makes the object where it is not there. */
+/** Handles a server-side apply, which creates the object if it does not exist. */
 function apply(target: Target): ApiReply {
   const { world, view, resource, namespace, name, request } = target;
   const { body, query } = request;
@@ -86,7 +86,7 @@ function write(target: Target, make: (before: KubeObject) => unknown): ApiReply 
   const place = namespace === undefined ? {} : { namespace };
   const kept = { uid, creationTimestamp, resourceVersion: version };
   const after = { ...made, metadata: { ...made.metadata, ...place, ...kept } };
-  // A write that changes nothing is no write: the version stays.
+  // A write that changes nothing keeps the resourceVersion.
   if (isDryRun(request) || isDeepStrictEqual(after, before)) return { status: 200, body: after };
   const refusal = resource.update(world, { before, after });
   if (refusal !== undefined) return refusal;
@@ -94,7 +94,7 @@ function write(target: Target, make: (before: KubeObject) => unknown): ApiReply 
   return { status: 200, body: view.find(resource, namespace, name) ?? after };
 }
 
-/** What makes an object this one cannot be changed, only be a precondition. */
+/** Rejects a write that changes the name, namespace or UID, or that has a stale resourceVersion. */
 function changedIdentity(
   { resource, namespace, name, request }: Target,
   before: KubeObject,
