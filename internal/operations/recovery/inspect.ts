@@ -56,12 +56,10 @@ async function reportOf(view: ClusterView, observation: Observation): Promise<Om
   const revoked = describeRevoked(seen);
   const isNew = ({ machine, target }: Drift): boolean =>
     !revoked.some((each) => each.machine === machine && each.target === target);
+  const ours: unknown[] = [current.talos, observation.store.material?.talos?.new.fingerprint ?? current.talos];
   const distrusting = observation.machines
     .filter(isKnown)
-    .filter(
-      ({ talos }) =>
-        ![current.talos, observation.store.material?.talos?.new.fingerprint].includes(talos.value.pki.apidIssuer),
-    );
+    .filter(({ talos }) => !ours.includes(talos.value.pki.apidIssuer));
   return {
     observation,
     identity: await identityOf(view, observation),
