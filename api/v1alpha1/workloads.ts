@@ -10,6 +10,8 @@ export const RootCaBundleStatus = z.strictObject({
   state: z.enum(['Publishing', 'Published', 'Removing', 'Removed']),
   /** When the last change was sent. For `Published`, when it had taken effect. */
   changedAt: Timestamp,
+  /** When the last write began whose outcome is unknown. It may take effect after its repetition. */
+  interruptedAt: Timestamp.optional(),
   /** When the wait for kubelets began. Namespaces created later don't extend it. */
   projectingSince: Timestamp.optional(),
 });

@@ -844,6 +844,9 @@ spec:
                         changedAt:
                           type: string
                           format: date-time
+                        interruptedAt:
+                          type: string
+                          format: date-time
                         projectingSince:
                           type: string
                           format: date-time

@@ -62,7 +62,14 @@ export function rootCaBundled(context: Context): Decision | undefined {
   const message = `writing both Kubernetes CAs to kube-root-ca.crt in ${where}`;
   if (Math.abs(elapsedSince(context, status?.changedAt)) < REPUBLISH_MS) return hold(context, { reason, message });
   return act({ kind: 'publish-root-ca-bundle' }, reason, message, {
-    mark: { rootCaBundle: { ...status, state: 'Publishing', changedAt: timestamp(context) } },
+    mark: {
+      rootCaBundle: {
+        ...status,
+        ...(status?.state === 'Publishing' && { interruptedAt: status.changedAt }),
+        state: 'Publishing',
+        changedAt: timestamp(context),
+      },
+    },
   });
 }
 
@@ -108,7 +115,8 @@ export function rootCaBundleRemoved(context: Context): Decision | undefined {
     return undefined;
   const reason = 'RemovingRootCABundle';
   const quietMs = CALL_DEADLINE_MS + context.settings.quiescenceMarginMs;
-  if (status?.state === 'Publishing' && settledSince(context, status.changedAt) < quietMs) {
+  const interruptedAt = status?.state === 'Publishing' ? status.changedAt : status?.interruptedAt;
+  if (interruptedAt !== undefined && settledSince(context, interruptedAt) < quietMs) {
     return waitFor({
       reason,
       message: 'waiting until an interrupted write of the root CA bundle can no longer take effect',
