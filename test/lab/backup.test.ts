@@ -226,7 +226,7 @@ describe('ichor etcd backup', () => {
 
     const { stderr } = await ichor(folder, 'etcd backup now');
 
-    expect(stderr).toMatch(/the bundle is out of date[\s\S]*cluster import/);
+    expect(stderr).toMatch(/hold different secrets \(etcd-encryption\)[\s\S]*cluster import/);
     expect(await json(folder, 'etcd backup list')).toMatchObject({
       backups: [{ missingKeys: [expect.anything()] }],
     });

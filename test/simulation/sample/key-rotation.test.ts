@@ -119,6 +119,9 @@ function applies({ calls }: RunResult): string[] {
   return calls.filter((each) => each.startsWith('ApplyConfiguration'));
 }
 
+/** The history's ConfigMap is stored too, and is not encrypted. */
+const storedSecrets = (world) => storedObjects(world).filter(({ resource }) => resource.plural === 'secrets');
+
 describe('a key rotation', () => {
   it.each(['typed', 'legacy'] as const)('replaces both keys in a %s config and ends on key2', async (shape) => {
     const result = await rotate({ ...keyRotation('3+1'), shape });
@@ -128,7 +131,7 @@ describe('a key rotation', () => {
 
     expect(secret).not.toBe(OLD_SECRET);
     expect(bundle.serviceAccount.fingerprint).not.toBe(result.world.bundle.serviceAccount.fingerprint);
-    for (const { key, name } of storedObjects(result.world)) {
+    for (const { key, name } of storedSecrets(result.world)) {
       expect(key).toEqual({ provider: 'secretbox', name: 'key2', secret });
       expect(name).not.toContain('ichor');
     }
@@ -159,7 +162,7 @@ describe('a key rotation', () => {
 
   it('moves to a KMS provider', async () => {
     const result = await rotate(keyRotation('1+0', { kms: { name: 'vault', endpoint: 'unix:///run/kms.sock' } }));
-    expect(new Set(storedObjects(result.world).map(({ key }) => key.provider))).toEqual(new Set(['kms']));
+    expect(new Set(storedSecrets(result.world).map(({ key }) => key.provider))).toEqual(new Set(['kms']));
   });
 
   it.each([
@@ -255,7 +258,7 @@ describe('deleting the operation', () => {
       expect(view.serviceAccount?.accepted).toEqual([]);
     }
     expect(applies(result)).toHaveLength(4);
-    expect(result.store.texts.size).toBe(0);
+    expect([...result.store.texts.keys()]).toEqual(['cluster-history.yaml']);
   });
 
   it('waits for the rotation to finish from Issuing on', async () => {

@@ -49,9 +49,9 @@ async function rotate(
   return { ...result, states: [...states].join('\n') };
 }
 
-/** For each member, the values in its snapshot that the old key opens or that are unencrypted ConfigMaps. */
+/** For each member, the values in its snapshot that the old key opens or that are unencrypted Secrets. */
 function remnantsOf({ world }: RunResult): Promise<number[]> {
-  const options = { prefix: '/registry/', keys: [OLD], providers: [], encrypted: new Set(['configmaps']) };
+  const options = { prefix: '/registry/', keys: [OLD], providers: [], encrypted: new Set(['secrets']) };
   const count = async (plane) =>
     (await findRemnants(Readable.from([etcdSnapshot(world, '3.6', plane)]), options)).count;
   return Promise.all(world.planes().map(count));

@@ -97,7 +97,7 @@ describe('operation abort', () => {
 
     exited(abort);
     expect(abort.stdout).toMatch(/the bundle now has the new talos-token[\s\S]*bundle-export[\s\S]*now stale/);
-    expect(exited(await cluster.run('cluster status'))).toContain('BundleBackupStale');
+    expect(exited(await cluster.run('cluster status'))).toContain('A rotation changed the bundle');
     expect(cluster.read('audit.jsonl')).toContain('to refresh apid');
     exited(await cluster.run('cluster status --check --expiry-days 0'));
   });

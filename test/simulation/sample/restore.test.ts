@@ -15,7 +15,7 @@ it('removes what a snapshot from before a leak brings back, without the operatio
   rmSync(join(path, 'operations'), { recursive: true });
   expect(patched[0].ciphers.findIndex(({ secret }) => secret?.equals(leakedKey))).toBe(1);
 
-  const status = exited(await ichor('cluster status --check --expiry-days 0'), 'check-failed');
+  const status = exited(await ichor('cluster status --check --verbose --expiry-days 0'), 'check-failed');
   const summary = exited(await ichor('config apply --yes'));
 
   expect(status).toMatch(/bootstrap-token: an old token[\s\S]*aggregator: still trusts[\s\S]*has a retired key/);

@@ -247,7 +247,7 @@ describe('config apply after a rotation of both keys', () => {
 
   it.each([
     ["no control plane has the bundle's etcd-encryption key", undefined],
-    ['the bundle is out of date: the control planes use another etcd-encryption', withUnknownKey],
+    ['hold different secrets (etcd-encryption), and Ichor cannot tell which are newer', withUnknownKey],
   ])('changes nothing if %s', async (problem, edit) => {
     const { cluster, node, stale } = await rotatedThenStale(1, edit);
 

@@ -15,7 +15,7 @@ describe('ichor cluster status --check', () => {
       read('secrets.yaml').replace(/(?<=secretboxencryptionsecret: ).*/, otherKey),
     );
 
-    expect(exited(await ichor('cluster status --check --expiry-days 0'), 'check-failed')).toContain(
+    expect(exited(await ichor('cluster status --check --verbose --expiry-days 0'), 'check-failed')).toContain(
       'etcd-encryption: does not have the current key',
     );
   });
@@ -132,7 +132,7 @@ describe('ichor cluster rotate-key', () => {
     const { operation } = JSON.parse(
       exited(await ichor('cluster rotate-key --all --yes --await-approval -o json'), 'handoff'),
     );
-    expect(exited(await ichor('operation explain'))).toMatch(/--approve.*Rewriting/s);
+    expect(exited(await ichor('operation explain'))).toMatch(/Rewriting.*--approve/s);
     exited(await ichor('cluster status'));
 
     exited(await ichor(`operation delete ${operation.metadata.name} --yes`));
