@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 
-/** Runs `ichor version` with a Node that calls itself `version`. */
+/** Runs `ichor version` on a Node.js that reports the given version and platform. */
 function ichorOn(version: string, platform: string = process.platform) {
   const pretend = `Object.defineProperty(process, 'versions', { value: { ...process.versions, node: '${version}' } }); Object.defineProperty(process, 'platform', { value: '${platform}' })`;
   const args = ['--import', `data:text/javascript,${pretend}`, join(import.meta.dirname, 'main.ts'), 'version'];
@@ -10,7 +10,7 @@ function ichorOn(version: string, platform: string = process.platform) {
 }
 
 describe('ichor', () => {
-  it('does nothing on a Node that is too old, and says which it needs', () => {
+  it('exits on a Node.js that is too old, and prints the required version', () => {
     const { status, stdout, stderr } = ichorOn('20.20.2');
 
     expect([status, stdout]).toEqual([2, '']);

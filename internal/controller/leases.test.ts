@@ -47,7 +47,7 @@ function setUp() {
   return { clock, network, a: replica('a', faulty), b: replica('b', serve) };
 }
 
-it('gives a Lease to one of two replicas, until that one releases it', async () => {
+it('gives a Lease to only one of two replicas until the holder releases it', async () => {
   const { a, b, clock } = setUp();
   const [won, lost] = await Promise.all([a.tryAcquire(NAME), b.tryAcquire(NAME)]);
   expect([lost, await b.tryAcquire(NAME)]).toEqual([undefined, undefined]);
@@ -57,7 +57,7 @@ it('gives a Lease to one of two replicas, until that one releases it', async () 
   expect([a.held(), (await b.tryAcquire(NAME))?.isHeld()]).toEqual([0, true]);
 });
 
-it('stops a partitioned holder before the takeover, and ignores its late release', async () => {
+it('stops a partitioned Lease holder before another replica takes over, and ignores its late release', async () => {
   const { a, b, clock, network } = setUp();
   const old = await a.tryAcquire(NAME);
   await b.tryAcquire(NAME);

@@ -26,7 +26,7 @@ function setUp(
   return { clock, stop, starts, add };
 }
 
-it('merges the changes during a reconcile into one more run', async () => {
+it('reconciles an object only once more when it changes several times during a reconcile', async () => {
   const { add, clock, starts } = setUp((_, sleep) => sleep(5_000).then(() => undefined));
   await add('a');
   await add('a', 'a');
@@ -41,7 +41,7 @@ it('gives the slot of a stuck reconcile to the next object', async () => {
   expect(starts).toEqual(['stuck@0', 'b@2000', 'c@2100']);
 });
 
-it('keeps the slot while the process is short of CPU', async () => {
+it('lets a slow reconcile keep its queue slot while the process is short of CPU', async () => {
   const { add, clock, starts } = setUp((_, sleep) => sleep(9_000).then(() => undefined), true);
   await add('a', 'b');
   await clock.advance(60_000);

@@ -10,7 +10,7 @@ function adopted(...parameters: ConstructorParameters<typeof PolicyWorld>): Poli
   return world;
 }
 
-describe('the schedule of a policy', () => {
+describe('a scheduled RotationPolicy', () => {
   it('adopts a cluster without a rotation, and rotates it after 168 hours', () => {
     const world = adopted();
 
@@ -18,7 +18,7 @@ describe('the schedule of a policy', () => {
     expect([world.step(WEEK - 1), world.step(1)]).toEqual([[], ['create a']]);
   });
 
-  it('counts the first interval from the rotation that the history records, as after a rebuild', () => {
+  it('counts the first interval from the last rotation in the history of a newly adopted cluster', () => {
     const world = new PolicyWorld();
     const at = new Date(Date.parse(START) - 100 * HOUR).toISOString();
     world.cluster().status = { ...world.cluster().status, rotated: [{ name: 'etcd-encryption', fingerprint: '', at }] };
@@ -26,7 +26,7 @@ describe('the schedule of a policy', () => {
     expect([world.step(), world.step(68 * HOUR - 1), world.step(1)]).toEqual([[], [], ['create a']]);
   });
 
-  it('rotates at once if the cluster does not encrypt as declared', () => {
+  it('rotates immediately if the encryption settings of the cluster differ from the policy', () => {
     const world = new PolicyWorld();
     world.cluster().matchesSettings = false;
 
@@ -82,7 +82,7 @@ describe('the schedule of a policy', () => {
     expect(world.status()?.nextRun).toBe('2026-03-15T00:00:00.000Z');
   });
 
-  it('creates a claimed operation once after a crash, and finds it again after losing its status', () => {
+  it('creates an operation only once after a crash, and finds it again if the policy status is lost', () => {
     const world = adopted();
     world.step(WEEK, { crash: true });
     world.step();
@@ -104,7 +104,7 @@ describe('the schedule of a policy', () => {
     expect([world.step(), world.status()?.reason]).toEqual([[], 'Suspended']);
   });
 
-  it('starts only in a window, in its time zone and across the change to summer time', () => {
+  it('starts a rotation only in a maintenance window in the configured time zone, also when summer time begins', () => {
     const world = adopted({
       etcdEncryption: { interval: '27d' },
       windows: [{ schedule: '0 4 * * SUN', duration: '2h' }],
@@ -122,14 +122,14 @@ describe('the schedule of a policy', () => {
     ['Suspended', (world) => world.edit({ suspend: true })],
     ['ClusterNotReady', (world) => world.setReady('a', 'False')],
     ['PolicyConflict', (world) => Object.assign(world.cluster(), { rival: 'older' })],
-  ])('starts nothing with the reason %s', (reason, arrange) => {
+  ])('does not start a due rotation while the cluster is held back with the reason %s', (reason, arrange) => {
     const world = adopted();
     arrange(world);
 
     expect([world.step(WEEK), world.status()?.reason]).toEqual([[], reason]);
   });
 
-  it('keeps the history limit for each kind', () => {
+  it('applies the history limit separately to each kind of rotation', () => {
     const world = adopted({ historyLimit: 2, serviceAccount: { interval: '1d' } });
     for (let run = 0; run < 4; run += 1) {
       world.step(WEEK);
@@ -164,20 +164,23 @@ describe('the schedule of a policy', () => {
   it.each([
     ['Accepting', { reason: 'OperationAborted', revision: 0 }, ['create a']],
     ['Rewriting', { reason: 'Scheduled', revision: 1 }, []],
-  ] as const)('handles an operation that was deleted in %s', (stage, status, anHourLater) => {
-    const world = adopted();
-    world.step(WEEK);
-    world.report('a', { stage });
-    world.step();
-    world.cluster().operations = [];
+  ] as const)(
+    'retries a rotation whose operation was deleted only if it could still be aborted (stage %s)',
+    (stage, status, anHourLater) => {
+      const world = adopted();
+      world.step(WEEK);
+      world.report('a', { stage });
+      world.step();
+      world.cluster().operations = [];
 
-    expect(world.step()).toEqual([]);
-    expect(world.status()).toMatchObject(status);
-    expect(world.step(HOUR)).toEqual(anHourLater);
-  });
+      expect(world.step()).toEqual([]);
+      expect(world.status()).toMatchObject(status);
+      expect(world.step(HOUR)).toEqual(anHourLater);
+    },
+  );
 });
 
-describe('a change of the settings', () => {
+describe('a change to the encryption settings of a policy', () => {
   it.each([
     ['Accepting', ['retarget a'], []],
     ['Issuing', [], ['create a']],
@@ -216,7 +219,7 @@ describe('a change of the settings', () => {
     expect([world.step(), world.status()?.state]).toEqual([[], 'UpToDate']);
   });
 
-  it('includes a new KMS key ID', () => {
+  it('is detected, and starts a rotation, when the KMS plugin reports a new key ID', () => {
     const world = adopted();
     world.cluster().kmsKeyChanged = true;
 
@@ -224,11 +227,11 @@ describe('a change of the settings', () => {
   });
 });
 
-describe('a fleet', () => {
+describe('a policy for several clusters', () => {
   const names = ['a', 'b', 'c', 'canary'];
   const rollout = { canary: 'canary', soak: '2h', maxParallel: 2 };
 
-  it('rotates the canary, soaks while it is Ready, and then keeps to maxParallel', () => {
+  it('rotates the canary, waits until it is Ready for the soak time, then rotates maxParallel at a time', () => {
     const world = adopted({ rollout }, names);
 
     expect(world.step(WEEK)).toEqual(['create canary']);
@@ -244,7 +247,7 @@ describe('a fleet', () => {
   it.each([
     ['is blocked', 'Paused', 0],
     ['misses its progress deadline', 'InProgress', HOUR],
-  ] as const)('stops while one cluster %s, and continues afterwards', (_name, phase, afterMs) => {
+  ] as const)('starts no further rotation while one cluster %s, and continues afterwards', (_name, phase, afterMs) => {
     const world = adopted({ rollout: { maxParallel: 2 } }, ['a', 'b', 'c']);
     world.step(WEEK);
     world.report('a', { phase, reason: 'MachineUnknown' });
@@ -258,16 +261,19 @@ describe('a fleet', () => {
   it.each([
     ['InProgress', ['create canary']],
     ['Paused', ['retarget a']],
-  ] as const)('gives new settings to the canary first, unless a cluster is blocked (%s)', (phase, actions) => {
-    const world = adopted({ rollout }, ['a', 'canary']);
-    world.step(WEEK);
-    world.complete('canary');
-    expect(world.step(2 * HOUR)).toEqual(['create a']);
-    world.report('a', { stage: 'Accepting', phase });
-    world.settings = 'second';
+  ] as const)(
+    'gives new settings to the canary first, unless another cluster has a blocked operation (phase %s)',
+    (phase, actions) => {
+      const world = adopted({ rollout }, ['a', 'canary']);
+      world.step(WEEK);
+      world.complete('canary');
+      expect(world.step(2 * HOUR)).toEqual(['create a']);
+      world.report('a', { stage: 'Accepting', phase });
+      world.settings = 'second';
 
-    expect(world.step()).toEqual(actions);
-  });
+      expect(world.step()).toEqual(actions);
+    },
+  );
 
   it('rotates the canary early when only another cluster is due', () => {
     const world = new PolicyWorld({ rollout, certificateAuthorities: {} }, names);
@@ -280,7 +286,7 @@ describe('a fleet', () => {
     expect(world.step(2 * HOUR)).toEqual(['create b']);
   });
 
-  it('never exceeds maxParallel, overtakes the canary or starves a cluster, whatever crashes', () => {
+  it('never exceeds maxParallel, rotates a cluster before the canary or starves a cluster, even with crashes', () => {
     const steps = fc.array(fc.record({ crash: fc.boolean(), finishes: fc.subarray(names) }), {
       minLength: 120,
       maxLength: 120,
@@ -323,7 +329,7 @@ it.each<[string, ConstructorParameters<typeof PolicyWorld>[0]]>([
   ['spec.rollout.canary', { rollout: { canary: 'typo' } }],
   ['spec.etcdEncryption.kms', { etcdEncryption: { provider: 'kms' } }],
   ['spec.certificateAuthorities.renewBefore', { certificateAuthorities: { renewBefore: '4000d' } }],
-])('rejects an invalid %s in %j and changes nothing', (field, spec) => {
+])('a policy with an invalid %s (%j) reports InvalidPolicy and changes nothing', (field, spec) => {
   const world = adopted(spec);
 
   expect(world.step(WEEK)).toEqual([]);

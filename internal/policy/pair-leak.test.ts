@@ -54,9 +54,9 @@ function withPendingRevision(role) {
 
 describe('the Active side of a pair', () => {
   it.each([
-    ['its own list', (world) => Object.assign(world.cluster(), { leaked: [leak(1)] })],
+    ['its own list of leaked secrets', (world) => Object.assign(world.cluster(), { leaked: [leak(1)] })],
     ["the Standby's report", (world) => peerSays(world, { leaked: [leak(1)] })],
-  ])('issues one revision that keeps no old key for a leak in %s', (_where, tell) => {
+  ])('issues one new key revision and drops the old keys when a leaked key appears in %s', (_where, tell) => {
     const world = atRevisionOne('Active');
     tell(world);
 
@@ -67,14 +67,14 @@ describe('the Active side of a pair', () => {
     expect([world.step(), world.status().state]).toEqual([[], 'UpToDate']);
   });
 
-  it('issues nothing for a leaked join secret', () => {
+  it('issues no new key revision when only a join secret has leaked', () => {
     const world = atRevisionOne('Active');
     world.cluster().leaked = [leak(1, { target: 'talos-token' })];
 
     expect(world.step()).toEqual([]);
   });
 
-  it('withdraws a pending revision even if it was approved, and lists its key', () => {
+  it('withdraws a pending key revision after a leak, even an approved one, and lists that key as leaked', () => {
     const world = withPendingRevision('Active');
     world.policy.metadata.annotations = { 'ichor.maesh.dev/approve': CHECK_VALUE };
     peerSays(world, { revision: 2, phase: 'Prepared', leaked: [leak(1)] });
@@ -83,7 +83,7 @@ describe('the Active side of a pair', () => {
     expect(world.seeds.at(-1).bundle).toMatchObject({ revision: 3, follows: 1, leaked: [leak(1), leak(2)] });
   });
 
-  it('finishes a revision that it already writes with, and then replaces it', () => {
+  it('finishes rolling out a leaked key that is already in use, and then issues a new key revision', () => {
     const world = withPendingRevision('Active');
     world.policy.metadata.annotations = { 'ichor.maesh.dev/approve': CHECK_VALUE };
     expect(world.step()).toEqual(['approve a']);
@@ -94,7 +94,7 @@ describe('the Active side of a pair', () => {
     expect([world.step(), world.seeds.at(-1).bundle.follows]).toEqual([['create-seed a'], 2]);
   });
 
-  it('leaves it to a person to continue without a report from the Standby', () => {
+  it('requires manual approval of the new key after a leak if the Standby has not reported', () => {
     const world = atRevisionOne('Active', 'timed-approval');
     world.reports = [];
     world.cluster().leaked = [leak(1)];
@@ -115,14 +115,14 @@ describe('the Active side of a pair', () => {
     expect(world.step()).toEqual(['create-seed a']);
   });
 
-  it('keeps no key derived from a replaced root secret', () => {
+  it('drops the old keys in the next revision after the root secret is replaced', () => {
     const world = atRevisionOne('Active');
     world.seeds = [aSeed(1, 'ffffffffffffffff'), aSeed(2)];
 
     expect([world.step(), world.targets.at(-1).dropsOldKeys]).toEqual([['create a'], true]);
   });
 
-  it('starts a requested revision once, and keeps the old keys', () => {
+  it('starts a key revision that a user requested only once, and keeps the old keys', () => {
     const world = atRevisionOne('Active');
     world.policy.metadata.annotations = { [REQUEST_ANNOTATION]: '2' };
 
@@ -139,7 +139,7 @@ describe('the Active side of a pair', () => {
     [keys(4, 3), { revision: 5, follows: 4 }],
     [keys(4, 5), { revision: 6, follows: 4 }],
   ])(
-    'numbers the next revision after the keys on its nodes when the management cluster was rebuilt',
+    'continues the revision numbers from the keys on its nodes after the management cluster is rebuilt',
     (held, issued) => {
       const world = member('Active');
       world.cluster().keys = held;
@@ -151,7 +151,7 @@ describe('the Active side of a pair', () => {
 });
 
 describe('the Standby side of a pair', () => {
-  it('does not load a leaked revision again after a manual rotation, and then joins the next', () => {
+  it('does not reload a leaked key after a manual rotation, and loads the next key revision once it is issued', () => {
     const world = atRevisionOne('Standby');
     world.rotateManually();
     world.cluster().leaked = [leak(1)];
@@ -162,7 +162,7 @@ describe('the Standby side of a pair', () => {
     expect(world.targets.at(-1)).toMatchObject({ run: { revision: 2 }, dropsOldKeys: true });
   });
 
-  it('keeps a pending revision until the Active skips it, and never writes with it', () => {
+  it('keeps a leaked pending key until the Active skips that revision, and never encrypts with the key', () => {
     const world = withPendingRevision('Standby');
     world.cluster().leaked = [leak(1), leak(2)];
     expect(world.step()).toEqual([]);
@@ -172,7 +172,7 @@ describe('the Standby side of a pair', () => {
     expect([world.step(), world.step(), world.status().current.revision]).toEqual([['withdraw a'], ['create a'], 3]);
   });
 
-  it('finishes a pending revision that the Active wrote with, even after the root was replaced', () => {
+  it('activates a pending key that the Active has encrypted with, even after the root secret is replaced', () => {
     const world = withPendingRevision('Standby');
     world.seeds = [aSeed(1, 'ffffffffffffffff'), aSeed(2, 'ffffffffffffffff'), seed(3, { leaked: [leak(2)] })];
 
@@ -211,7 +211,7 @@ describe('a pair is Ready only if the Standby can read what the Active writes', 
     ['Active', keys(1), { activeRevision: 0, phase: 'Prepared' }, 'Scheduled'],
     ['Standby', keys(1), { keys: manual }, 'StandbyCannotRead'],
     ['Standby', manual, { keys: keys(1) }, 'StandbyCannotRead'],
-  ])('on the %s with %j and the report %j', (role, own, report, reason) => {
+  ])('the %s, with the keys %j and the peer report %j, sets the matching Ready reason', (role, own, report, reason) => {
     const world = atRevisionOne(role);
     world.cluster().keys = own;
     peerSays(world, report);

@@ -48,7 +48,7 @@ function approve(world: PolicyWorld, value = CHECK_VALUE): string[] {
 }
 
 describe('the Active side of a pair', () => {
-  it('waits for the approval of exactly this key, then goes through Activating to Active', () => {
+  it('waits until its pending key is approved, and then goes through the phase Activating to Active', () => {
     const world = loaded('Active');
     world.reports = peer();
 
@@ -72,12 +72,15 @@ describe('the Active side of a pair', () => {
     ['has never reported', [], ['approve a']],
     ['is still preparing', peer({ phase: 'Preparing' }), []],
     ['has not seen the revision', peer({ revision: 0, phase: 'Active' }), []],
-  ])('decides on timed approval after 30 minutes if the Standby %s', (_name, reports, actions) => {
-    const world = loaded('Active', 'timed-approval');
-    world.reports = reports;
+  ])(
+    'approves its key after the 30-minute timer only if the Standby is prepared or never reported (the Standby %s)',
+    (_name, reports, actions) => {
+      const world = loaded('Active', 'timed-approval');
+      world.reports = reports;
 
-    expect([world.step(HOUR / 2 - 1), world.step(1)]).toEqual([[], actions]);
-  });
+      expect([world.step(HOUR / 2 - 1), world.step(1)]).toEqual([[], actions]);
+    },
+  );
 
   it.each([
     ['The timer approved revision 1 with no report from the Standby.', true, [], {}],
@@ -104,7 +107,7 @@ describe('the Active side of a pair', () => {
     expect(world.approvals).toEqual([{ text, isUnconfirmed }]);
   });
 
-  it('holds the timer until the Standby reports, if the policy requires that', () => {
+  it('delays timed approval until the Standby reports, if requireStandbyReport is set', () => {
     const world = loaded('Active', 'timed-approval');
     const { deterministic } = spec('timed-approval').etcdEncryption;
     world.edit({ etcdEncryption: { deterministic: { ...deterministic, requireStandbyReport: true } } });
@@ -114,7 +117,7 @@ describe('the Active side of a pair', () => {
     expect(world.step()).toEqual(['approve a']);
   });
 
-  it('halts the timer on a switch to manual, and switching back affects only the next revision', () => {
+  it('stops the approval timer on a switch to manual approval, and restarts it only for the next revision', () => {
     const world = loaded('Active', 'timed-approval');
     world.edit(spec('manual'));
     world.step();
@@ -130,14 +133,14 @@ describe('the Active side of a pair', () => {
   it.each([
     ['KeyCheckMismatch', peer({ phase: 'Failed', checkValue: 'ffffffffffffffff' })],
     ['RoleConflict', peer({ role: 'Active' })],
-  ])('ignores even a manual approval with %s', (reason, reports) => {
+  ])('ignores even a manual approval while it is blocked with the reason %s', (reason, reports) => {
     const world = loaded('Active');
     world.reports = reports;
 
     expect([approve(world), world.status()?.reason]).toEqual([[], reason]);
   });
 
-  it('does not issue a revision again that the other side has completed', () => {
+  it('does not reissue a key revision that the other side has already completed', () => {
     const world = side('Active');
     world.reports = peer({ activeRevision: 4, revision: 4, phase: 'Active' });
 
@@ -146,13 +149,13 @@ describe('the Active side of a pair', () => {
 });
 
 describe('the Standby side of a pair', () => {
-  it('starts nothing without a seed bundle', () => {
+  it('starts no rotation until it has a seed bundle', () => {
     const world = side('Standby');
 
     expect([world.step(), world.step(1_000 * HOUR)]).toEqual([[], []]);
   });
 
-  it('stays Prepared, whatever is approved here, until the Active has completed the revision', () => {
+  it('ignores a local approval and stays Prepared until the Active has completed the key revision', () => {
     const world = loaded('Standby', 'timed-approval');
     world.reports = peer({ role: 'Active', phase: 'Activating' });
 
@@ -164,7 +167,7 @@ describe('the Standby side of a pair', () => {
   it.each([
     ['rootSecretRef', 'group'],
     ['replicationGroupID', 'other'],
-  ])('names a mismatched %s and loads nothing', (field, group) => {
+  ])('loads no key if its %s differs from that of the Active, and reports the field in its status', (field, group) => {
     const world = side('Standby');
     world.edit(spec('manual', group));
     world.seeds = [aSeed(1, 'ffffffffffffffff')];
@@ -177,7 +180,7 @@ describe('the Standby side of a pair', () => {
     });
   });
 
-  it('is not Prepared for a replaced seed bundle until the engine has loaded its key', () => {
+  it('returns to Preparing when the seed bundle is replaced, until the new key is loaded', () => {
     const world = loaded('Standby');
     const replaced = aSeed(1, 'ffffffffffffffff');
     world.seeds = [{ ...replaced, bundle: { ...replaced.bundle, checkValue: replaced.checkValue } }];
@@ -185,7 +188,7 @@ describe('the Standby side of a pair', () => {
     expect([world.step(), world.step(), world.status()?.pair?.phase]).toEqual([['retarget a'], [], 'Preparing']);
   });
 
-  it('joins at the revision that the Active writes with, outside its own windows', () => {
+  it('starts with the key revision that the Active encrypts with, without waiting for a maintenance window', () => {
     const world = side('Standby');
     world.edit({ windows: [{ schedule: '0 4 * * SUN', duration: '1h' }] });
     world.seeds = [1, 2, 3, 4].map((revision) => aSeed(revision));
@@ -193,7 +196,7 @@ describe('the Standby side of a pair', () => {
     expect([world.step(), world.status()?.current?.revision]).toEqual([['create a'], 3]);
   });
 
-  it('finishes a run with a random key first, and then joins at revision 1', () => {
+  it('finishes a running rotation to a random key before it loads revision 1 of the shared key', () => {
     const world = side('Active');
     world.edit({ etcdEncryption: {} });
     world.step();
@@ -217,7 +220,7 @@ describe('the Standby side of a pair', () => {
 it.each([
   ['Active', 'both a and b-1 are Active'],
   ['Standby', 'neither a nor b-1 is Active'],
-] as const)('blocks if both sides are %s', (role, message) => {
+] as const)('a pair starts no rotation if both sides have the role %s', (role, message) => {
   const world = side(role);
   world.reports = peer({ role });
   world.seeds = [aSeed(1)];
@@ -225,7 +228,7 @@ it.each([
   expect([world.step(), world.status()?.message]).toEqual([[], message]);
 });
 
-describe('after revision 1', () => {
+describe('after a pair has completed key revision 1', () => {
   function completed(role: PairRole, checkValue = CHECK_VALUE): PolicyWorld {
     const world = loaded(role);
     world.complete();
@@ -252,7 +255,7 @@ describe('after revision 1', () => {
     expect([world.step(), world.status()?.state]).toEqual([[], 'UpToDate']);
   });
 
-  it('a manual rotation on the Standby makes it load the revision again', () => {
+  it('a manual rotation on the Standby makes the Standby reload the shared key', () => {
     const world = completed('Standby');
     world.rotateManually();
 
@@ -263,14 +266,14 @@ describe('after revision 1', () => {
     expect([world.step(), world.status()?.state]).toEqual([[], 'UpToDate']);
   });
 
-  it('the Active reports a Standby that completed it with another key, and still issues the next revision', () => {
+  it('the Active reports a Standby that has a different key for revision 1, and still issues the next revision', () => {
     const world = completed('Active', 'ffffffffffffffff');
 
     expect(world.status()).toMatchObject({ state: 'Blocked', reason: 'KeyCheckMismatch' });
     expect(world.step(168 * HOUR)).toEqual(['create-seed a']);
   });
 
-  it("a Standby that completed it with another key loads the Active's key once it has that seed bundle", () => {
+  it("a Standby with a different key for revision 1 loads the Active's key once the seed bundle arrives", () => {
     const checkValue = 'ffffffffffffffff';
     const world = completed('Standby', checkValue);
     expect(world.status()?.reason).toBe('KeyCheckMismatch');

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { describe, it } from 'vitest';
 import { openPinoLogger } from './pino-logger.ts';
 
-describe('the log', () => {
+describe('the file logger', () => {
   it('appends JSON lines to a file that only its owner can read', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'ichor-log-'));
     const file = join(folder, 'ichor.log');

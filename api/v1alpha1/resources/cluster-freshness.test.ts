@@ -8,7 +8,7 @@ const conditions = Object.entries({ Ready: 'True', Healthy: 'True', Drifted: 'Fa
   ([type, status]) => ({ type, status, reason: '', message: '', lastTransitionTime: observedAt }),
 );
 
-it('trusts a status until its staleAt', () => {
+it('trusts a TalosCluster status until its staleAt time', () => {
   const status = { observedAt, staleAt: new Date(after(120)).toISOString(), conditions, findings: [] };
 
   expect(believedStatus({ metadata, status }, after(120))).toEqual({ conditions, findings: [] });

@@ -22,7 +22,7 @@ it.each([
   ['ca-rotation', 'CARotation'],
   ['CARotation', 'CARotation'],
   ['key-rotation', 'KeyRotation'],
-])('reads the type %s as %s, and the status as it was written', (type, expected) => {
+])('converts a TalosOperation of type %s to the type %s, and keeps its stored status', (type, expected) => {
   const { spec, status } = operationFromResource({
     apiVersion: API_VERSION,
     kind: 'TalosOperation',

@@ -34,11 +34,11 @@ it.each([
   },
 );
 
-it('keeps the finished entry of a change that several operations report', () => {
+it('keeps the finished entry when several operations report the same key change', () => {
   expect(mergeKeyChanges([started, completed, started])).toEqual([completed]);
 });
 
-it('counts a change whose operation is gone as completed only with evidence', async () => {
+it('marks the key change of a deleted operation as completed only if stored evidence confirms it', async () => {
   const store = documentsIn(new Map());
   expect(await trackKeyChanges(store, [started], [], 0)).toMatchObject([{ state: 'Interrupted' }]);
   await writeEvidence(store, {

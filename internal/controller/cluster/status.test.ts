@@ -22,9 +22,12 @@ it.each([
   [{ standing: { etcd: foreign } }, undefined, 'RebootRequired'],
   [{ standing: { talos: foreign } }, undefined, 'ConfigurationDrift'],
   [{ unknown: 'unreachable' }, undefined, 'Unreachable'],
-] as const)('a node with %j and stale boot %s is %s', (options, staleBoot, reason) => {
-  expect(machineReadiness(aMachine(options), staleBoot ? [staleBoot] : []).reason).toBe(reason);
-});
+] as const)(
+  'a node with the state %j, whose etcd loaded an aborted CA in boot %s, has the Ready reason %s',
+  (options, staleBoot, reason) => {
+    expect(machineReadiness(aMachine(options), staleBoot ? [staleBoot] : []).reason).toBe(reason);
+  },
+);
 
 it.each([
   [[], 'Healthy', 'False', 'False'],
@@ -33,11 +36,16 @@ it.each([
   [['StoreOutdated'], 'NeedsAttention', 'True', 'False'],
   [['Drift', 'Unreadable'], 'NeedsAttention', 'True', 'False'],
   [['Unreadable'], 'NeedsAttention', 'Unknown', 'False'],
-])('with the findings %j, ready nodes are %s, Drifted is %s and SecretsExposed is %s', (kinds, ...expected) => {
-  const nodes = {
-    machines: [],
-    exposure: {},
-    assessment: { findings: kinds.map((kind) => ({ kind, message: kind })) },
-  };
-  expect([readyVerdict(nodes, []).reason, driftVerdict(nodes).status, exposureVerdict(nodes).status]).toEqual(expected);
-});
+])(
+  'a cluster with ready nodes and the findings %j has the Ready reason %s, Drifted=%s and SecretsExposed=%s',
+  (kinds, ...expected) => {
+    const nodes = {
+      machines: [],
+      exposure: {},
+      assessment: { findings: kinds.map((kind) => ({ kind, message: kind })) },
+    };
+    expect([readyVerdict(nodes, []).reason, driftVerdict(nodes).status, exposureVerdict(nodes).status]).toEqual(
+      expected,
+    );
+  },
+);

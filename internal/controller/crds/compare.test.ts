@@ -29,11 +29,11 @@ it.each([
   ['lacks a value', '.findings.kind', ({ properties }) => properties.findings.items.properties.kind.enum.pop()],
   ['has a lower limit', '.findings', ({ properties }) => Object.assign(properties.findings, { maxItems: 1 })],
   ['requires an optional field', '', ({ required }) => required.push('next')],
-])('names the path at which a CRD %s', (_, path, change) => {
+])('reports the field path when an installed CRD %s', (_, path, change) => {
   expect(gapsAfter(change).fields).toEqual([`TalosCluster.status${path}`]);
 });
 
-it('names a kind that is not installed', () => {
+it('reports a kind whose CRD is not installed', () => {
   const gaps = gapsAfter((_, schemas) => delete schemas[`${PREFIX}.RotationPolicy`]);
 
   expect(gaps).toEqual({ kinds: ['RotationPolicy'], fields: [] });

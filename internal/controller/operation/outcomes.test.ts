@@ -20,7 +20,7 @@ function aResource(type: string, status?: object, uid = 'u'): OperationResource 
   };
 }
 
-it('restores an operation only from evidence of the same targets', () => {
+it('marks a restored operation as completed only if the stored evidence lists the same targets', () => {
   const statusWith = (...targets: string[]) =>
     restoredStatus(aResource('key-rotation'), { operation: 'a', completedAt, targets });
   expect(statusWith('etcd-encryption')).toMatchObject({ phase: 'Completed', completedAt, observedGeneration: 2 });
@@ -30,14 +30,14 @@ it('restores an operation only from evidence of the same targets', () => {
   ]);
 });
 
-it('finds records that no running operation works on, and lets only a matching operation start', () => {
+it('finds rotation records without a running operation, and starts only an operation that resumes them', () => {
   const [cas, keys] = [aResource('ca-rotation'), aResource('key-rotation')];
   const files = ['secrets.yaml', 'rotation.yaml', 'keyrotation.yaml', 'joinrotation.yaml'];
   expect(strandedRecords(files, [keys])).toEqual(['joinrotation.yaml', 'rotation.yaml']);
   expect([cas, keys].map((each) => ignoresRecords(each, ['rotation.yaml']))).toEqual([false, true]);
 });
 
-it('counts failures and durations once, and not for an operation that it first sees completed', async () => {
+it('counts each failure and duration once, and skips operations that were complete when first seen', async () => {
   const registry = new Registry();
   let current: OperationResource | undefined;
   const listeners: ((operation: OperationResource) => void)[] = [];

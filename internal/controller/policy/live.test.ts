@@ -38,7 +38,7 @@ it('does not count a new interval or a reordering of resources as a change of se
   expect(digest({ retainKeys: 4 })).not.toBe(digest({}));
 });
 
-it('compares with the key ID that the same KMS provider reported last', () => {
+it('detects a KMS key change from the latest key ID that the same provider reported', () => {
   const sample = (provider: string, id: string, time: string): string =>
     `apiserver_envelope_encryption_key_id_hash_status_last_timestamp_seconds{apiserver_id_hash="sha256:0",key_id_hash="sha256:${hash('sha256', id)}",provider_name="${provider}"} ${time}\n`;
   const metrics =

@@ -1,10 +1,13 @@
 import { parseCommand } from '../../support/parse-command.ts';
 import { Violation } from './witness.ts';
 
-/** A command that is only mentioned, as in "ichor operation abort rolls back", follows no colon and no "run". */
+/**
+ * Matches a command that the output tells the user to run. It skips mere mentions, such as "ichor operation abort rolls
+ * back", which do not follow a colon or "run".
+ */
 const COMMAND = /(?<=: |^ +|[Rr]un "?|with )ichor ((?:cluster|config|operation|etcd) .*)$/gm;
 
-/** Commands that only show something. Running them changes nothing, so they are no way out. */
+/** Read-only commands. Running them changes nothing, so they do not count as remedies. */
 const READS =
   /^(cluster (status|clients|access|bundle-export)|operation (get|list|explain|report|join-config)|etcd backup)/;
 

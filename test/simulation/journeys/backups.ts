@@ -26,7 +26,7 @@ export function createBackups({ world }: Witness, terminal: Terminal, home: stri
     return { snapshot: readFileSync(file), patch: existsSync(patch) ? readFileSync(patch, 'utf8') : undefined };
   }
 
-  /** Returns the patch for its restore. */
+  /** Opens a backup, and returns the config patch that is needed to restore it. */
   async function open(name: string): Promise<string> {
     const opened = await decrypt(name);
     const patch = opened?.patch ?? '';

@@ -19,7 +19,7 @@ import type { ClusterSpec, Past } from './journey.ts';
 const stock = await createMint(4);
 const YEAR_MS = 365 * 86_400_000;
 
-/** A bundle that the user made. It shares nothing with the cluster's, or with one of another number. */
+/** A bundle that the user made. It shares no secret with the cluster's bundle, or with a bundle of another `number`. */
 async function ownBundle(number: number): Promise<SecretsBundle> {
   const bytes = (offset: number): string => Buffer.alloc(32, number * 16 + offset).toString('base64');
   return {

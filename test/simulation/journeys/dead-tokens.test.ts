@@ -2,11 +2,11 @@ import { describe, expect, it } from 'vitest';
 import { journey } from './found.ts';
 import { travel } from './travel.ts';
 
-describe.each([undefined, 'controller'] as const)('a worker that is back on an old token (store: %s)', (store) => {
+describe.each([undefined, 'controller'] as const)('a worker that was reverted to an old token (store: %s)', (store) => {
   it.each([
     ['talos-token', 'talos', 'no control plane accepts the Talos join token of w1'],
     ['bootstrap-token', 'kubernetes', 'Kubernetes does not accept the bootstrap token of w1'],
-  ] as const)('with an old %s, stops a rotation of %s before it starts', async (token, ca, message) => {
+  ] as const)('has an old %s, so Ichor refuses to rotate the %s CA', async (token, ca, message) => {
     const steps = [
       { do: 'rotate', only: [token] },
       { do: 'revert-node', node: 'w1' },

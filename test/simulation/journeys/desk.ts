@@ -10,7 +10,7 @@ import type { Witness } from './witness.ts';
 const MOST_STEPS = 25;
 const MOST_REPEATS = 3;
 const CIRCLES = 'the advice goes in circles';
-/** A next step that has no command of its own, and two numbered ways. */
+/** Matches a next step that has no command of its own and offers two numbered choices. */
 const CHOICE = /^Next: (?!.*Run: ).*\n\s*1\. .*\n\s*2\. /m;
 /** How long the user watches an operation that makes no progress: at first, the second time, and after that. */
 const PATIENCE_MS = [180_000, 420_000, 900_000];
@@ -35,7 +35,7 @@ interface Owner {
 
 export type Desk = ReturnType<typeof createDesk>;
 
-/** Someone at a terminal who knows only what Ichor prints. */
+/** A simulated user at a terminal, who knows only what Ichor prints. */
 export function createDesk(witness: Witness, terminal: Terminal, machines: Machines, owner: Owner) {
   const { story, sleep } = witness;
   const hands: Hands = machines.hands;
@@ -166,7 +166,7 @@ function complaintIn(code: number, output: string): string {
   return /^(Check failed|error): .*/m.exec(output)?.[0] ?? `exit code ${code}`;
 }
 
-/** The status then has the way out. */
+/** Whether the first remedy says to check the store. If so, `cluster status` gives the next step. */
 function blamesStore({ remedies }: Explanation): boolean {
   return remedies?.[0]?.description.startsWith('Check the store first') === true;
 }

@@ -105,7 +105,7 @@ function stepOf(random: Random, { kind, isStopped }: Event, cluster: ClusterSpec
       return { do: kind, importsExport: random.chance(0.5) };
     case 'power-off':
     case 'cut-off':
-      // A worker that only loses its network comes back with its Talos API, and one that boots may not.
+      // A worker that only loses its network comes back with a working Talos API. One that reboots may not.
       return { do: random.chance(0.65) ? 'cut-off' : 'power-off', node: random.chance(0.9) ? worker : plane };
     case 'lose-node':
     case 'replace-node':

@@ -7,9 +7,9 @@ export function journey(steps: readonly Step[], cluster: Partial<ClusterSpec> = 
   return { seed: 1, store, cluster: { ...SINGLE, ...cluster }, steps };
 }
 
-/** Journeys that once failed, shrunk. They are written out, so that a change of the draw does not lose them. */
+/** Minimized journeys that once failed. They are written out, so that a change to the generator does not lose them. */
 export const FOUND: Readonly<Record<string, Journey>> = {
-  'a backup from an older copy': journey([
+  'a backup is taken from an older copy of the store': journey([
     { do: 'rotate', only: ['etcd-encryption'] },
     { do: 'restore-store', back: 1 },
     { do: 'backup' },
@@ -34,7 +34,7 @@ export const FOUND: Readonly<Record<string, Journey>> = {
       { do: 'repeat' },
     ],
   },
-  'the only control plane is back on an old token when the cluster is imported': {
+  'the only control plane is reverted to an old token when the cluster is imported': {
     seed: 31153,
     store: 'controller',
     cluster: { controlPlanes: 1, workers: 1, version: '1.14.1', shape: 'typed' },
@@ -44,7 +44,7 @@ export const FOUND: Readonly<Record<string, Journey>> = {
       { do: 'lose-store' },
     ],
   },
-  'a leak response is repeated after an import, on a control plane that went back': {
+  'a leak response is repeated after an import, on a control plane that was reverted': {
     seed: 90060,
     store: 'controller',
     cluster: { controlPlanes: 3, workers: 1, version: '1.14.1', shape: 'typed' },
@@ -58,12 +58,12 @@ export const FOUND: Readonly<Record<string, Journey>> = {
       { do: 'repeat' },
     ],
   },
-  'a lost rotation to a bundle': journey([
+  'the store is lost during a rotation to a supplied bundle': journey([
     { do: 'rotate', only: ['kubernetes'], to: 2, stop: 'hand-off' },
     { do: 'lose-store' },
     { do: 'repeat' },
   ]),
-  'a worker that is excluded in mid-response': journey(
+  'a worker that is excluded during a leak response': journey(
     [{ do: 'leak', only: ['cluster-identity'], stop: EARLY }, { do: 'cut-off', node: 'w1' }, { do: 'exclude' }],
     { workers: 1 },
   ),
@@ -71,26 +71,28 @@ export const FOUND: Readonly<Record<string, Journey>> = {
     [{ do: 'cut-off', node: 'w1' }, { do: 'leak', only: ['cluster-identity'], excludes: true }, { do: 'lose-store' }],
     { workers: 1 },
   ),
-  'a response to a bundle that is aborted and repeated': journey([
+  'a leak response to a supplied bundle that is aborted and repeated': journey([
     { do: 'leak', only: ['cluster-identity', 'service-account'], to: 2, stop: { applies: 1, laterMs: 2_000 } },
     { do: 'abort' },
     { do: 'repeat' },
   ]),
-  'a split response to a bundle': journey([{ do: 'leak', only: ['bootstrap-token'], to: 1 }]),
-  'a second leak': journey([
+  'a multi-part leak response to a supplied bundle': journey([{ do: 'leak', only: ['bootstrap-token'], to: 1 }]),
+  'a second leak happens': journey([
     { do: 'leak', only: ['talos'], stop: 'hand-off' },
     { do: 'leak', only: ['talos'] },
   ]),
-  'a leak of the bundle that is being rotated to': journey([
+  'the user-supplied bundle of a rotation leaks': journey([
     { do: 'rotate', only: ['talos'], to: 2, stop: 'hand-off' },
     { do: 'leak', only: ['talos'], to: 2 },
   ]),
-  'a full list of leaked secrets': journey([{ do: 'leak', only: ['cluster-identity'], fillsList: true }]),
+  'a leak happens while the list of leaked secrets is full': journey([
+    { do: 'leak', only: ['cluster-identity'], fillsList: true },
+  ]),
   'the only control plane is lost': journey([
     { do: 'rotate', only: ['kubernetes'], stop: { applies: 2, laterMs: 2_000 } },
     { do: 'lose-node', node: 'cp1' },
   ]),
-  'a reverted control plane that an import finds during a split response': journey(
+  'a reverted control plane that an import finds during a multi-part leak response': journey(
     [{ do: 'leak', only: ['bootstrap-token'] }, { do: 'revert-node', node: 'cp2' }, { do: 'lose-store' }],
     { controlPlanes: 3 },
   ),
@@ -100,13 +102,13 @@ export const FOUND: Readonly<Record<string, Journey>> = {
     { do: 'lose-store', importsExport: true },
     { do: 'repeat' },
   ]),
-  'a split response with kubectl': journey([{ do: 'leak', only: ['bootstrap-token'] }], {}, 'controller'),
+  'a multi-part leak response with kubectl': journey([{ do: 'leak', only: ['bootstrap-token'] }], {}, 'controller'),
   'the bootstrap token of a rotation that neither the store nor a node remembers': journey([
     { do: 'rotate', only: ['bootstrap-token'], stop: { applies: 1, laterMs: 2_000 } },
     { do: 'revert-node', node: 'cp1' },
     { do: 'restore-store', back: 1 },
   ]),
-  'the only control plane of a TalosCluster is back on a retired Talos CA': journey(
+  'the only control plane of a TalosCluster is reverted to a retired Talos CA': journey(
     [
       { do: 'rotate', only: ['talos'] },
       { do: 'revert-node', node: 'cp1' },
@@ -114,7 +116,7 @@ export const FOUND: Readonly<Record<string, Journey>> = {
     {},
     'controller',
   ),
-  'a worker that is approved between the parts of a split response': journey(
+  'a worker that is approved between the parts of a multi-part leak response': journey(
     [
       { do: 'power-off', node: 'w1' },
       { do: 'leak', only: ['service-account', 'kubernetes'], to: 1, excludes: true },
@@ -125,12 +127,12 @@ export const FOUND: Readonly<Record<string, Journey>> = {
   'a leaked CA that Kubernetes and etcd share': journey([{ do: 'leak', only: ['talos'] }, { do: 'lose-store' }], {
     past: 'shared-ca',
   }),
-  'a part of a response to a bundle is repeated after an import': journey([
+  'a part of a leak response to a supplied bundle is repeated after an import': journey([
     { do: 'leak', only: ['talos'], to: 2 },
     { do: 'lose-store' },
     { do: 'repeat' },
   ]),
-  'a finished response to a bundle is repeated with kubectl after an import': journey(
+  'a finished leak response to a supplied bundle is repeated with kubectl after an import': journey(
     [
       { do: 'leak', only: ['talos-token', 'bootstrap-token', 'cluster-identity'], to: 2 },
       { do: 'lose-store' },
@@ -139,7 +141,7 @@ export const FOUND: Readonly<Record<string, Journey>> = {
     {},
     'controller',
   ),
-  'a lost rotation to a bundle had already switched': journey([
+  'a rotation to a supplied bundle whose record was lost had already switched to the new secrets': journey([
     { do: 'rotate', only: ['cluster-identity'], to: 2, stop: EARLY },
     { do: 'lose-store' },
     { do: 'repeat' },
@@ -158,12 +160,12 @@ export const FOUND: Readonly<Record<string, Journey>> = {
     ],
     { workers: 1 },
   ),
-  'a lost rotation to a Secret is finished from a directory': journey(
+  'a rotation to a Secret whose record was lost is finished from a cluster directory': journey(
     [{ do: 'rotate', only: ['talos'], to: 2, stop: 'hand-off' }, { do: 'lose-store' }],
     {},
     'controller',
   ),
-  'a Kubernetes CA rotation with a worker that is back on a revoked bootstrap token': journey(
+  'a Kubernetes CA rotation with a worker that is reverted to a revoked bootstrap token': journey(
     [
       { do: 'rotate', only: ['bootstrap-token'] },
       { do: 'revert-node', node: 'w1' },
@@ -189,26 +191,26 @@ export const FOUND: Readonly<Record<string, Journey>> = {
     {},
     'controller',
   ),
-  'a directory is restored to before a rotation that is in Accepting': journey([
+  'a cluster directory is restored to before a rotation that is in Accepting': journey([
     { do: 'rotate', only: ['kubernetes'], stop: { applies: 1, laterMs: 2_000 } },
     { do: 'restore-store', back: 1 },
   ]),
-  'a worker is back on a CA that the imported store never had': journey(
+  'a worker is reverted to a CA that the imported store never had': journey(
     [{ do: 'rotate', only: ['kubernetes'] }, { do: 'revert-node', node: 'w1' }, { do: 'lose-store' }],
     { workers: 1 },
   ),
-  'a split response continues after an import, without a worker on an unknown CA': journey(
+  'a multi-part leak response continues after an import, without a worker on an unknown CA': journey(
     [{ do: 'cut-off', node: 'w1' }, { do: 'leak', only: ['talos'], excludes: true }, { do: 'lose-store' }],
     { workers: 1 },
   ),
-  'a control plane is back on a leaked Talos CA': journey(
+  'a control plane is reverted to a leaked Talos CA': journey(
     [
       { do: 'leak', only: ['talos'] },
       { do: 'revert-node', node: 'cp1' },
     ],
     { controlPlanes: 3 },
   ),
-  'a finished rotation to a bundle is repeated while a worker is left out': journey(
+  'a finished rotation to a supplied bundle is repeated while a worker is left out': journey(
     [
       { do: 'power-off', node: 'w1' },
       { do: 'rotate', only: ['cluster-identity'], to: 2, excludes: true },
@@ -222,7 +224,7 @@ export const FOUND: Readonly<Record<string, Journey>> = {
     { do: 'lose-store' },
     { do: 'config-apply' },
   ]),
-  'a cordon of the operation whose join record came with an export': journey(
+  'a node is cordoned by an operation whose join rotation record came from an export': journey(
     [
       { do: 'leak', only: ['talos-token', 'bootstrap-token', 'cluster-identity'], stop: EARLY },
       { do: 'export' },
@@ -240,7 +242,7 @@ export const FOUND: Readonly<Record<string, Journey>> = {
     ],
     { controlPlanes: 3, past: 'aesgcm' },
   ),
-  'a lost rotation of a CA that etcd shares': journey(
+  'the store is lost during the rotation of a CA that etcd shares': journey(
     [
       { do: 'rotate', only: ['kubernetes'], stop: { applies: 2, laterMs: 2_000 } },
       { do: 'lose-store' },
@@ -248,7 +250,7 @@ export const FOUND: Readonly<Record<string, Journey>> = {
     ],
     { version: '1.12.4', shape: 'legacy', past: 'shared-ca' },
   ),
-  'a split rotation to a bundle comes before a lost rotation is finished': journey([
+  'a multi-part rotation to a supplied bundle comes before a rotation whose record was lost is finished': journey([
     { do: 'rotate', only: ['kubernetes'], stop: { applies: 2, laterMs: 0 } },
     { do: 'lose-store' },
     { do: 'leak', only: ['talos-token', 'bootstrap-token', 'cluster-identity'], to: 2 },
@@ -262,11 +264,11 @@ export const FOUND: Readonly<Record<string, Journey>> = {
     ],
     { workers: 2, version: '1.12.4', shape: 'legacy' },
   ),
-  'the only control plane is back on all its old secrets': journey([
+  'the only control plane is reverted to all its old secrets': journey([
     { do: 'rotate' },
     { do: 'revert-node', node: 'cp1' },
   ]),
-  'the only control plane is back on all its leaked secrets': journey(
+  'the only control plane is reverted to all its leaked secrets': journey(
     [{ do: 'leak' }, { do: 'revert-node', node: 'cp1' }],
     {},
     'controller',
@@ -295,7 +297,7 @@ export const FOUND: Readonly<Record<string, Journey>> = {
     ],
     isFrugal: true,
   },
-  'a control plane went back before an import in mid-rotation': {
+  'a control plane was reverted before an import in mid-rotation': {
     seed: 4064,
     cluster: { controlPlanes: 3, workers: 1, version: '1.14.1', shape: 'typed' },
     steps: [
@@ -322,7 +324,7 @@ export const FOUND: Readonly<Record<string, Journey>> = {
     ],
     isFrugal: true,
   },
-  'a lost rotation to a bundle had reached its key on an aescbc cluster': {
+  'a rotation to a supplied bundle whose record was lost had reached its key on an aescbc cluster': {
     seed: 8034,
     store: 'controller',
     cluster: { controlPlanes: 1, workers: 0, version: '1.14.1', shape: 'legacy', past: 'aescbc' },
@@ -345,7 +347,7 @@ export const FOUND: Readonly<Record<string, Journey>> = {
       { do: 'rotate', only: ['etcd-encryption'], prunes: true },
     ],
   },
-  'a directory from a hand-off is restored after two more rotations': {
+  'a cluster directory from a hand-off is restored after two more rotations': {
     seed: 4468,
     cluster: { controlPlanes: 1, workers: 0, version: '1.14.1', shape: 'typed' },
     steps: [
@@ -359,7 +361,7 @@ export const FOUND: Readonly<Record<string, Journey>> = {
       { do: 'config-apply' },
     ],
   },
-  'the only control plane goes back after an import in mid-rotation': {
+  'the only control plane is reverted after an import in mid-rotation': {
     seed: 8382,
     store: 'controller',
     cluster: { controlPlanes: 1, workers: 0, version: '1.14.1', shape: 'typed' },
@@ -373,7 +375,7 @@ export const FOUND: Readonly<Record<string, Journey>> = {
     ],
     isFrugal: true,
   },
-  'the bundle Secret and the only control plane both go back': {
+  'the bundle Secret and the only control plane are both reverted': {
     seed: 8454,
     store: 'controller',
     cluster: { controlPlanes: 1, workers: 0, version: '1.14.1', shape: 'typed', past: 'aesgcm' },
@@ -388,7 +390,7 @@ export const FOUND: Readonly<Record<string, Journey>> = {
     ],
     isFrugal: true,
   },
-  'a worker is back on a stray CA of a lost rotation': {
+  'a worker is reverted to a stray CA of a rotation whose record was lost': {
     seed: 8458,
     store: 'controller',
     cluster: { controlPlanes: 1, workers: 1, version: '1.15.0', shape: 'typed-etcd' },
@@ -407,7 +409,7 @@ export const FOUND: Readonly<Record<string, Journey>> = {
     ],
     isFrugal: true,
   },
-  'a lost rotation of the Kubernetes CA on a node with a revoked bootstrap token': {
+  'the record of a Kubernetes CA rotation is lost while a node has a revoked bootstrap token': {
     seed: 4666,
     cluster: { controlPlanes: 1, workers: 0, version: '1.14.1', shape: 'typed' },
     steps: [
@@ -419,7 +421,7 @@ export const FOUND: Readonly<Record<string, Journey>> = {
     ],
     isFrugal: true,
   },
-  'the second rotation after a lost one is refused': {
+  'the second rotation after one whose record was lost is refused': {
     seed: 4798,
     cluster: { controlPlanes: 1, workers: 0, version: '1.12.4', shape: 'legacy' },
     steps: [
@@ -450,7 +452,7 @@ export const FOUND: Readonly<Record<string, Journey>> = {
     ],
     isFrugal: true,
   },
-  'a control plane went back to a stray Kubernetes CA before an import': {
+  'a control plane was reverted to a stray Kubernetes CA before an import': {
     seed: 4988,
     cluster: { controlPlanes: 3, workers: 0, version: '1.14.1', shape: 'typed' },
     steps: [
@@ -468,7 +470,7 @@ export const FOUND: Readonly<Record<string, Journey>> = {
       { do: 'lose-node', node: 'cp2' },
     ],
   },
-  'the bundle Secret is restored in mid-rotation, and a leak is answered with the same source': {
+  'the bundle Secret is restored in mid-rotation, and a leak response uses the same source bundle': {
     seed: 9271,
     store: 'controller',
     cluster: { controlPlanes: 1, workers: 0, version: '1.14.1', shape: 'typed' },
@@ -492,7 +494,7 @@ export const FOUND: Readonly<Record<string, Journey>> = {
     ],
     isFrugal: true,
   },
-  'a directory in mid-rotation is restored after another rotation of the encryption key': {
+  'a cluster directory in mid-rotation is restored after another rotation of the encryption key': {
     seed: 5064,
     cluster: { controlPlanes: 1, workers: 1, version: '1.14.1', shape: 'typed', past: 'aesgcm' },
     steps: [
@@ -518,7 +520,7 @@ export const FOUND: Readonly<Record<string, Journey>> = {
     ],
     isFrugal: true,
   },
-  'one control plane goes back in mid-rotation, and the directory is restored': {
+  'one control plane is reverted in mid-rotation, and the directory is restored': {
     seed: 5302,
     cluster: { controlPlanes: 3, workers: 0, version: '1.12.4', shape: 'legacy', past: 'owners-ca' },
     steps: [
@@ -532,7 +534,7 @@ export const FOUND: Readonly<Record<string, Journey>> = {
     ],
     isFrugal: true,
   },
-  'the store leaks again during a response, and the user only resumes it': {
+  'the store leaks again during a leak response, and the user only resumes it': {
     seed: 4048,
     cluster: { controlPlanes: 1, workers: 1, version: '1.12.4', shape: 'legacy' },
     steps: [
@@ -556,7 +558,7 @@ export const FOUND: Readonly<Record<string, Journey>> = {
       { do: 'power-on' },
     ],
   },
-  'the first control plane is back on a revoked token when a lost rotation is imported': {
+  'the first control plane is reverted to a revoked token when a rotation whose record was lost is imported': {
     seed: 30107,
     store: 'controller',
     cluster: { controlPlanes: 3, workers: 0, version: '1.15.0', shape: 'typed-etcd' },
@@ -573,7 +575,7 @@ export const FOUND: Readonly<Record<string, Journey>> = {
     ],
     isFrugal: true,
   },
-  'a second response is refused while an excluded worker is cut off': {
+  'a second leak response is refused while an excluded worker is cut off': {
     seed: 30094,
     store: 'controller',
     cluster: { controlPlanes: 1, workers: 2, version: '1.14.1', shape: 'typed' },
@@ -598,7 +600,7 @@ export const FOUND: Readonly<Record<string, Journey>> = {
       { do: 'rotate', only: ['talos-token', 'bootstrap-token', 'cluster-identity'] },
     ],
   },
-  'a response is refused for the source of the rotation ahead of it': {
+  'a leak response is refused for the source of the rotation ahead of it': {
     seed: 30131,
     store: 'controller',
     cluster: { controlPlanes: 1, workers: 0, version: '1.14.1', shape: 'typed' },
@@ -620,7 +622,7 @@ export const FOUND: Readonly<Record<string, Journey>> = {
     ],
     isFrugal: true,
   },
-  'a second leak is answered while a worker is not confirmed': {
+  'a second leak response starts while a worker is not confirmed': {
     seed: 21050,
     cluster: { controlPlanes: 3, workers: 2, version: '1.14.1', shape: 'typed', past: 'shared-ca' },
     steps: [
@@ -633,7 +635,7 @@ export const FOUND: Readonly<Record<string, Journey>> = {
       { do: 'replace-node', node: 'w2' },
     ],
   },
-  'a directory in mid-rotation is restored after another rotation of the Talos CA': {
+  'a cluster directory in mid-rotation is restored after another rotation of the Talos CA': {
     seed: 21180,
     cluster: { controlPlanes: 1, workers: 0, version: '1.13.9', shape: 'legacy' },
     steps: [
@@ -647,7 +649,7 @@ export const FOUND: Readonly<Record<string, Journey>> = {
     ],
     isFrugal: true,
   },
-  'a second leak is answered while a worker is back on a revoked token': {
+  'a second leak response starts while a worker is reverted to a revoked token': {
     seed: 40582,
     cluster: { controlPlanes: 3, workers: 1, version: '1.14.1', shape: 'typed' },
     steps: [
@@ -661,7 +663,7 @@ export const FOUND: Readonly<Record<string, Journey>> = {
     ],
     isFrugal: true,
   },
-  'a leak is answered with the source of a lost rotation': {
+  'a leak response uses the source bundle of a rotation whose record was lost': {
     seed: 40796,
     cluster: { controlPlanes: 1, workers: 0, version: '1.14.1', shape: 'legacy' },
     steps: [
@@ -672,7 +674,7 @@ export const FOUND: Readonly<Record<string, Journey>> = {
       { do: 'repeat' },
     ],
   },
-  'a response replaces a part of a lost rotation to a bundle': {
+  'a leak response replaces part of a rotation to a supplied bundle whose record was lost': {
     seed: 50087,
     store: 'controller',
     cluster: { controlPlanes: 3, workers: 1, version: '1.14.1', shape: 'typed' },
@@ -691,7 +693,7 @@ export const FOUND: Readonly<Record<string, Journey>> = {
       { do: 'export' },
     ],
   },
-  'a key rotation is resumed from an export while a control plane is back on the old key': {
+  'a key rotation is resumed from an export while a control plane is reverted to the old key': {
     seed: 50221,
     store: 'controller',
     cluster: { controlPlanes: 3, workers: 0, version: '1.14.1', shape: 'typed', past: 'intermediate-ca' },
@@ -732,7 +734,7 @@ export const FOUND: Readonly<Record<string, Journey>> = {
     ],
     isFrugal: true,
   },
-  'the only control plane is back on secrets from before an import': {
+  'the only control plane is reverted to secrets from before an import': {
     seed: 50462,
     store: 'controller',
     cluster: { controlPlanes: 1, workers: 1, version: '1.14.1', shape: 'typed' },
@@ -744,7 +746,7 @@ export const FOUND: Readonly<Record<string, Journey>> = {
       { do: 'lose-store', importsExport: true },
     ],
   },
-  'a node boots with its staged token while a response is refused': {
+  'a node boots with its staged token while a leak response is refused': {
     seed: 22061,
     cluster: { controlPlanes: 1, workers: 0, version: '1.12.4', shape: 'legacy' },
     steps: [
@@ -760,7 +762,7 @@ export const FOUND: Readonly<Record<string, Journey>> = {
       { do: 'repeat', stop: { applies: 1, laterMs: 10000 } },
     ],
   },
-  'the only control plane is back on a key from before an import, in mid-rotation': {
+  'the only control plane is reverted to a key from before an import, in mid-rotation': {
     seed: 22136,
     cluster: { controlPlanes: 1, workers: 1, version: '1.14.1', shape: 'typed', past: 'aesgcm' },
     steps: [

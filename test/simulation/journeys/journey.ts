@@ -55,7 +55,7 @@ export type Step =
 /** A cluster, and what happens to it before its owner follows Ichor's advice to the end. */
 export interface Journey {
   readonly seed: number;
-  /** A cluster directory, unless it says otherwise. */
+  /** The kind of store. The default is a cluster directory. */
   readonly store?: 'controller' | undefined;
   readonly cluster: ClusterSpec;
   readonly steps: readonly Step[];

@@ -9,8 +9,10 @@ async function expectOutcome(journey: Journey, check?: string): Promise<void> {
   expect(outcome.violation?.check, reportOf(journey, outcome)).toBe(check);
 }
 
-describe('journeys', () => {
-  it.each(Object.entries(FOUND))('%s', (_, journey) => expectOutcome(journey));
+describe('a simulated user who follows the advice of Ichor', () => {
+  it.each(Object.entries(FOUND))('passes every check in the scenario: %s', (_, journey) => expectOutcome(journey));
 
-  it.each(Object.entries(LIMITS))('known limit: %s', (_, { journey, check }) => expectOutcome(journey, check));
+  it.each(Object.entries(LIMITS))('still fails a check in the known limitation: %s', (_, { journey, check }) =>
+    expectOutcome(journey, check),
+  );
 });

@@ -6,7 +6,7 @@ import { has, heldBy, membersOf } from './checks/facts.ts';
 import type { Step } from './journey.ts';
 import type { Witness } from './witness.ts';
 
-/** A worker's config leaks if the response names only join secrets. Otherwise the cluster's current store does. */
+/** Simulates a leak: of a worker's config if the response names only join secrets, or else of the current store. */
 export function leak({ world, leaked }: Witness, step: Step & { do: 'leak' }, stored: readonly HeldSecret[]): void {
   const isJoin = (target: string): boolean => JOIN_TARGETS.some((each) => each === target);
   const inUse = membersOf(world).flatMap((each) => (each.plane ? heldBy(each) : []));

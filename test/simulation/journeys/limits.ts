@@ -4,7 +4,7 @@ import type { Journey } from './journey.ts';
 /** Journeys that fail, with the check that they fail. Move one to `FOUND` when the product is fixed. */
 export const LIMITS: Readonly<Record<string, { readonly check: string; readonly journey: Journey }>> = {
   // The status reports the API server, but neither the store nor a node has the key that it needs.
-  'the only control plane is back on an old encryption key when the cluster is imported': {
+  'the only control plane is reverted to an old encryption key when the cluster is imported': {
     check: 'ends-clean',
     journey: {
       ...journey([
@@ -16,7 +16,7 @@ export const LIMITS: Readonly<Record<string, { readonly check: string; readonly 
     },
   },
   // The record has the key, but no operation can resume it while the API server is not ready.
-  'the only control plane is back on an old encryption key, and the bundle Secret is from mid-rotation': {
+  'the only control plane is reverted to an old encryption key, and the bundle Secret is from mid-rotation': {
     check: 'ends-clean',
     journey: {
       seed: 8064,
@@ -35,7 +35,7 @@ export const LIMITS: Readonly<Record<string, { readonly check: string; readonly 
     },
   },
   // The controller copies the source bundle before the preflight refuses it.
-  'a leak response to a bundle is repeated after an import': {
+  'a leak response to a supplied bundle is repeated after an import': {
     check: 'refusal-changes-nothing',
     journey: {
       seed: 8326,

@@ -31,7 +31,7 @@ export function createMachines(witness: Witness, ichor: Ichor) {
   let tokens = 0;
   /** The Talos token that each machine had before the owner last changed it. */
   const earlier = new Map<SimMachine, string>();
-  /** What the user has done on Ichor's word since the last incident. Doing it again would not help. */
+  /** The advice that the user has followed since the last incident. Following it again would not help. */
   const done = new Set<string>();
   const once = (deed: string): boolean => !done.has(deed) && done.add(deed).has(deed);
 

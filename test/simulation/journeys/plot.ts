@@ -34,7 +34,7 @@ const ANY_TIME: Weights = {
   'restore-etcd': 3,
 };
 
-/** An ordinary rotation depends most on its store, and the response to a leak on which nodes it trusts. */
+/** Incident weights. An ordinary rotation depends most on its store, and a leak response on which nodes it trusts. */
 const INCIDENTS: Record<'rotate' | 'leak', Record<'stopped' | 'finished', Weights>> = {
   rotate: {
     stopped: { ...ANY_TIME, 'lose-store': 16, 'lose-node': 5, leak: 4, abort: 3, 'power-off': 1 },
@@ -64,7 +64,7 @@ const REACTIONS: Partial<Record<Kind, Weights>> = {
   export: { 'lose-store': 1 },
 };
 
-/** What must happen at some earlier time. The rotation may finish between the two. */
+/** For a kind of step, the kind that must come at some point before it. The rotation may finish between the two. */
 const NEEDS: Partial<Record<Kind, Kind>> = { 'switch-store': 'copy-store', 'restore-etcd': 'backup' };
 
 /**

@@ -25,7 +25,7 @@ const files: StoreFileSystem = {
 const opened = new Map<string, Promise<BundleDocument>>();
 const REMEMBERED = 50;
 
-/** Parses the same file once. */
+/** Opens a bundle with a cache, so that the same file is parsed only once. */
 const open: typeof openBundle = (bytes, options) => {
   const key = `${options.path}\n${Buffer.from(bytes).toString('latin1')}`;
   const document = opened.get(key) ?? openBundle(bytes, options);

@@ -46,13 +46,13 @@ export async function takeSteps(
   });
   const desk = createDesk(witness, terminal, machines, { isFrugal: journey.isFrugal === true, answerSecondLeak });
   const backups = createBackups(witness, terminal, home);
-  /** For each of the user's commands, what sets the store back to before it. */
+  /** For each of the user's commands, the functions that restore the store to its state before that command. */
   let copies: Record<'restore-store' | 'revert-tracked', () => unknown>[] = [];
   let wasRefused = false;
   let last: string | undefined;
   /** The response to a leak that has not changed a node yet. The user runs it until it does. */
   let unanswered: string | undefined;
-  /** Ichor took the last response for a retry, and has said what to do after a second leak. */
+  /** Ichor treated the last leak response as a retry, and printed what to do after a second leak. */
   let isWarned = false;
   let exported: string | undefined;
 
@@ -82,11 +82,11 @@ export async function takeSteps(
     last = line;
     wasRefused ||= isRefusal(result);
     isWarned ||= LEAKED_AGAIN.test(result.output);
-    // The applies may be those of an operation that is ahead of it.
+    // The applies may belong to another operation that runs ahead of this one.
     const hasApplied = witness.applies() > applies && !result.output.includes('in Pending, SourceRefused');
     const isAnswered = hasStarted(result) && (result.code === 0 || hasApplied);
     if (line === unanswered && isAnswered) unanswered = undefined;
-    // A bundle that cannot be used is no reason to leave a leak unanswered.
+    // The user still responds to the leak if the supplied bundle cannot be used.
     const isDue =
       line === unanswered || (line.includes('--compromised') && /same as in the leaked/.test(result.output));
     if (isDue && isRefusal(result) && /own-\d(\.yaml)?:/.test(result.output))
@@ -129,7 +129,8 @@ export async function takeSteps(
       case 'rotate':
         return rotate(lineOf(step, false), step);
       case 'leak': {
-        // Ichor takes a response with some targets for the next part of an earlier one. A new leak needs all of them.
+        // Ichor treats a leak response with only some targets as part of an earlier response. A new leak needs all
+        // targets.
         const needsAll = witness.leaked.size > 0 && step.only !== undefined;
         leak(witness, step, (await terminal.stored()).all);
         unanswered = lineOf(needsAll ? {} : step, true);

@@ -29,7 +29,9 @@ export interface Store {
   contents(): Map<string, string> | undefined;
   /** Takes a copy, as a backup program would, and returns what restores it. */
   copy(): () => void;
-  /** Commits the bundle, and what Ichor does not keep out of git. Returns what checks that commit out. */
+  /**
+   * Simulates a git commit of the bundle and the other tracked files. Returns a function that checks that commit out.
+   */
   commit(): () => unknown;
   /** Makes this text the bundle, as the owner of an export does. */
   useAsBundle(text: string): unknown;

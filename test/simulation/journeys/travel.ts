@@ -23,7 +23,7 @@ export interface Outcome {
 
 export async function travel(journey: Journey): Promise<Outcome> {
   const outcome = await travelOnce(journey);
-  // A refused command is over, but a refused object stays and may start later.
+  // The stores differ after a refusal: a refused command ends, but a refused TalosOperation stays and may start later.
   const isComparable = !journey.steps.some(dependsOnStore) && !outcome.wasRefused;
   if (journey.store === undefined || outcome.violation !== undefined || !isComparable) return outcome;
   const other = await travelOnce({ ...journey, store: undefined });

@@ -17,7 +17,7 @@ export class Violation extends Error {
 
 export type Witness = ReturnType<typeof createWitness>;
 
-/** Shows Ichor's calls and results to the checks, and keeps the story of a journey. */
+/** Passes Ichor's calls and results to the checks, and keeps a log of the journey. */
 export function createWitness(world: World<Mint>) {
   const leaked = new Set<string>();
   const checks = CHECKS.map((create) => create({ world, leaked }));
@@ -39,7 +39,7 @@ export function createWitness(world: World<Mint>) {
       ...connections,
       talos(options) {
         const client = connections.talos(options);
-        /** Judges a call by the node as it was, and only if the call arrived. */
+        /** Checks a call against the node's state before the call, and only if the call reached the node. */
         const watched = async <T>(call: () => Promise<T>, judge: (check: Check, node: never) => string | undefined) => {
           const machine = world.at(client.address);
           const before = { config: machine?.config, persistent: machine?.persistent };

@@ -20,7 +20,7 @@ export function refusalChangesNothing(): Check {
   };
 }
 
-/** Exit codes 6 and 8 also end a command before it does anything. */
+/** Checks that Ichor accepts the commands that it advises. Exit codes 6 and 8 also mean that a command did nothing. */
 export function adviceIsAccepted(): Check {
   return {
     name: 'advice-is-accepted',

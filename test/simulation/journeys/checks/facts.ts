@@ -23,7 +23,7 @@ export interface Command {
   readonly isDryRun: boolean;
   readonly excluded: readonly string[];
   readonly approved: readonly string[];
-  /** The user chose it. */
+  /** True if the user chose this command without Ichor's advice. */
   readonly isOwn: boolean;
   /** Ichor has just printed it as the next step, as a remedy or as the way to resume. */
   readonly isAdvised: boolean;
@@ -33,11 +33,11 @@ export interface Command {
 
 /** What a store holds at one moment. */
 export interface Stored {
-  /** The secrets that it calls current. */
+  /** The secrets that the store treats as current. */
   readonly bundle: readonly HeldSecret[];
   /** The new secrets of an unfinished rotation. */
   readonly recorded: readonly HeldSecret[];
-  /** Both of these. */
+  /** The secrets of `bundle` and `recorded` together. */
   readonly all: readonly HeldSecret[];
   readonly retiredKeys: readonly HeldSecret[];
   /** The oldest first. */

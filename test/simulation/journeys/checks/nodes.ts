@@ -32,7 +32,7 @@ export function dataStaysReadable({ world }: Facts): Check {
   };
 }
 
-/** A secret that Ichor introduced is in the store for as long as that command leaves it on a node. */
+/** When a command ends, the store holds every secret that the command introduced and left on a node. */
 export function storeHoldsNewSecrets({ world }: Facts): Check {
   const seen = new Set(world.machines().flatMap((each) => heldBy(each).map(({ fingerprint }) => fingerprint)));
   let introduced: HeldSecret[] = [];
@@ -131,7 +131,7 @@ export function ownersConfigSurvives({ world }: Facts): Check {
 
 const MOST_REPEATS = 4;
 
-/** Nothing changes a node behind the back of a running command, so it has no reason to send one config again and again. */
+/** Checks that a command does not apply the same config repeatedly. Nothing else changes a node while it runs. */
 export function appliesEnd(): Check {
   const counts = new Map<string, number>();
   return {

@@ -41,7 +41,7 @@ export function successIsTrue({ world, leaked }: Facts): Check {
   function isWrong(secret: HeldSecret, result: Result, operation: TalosOperation | undefined): boolean {
     const { before, after, code, targets } = result;
     const origin = operation && origins.get(operation.metadata.uid);
-    // A response finishes with the secrets of its record, even if those have leaked since.
+    // A leak response finishes with the secrets in its rotation record, even if those have leaked since.
     const isResponse = operation ? operation.spec.rotation?.compromised === true : result.isCompromised;
     if (isResponse && leaked.has(secret.fingerprint) && !has(before.recorded, secret)) return true;
     // The next operation has begun.
@@ -85,7 +85,7 @@ export function successIsTrue({ world, leaked }: Facts): Check {
 }
 
 /**
- * A user who gave a bundle ends on it: the targets have its secrets, and Ichor has generated no others. That holds
+ * If the user supplied a bundle, the targets end up with its secrets, and Ichor generates no others. The check applies
  * until the user aborts, imports again or starts another rotation, or that bundle leaks.
  */
 export function endsOnGivenBundle({ world, leaked }: Facts): Check {
