@@ -3,12 +3,14 @@ import { parseArgs } from 'node:util';
 import { build, type Plugin } from 'esbuild';
 
 /**
- * Builds `dist/`, or the folder that is named as argument: `ichor.js`, which starts at once, and beside it the parts that
- * a command loads when it runs. One file for all would have to be read whole at
- * every start, which costs more than all the rest (measured: 10 x bare Node
- * against 1.3 x). Needs Node and nothing else to run.
+ * Builds `dist/`, or the directory given as an argument. The output is a small `ichor.js` and the chunks that each
+ * command loads on demand. A single file would be read in full at every start, which dominates the start-up time
+ * (measured: 10 times that of bare Node.js, against 1.3 times with chunks). The output needs only Node.js to run.
  */
-/** commander can run subcommands as programs of their own. Ours are none, and the module for it costs a third of the start. */
+/**
+ * commander imports child_process to run subcommands as separate programs. Ichor has no such subcommands, and the
+ * import takes a third of the start-up time.
+ */
 const withoutChildProcess: Plugin = {
   name: 'commander-without-child-process',
   setup({ onResolve, onLoad }) {
@@ -38,7 +40,7 @@ const { version } = JSON.parse(await readFile(new URL('package.json', import.met
 // Tests that need only the CLI pass --no-ui.
 const { values, positionals } = parseArgs({ options: { 'no-ui': { type: 'boolean' } }, allowPositionals: true });
 const [folder = 'dist'] = positionals;
-/** Built beside its place: a build that fails leaves the one before it. */
+/** The build goes to a temporary directory, so that a failed build leaves the previous output intact. */
 const draft = `${folder}.building`;
 await rm(draft, { recursive: true, force: true });
 await build({
@@ -54,11 +56,11 @@ await build({
   platform: 'node',
   target: 'node24',
   format: 'esm',
-  // @peculiar/x509 is loaded lazily by its names, which only its ES build gives.
+  // @peculiar/x509 is loaded lazily through named exports, which only its ES module build provides.
   mainFields: ['module', 'main'],
   legalComments: 'none',
   define: { ICHOR_VERSION: JSON.stringify(version) },
-  // Errors are told by their names, and libraries in CommonJS ask for require and __dirname.
+  // Errors are identified by their names, and CommonJS libraries need `require` and `__dirname`.
   banner: {
     js: [
       '#!/usr/bin/env node',
@@ -74,6 +76,6 @@ if (!values['no-ui']) {
   await buildUi(`${draft}/ui`);
 }
 await chmod(`${draft}/ichor.js`, 0o755);
-// Chunks of an earlier build have other names and would stay.
+// Chunks from an earlier build have different names and would not be overwritten.
 await rm(folder, { recursive: true, force: true });
 await rename(draft, folder);

@@ -10,7 +10,7 @@ export const CONTAINER = {
   Cmd: ['controller'],
 } as const;
 
-/** Evacuation hooks are started through it. */
+/** The shell that starts evacuation hooks. */
 const SHELL = '/bin/sh';
 
 /** Writes the image's files to `root`: the running Node.js, a shell, their shared libraries and the built program. */

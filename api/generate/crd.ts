@@ -45,7 +45,10 @@ function structural(source: Schema, path: string, descriptions: Readonly<Record<
   return schema;
 }
 
-/** The rule is on the spec: on the field itself it would not run when the field is added or removed. */
+/**
+ * The rule that makes a field immutable. It is set on the spec, because a rule on the field itself would not run when
+ * the field is added or removed.
+ */
 function immutable(path: string): ValidationRule {
   const parts = path.split('.');
   // CEL's optional syntax would be shorter, but the API server cannot bound its cost.

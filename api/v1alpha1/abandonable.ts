@@ -8,11 +8,10 @@ export interface Abandonable {
 }
 
 /**
- * Whether deleting a CA rotation in this stage abandons it (true) or is held
- * until it is done (false). An abort is always possible up to the hand-off, and
- * in Issuing only while neither the Kubernetes nor the etcd CA is a target,
- * because pods have been given the new Kubernetes CA alone by then, and a member
- * of etcd that went back would not trust its neighbours' new leaves.
+ * Whether deleting a CA rotation in this stage aborts it (true), or the deletion waits until the rotation is done
+ * (false). An abort is always possible up to the hand-off. In Issuing it is possible only if neither the Kubernetes CA
+ * nor the etcd CA is a target: by then pods have received only the new Kubernetes CA, and an etcd member that rolled
+ * back would not trust its peers' new certificates.
  */
 export function rotationAbandonable(stage: OperationStage, targets: readonly CaTarget[]): Abandonable {
   switch (stage) {

@@ -23,7 +23,7 @@ export const Finding = z.strictObject({
   message: z.string(),
   /** The error that Ichor got. It is shown on request. */
   detail: z.string().optional(),
-  /** The kind of the finding that explains this one. Only that one gets a notice. */
+  /** The kind of the finding that causes this one. Only the cause is shown as a notice. */
   causedBy: z.enum(FINDING_KINDS).optional(),
   targets: z.array(z.enum(TARGETS)).optional(),
   nodes: z.array(z.string()).optional(),
@@ -34,11 +34,11 @@ export type Finding = z.infer<typeof Finding>;
 /** The next step when no controller works on a cluster. */
 export const CHECK_CONTROLLER = 'Check that a controller replica is ready, and read its log.';
 
-/** The options of a rotation that its successor must keep. */
+/** The options of a rotation that a follow-up rotation must keep. */
 export const KeptOptions = RotationSpec.pick({ to: true }).extend({ excludeNodes: z.array(z.string()).optional() });
 export type KeptOptions = z.infer<typeof KeptOptions>;
 
-/** What to do next. A step that starts a rotation also has it as the fields of a TalosOperation's spec. */
+/** What the user should do next. A step that starts a rotation also describes it as TalosOperation spec fields. */
 export const NextStep = Remedy.extend({
   rotation: RotationSpec.optional(),
   excludeNodes: KeptOptions.shape.excludeNodes,
@@ -91,7 +91,7 @@ export function sourceHint(to: RotationSource | undefined): string[] {
   return to && sourceArgument(to) === 'FILE' ? [`FILE is a copy of ${sourceName(to)}.`] : [];
 }
 
-/** A piped bundle has no path, and earlier releases stored only the name of a file. */
+/** Not every source has a path: a piped bundle has none, and earlier releases stored only the file's name. */
 function sourceArgument({ secretRef, path, name = '' }: RotationSource): string {
   if (secretRef) return `secret/${secretRef.name}${secretRef.key === undefined ? '' : `#${secretRef.key}`}`;
   return path ?? (/^\S+$/.test(name) ? name : 'FILE');

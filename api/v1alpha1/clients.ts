@@ -45,12 +45,12 @@ export const CLIENT_SPEC_FIELDS = {
 
 /** The clients that a rotation affects, as the logs last showed them. */
 export const ClientsStatus = z.strictObject({
-  /** The time without gaps that every log covers. Absent while a log cannot be read. */
+  /** The continuous period that all logs cover. Absent while a log cannot be read. */
   covered: z.strictObject({ from: Timestamp, to: Timestamp }).optional(),
   /** When the operation entered Issuing. */
   issuingAt: Timestamp.optional(),
   total: z.int().nonnegative(),
-  /** Those that used an old credential come first, most recent first. */
+  /** Clients that used an old credential come first, most recent first. */
   list: z.array(
     z.strictObject({
       name: z.string(),
@@ -63,7 +63,7 @@ export const ClientsStatus = z.strictObject({
       lastOldUse: Timestamp.optional(),
     }),
   ),
-  /** The last request of a client that did not fit within the limit on callers. */
+  /** The time of the last request from any client that was left out because the limit on callers was reached. */
   unlistedUseAt: Timestamp.optional(),
   limits: z.array(z.string()),
 });
@@ -72,7 +72,7 @@ export type ClientsStatus = z.infer<typeof ClientsStatus>;
 /** One client in the status. */
 export type ClientStatus = ClientsStatus['list'][number];
 
-/** Descriptions of those fields in the CRD. */
+/** CRD descriptions of the spec and status fields about clients. */
 export const CLIENT_DESCRIPTIONS = {
   'spec.waitForClientsSeconds':
     'Waits until no client has used an old credential for this long: before Issuing for certificates, and before Dropping for all credentials. Absent or 0 does not wait.',

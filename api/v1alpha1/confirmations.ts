@@ -1,7 +1,7 @@
 /** On a TalosOperation: the user who acknowledged its hand-off. The chart's admission policies verify the name. */
 export const ACKNOWLEDGED_BY_ANNOTATION = 'ichor.maesh.dev/acknowledged-by';
 
-/** On a TalosOperation or a RotationPolicy: the user who approved its key. It is verified in the same way. */
+/** On a TalosOperation or a RotationPolicy: the user who approved its key. Admission policies verify the name. */
 export const APPROVED_BY_ANNOTATION = 'ichor.maesh.dev/approved-by';
 
 /** On the operation of a pair: how its revision was approved, as a sentence. Only the controller sets it. */

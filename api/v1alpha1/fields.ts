@@ -10,21 +10,21 @@ export const Fingerprint = z.string().regex(/^[0-9a-f]{64}$/);
 /** A stage of any operation type. */
 export const Stage = z.enum(OPERATION_STAGES);
 
-/** What was true of a machine just before it was given a stage's configuration; the proof compares with it. */
+/** A node's state just before a stage's config was applied. Verification compares the later state with it. */
 export const Applied = z.strictObject({
   machine: z.string(),
   stage: Stage,
-  /** Boot that the machine was in: another one later means that its etcd and kube-apiserver have started since. */
+  /** The node's boot ID. If it changes later, etcd and kube-apiserver have restarted since the apply. */
   bootID: z.string(),
   /** Container of kube-apiserver, absent on workers. */
   apiServerInstance: z.string().optional(),
-  /** UID of its static pod. A new container in this pod is not the new kube-apiserver. */
+  /** UID of the kube-apiserver static pod. A new container in this same pod is not the new kube-apiserver. */
   apiServerPod: z.string().optional(),
-  /** When its kubelet had started, by the machine's clock; only where it restarts for what it was given. */
+  /** When the kubelet had started, by the node's clock. Set only if the applied config restarts the kubelet. */
   kubeletStartedAt: Timestamp.optional(),
   /** Ichor requested a kubelet restart after this apply. */
   kubeletRestarted: z.boolean().optional(),
-  /** It stood two stages behind: what its etcd read at the start of this boot is of neither stage. */
+  /** The node was two stages behind, so the CAs that its etcd loaded in this boot are out of date. */
   leftBehind: z.boolean().optional(),
   /** The digest of the config before an apply that changed no CA. While the node still has it, the apply has not happened. */
   configDigest: z.string().optional(),
@@ -38,7 +38,9 @@ export const InFlight = z.strictObject({
   machine: z.string(),
   call: z.enum(['apply', 'reboot']),
   bootID: z.string(),
-  /** From here on the caller has given up; the machine may still act on it until it is seen alive after this. */
+  /**
+   * The time at which the caller gives up. The node may still act on the call until it is seen alive after this time.
+   */
   deadline: Timestamp,
   /** The control plane or endpoint that forwarded the call. Such a call can take effect a minute later. */
   via: z.string().optional(),

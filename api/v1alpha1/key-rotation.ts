@@ -14,7 +14,7 @@ export const DEFAULT_KEY_TARGETS: readonly KeyTarget[] = ['etcd-encryption'];
 /** The encryption providers whose key is part of the machine config. */
 export const LOCAL_PROVIDERS = ['secretbox', 'aescbc', 'aesgcm'] as const;
 
-/** Part of every ciphertext's prefix, where a colon would end it. */
+/** The name of an encryption key. It is part of every ciphertext's prefix, so it must not contain a colon. */
 const KeyName = z
   .string()
   .max(63)
@@ -110,14 +110,14 @@ const Rewrite = z.strictObject({
   round: z.int().positive(),
   total: z.int().nonnegative(),
   done: z.int().nonnegative(),
-  /** Where to resume. */
+  /** The position from which the rewrite resumes. */
   cursor: z.string().optional(),
   /** The first objects that this round could not rewrite. */
   failed: z.array(
     z.strictObject({ object: z.string(), message: z.string(), kind: z.enum(['Unreadable', 'Changed']).optional() }),
   ),
   finishedAt: Timestamp.optional(),
-  /** The operation's generation at that time. */
+  /** The operation's generation when this round finished. */
   generation: z.int().optional(),
   /** What etcd still held under an old key after this round. */
   remaining: z.string().optional(),
@@ -147,7 +147,7 @@ export const KeyRotationStatus = z.strictObject({
   members: z
     .array(z.strictObject({ name: z.string(), memberID: z.string(), talos: z.string(), kubernetes: z.string() }))
     .optional(),
-  /** How far each control plane is with `step`. */
+  /** Each control plane's progress in the current `step`. */
   nodes: z
     .array(z.strictObject({ name: z.string(), state: z.enum(['Pending', 'Deploying', 'Success', 'Unknown']) }))
     .optional(),

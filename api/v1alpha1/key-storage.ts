@@ -30,7 +30,7 @@ export const StorageStatusFields = {
   storageCheck: z
     .strictObject({
       time: Timestamp,
-      /** The operation's generation at that time. */
+      /** The operation's generation at the time of the check. */
       generation: z.int(),
       problem: z
         .strictObject({
@@ -46,7 +46,7 @@ export const StorageStatusFields = {
   cleanup: z
     .strictObject({
       startedAt: Timestamp,
-      /** The operation's generation at that time. */
+      /** The operation's generation at the time of this cleanup. */
       generation: z.int(),
       /** Counts the attempts, from 1. */
       attempt: z.int().positive(),
@@ -62,6 +62,6 @@ export const StorageStatusFields = {
       remaining: z.string().optional(),
     })
     .optional(),
-  /** When a snapshot of every member showed nothing that an old key opens. */
+  /** When a snapshot of every etcd member held nothing that an old key can decrypt. */
   purgedAt: Timestamp.optional(),
 };

@@ -2,18 +2,18 @@ import { z } from 'zod';
 import { Fingerprint, Timestamp } from './fields.ts';
 import { TARGETS } from './rotation.ts';
 
-/** A leak lists about ten secrets. */
+/** The most entries in the list of leaked secrets. One leak adds about ten. */
 export const MAX_LEAKED_SECRETS = 2_000;
 
 /** A secret that has leaked. The entry is safe to publish. */
 export const LeakedSecret = z.object({
   target: z.enum(TARGETS),
-  /** Of a CA, the fingerprint of its public key, so that a new certificate for the same key matches too. */
+  /** For a CA, this is the fingerprint of its public key, so that a new certificate for the same key matches too. */
   fingerprint: Fingerprint,
   /** The `compromised` operation that listed it. */
   operation: z.string().regex(/^[-.\w]{1,253}$/),
   listedAt: Timestamp,
-  /** A rotation has switched to its replacement. Until then the cluster depends on it. */
+  /** True once a rotation has switched to this secret's replacement. Until then the cluster depends on the secret. */
   revoked: z.boolean().optional(),
   /** The store was inside the leaked cluster, so the root that this encryption key was derived from leaked too. */
   withRoot: z.boolean().optional(),

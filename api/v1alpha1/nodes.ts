@@ -30,7 +30,7 @@ export const RetiredNode = z.strictObject({
   /** The number of etcd members that were left. */
   remaining: z.int().nonnegative(),
   retiredAt: Timestamp,
-  /** When another control plane was first seen. */
+  /** When a replacement control plane was first seen. */
   replacedAt: Timestamp.optional(),
 });
 
@@ -44,7 +44,7 @@ export const NODE_SPEC_FIELDS = {
   retiredNodes: z.array(RetireRequest).max(16).optional(),
 };
 
-/** Descriptions of those fields in the CRD. */
+/** CRD descriptions of the fields about nodes. */
 export const NODE_DESCRIPTIONS = {
   'spec.rebootMode':
     '`PowerCycle` reboots through the firmware, for machines that hang after kexec. `Default` lets Talos use kexec.',

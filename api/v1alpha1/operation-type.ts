@@ -7,10 +7,10 @@ import { CA_TARGETS, type CaTarget, DEFAULT_CA_TARGETS, isCaTarget, JOIN_TARGETS
 
 type Operation = Pick<TalosOperation, 'spec' | 'status'>;
 
-/** A family of secrets that are replaced in the same way, or drift repair. */
+/** A track is one part of an operation: a family of secrets that are replaced in the same way, or drift repair. */
 export type TrackName = 'ca' | 'join' | 'keys' | 'repair';
 
-/** The order in which an operation asks its tracks, with the targets of each. */
+/** The tracks in the order in which an operation evaluates them, each with its targets. */
 const TRACK_TARGETS: readonly (readonly [TrackName, readonly Target[]])[] = [
   ['ca', CA_TARGETS],
   ['join', JOIN_TARGETS],
@@ -85,12 +85,15 @@ const IS_COMBINED: Readonly<Record<OperationSpec['type'], boolean>> = {
   Repair: false,
 };
 
-/** Whether the record of a deleted operation sets this one's targets. A `Rotation` must name the same ones instead. */
+/**
+ * Whether this operation takes its targets from the rotation record that a deleted operation left. An operation of type
+ * `Rotation` does not: it must name the same targets itself.
+ */
 export function adoptsTargets(spec: OperationSpec): boolean {
   return !IS_COMBINED[spec.type];
 }
 
-/** Whether deleting an operation abandons it now, or is held until it is complete. */
+/** Whether deleting an operation aborts it now, or the deletion waits until the operation is complete. */
 export function operationAbandonable(
   operation: Operation,
   targets: readonly Target[] = targetsOfOperation(operation),
@@ -100,7 +103,7 @@ export function operationAbandonable(
   // The nodes were found to be further along than the stored stage.
   if (usual.abandonable && status.conditions.some((each) => each.type === 'DeletionHeld' && each.status === 'True'))
     return { abandonable: false, why: 'a control plane already uses the new secrets' };
-  // A trial in a KubeSpan mesh may never succeed, and the user needs a way out.
+  // A try-mode apply in a KubeSpan mesh may never succeed, so the user must be able to abort.
   if (usual.abandonable || status.stage !== 'Accepting' || !spec.rotation?.meshInterruptions) return usual;
   return { abandonable: true, why: 'join secrets stay as they were unless a node has kept a new one' };
 }

@@ -13,16 +13,16 @@ import { RootCaBundleStatus, StaleWorkloadsStatus } from './workloads.ts';
 /** Group and version of every Ichor object. */
 export const API_VERSION = 'ichor.maesh.dev/v1alpha1';
 
-/** Holds an operation back from deletion until it is abandoned or done. */
+/** Delays the deletion of an operation until it is rolled back or complete. */
 export const ROTATION_FINALIZER = 'ichor.maesh.dev/ca-rotation';
 
-/** Annotation with which an operator says that the new credentials are in their hands; its value is the hand-off token. */
+/** The annotation with which an operator confirms receipt of the new credentials. Its value is the hand-off token. */
 export const HANDOFF_ANNOTATION = 'ichor.maesh.dev/credentials-handoff';
 
 /** Names the user who asked for an operation. The audit report shows it. */
 export const REQUESTED_BY_ANNOTATION = 'ichor.maesh.dev/requested-by';
 
-/** Absolute and printable: it stands in messages. */
+/** The path of a program. It must be absolute, and printable because it appears in messages. */
 const ProgramPath = z
   .string()
   .max(4_096)
@@ -51,19 +51,22 @@ const Condition = z.strictObject({
 /** What the evacuation hook answered last. */
 const HookAnswer = z.strictObject({
   outcome: z.enum(['Done', 'NotYet', 'Refused']),
-  /** How it ended and the end of what it printed, without control characters and keys. */
+  /** How the hook exited and the end of its output, with control characters and keys removed. */
   found: z.string(),
   at: Timestamp,
 });
 
-/** The control plane whose storage was asked to leave, until it was let back. Written before the hook is asked for the first time. */
+/**
+ * The control plane whose storage the hook is evacuating. It is written before the first call to the hook, and kept
+ * until the node is readmitted.
+ */
 const Evacuation = z.strictObject({
   machine: z.string(),
-  /** What it is asked now. */
+  /** The current call to the hook. */
   call: z.enum(['evacuate', 'readmit']),
-  /** When it was first asked that. */
+  /** When this call was first made. */
   since: Timestamp,
-  /** Absent where nobody heard an answer yet. */
+  /** Absent until the hook has answered. */
   answer: HookAnswer.optional(),
 });
 
@@ -79,18 +82,18 @@ const CaRotationStatus = z.strictObject({
   etcdRestartedAt: Timestamp.optional(),
   /** The control plane that is being rebooted. */
   etcdRebooting: z.string().optional(),
-  /** The boot that it leaves. */
+  /** The control plane's boot ID before the reboot. */
   etcdRebootBootID: z.string().optional(),
-  /** When the reboot of this machine was first requested; the twenty minutes count from here. */
+  /** When this node's reboot was first requested. The twenty-minute timeout counts from this time. */
   etcdRebootSince: Timestamp.optional(),
   /** When the latest rebooted control plane was healthy again. */
   etcdRebootEndedAt: Timestamp.optional(),
   /** The control plane that is being cordoned and drained, and since when. */
   etcdDraining: z.string().optional(),
   drainStartedAt: Timestamp.optional(),
-  /** By the cluster's clock, a time after the creation of every pod that the drain found first. */
+  /** A time, by the cluster's clock, that is later than the creation of every pod that the drain initially found. */
   drainCutoff: Timestamp.optional(),
-  /** When its pods were last asked to go. */
+  /** When Ichor last tried to evict the node's pods. */
   drainTriedAt: Timestamp.optional(),
   /** The control plane that was asked to give up etcd's leadership in this step; asked once, best effort. */
   etcdForfeited: z.string().optional(),
@@ -144,7 +147,7 @@ export const TalosOperation = z.strictObject({
     rootCaBundle: z.enum(['Publish', 'Skip']).optional(),
     /** Whether a control plane is cordoned and drained before its reboot. `Auto` (the default) skips a single-node cluster. */
     drain: z.enum(['Auto', 'Always', 'Never']).optional(),
-    /** What becomes of the replaced bundle when the rotation is done. */
+    /** What happens to the replaced bundle when the rotation is done. */
     previousBundle: z.enum(['Archive', 'Remove']),
     /**
      * How to treat ports that Ichor cannot reach to try the old credentials. By default it uses what the node
@@ -154,8 +157,8 @@ export const TalosOperation = z.strictObject({
     /** Workers to update at once after the canary. Default: a tenth of the workers, and at least 5. */
     workerBatchSize: z.int().min(1).max(500).optional(),
     /**
-     * Program that moves what a control plane stores away before it is cordoned for its reboot, and lets it back
-     * afterwards: an absolute path on the host that runs the rotation. Absent: nothing is asked.
+     * A program that moves data off a control plane before it is cordoned for its reboot, and readmits the node
+     * afterwards. It is an absolute path on the host that runs the rotation. If absent, no hook runs.
      */
     evacuationHook: ProgramPath.optional(),
     ...NODE_SPEC_FIELDS,
@@ -167,7 +170,7 @@ export const TalosOperation = z.strictObject({
     stage: Stage,
     reason: ReasonName,
     message: z.string(),
-    /** The ways out, best first. Present while the operation needs the user. */
+    /** The ways to unblock the operation, best first. Present while the operation needs the user. */
     remedies: z.array(Remedy).optional(),
     conditions: z.array(Condition),
     caRotation: CaRotationStatus,
@@ -202,7 +205,7 @@ export type EvacuationStatus = NonNullable<CaRotationStatus['evacuation']>;
 /** One condition of the status. */
 export type OperationCondition = OperationStatus['conditions'][number];
 
-/** The status of an operation that nobody has looked at yet. */
+/** The status of an operation that has not been reconciled yet. */
 export function pendingStatus(): OperationStatus {
   return {
     observedGeneration: 0,

@@ -8,9 +8,8 @@ import { ROTATION_REASONS } from './rotation.ts';
 import { WORKLOAD_REASONS } from './workloads.ts';
 
 /**
- * Why an operation stands where it stands: a closed union, so that an unknown
- * reason does not compile. The text is what `ichor operation explain` says a
- * person can do about it.
+ * The reasons for an operation's current state. They form a closed union, so an unknown reason does not compile. Each
+ * text is the advice that `ichor operation explain` prints.
  */
 export const REASONS = {
   // Preflight.
@@ -114,7 +113,7 @@ export const REASONS = {
   ...WORKLOAD_REASONS,
 } as const satisfies Record<string, string>;
 
-/** One reason of the closed union. */
+/** A reason code of an operation. */
 export type Reason = keyof typeof REASONS;
 
 /** What a person can do when an operation gives this reason. */

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { adviceFor, type Reason } from './reasons.ts';
 
-/** One way out of a block. It is complete by itself: the remedies of a block are alternatives, best first. */
+/** One way to unblock an operation. Each remedy is sufficient alone: they are alternatives, listed best first. */
 export const Remedy = z.strictObject({
   /**
    * `run` is an ichor command, and `rerun` is the refused command with more options. `fix` has only its description.
@@ -37,7 +37,7 @@ export const Remedy = z.strictObject({
 /** See the schema of the same name. */
 export type Remedy = z.infer<typeof Remedy>;
 
-/** Every block has a way out. */
+/** A non-empty list: every blocked operation has at least one remedy. */
 export type Remedies = readonly [Remedy, ...Remedy[]];
 
 /** Turns a remedy's arguments into a command line. */

@@ -15,7 +15,7 @@ export const RepairStatus = z.strictObject({
 /** See the schema of the same name. */
 export type RepairStatus = z.infer<typeof RepairStatus>;
 
-/** Descriptions of these fields in the CRD. */
+/** CRD descriptions of the repair fields. */
 export const REPAIR_DESCRIPTIONS = {
   'spec.repair': 'Settings for the type `repair`, which restores the secrets of the bundle on the nodes.',
   'spec.repair.skipReboots': 'Name the control planes that need a reboot in the last message, and leave it to you.',

@@ -8,7 +8,7 @@ export const RESUME_COMMANDS = {
   Repair: 'config apply',
 } as const satisfies Record<OperationSpec['type'], string>;
 
-/** The same as arguments. */
+/** The command that resumes an operation, as a list of arguments. */
 export function resumeArgs({ type }: Pick<OperationSpec, 'type'>): string[] {
   return RESUME_COMMANDS[type].split(' ');
 }

@@ -10,7 +10,7 @@ export const TARGETS = [...CA_TARGETS, ...KEY_TARGETS, ...JOIN_TARGETS] as const
 /** One secret that an operation can replace. */
 export type Target = (typeof TARGETS)[number];
 
-/** A node that may receive the new secrets. Without an address, any address will do. */
+/** A node that may receive the new secrets. If `address` is absent, the node may have any address. */
 export const ApprovedNode = z.strictObject({ name: z.string().max(253), address: z.string().max(253).optional() });
 
 /** The part of the spec for the type `Rotation`, which replaces any of the secrets together. */
@@ -50,7 +50,7 @@ export type JoinRotationStatus = z.infer<typeof JoinRotationStatus>;
 export const ApidRestart = z.strictObject({
   machine: z.string(),
   state: z.enum(['Requested', 'Restarted', 'Failed']),
-  /** When the process that must end was started, by the node's clock. */
+  /** When the apid process that must be restarted had started, by the node's clock. */
   startedAt: Timestamp.optional(),
   requestedAt: Timestamp,
   attempts: z.int().positive(),
@@ -66,7 +66,7 @@ export function rotationTargetsOf(spec: RotationSpec | undefined): readonly Targ
   return spec?.targets?.length ? TARGETS.filter((target) => spec.targets?.includes(target)) : TARGETS;
 }
 
-/** Descriptions of these fields in the CRD. */
+/** CRD descriptions of the rotation fields. */
 export const ROTATION_DESCRIPTIONS = {
   'spec.rotation': 'Settings for the type `rotation`, which replaces CAs, keys and join secrets together.',
   'spec.rotation.targets':

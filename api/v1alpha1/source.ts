@@ -34,7 +34,7 @@ export const RotationSource = z.strictObject({
 /** See the schema of the same name. */
 export type RotationSource = z.infer<typeof RotationSource>;
 
-/** A source bundle, for messages. */
+/** The name of a source bundle, for use in messages. */
 export function sourceName({ secretRef, name }: RotationSource = {}): string {
   return secretRef ? `Secret ${secretRef.name}` : (name ?? 'the source bundle');
 }

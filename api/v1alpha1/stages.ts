@@ -1,6 +1,6 @@
 /**
- * What the whole cluster is being brought to. `Pending` is before anything was
- * written or told; `Done` is after the proofs. The order never goes back.
+ * The stages of a CA rotation, each a state that the whole cluster must reach. In `Pending` nothing has been written or
+ * applied yet, and `Done` follows verification. The stage only moves forward.
  */
 export const CA_STAGES = [
   'Pending',

@@ -4,7 +4,7 @@ export const CA_TARGETS = ['talos', 'kubernetes', 'etcd', 'kubernetes-aggregator
 /** One certificate authority of a Talos cluster. */
 export type CaTarget = (typeof CA_TARGETS)[number];
 
-/** What `rotate-ca` replaces when nobody says otherwise: the two that `talosctl rotate-ca` knows. */
+/** The CAs that `rotate-ca` replaces by default: the two that `talosctl rotate-ca` supports. */
 export const DEFAULT_CA_TARGETS: readonly CaTarget[] = ['talos', 'kubernetes'];
 
 /** Whether the text names a certificate authority. */

@@ -10,7 +10,7 @@ export const RootCaBundleStatus = z.strictObject({
   state: z.enum(['Publishing', 'Published', 'Removing', 'Removed']),
   /** When the last change was sent. For `Published`, when it had taken effect. */
   changedAt: Timestamp,
-  /** When the last write began whose outcome is unknown. It may take effect after its repetition. */
+  /** When the last write with an unknown outcome began. That write may still take effect after it has been retried. */
   interruptedAt: Timestamp.optional(),
   /** When the wait for kubelets began. Namespaces created later don't extend it. */
   projectingSince: Timestamp.optional(),

@@ -16,6 +16,6 @@ if (problem === undefined) {
   await import('./start.ts');
 } else {
   process.stderr.write(`error: ${problem}\n`);
-  // `usage` of EXIT_CODES, which is not loaded before it is known that it can be.
+  // This is `EXIT_CODES.usage`. That module is not imported until the runtime is known to be supported.
   process.exitCode = 2;
 }

@@ -3,5 +3,5 @@ import { runCli } from '../../internal/cli/run-cli.ts';
 import { beginWithSmallHeap } from '../../internal/cli/small-heap.ts';
 
 beginWithSmallHeap(process);
-// The exit code is set instead of taken at once, so that what was printed arrives.
+// Set the exit code instead of calling process.exit(), so that pending output is flushed.
 process.exitCode = await runCli(process.argv.slice(2), createProcessEnvironment());

@@ -25,7 +25,7 @@ export interface ControllerOptions {
   readonly resyncMs: number;
   /** The only programs that `spec.evacuationHook` may name. */
   readonly allowedHooks: readonly string[];
-  /** The environment of hooks. */
+  /** The environment variables that hooks run with. */
   readonly env: Readonly<Record<string, string | undefined>>;
   /** For crash tests: called once per operation, between the first boot-ID marker and its reboot call. */
   readonly beforeFirstReboot?: (() => void) | undefined;

@@ -29,16 +29,16 @@ const RECONCILERS: readonly ((context: ControllerContext) => Reconciler)[] = [
 
 const STARTING = `waiting for the API server. If the CRDs are not installed, run: ${APPLY_CRDS}`;
 
-/** How soon to reconcile again after another writer came first. */
+/** How soon to reconcile again after a write conflict. */
 const AFTER_CONFLICT_MS = 500;
 
-/** How long a shutdown waits for the current steps. After that it is a crash, which the next holder resumes from. */
+/** How long a shutdown waits for running steps. After that, the next Lease holder resumes them as after a crash. */
 const SHUTDOWN_MS = 10_000;
 
 /** One running replica. Disposing of it lets the current steps finish and releases the Leases. */
 export interface Controller extends AsyncDisposable {
   readonly context: ControllerContext;
-  /** Nothing if the caches are filled and the CRDs are current. A restart of the API server does not change that. */
+  /** Undefined if the caches are filled and the CRDs are current. An API server restart does not affect readiness. */
   whyNotReady(): string | undefined;
 }
 
@@ -77,7 +77,7 @@ export function startController(options: ControllerOptions): Controller {
     const queue = createQueue({
       ...{ clock, signal, concurrency },
       async reconcile(object) {
-        // The replicas of the previous release keep their clusters, since this one could not record its progress.
+        // With outdated CRDs this replica could not record progress, so it leaves the clusters to the previous release.
         if (crds.problem() !== undefined && !reconciler.runsWithOutdatedCrds) return CRD_RECHECK_MS;
         try {
           const next = await reconciler.reconcile(object);
@@ -103,7 +103,7 @@ export function startController(options: ControllerOptions): Controller {
       stopping.abort();
       const drained = Promise.all([...queues.values()].map((queue) => queue.drained())).then(() => true);
       const until = clock.monotonic() + SHUTDOWN_MS;
-      // Only work under a Lease is worth waiting for. A read of an unreachable node would delay the drain of our own.
+      // Wait only for work that holds a Lease. Reading an unreachable node would delay the drain of this pod's node.
       do {
         if (await Promise.race([drained, clock.sleep(500)])) return;
       } while (context.leases.held() > 0 && clock.monotonic() < until);

@@ -16,7 +16,10 @@ export function createEventRecorder(
   const replica = randomBytes(3).toString('hex');
   let last = 0;
 
-  /** `kubectl describe` sorts by a field that this API forbids, and otherwise lists by name. So names sort by time. */
+  /**
+   * Returns an Event name that sorts by time. `kubectl describe` sorts Events by a field that this API forbids, and
+   * otherwise lists them by name.
+   */
   function nameFor(object: string): string {
     last = Math.max(last + 1, Math.round(clock.now()) * 1_000);
     return `${object.slice(0, 200).replace(/[-.]+$/, '')}.${last.toString(16).padStart(14, '0')}${replica}`;

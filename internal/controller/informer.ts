@@ -104,7 +104,7 @@ function startIn<T extends Resource>(
   };
 }
 
-/** Watches over the management connection, which follows CA rotations and detects silent servers. */
+/** A watch that uses the management connection, because that follows CA rotations and detects unresponsive servers. */
 class ManagedWatch extends Watch {
   readonly #options: InformerOptions;
   readonly #onStart: () => void;

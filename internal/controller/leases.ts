@@ -29,7 +29,9 @@ export interface HeldLease extends AsyncDisposable {
 }
 
 export interface Leases {
-  /** Nothing if another replica holds it. Call it every few seconds to take over from a replica that died. */
+  /**
+   * Returns undefined if another replica holds the Lease. Call it every few seconds to take over from a dead replica.
+   */
   tryAcquire(name: ObjectName): Promise<HeldLease | undefined>;
   held(): number;
 }

@@ -9,7 +9,7 @@ import { registerGauge, type Sample, seconds } from './gauge.ts';
 import { clusterOf } from './informer.ts';
 import type { WorkQueue } from './queue.ts';
 
-/** Not `namespace`, which Prometheus sets to the namespace of the pod. */
+/** The label is not called `namespace`, because Prometheus sets that to the namespace of the pod. */
 const CLUSTER = ['cluster_namespace', 'cluster'];
 const OPERATION = [...CLUSTER, 'operation'];
 

@@ -15,7 +15,7 @@ export interface QueueOptions {
   readonly clock: Clock;
   readonly signal: AbortSignal;
   readonly concurrency: number;
-  /** Starts a measurement. Its result says whether the process has been short of CPU since. */
+  /** Starts measuring load. The returned function reports whether the process has been short of CPU since the start. */
   readonly measureLoad?: () => () => boolean;
   /** Returns the milliseconds until the next run, or nothing to wait for a change. A failure is retried with backoff. */
   reconcile(object: ObjectName): Promise<number | undefined>;

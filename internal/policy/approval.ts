@@ -4,7 +4,7 @@ import type { Approval, PolicyObservation, Tracked } from './model.ts';
 import type { Side } from './pair.ts';
 import { bundlesOf, isCompletedBy } from './revisions.ts';
 
-/** What lets this side start to write with the key that it has loaded, if anything does. */
+/** The approval, if any, that lets this side of a pair start to encrypt with the key that it has loaded. */
 export function approvalOf(observation: PolicyObservation, { status }: Tracked, side: Side): Approval | undefined {
   const { policy, now, clusters } = observation;
   const { phase, standby, checkValue, replacesLeakedKey } = side.status;

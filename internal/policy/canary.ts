@@ -16,7 +16,7 @@ function isAhead({ settings }: PolicyObservation, canary: Tracked, follower: Tra
   return due.isChange || lastCompleted(canary, due.kind) > lastCompleted(follower, due.kind);
 }
 
-/** Why a follower cannot start yet. The soak starts again whenever the canary becomes Ready again. */
+/** Why a cluster must still wait for the canary. The soak time restarts whenever the canary becomes Ready again. */
 export function canaryGate(
   observation: PolicyObservation,
   canary: Tracked,
@@ -37,8 +37,8 @@ export function canaryGate(
 }
 
 /**
- * What the canary should rotate now. It goes early for a follower that is due before it. It does not start another
- * round while followers still wait for this one: with a long soak or short windows they would never get a turn.
+ * What the canary should rotate now. It rotates early if another cluster is due first. It does not start another round
+ * while other clusters still wait for this one: with a long soak or short windows they would never get a turn.
  */
 export function canaryTurn(
   observation: PolicyObservation,

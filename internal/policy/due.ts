@@ -7,7 +7,7 @@ import { KIND_OF, lastCompleted } from './track.ts';
 export interface Due {
   readonly kind: RunKind;
   readonly at: number;
-  /** The settings changed, as opposed to time having passed. */
+  /** True if the rotation is due because the settings changed, and not because time has passed. */
   readonly isChange: boolean;
 }
 
@@ -21,7 +21,7 @@ export function dueRotations(observation: PolicyObservation, tracked: Tracked): 
   const isChanged =
     encryption !== undefined &&
     (tracked.status.settings !== settings || tracked.cluster.kmsKeyChanged === true || isOffPair);
-  // A change keeps the time at which it was first due, so that a late one shows as overdue.
+  // A settings change keeps the time at which it was first due, so that a delayed rotation shows as overdue.
   const changedAt = Math.min(now, Date.parse(tracked.status.nextRun ?? '') || now);
   const interval = encryption?.keySecretRef === undefined ? encryption?.interval : undefined;
   function dueAt(kind: RunKind): number {

@@ -6,7 +6,9 @@ import type { PolicyObservation } from './model.ts';
 
 type Lists = Pick<PolicyObservation, 'clusters' | 'seeds' | 'reports'>;
 
-/** Every secret that either side of the pair has listed. Each cluster revokes them for itself, so that mark is left out. */
+/**
+ * Every secret that either side of the pair lists as leaked. `revoked` is omitted, because it is specific to a cluster.
+ */
 export function pairLeaks({ clusters, seeds, reports }: Lists): LeakedSecret[] {
   const all = [...clusters, ...seeds.map(({ bundle }) => bundle), ...reports].flatMap(({ leaked = [] }) => leaked);
   return [...Map.groupBy(all, ({ fingerprint }) => fingerprint).values()].flatMap((entries) => {
@@ -22,7 +24,10 @@ export function unpublishedLeaks(lists: Lists): LeakedSecret[] {
   return pairLeaks(lists).filter((entry) => firstListing(lists, entry) === Number.POSITIVE_INFINITY);
 }
 
-/** The oldest revision that no leak has retired: 0 without a leak, and infinite until the Active has issued one. */
+/**
+ * The oldest revision that no leak has retired. It is 0 if nothing leaked, and Infinity after a leak until the Active
+ * has issued a new revision.
+ */
 export function firstCleanRevision(lists: Lists): number {
   const keys = pairLeaks(lists).filter(({ target }) => target === 'etcd-encryption');
   return Math.max(0, ...keys.map((entry) => firstListing(lists, entry)));
@@ -33,7 +38,7 @@ function firstListing({ seeds }: Lists, { fingerprint }: LeakedSecret): number {
   return seed?.bundle.revision ?? Number.POSITIVE_INFINITY;
 }
 
-/** The entry that shows that this side's root has leaked: the root still derives a key that leaked together with it. */
+/** The leak entry, if any, which shows that this side's root secret leaked: the current root still derives that key. */
 export function leakedRoot(lists: Lists): LeakedSecret | undefined {
   return pairLeaks(lists).find(
     ({ withRoot, fingerprint }) => withRoot && lists.seeds.some(({ keyFingerprint }) => keyFingerprint === fingerprint),

@@ -38,7 +38,7 @@ export interface ObservedCluster {
   readonly status: TalosClusterStatus | undefined;
   /** Why the cluster could not be read. */
   readonly unavailable?: string | undefined;
-  /** An older policy that rotates the same thing here. */
+  /** An older policy that rotates the same secrets on this cluster. */
   readonly rival?: string | undefined;
   /** All its operations, whoever created them. */
   readonly operations: readonly TalosOperation[];
@@ -56,7 +56,7 @@ export interface ObservedCluster {
   readonly leaked?: readonly LeakedSecret[] | undefined;
 }
 
-/** A seed bundle, and what this side's root, group and dimension make of it. */
+/** A seed bundle, and the values that this side derives from it with its own root secret, group and dimension. */
 export interface ObservedSeed {
   readonly bundle: SeedBundle;
   readonly checkValue: string;
@@ -108,7 +108,10 @@ export type PolicyAction = { readonly cluster: string } & (
   | { readonly kind: 'prune'; readonly operation: TalosOperation }
 );
 
-/** The status must be stored first, on the version of the policy that was observed: that write claims the runs. */
+/**
+ * The result of one decision. Store the status before running the actions, on the observed version of the policy,
+ * because that write claims the runs.
+ */
 export interface PolicyDecision {
   readonly status: RotationPolicyStatus;
   readonly actions: readonly PolicyAction[];

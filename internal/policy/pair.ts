@@ -55,7 +55,10 @@ export function sideOf(observation: PolicyObservation, tracked: Tracked): Side |
   return { ...side, status: { ...common, revision: next, phase, checkValue: seed?.checkValue, standby } };
 }
 
-/** A claim names a revision before its operation exists, and a leak may retire that revision in between. */
+/**
+ * The revision that this side works on. A run is claimed with a revision before its operation exists, and a leak may
+ * retire that revision in between.
+ */
 function revisionOf(observation: PolicyObservation, tracked: Tracked, peers: readonly PairReport[]): number {
   const { revision, state } = tracked.status.current ?? {};
   if (revision === undefined) return nextRevision(observation, tracked, peers);
@@ -65,7 +68,10 @@ function revisionOf(observation: PolicyObservation, tracked: Tracked, peers: rea
   return state === 'Claimed' && isRetired ? nextRevision(observation, tracked, peers) : revision;
 }
 
-/** A Standby that has loaded the key of a seed bundle still has it after its root was replaced. */
+/**
+ * Finds the seed bundle for a revision. A Standby that has loaded its key still has that key after its root secret is
+ * replaced.
+ */
 function seedOf(
   { seeds }: PolicyObservation,
   { cluster, status }: Tracked,

@@ -8,7 +8,7 @@ export function derivedRevision({ revision, checkValue }: PolicyClusterStatus): 
   return checkValue === undefined ? 0 : revision;
 }
 
-/** The revision that a cluster writes with. Its nodes know it even if the policy's status was lost. */
+/** The revision that a cluster encrypts with. It can be read from the nodes even if the policy's status was lost. */
 export function writtenRevision({ status, cluster }: Pick<Tracked, 'status' | 'cluster'>): number {
   return Math.max(derivedRevision(status), newestOf(cluster.keys?.writes));
 }
@@ -54,7 +54,8 @@ export function nextRevision(observation: PolicyObservation, tracked: Tracked, p
   const clean = firstCleanRevision(observation);
   const issued = seeds.find(({ revision }) => revision >= Math.max(least, clean) && !isSkipped(seeds, revision));
   if (issued !== undefined) return issued.revision;
-  // The other side has the seed bundle of a revision that is on the nodes, even if this side has lost it.
+  // If a revision is on the nodes, the other side has its seed bundle even if this side lost it, so its number is
+  // taken.
   const taken = [newest?.revision ?? 0, newestOf(tracked.cluster.keys?.reads)];
   const isLeaked = clean === Number.POSITIVE_INFINITY;
   return Math.max(least, ...[...taken, ...(isLeaked ? completed : [])].map((revision) => revision + 1));

@@ -48,7 +48,7 @@ export function rollOut(observation: PolicyObservation, clusters: readonly Track
   return clusters.map((tracked) => results.get(tracked.cluster.name) ?? tracked);
 }
 
-/** The state of a cluster that is running, or cannot start whatever the others do. */
+/** The state of a cluster that is already rotating, or that cannot start regardless of the other clusters. */
 function ownVerdict(observation: PolicyObservation, tracked: Tracked): Verdict | undefined {
   const { cluster, status } = tracked;
   if (status.current !== undefined) return runVerdict(observation, tracked, status.current);
@@ -69,7 +69,10 @@ function ownVerdict(observation: PolicyObservation, tracked: Tracked): Verdict |
   return side?.blocker;
 }
 
-/** Neither windows nor limits delay a revision that the other side depends on, that a leak needs or that a user requested. */
+/**
+ * Whether a revision must start regardless of windows and limits: the other side depends on it, a leak requires it, or
+ * a user requested it.
+ */
 function mustFollow(observation: PolicyObservation, tracked: Tracked): boolean {
   const { spec, metadata } = observation.policy;
   const side = sideOf(observation, tracked);
@@ -89,7 +92,7 @@ function fleetGate({ policy: { spec }, now }: PolicyObservation, settled: readon
   return opensAt > now ? waiting('OutsideWindow', `the next window opens at ${timestamp(opensAt)}`) : undefined;
 }
 
-/** What a candidate may rotate as far as the canary is concerned, or why it waits. Undefined if nothing is due. */
+/** The rotations that the canary's progress allows a cluster to start, or why it waits. Undefined if nothing is due. */
 function turnOf(
   observation: PolicyObservation,
   candidate: Candidate,

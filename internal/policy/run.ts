@@ -24,7 +24,7 @@ const NAME_PARTS: Readonly<Record<RunKind, string>> = {
   clusterIdentity: 'id',
 };
 
-/** Waits that take as long as they take. */
+/** The wait reasons to which the progress deadline does not apply. */
 const WITHOUT_DEADLINE: readonly Reason[] = [
   'AwaitingCredentials',
   'WaitingApproval',
@@ -49,7 +49,9 @@ export function claim(observation: PolicyObservation, tracked: Tracked, kind: Ru
   return { ...tracked, status: { ...status, runs, current, abortedAt: undefined, abortedRevision: undefined } };
 }
 
-/** Applies spec changes to a run. A timer is only ever set at the start, so one that was halted stays halted. */
+/**
+ * Applies spec changes to a run. The approval timer is set only when a run starts, so a stopped timer stays stopped.
+ */
 export function amend(observation: PolicyObservation, tracked: Tracked): Tracked {
   const { spec } = observation.policy;
   const { status, cluster } = tracked;
@@ -89,7 +91,9 @@ export function runVerdict(observation: PolicyObservation, tracked: Tracked, run
   };
 }
 
-/** No metric of an operation can report one that is never created. */
+/**
+ * The state of a run whose operation does not exist yet. The policy must report it, because no operation metric can.
+ */
 function claimVerdict({ policy: { spec }, now, failure }: PolicyObservation, run: PolicyRun): Verdict {
   if (spec.suspend) return waiting('Suspended', 'the policy is suspended');
   if (failure !== undefined && now - Date.parse(run.startedAt) > durationMs(spec.rollout.progressDeadline)) {
@@ -161,7 +165,7 @@ function pairAction(
   return approval && { kind: 'approve', cluster, operation, approval };
 }
 
-/** Whoever has the previous root can derive every key that the nodes hold. */
+/** Whether the root secret was replaced. Anyone with the previous root can derive every key that the nodes hold. */
 function isRootReplaced({ seeds }: PolicyObservation, { status }: Tracked): boolean {
   const current = seeds.find(({ bundle }) => bundle.revision === derivedRevision(status));
   return current !== undefined && current.checkValue !== status.checkValue;

@@ -18,7 +18,7 @@ import { timestamp } from './time.ts';
 
 type LastRun = PolicyClusterStatus['lastRuns'][number];
 
-/** The reasons with which an object holds a rewrite back. */
+/** The reasons which mean that an object is blocking the rewrite. */
 const FAILED_MIGRATION: readonly string[] = ['MigrationFailed', 'ObjectUnreadable', 'ObjectChanged'];
 
 /** Brings a cluster's status up to date with its operations. A lost status is rebuilt from them. */
@@ -38,7 +38,10 @@ export function track({ policy, now, settings }: PolicyObservation, cluster: Obs
   return { cluster, operation, status: { ...status, lastRuns } };
 }
 
-/** The policy's own runs are in the status by now, so a newer one in `lastRuns` was manual and has a key of its own. */
+/**
+ * Accounts for a manual rotation. The status already includes the policy's own runs, so a newer entry in `lastRuns` was
+ * manual and used a different key.
+ */
 function withManualRotation(status: PolicyClusterStatus, lastRuns: readonly LastRun[]): PolicyClusterStatus {
   const [known, last] = [newestOfEachKind(status.lastRuns), lastRuns].map(
     (runs) => runs.find(({ kind }) => kind === 'etcdEncryption')?.operation,
@@ -154,8 +157,8 @@ function complete(status: PolicyClusterStatus, run: PolicyRun, completedAt: stri
 }
 
 /**
- * A deleted operation is rolled back before its point of no return. After it, the finalizer holds it until it is
- * complete, unless someone removed the finalizer.
+ * Updates the status after the run's operation was deleted. Before the point of no return, a deleted operation is
+ * rolled back. After it, the finalizer keeps the operation until it completes, unless someone removed the finalizer.
  */
 function withoutOperation(status: PolicyClusterStatus, cluster: ObservedCluster, now: number): PolicyClusterStatus {
   const run = status.current;
@@ -169,7 +172,7 @@ function completedRuns(operation: TalosOperation): LastRun[] {
   const { completedAt } = operation.status;
   if (completedAt === undefined || keepsKey(operation.spec)) return [];
   const { name, creationTimestamp } = operation.metadata;
-  // An operation that was restored from a backup is younger than its completion.
+  // An operation that was restored from a backup has a creation time later than its completion time.
   const startedAt = timestamp(Math.min(Date.parse(creationTimestamp), Date.parse(completedAt)));
   return kindsOf(operation).map((kind) => ({ kind, operation: name, startedAt, completedAt }));
 }

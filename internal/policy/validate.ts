@@ -7,7 +7,7 @@ export const MAX_CLUSTERS = 500;
 
 type Check = readonly [isWrong: unknown, problem: string];
 
-/** What admission cannot check. Each problem starts with the path of its field. */
+/** The problems in a policy that API server validation cannot find. Each starts with the path of its field. */
 export function policyProblems({ policy: { spec }, clusters, now, problem }: PolicyObservation): string[] {
   const { canary } = spec.rollout;
   const checks: Check[] = [

@@ -21,7 +21,7 @@ export function whyWithdrawn(observation: PolicyObservation, tracked: Tracked, s
     : undefined;
 }
 
-/** The controller gives it this reason once it has passed its checks. */
+/** Whether an operation is a queued leak response. It gets the reason `ForeignOperation` once it passes its checks. */
 function isQueuedLeakResponse({ metadata, spec, status }: TalosOperation): boolean {
   return (
     spec.rotation?.compromised === true &&

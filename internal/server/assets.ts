@@ -19,7 +19,7 @@ const TYPES: Readonly<Record<string, string>> = {
   '.svg': 'image/svg+xml',
 };
 
-/** Allows nothing. The page adds what it needs. */
+/** A Content-Security-Policy that allows nothing. The HTML page adds the directives that it needs. */
 export const BASE_POLICY = "default-src 'none'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
 /** `dist/ui`, whether this code runs from the bundle (`dist/chunks`) or from source. */

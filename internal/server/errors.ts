@@ -34,7 +34,7 @@ const BY_NAME: Readonly<Record<string, Code>> = {
   TimeoutError: Code.DeadlineExceeded,
 };
 
-/** What a caller is told about an error. An unexpected one goes to the log only. */
+/** Converts an error to the one that the caller receives. The details of an unexpected error are only logged. */
 export function connectErrorOf(error: unknown, log: Logger): ConnectError {
   if (error instanceof ConnectError) return error;
   if (error instanceof OperationError)

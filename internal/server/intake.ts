@@ -50,7 +50,8 @@ export function createIntake(access: Access): Intake {
       }
       response.once('close', () => {
         isClosed = true;
-        // A client that leaves at once must not be able to start any number of token reviews.
+        // Keep the slot during authentication, so that clients cannot start unlimited token reviews by disconnecting
+        // early.
         if (!isAuthenticating) release();
       });
 

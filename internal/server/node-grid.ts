@@ -8,7 +8,7 @@ interface Grid {
   readonly nodes: { name: string; role: string; cells: Cell[] }[];
 }
 
-/** Stages by nodes. An encryption key has one more column, because its final name is applied in Finalizing. */
+/** The grid of nodes and stages. An encryption key adds a column, because its final name is applied in Finalizing. */
 export function nodeGrid(operation: TalosOperation, nodes: readonly NodeOverview[]): Grid {
   const rows = nodeProgressOf(operation, nodes);
   if (!targetsOfOperation(operation).includes('etcd-encryption')) return { nodeStages: [...NODE_STAGES], nodes: rows };
@@ -32,7 +32,7 @@ const ACTIVITIES: Readonly<Partial<Record<Cell, string>>> = {
   unreachable: 'Unreachable',
 };
 
-/** A running operation has newer news of a node than the last read of the cluster. */
+/** Adds each node's state from the running operation, which is more recent than the last read of the cluster. */
 export function withActivity(nodes: readonly NodeOverview[], operations: readonly TalosOperation[]): NodeOverview[] {
   const grids = operations.filter(isUnderWay).map((operation) => nodeProgressOf(operation, nodes));
   return nodes.map((node, row) => {

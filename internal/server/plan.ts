@@ -119,7 +119,7 @@ export function planResponse(
   });
 }
 
-/** The tracks share their applies, so the slower one sets the time. 0 if unknown. */
+/** The estimated duration of a stage, or 0 if unknown. CAs and keys are applied together, so the slower one counts. */
 function stageMs({ ca, keys }: Plan, stage: string): number {
   const steps = keys?.stages.find(({ name }) => name === stage)?.steps.length ?? 0;
   const keysMs = steps * RESTART_MS * (keys?.controlPlanes.length ?? 0);

@@ -184,7 +184,7 @@ function lifecycle(shared: Shared) {
       const call = await gate.admit(request, context, RIGHTS.DeleteOperation);
       const { store } = call.cluster;
       const operation = await findOperation(store, request.name);
-      // Only a directory's nodes are asked.
+      // Only a cluster directory contacts the nodes for a delete, so only it needs a slow-call slot.
       using _slot = store.directory === undefined ? undefined : shared.slowCalls.take(call.caller.name);
       const outcome = await deleteUnlessTooLate(shared, store, operation);
       await record(shared, call, operation, 'deleted the operation');

@@ -6,8 +6,8 @@ import { withSource } from '../operations/source/request.ts';
 import type { Admitted } from './access/gate.ts';
 
 /**
- * Applies `source_secret` to a request. The operation is created with the controller's rights, so this asks what the
- * admission policy would. Errors: `usage`, `refused`, or PermissionDenied.
+ * Applies `source_secret` to a request. The operation is created with the controller's permissions, so this checks the
+ * caller's access as the admission policy would. Errors: `usage`, `refused`, or PermissionDenied.
  */
 export async function requestWithSource(
   { caller, cluster }: Admitted,

@@ -15,7 +15,9 @@ const OPERATION_POLL_MS = 200;
 const CLUSTER_POLL_MS = 500;
 const HEARTBEAT_MS = 10_000;
 
-/** The client reconnects and is authorized again, which bounds how long a revoked user keeps watching. */
+/**
+ * How long a watch lasts. The client then reconnects and is authorized again, so revoked access ends within this time.
+ */
 const LIFETIME_MS = 60_000;
 
 export interface Watcher {

@@ -1,7 +1,7 @@
 /** Fields of one log entry: names, numbers, fingerprints; never key bytes. */
 export type LogFields = Readonly<Record<string, string | number | boolean | undefined>>;
 
-/** Where what happens is written for machines to read. */
+/** Writes structured, machine-readable log entries. */
 export interface Logger {
   info(event: string, fields?: LogFields): void;
   warn(event: string, fields?: LogFields): void;

@@ -8,7 +8,7 @@ import type { Logger } from './logger.ts';
  * @throws Error of the file system when the file cannot be opened
  */
 export async function openPinoLogger(file: string): Promise<Logger> {
-  // Opened first, so that a folder that is not there is refused here and the mode is ours.
+  // Open the file before pino does, so that a missing directory fails here and the file gets mode 0600.
   const handle = await open(file, 'a', 0o600);
   await handle.close();
   const { default: pino } = await import('pino');

@@ -27,7 +27,7 @@ export function span(ms: number): string {
   return count(Math.round(ms / (36.5 * DAY_MS)) / 10, 'year');
 }
 
-/** `AwaitingCredentials` as `Awaiting credentials`. */
+/** Splits a code into words: `AwaitingCredentials` becomes `Awaiting credentials`. */
 export function words(code: string): string {
   return code.replaceAll(
     /(?<=.)[A-Z][a-z]|(?<=[a-z])[A-Z]/g,
@@ -39,7 +39,7 @@ export function roleTitle(role: string): string {
   return role === 'controlplane' ? 'Control plane' : role === 'worker' ? 'Worker' : '';
 }
 
-/** Reason codes are stable, and these do not read well as words. */
+/** Titles for the reason codes that read badly when split into words. The codes are stable and cannot be renamed. */
 const REASON_TITLES: Readonly<Record<string, string>> = {
   MachineUnknown: 'Node unreachable',
   KubernetesUnknown: 'Kubernetes API unreachable',

@@ -19,7 +19,7 @@ export function expiryAnnotation(file: AdminCredential): string {
   return `ichor.maesh.dev/${file}-expires`;
 }
 
-/** What the annotations of a TalosCluster say. A value that is no time is ignored. */
+/** The admin certificate expiries in a TalosCluster's annotations. A value that is not a valid time is ignored. */
 export function notedExpiries({ metadata }: Pick<TalosCluster, 'metadata'>): AdminExpiry[] {
   return (Object.keys(ADMIN_CREDENTIALS) as AdminCredential[]).flatMap((file) => {
     const [time = '', ca = ''] = (metadata.annotations?.[expiryAnnotation(file)] ?? '').split(' ');
@@ -27,7 +27,7 @@ export function notedExpiries({ metadata }: Pick<TalosCluster, 'metadata'>): Adm
   });
 }
 
-/** The noted certificates whose CA is still in the bundle. */
+/** The expiries from the annotations, limited to certificates whose CA is still in the bundle. */
 export function adminExpiries(cluster: Pick<TalosCluster, 'metadata' | 'status'>): AdminExpiry[] {
   return notedExpiries(cluster).filter(({ file, ca }) =>
     cluster.status?.certificates.some(

@@ -10,7 +10,7 @@ export function freshForMs(resyncMs: number = DEFAULT_RESYNC_MS): number {
   return 2 * resyncMs + 120_000;
 }
 
-/** When a status stops being recent. A cluster that has none counts from its creation. */
+/** When a cluster's status becomes stale. For a cluster without a status, the time counts from its creation. */
 export function staleAt({ metadata, status }: TalosCluster): number {
   if (status?.staleAt !== undefined) return Date.parse(status.staleAt);
   return Date.parse(status?.observedAt ?? metadata.creationTimestamp) + freshForMs();
@@ -21,13 +21,13 @@ export function isFault({ type, status }: ConditionState): boolean {
   return status === (['Ready', 'Healthy', 'EtcdDataEncryptionUpToDate'].includes(type) ? 'False' : 'True');
 }
 
-/** What a reader may believe of a TalosCluster's status. */
+/** The parts of a TalosCluster's status that a reader can trust, given the age of the status. */
 export interface BelievedStatus extends Pick<TalosClusterStatus, 'conditions' | 'findings' | 'next'> {
   /** The first of the findings, if the status is not recent. */
   readonly stale?: NonNullable<TalosClusterStatus['findings']>[number];
 }
 
-/** A status that is not recent keeps its faults. Its other conditions are unknown, and its age is a finding. */
+/** If the status is stale, keeps its fault conditions, sets the others to Unknown, and adds a finding about its age. */
 export function believedStatus(cluster: TalosCluster, now: number): BelievedStatus {
   const { conditions = [], findings, next, observedAt } = cluster.status ?? {};
   if (now <= staleAt(cluster)) return { conditions, findings, next };

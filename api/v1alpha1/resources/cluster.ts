@@ -11,7 +11,7 @@ export const BUNDLE_EXPORTED_ANNOTATION = 'ichor.maesh.dev/bundle-exported';
 /** Set on a TalosCluster by `bundle-export`: digests of the exported files, which only a reader of the keys can compute. */
 export const EXPORT_RECEIPTS_ANNOTATION = 'ichor.maesh.dev/export-receipts';
 
-/** Keeps a Secret while it holds keys that no export has carried. */
+/** Prevents the deletion of a Secret while it holds keys that have not been exported. */
 export const UNEXPORTED_KEYS_FINALIZER = 'ichor.maesh.dev/unexported-keys';
 
 /** Keeps a TalosCluster until its running operation has ended. */

@@ -87,7 +87,7 @@ export interface ResourceDefinition {
   readonly description: string;
   readonly spec: z.ZodType;
   readonly status: z.ZodType;
-  /** What the API server shows until the controller writes a status. kstatus takes an object without one for done. */
+  /** The status that the API server shows until the controller writes one. Without it, kstatus would report done. */
   readonly initialStatus?: object;
   readonly columns: readonly PrinterColumn[];
   readonly maxNameLength?: number;

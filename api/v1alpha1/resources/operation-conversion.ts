@@ -45,7 +45,7 @@ export function asStarted(
   return { ...operation, spec: withRotationDefaults(own) };
 }
 
-/** A manifest names only a Secret. The engine gets what the controller found in it. */
+/** A manifest names only the source Secret. This adds what the controller found in that Secret, for the engine. */
 function withSource(spec: OperationSpec, source: OperationStatus['source']): OperationSpec {
   const to = spec.rotation?.to;
   if (to === undefined || source === undefined) return spec;
@@ -53,7 +53,7 @@ function withSource(spec: OperationSpec, source: OperationStatus['source']): Ope
   return { ...spec, rotation: { ...spec.rotation, targets, to: { ...to, fingerprint } } };
 }
 
-/** A spec as the resource holds it. A rotation lists its targets once, so the lists that are derived from them go. */
+/** Converts a spec to the form in the resource. A rotation lists its targets once, so derived lists are removed. */
 export function specForResource(spec: OperationSpec): OperationSpec {
   if (spec.type !== 'Rotation') return spec;
   const { caRotation: _caRotation, keyRotation, ...rest } = spec;

@@ -42,7 +42,7 @@ export const OperationResourceSpec = z.object({
 });
 export type OperationResourceSpec = z.infer<typeof OperationResourceSpec>;
 
-/** The engine's status, with fields derived from it. Reasons are open, so that a new one needs no CRD upgrade. */
+/** The engine's status, with derived fields. A reason can be any string, so that a new one needs no CRD upgrade. */
 export const OperationResourceStatus = z.object({
   ...status.shape,
   advice: z.string().optional(),

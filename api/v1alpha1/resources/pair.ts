@@ -20,7 +20,7 @@ export const SeedBundle = z.object({
   seed: z.string().regex(/^[0-9a-f]{64}$/),
   provider: z.enum(LOCAL_PROVIDERS),
   resources: z.array(EncryptedResource).max(64),
-  /** What the Active encrypts although its policy does not list it. The new key covers these too. */
+  /** Resources that the Active encrypts although its policy does not list them. The new key covers these too. */
   otherResources: z.array(EncryptedResource).max(64).optional(),
   checkValue: CheckValue,
   /** The revision that the Active writes with, if that is not the previous one. Those in between are never used. */
@@ -36,7 +36,7 @@ const KeyIds = z.array(z.string().max(300)).max(256);
 export const PairKeys = z.object({ writes: KeyIds, reads: KeyIds });
 export type PairKeys = z.infer<typeof PairKeys>;
 
-/** What one side tells the other about itself. */
+/** The status that one side of a pair publishes for the other side. */
 export const PairReport = z.object({
   /** The cluster's name and a digest of its ID. */
   member: z.string().regex(/^[a-z0-9][-a-z0-9]{0,78}[a-z0-9]$/),

@@ -11,7 +11,7 @@ export interface EncryptionFacts {
   readonly running: TalosOperation | undefined;
   /** Newest first. */
   readonly history: readonly KeyChange[];
-  /** Whether a key rotation lost its operation. */
+  /** Whether a key rotation is unfinished and its operation no longer exists. */
   readonly isInterrupted: boolean;
   /** How the nodes' encryption keys differ from the stored ones. */
   readonly drift: readonly string[];

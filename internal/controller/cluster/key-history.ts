@@ -25,7 +25,7 @@ export async function trackKeyChanges(
   return keyChanges;
 }
 
-/** Each operation repeats the changes before its own. Of several entries for one change, one that has ended wins. */
+/** Removes duplicates, since each operation also lists earlier key changes. A finished entry is preferred. */
 export function mergeKeyChanges(entries: readonly KeyChange[]): KeyChange[] {
   const rank = ({ state, endedAt }: KeyChange): number => Number(state === 'Completed') + Number(endedAt !== undefined);
   return entries
@@ -38,7 +38,7 @@ export function mergeKeyChanges(entries: readonly KeyChange[]): KeyChange[] {
     .slice(0, HISTORY_LENGTH);
 }
 
-/** The operation is gone, so only its evidence tells whether it completed. */
+/** Closes a key change whose operation was deleted. Only the stored evidence shows whether it completed. */
 async function close(store: DocumentStore, change: KeyChange, now: number): Promise<KeyChange> {
   const completion = await readCompletion(store, change.operation);
   return completion !== undefined && completion.completedAt > change.startedAt

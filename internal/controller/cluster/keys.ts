@@ -54,7 +54,7 @@ export async function loadKeys(
     const { bundle } = await store.readState();
     const before = await readHistory(store);
     const stored = (await takeBundleSecret(store, cluster, found, before)) ? await store.protectKeys(cluster) : found;
-    // What the other files show is recorded once, before a retention limit or a user deletes them.
+    // Record the history found in the other stored files once, before a retention limit or a user deletes them.
     const history = before.recalled ? before : { ...before, changes: await keepChanges(store) };
     const values = await readValues(store, bundle);
     const rotated = TARGETS.flatMap((name) => {
@@ -109,7 +109,10 @@ export async function secretVerdict(
   return verdict('False', 'SecretCurrent', `the Secret ${copies.name} holds the keys in use`);
 }
 
-/** Another bundle may be the only copy of a live key, unless the nodes confirm ours or the history shows it to be older. */
+/**
+ * Whether another bundle may be overwritten. It could be the only copy of a live key, so the nodes must match our
+ * bundle, or the history must show that the other one is older.
+ */
 function mayOverwrite({ bundle, history }: ClusterKeys, other: SecretsBundle, nodes: Nodes): boolean {
   if (driftVerdict(nodes).status === 'False') return true;
   const [ours, theirs] = [secretFingerprints(bundle), secretFingerprints(other)];

@@ -50,10 +50,10 @@ export async function followNodes(
   const document = await documentIn(keysIn(copies[other]));
   if (document === undefined) return undefined;
   const { bundle } = document;
-  // Nodes that do not answer say nothing against the copy in use, unless its Talos CA may be the cause.
+  // Unreachable nodes are no evidence against the bundle in use, unless its Talos CA may be why they are unreachable.
   if (drifted === 'Unknown' && bundle.talos.certificate.fingerprint === inUse.talos.certificate.fingerprint)
     return undefined;
-  // The other copy may be an export, whose encryption patch the nodes follow.
+  // The other copy may be an export that includes the encryption patch which the nodes use.
   const documents = bundleDocuments(store.stored, { read: async () => document, detach: async () => undefined });
   const withOther: ClusterStore = {
     ...store,

@@ -3,8 +3,8 @@ import type { Management } from '../../store/kubernetes/index.ts';
 import type { ControllerContext } from '../context.ts';
 
 /**
- * A context for one reading of a cluster, in which a repeated read of the management cluster is answered from memory.
- * Most checks read the same Secrets. A write clears the memory, and none is kept while an operation may change them.
+ * A context that caches reads of the management cluster during one status refresh, because most checks read the same
+ * Secrets. A write clears the cache, and nothing is cached while an operation may change those Secrets.
  */
 export function readingOnce(context: ControllerContext, isIdle: () => boolean): ControllerContext {
   const client = rememberingClient(context.client, isIdle);
@@ -30,7 +30,7 @@ function rememberingClient(client: KubeClient, isIdle: () => boolean): KubeClien
       try {
         return structuredClone(await answer) as T;
       } catch (error) {
-        // That an object does not exist is an answer too. Most documents do not.
+        // Cache "not found" too, because most documents do not exist.
         if (!isKubeError(error, 'not-found')) answers.delete(key);
         throw error;
       }

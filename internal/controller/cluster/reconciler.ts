@@ -38,7 +38,7 @@ export function clusterReconciler(context: ControllerContext): Reconciler {
         return leftMs + Math.random() * intervalMs * 0.1;
       const reading = readingOnce(context, () => !operations.ofCluster(name).some(isRunning));
       const store = openKubernetesStore(reading.management, name);
-      // If the cache is behind, its next event brings us back. Reading the nodes now would be wasted.
+      // If the cache is stale, its next event triggers another reconcile, so reading the nodes now would be wasted.
       const { metadata } = await store.readCluster();
       if (metadata.resourceVersion === cluster.metadata.resourceVersion) await refresh(reading, store, cluster, inputs);
       return intervalMs;
@@ -46,7 +46,10 @@ export function clusterReconciler(context: ControllerContext): Reconciler {
   };
 }
 
-/** An operation that nobody ran at the last reading changes no input when a replica takes it over. */
+/**
+ * Whether to refresh the cluster sooner: it is not Ready, or nothing was running its operation at the last refresh. A
+ * replica that takes that operation over changes no input, so nothing else would trigger a refresh.
+ */
 function isFailing({ status }: TalosCluster): boolean {
   const wasUnattended = status?.findings?.some(({ kind, operation }) => kind === 'Unfinished' && operation);
   return wasUnattended || status?.conditions.some((each) => each.type === 'Ready' && each.status === 'False') === true;
@@ -64,7 +67,7 @@ function inputsOf({ clusters, machines, operations }: ControllerContext, cluster
       each.status?.stage,
       isRunning(each),
       each.status?.reason === 'MachineUnknown',
-      // A block or a refusal is a finding.
+      // A blocked or refused operation is a finding, so its reason is an input of the status.
       each.status?.remedies && each.status.reason,
       each.status?.keyRotation?.targetKey,
     ])

@@ -73,7 +73,7 @@ interface Activity extends Pick<ClusterFacts, 'changing' | 'stranded'> {
 function activityOf(operations: readonly OperationResource[], files: readonly string[]): Activity {
   const started = operations.filter(isRunning);
   const running = started.find((each) => !blocksNothing(each)) ?? started[0];
-  // An operation that is blocked in its preflight has not resumed a record, so it does not hide one.
+  // An operation that is blocked in preflight has not resumed a rotation record, so the record is still reported.
   const resuming = started.filter(({ status }) => status?.stage !== 'Pending' || status.phase !== 'Paused');
   return {
     running,
@@ -82,7 +82,10 @@ function activityOf(operations: readonly OperationResource[], files: readonly st
   };
 }
 
-/** A record without an operation may only mean that the cache is behind, so then this asks the API server. */
+/**
+ * Lists a cluster's operations. If a rotation record has no operation, the cache may be stale, so this asks the API
+ * server.
+ */
 async function operationsOf(
   { client, operations }: ControllerContext,
   { metadata }: TalosCluster,
@@ -93,7 +96,7 @@ async function operationsOf(
   return listForCluster(objectsOf<OperationResource>(client, TALOS_OPERATION, metadata.namespace), metadata.name);
 }
 
-/** Records one Warning for each new reason. A rotation that is running is no fault. */
+/** Records one Warning Event for each new reason. A running rotation does not count as a fault. */
 function announce({ events }: ControllerContext, cluster: TalosCluster, conditions: readonly ConditionState[]): void {
   const known = new Set(['ReEncrypting']);
   for (const { type, reason, message } of conditions.filter(isFault)) {

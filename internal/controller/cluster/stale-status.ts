@@ -6,7 +6,7 @@ import type { ControllerContext, Reconciler } from '../context.ts';
 /** How long a replica that has just started may take to read the clusters whose status it finds stale. */
 const FIRST_READING_MS = 30_000;
 
-/** Makes the good conditions of a TalosCluster unknown once no replica has renewed its status in time. */
+/** Sets a TalosCluster's healthy conditions to Unknown when no replica has refreshed its status in time. */
 export function staleStatusReconciler({ clusters, client, clock, events }: ControllerContext): Reconciler {
   const graceEndsAt = clock.now() + FIRST_READING_MS;
   return {

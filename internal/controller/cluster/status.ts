@@ -70,7 +70,10 @@ function messagesOf(nodes: Nodes, ...kinds: Finding['kind'][]): string[] {
   return assessmentOf(nodes).findings.flatMap(({ kind, message }) => (kinds.includes(kind) ? [message] : []));
 }
 
-/** It stays true for ready nodes with a finding, because policies wait for it before they replace a leaked secret. */
+/**
+ * The Ready condition. A finding does not make it false while the nodes are ready, because policies wait for Ready
+ * before they replace a leaked secret.
+ */
 export function readyVerdict(nodes: Nodes, notReady: readonly string[]): Verdict {
   if (nodes.machinesIncomplete !== undefined) return verdict('False', 'Unreachable', nodes.machinesIncomplete);
   if (notReady.length > 0) return verdict('False', 'MachinesNotReady', `not ready: ${firstFew(notReady)}`);
@@ -101,7 +104,10 @@ export function driftVerdict(nodes: Nodes): Verdict {
   return verdict('False', 'InSync', 'every node uses the secrets in the bundle');
 }
 
-/** Unlike drift, this also holds during a rotation: a leaked secret works until the last node has dropped it. */
+/**
+ * The SecretsExposed condition. Unlike drift, it is also reported during a rotation, because a leaked secret works
+ * until the last node has dropped it.
+ */
 export function exposureVerdict(nodes: Nodes): Verdict {
   const { exposure, machinesIncomplete } = nodes;
   const lines = messagesOf(nodes, 'Exposed');

@@ -27,7 +27,7 @@ import {
 /** What one refresh found. */
 export interface ClusterFacts {
   readonly keys: ClusterKeys | undefined;
-  /** Why there are no keys. */
+  /** Why the cluster's keys could not be loaded. */
   readonly problem: Verdict | undefined;
   readonly nodes: Nodes;
   readonly notReady: readonly string[];

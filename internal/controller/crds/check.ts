@@ -12,7 +12,7 @@ export const APPLY_CRDS = 'kubectl apply --server-side --force-conflicts -f char
 export const CRD_RECHECK_MS = 3_000;
 const AFTER_ERROR_MS = 30_000;
 
-/** Follows whether the installed CRDs can hold what this release writes. */
+/** Tracks whether the installed CRDs can store everything that this release writes. */
 export interface CrdCheck {
   /** Resolves after the first attempt to read them. */
   readonly tried: Promise<void>;
@@ -21,8 +21,9 @@ export interface CrdCheck {
 }
 
 /**
- * Reads the schemas from the API server's OpenAPI document, which needs no cluster-wide right. If it cannot be read, the
- * last result stays, and the first counts as good: a proxy may hide the document, and strict writes still lose nothing.
+ * Reads the CRD schemas from the API server's OpenAPI document, which needs no cluster-wide permission. If the document
+ * cannot be read, the last result is kept. With no result yet, the CRDs are assumed current: a proxy may hide the
+ * document, and strict writes still prevent data loss.
  */
 export function startCrdCheck(context: ControllerContext): CrdCheck {
   const { client, clock, signal, log, resyncMs, clusters, operations, events } = context;

@@ -10,8 +10,9 @@ export const STALE_BOOT_ANNOTATION = 'ichor.maesh.dev/reboot-required';
 const REMEMBERED_BOOTS = 64;
 
 /**
- * etcd reads its trusted CAs only at start, so reverting the config does not make a rebooted member forget the new CA.
- * The operation is about to disappear; the cluster's history remembers instead, and the TalosMachine shows it.
+ * Records which nodes need a reboot after an abort. etcd reads its trusted CAs only at start, so a member that was
+ * rebooted still trusts the new CA after its config is reverted. The operation is about to be deleted, so this is
+ * stored in the cluster's history and shown on the TalosMachine.
  */
 export async function noteRebootRequired(
   { client, machines }: ControllerContext,

@@ -18,7 +18,7 @@ interface MachineFacts {
   readonly nodes: Nodes;
   /** The boots in which etcd loaded the CA of an aborted rotation. */
   readonly staleBoots: readonly string[];
-  /** Replaces every Ready condition. */
+  /** If set, this is used as the Ready condition of every TalosMachine. */
   readonly override: Verdict | undefined;
 }
 

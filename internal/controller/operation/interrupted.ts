@@ -17,7 +17,7 @@ export function strandedRecords(files: readonly string[], running: readonly Oper
   return files.filter((name) => isRecordFile(name) && !inUse.includes(name)).sort();
 }
 
-/** Whether an operation must wait, because it would run over a rotation that it cannot finish. */
+/** Whether an operation must wait because an unfinished rotation exists that this operation cannot resume. */
 export function ignoresRecords(operation: OperationResource, stranded: readonly string[]): boolean {
   return stranded.length > 0 && !recordsOf(operation).some((name) => stranded.includes(name));
 }

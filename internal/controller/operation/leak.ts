@@ -10,8 +10,8 @@ import type { Obstacle } from './order.ts';
 import { checkStart } from './start-checks.ts';
 
 /**
- * Checks a response to a leak while another operation runs. Only if it passes are the secrets listed and that operation
- * ended. Returns why the response waits, with the reason `ForeignOperation`, or why it is refused.
+ * Checks a leak response while another operation runs. Only if the check passes are the secrets listed as leaked and
+ * the other operation ended. Returns why the response waits (reason `ForeignOperation`), or why it is refused.
  */
 export async function preempt(
   context: ControllerContext,
@@ -22,7 +22,7 @@ export async function preempt(
   const { connections, clock } = context;
   try {
     using view = createClusterView({ store, connections, clock });
-    // Fails while no API server answers, which is no reason to refuse.
+    // This throws while no API server is reachable, so that an outage does not cause a refusal.
     await view.controlPlanes();
     const { obstacle, ...start } = await checkStart(context, { store, view }, resource);
     if (obstacle) return obstacle;

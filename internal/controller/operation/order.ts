@@ -28,7 +28,7 @@ export function isRunning(operation: OperationResource): boolean {
   return finalizers.includes(ROTATION_FINALIZER) || (operation.status?.phase !== 'Completed' && !deletionTimestamp);
 }
 
-/** It claims to have completed, but has no such status. A backup tool restores an operation that way. */
+/** Whether an operation is annotated as completed but has no completed status, as after a restore from a backup. */
 export function isRestored(operation: OperationResource): boolean {
   return isPendingOperation(operation) && operation.metadata.annotations?.[COMPLETED_ANNOTATION] !== undefined;
 }
@@ -40,7 +40,7 @@ export function obstacleOf(
   allowedHooks: readonly string[],
 ): Obstacle | undefined {
   const { reason, message = '' } = operation.status ?? {};
-  // Final: another try would rotate again, or list the pair's next key as leaked.
+  // These refusals are final: a retry would rotate again, or list the pair's next key as leaked.
   if (reason === 'NameReused' || reason === 'KeySharedWithPair') return { reason, message };
   try {
     parseOperation(operation);
@@ -60,7 +60,7 @@ export function obstacleOf(
   };
 }
 
-/** An operation must not run over an unfinished rotation that it cannot resume. */
+/** The obstacle for an operation that would start while there is an unfinished rotation that it cannot resume. */
 function interruption(operation: OperationResource, stranded: readonly string[]): Obstacle | undefined {
   if (!ignoresRecords(operation, stranded)) return undefined;
   return { reason: 'RotationInterrupted', message: interruptedMessage(stranded) };
@@ -70,17 +70,19 @@ export function hookRefusal(allowedHooks: readonly string[]): string {
   return `is not allowed by the controller's administrator (allowed: ${allowedHooks.join(', ') || 'none'})`;
 }
 
-/** What orders the operations that block nothing. */
+/** The state that decides the order among operations that do not block others. */
 export interface Turns {
-  /** The uid of the operation whose pending keys are stored. It keeps its place, because they belong to this bundle. */
+  /**
+   * The uid of the operation whose pending keys are stored. It keeps its turn, since those keys belong to this bundle.
+   */
   readonly keyOwner?: string | undefined;
   /** The uid of the operation that ran last. */
   readonly last?: string | undefined;
 }
 
 /**
- * The operation that is running, or else the oldest that can start, with responses to a leak first. Those that
- * block nothing take turns after that.
+ * Picks the running operation, or else the oldest one that can start, with leak responses first. If there is neither,
+ * the operations that do not block others take turns.
  */
 export function nextOperation(
   operations: readonly OperationResource[],

@@ -75,7 +75,9 @@ function summaryOf({ status }: OperationResource): Seen {
   };
 }
 
-/** A key rotation counts its own failed steps. Of any other, a series of retries counts once. */
+/**
+ * Counts new failures. A key rotation counts its own failed steps. For other types, a series of retries counts once.
+ */
 function failuresBetween(before: Seen, now: Seen): { steps: number; blocks: number } {
   const isNew = now.reason !== before.reason;
   return {

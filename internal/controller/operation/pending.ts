@@ -22,12 +22,15 @@ import { keyOwnerAmong } from './turns.ts';
 const RECHECK_MS = 10_000;
 
 /**
- * Explains why an operation has not started, lets it go if it is deleted, and makes way for a response to a leak. It
- * changes no node and needs no Lease.
+ * Reports why an operation has not started, releases it if it is deleted, and lets a leak response go ahead of a
+ * running operation. It changes no node and needs no Lease.
  */
 export function pendingReconciler(context: ControllerContext): Reconciler {
   const { clusters, operations, allowedHooks, clock } = context;
-  /** By cluster and operation. The operation ahead writes its status far more often than the nodes should be read. */
+  /**
+   * Cached checks, by cluster and operation. The running operation updates its status far more often than the nodes
+   * should be read.
+   */
   const checks = new Map<string, { readonly inputs: string; readonly until: number; readonly obstacle: Obstacle }>();
 
   async function whyWaiting(operation: OperationResource): Promise<Obstacle | undefined> {
@@ -57,7 +60,7 @@ export function pendingReconciler(context: ControllerContext): Reconciler {
     next: OperationResource,
   ): Promise<Obstacle | undefined> {
     const ahead = parseOperation(next);
-    // The repair may be what a blocked response needs.
+    // Do not interrupt a repair: the blocked leak response may depend on it.
     if (isRepair(ahead.spec) && !isPendingOperation(response)) return undefined;
     const { uid, generation } = response.metadata;
     const isBlocked = ahead.status.phase === 'Paused';
@@ -70,7 +73,8 @@ export function pendingReconciler(context: ControllerContext): Reconciler {
       checks.set(keyOf(response.metadata), check);
     }
     const { reason, message } = check.obstacle;
-    // The operation ahead restarts API servers. It stays hurried while a repeated check cannot read the cluster.
+    // The running operation restarts API servers. If a repeated check cannot read the cluster, the earlier admission
+    // still applies, so the running operation must still finish quickly.
     const wasAdmitted =
       response.status?.reason === 'ForeignOperation' && response.status.observedGeneration === generation;
     if (reason === 'CallFailed' && wasAdmitted) return undefined;
@@ -125,19 +129,22 @@ function waitingFor(operation: OperationResource, next: OperationResource): Obst
 const SECOND_LEAK =
   'If the secrets have leaked again since it started, its new ones have leaked too: delete it, and let this one rotate all secrets';
 
-/** It has not started, or it responds to a leak and may have to go ahead of an operation that started meanwhile. */
+/** Whether an operation has not started, or is a leak response that may have to preempt one that started meanwhile. */
 function isWaiting(operation: OperationResource): boolean {
   const isAside = isLeakResponse(operation) && blocksNothing(operation) && !operation.metadata.deletionTimestamp;
   return isPendingOperation(operation) || isAside;
 }
 
-/** `kubectl wait` ignores the conditions of a finished operation whose spec was changed afterwards. */
+/** Whether a completed operation's observedGeneration is out of date. `kubectl wait` then ignores its conditions. */
 function isBehind(operation: OperationResource): boolean {
   const { status, metadata } = operation;
   return status?.phase === 'Completed' && !isRunning(operation) && status.observedGeneration !== metadata.generation;
 }
 
-/** Gives a restored operation its status back. Without evidence it asks again later, as a restore may be under way. */
+/**
+ * Rebuilds the status of an operation restored from a backup. If the evidence is missing, it retries later, because the
+ * restore may still be running.
+ */
 async function restore(context: ControllerContext, operation: OperationResource): Promise<number | undefined> {
   const { namespace, name, creationTimestamp } = operation.metadata;
   const store = openKubernetesStore(context.management, clusterOf(operation));

@@ -42,7 +42,9 @@ const BLOCKED_MS = 5_000;
 /** How long the Lease stays free for the CLI before the controller checks a repair again. */
 const LEFT_TO_CLI_MS = 120_000;
 
-/** A replica waits this long per Lease that it holds before it asks for another, so the least busy one wins. */
+/**
+ * A replica waits this long for each Lease that it holds before it acquires another, so the least busy replica wins.
+ */
 const YIELD_MS = 100;
 const LONGEST_YIELD_MS = 2_000;
 
@@ -64,7 +66,7 @@ export function operationReconciler(context: ControllerContext): Reconciler {
       if (signal.aborted) return undefined;
       const outcome = await runUnderLease(context, name);
       if (typeof outcome !== 'object') return outcome;
-      // A refusal's own status write queues the cluster again at once.
+      // Pause, because writing the refusal to the status requeues the cluster immediately.
       await pause(clock, BLOCKED_MS, signal);
       return outcome.recheckMs - BLOCKED_MS;
     },
@@ -80,7 +82,10 @@ interface Round {
   recheckMs: number;
 }
 
-/** Returns when to come back, or the round if only operations that block nothing are left. They do not hold the Lease. */
+/**
+ * Returns the delay until the next reconcile. If only operations that do not block others are left, it returns the
+ * round instead, because those do not hold the Lease.
+ */
 async function runUnderLease(context: ControllerContext, name: ObjectName): Promise<number | Round | undefined> {
   const { leases, signal } = context;
   await using lease = await leases.tryAcquire(clusterLease(name));
@@ -129,7 +134,7 @@ async function runNext(
   return takeTurn(context, store, next, round);
 }
 
-/** It has changed nothing, so it must be admitted before the engine runs it. */
+/** Whether an operation has changed nothing yet, and so must pass the start checks before the engine runs it. */
 function isUnstarted(operation: OperationResource): boolean {
   return (
     (isPendingOperation(operation) || blocksNothing(operation)) && operation.metadata.deletionTimestamp === undefined
@@ -151,7 +156,7 @@ async function takeTurn(
     const { obstacle: refusal, ...found } = isUnstarted(next) ? await prepare(context, store, next) : {};
     if (refusal) {
       await reportObstacle(context, next, refusal);
-      // Without remedies, it was refused before any node was read.
+      // A refusal without remedies happened before any node was read.
       if (refusal.remedies === undefined) round.recheckMs = BLOCKED_MS;
       if (refusal.reason === 'ForeignOperation') await pause(clock, BLOCKED_MS, signal);
       return 'ran';
@@ -181,16 +186,17 @@ async function prepare(
 ): Promise<Omit<Resolved, 'bundle'>> {
   using view = createClusterView({ store, connections: context.connections, clock: context.clock });
   const { bundle, obstacle, isPreflight, ...found } = await checkStart(context, { store, view }, operation);
-  // The engine reports its own preflight once, in the phase Paused. It also retires a node, or pauses, before that.
+  // Leave a preflight failure to the engine if the operation is pending, since the engine reports it once in the phase
+  // Paused. The same applies if the engine must first pause or retire a node, which it does before preflight.
   const isEngines =
     isPendingOperation(operation) || operation.spec.paused || pendingRetirements(parseOperation(operation)).length > 0;
   if (obstacle && !(isPreflight && isEngines)) return { obstacle };
-  // Nothing reads the source's Secret later.
+  // Save a copy of the source bundle, because its Secret is never read again.
   if (bundle) await saveSourceBundle(store, bundle);
   return found;
 }
 
-/** Nothing for errors that a retry resolves. */
+/** Converts an error to an obstacle. Returns undefined for errors that a retry resolves. */
 function obstacleFrom(error: unknown, cluster: ObjectName): Obstacle | undefined {
   if (error instanceof StaleOperationError) return undefined;
   if (isKubeError(error) && !isKubeError(error, 'forbidden', 'invalid')) return undefined;

@@ -4,7 +4,9 @@ import type { StoredCompletion } from '../../store/cluster-history.ts';
 import { parseUnlessRejected } from '../../store/kubernetes/operations.ts';
 import type { Obstacle } from './order.ts';
 
-/** The status of an operation that was restored without one, if the stored evidence shows that it ran as it is written. */
+/**
+ * The status for an operation that was restored without one, if the stored evidence shows a run that matches its spec.
+ */
 export function restoredStatus(
   resource: OperationResource,
   completion: StoredCompletion | undefined,
@@ -23,7 +25,10 @@ export function restoredStatus(
   };
 }
 
-/** Such a copy does not run either: its evidence may not have been restored. */
+/**
+ * The obstacle for a restored operation without evidence. It must not run again: the evidence may just be missing from
+ * the restore.
+ */
 export const UNVERIFIED: Obstacle = {
   reason: 'CompletionUnverified',
   message: `it has the annotation ${COMPLETED_ANNOTATION}, but the cluster has no evidence that it ran. To run it, remove the annotation`,

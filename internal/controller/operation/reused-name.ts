@@ -8,7 +8,8 @@ import type { Obstacle } from './order.ts';
 
 /**
  * Refuses a new operation with the name of a completed one, as when a GitOps tool recreates a manifest or rebuilds the
- * management cluster. The rotated cluster remembers those too, but must not be able to stop a response to a leak.
+ * management cluster. The rotated cluster also records completed names, but its record must not be able to block a leak
+ * response.
  */
 export async function reusedName(
   { store, view }: Pick<ClusterContext, 'store' | 'view'>,

@@ -54,7 +54,7 @@ export async function runEngine(
       context.beforeFirstReboot();
   }
 
-  // The engine writes only changes, and an operation of an earlier release may be waiting.
+  // The engine writes the status only when it changes, so a waiting operation from an earlier release is updated here.
   const inherited = resource.status && lacksHealthCondition(resource.status) && (await store.readOperation(name));
   if (inherited) await store.updateOperation(inherited, { status: inherited.status });
 

@@ -11,7 +11,7 @@ import type { KubernetesStore } from '../../store/kubernetes/index.ts';
 import { readSourceBundle } from '../../store/source-bundle.ts';
 import type { Obstacle } from './order.ts';
 
-/** What the status of an operation gets as it starts and the source bundle to copy, or why it cannot start. */
+/** Either the status fields and the source bundle that an operation starts with, or the reason why it cannot start. */
 export type Resolved = Pick<TalosOperation['status'], 'source' | 'keyLeftTo'> & {
   readonly bundle?: SecretsBundle;
   readonly obstacle?: Obstacle;

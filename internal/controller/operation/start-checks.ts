@@ -18,11 +18,14 @@ import { type Resolved, resolveTargets } from './source.ts';
 
 /** What an operation starts with, or why it must not start. */
 export interface Start extends Resolved {
-  /** The engine's own preflight finds the same obstacle. */
+  /** True if the engine's own preflight would find the same obstacle. */
   readonly isPreflight?: boolean | undefined;
 }
 
-/** Checks an operation that has changed nothing yet: first as an object, and then as every entry point does. */
+/**
+ * Checks an operation that has changed nothing yet. The checks of the resource run first, and then those that the CLI,
+ * the UI and the controller share.
+ */
 export async function checkStart(
   context: ControllerContext,
   { store, view }: { readonly store: KubernetesStore; readonly view: ClusterView },
@@ -36,7 +39,7 @@ export async function checkStart(
     (await reusedName({ store, view }, resource)) ??
     (isPendingOperation(resource) ? await leaveKeyToPair({ store, view, clock }, asked) : undefined);
   if (early) return { obstacle: early };
-  // One that has had a turn has its copy of the source.
+  // An operation that is no longer pending already has its copy of the source bundle.
   const resolved = isPendingOperation(resource) ? await resolveTargets(store, asked, clock) : {};
   if (resolved.obstacle) return resolved;
   const move = { kind: 'rotate', operation: asStarted(asked, resolved), source: resolved.bundle } as const;
@@ -47,7 +50,7 @@ export async function checkStart(
   return { ...resolved, isPreflight, obstacle: { reason, message, remedies: await waysOut(move, refusal, facts) } };
 }
 
-/** If only the encryption key of a pair has to be replaced after a leak, lists it. The policy does the rest. */
+/** If a leak requires only a pair's encryption key to be replaced, lists that key as leaked. The policy replaces it. */
 async function leaveKeyToPair(cluster: ClusterContext, operation: TalosOperation): Promise<Obstacle | undefined> {
   const isOnlyKey = isLeakResponse(operation) && targetsOfOperation(operation).join() === 'etcd-encryption';
   const policy = isOnlyKey ? await policyForKey(cluster.store) : undefined;

@@ -30,7 +30,7 @@ export async function keyOwnerAmong(
 /** Who gets the cluster when the controller stops an unfinished operation. */
 export type Successor = 'cli' | 'operation';
 
-/** Whom the operation that has run for `elapsedMs` should make way for, if anyone. */
+/** Whether an operation that has run for `elapsedMs` should yield, and if so, to the CLI or to another operation. */
 export async function shouldYield(
   { operations, clusters, allowedHooks, clock, settings }: ControllerContext,
   store: KubernetesStore,
@@ -44,7 +44,7 @@ export async function shouldYield(
   // Only `ichor config apply --trust-retired-ca` may repair a node on a retired Talos CA, and it needs the Lease.
   if (isRepair(spec) && status.phase === 'Paused' && status.reason === 'MachineUntrusted') return 'cli';
   if (!blocksNothing(operation) || (await readRecordOwner(store)) === metadata.uid) return undefined;
-  // From here on the admission rechecks it, and leaves the Lease free in between.
+  // Once the operation yields, the start checks retry it, and the Lease stays free between the attempts.
   if (spec.paused || startBlocker(observation, settings) !== undefined) return 'operation';
   const others = operations.ofCluster(store).filter((each) => each.metadata.uid !== metadata.uid);
   const next = nextOperation(others, clusters.get(store), allowedHooks);

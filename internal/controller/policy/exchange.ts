@@ -7,7 +7,7 @@ import { addLeaks } from '../../store/leaked-secrets.ts';
 import type { ControllerContext } from '../context.ts';
 import type { ObservedPolicy } from './observe.ts';
 
-/** Tells the other side of a pair about this one. */
+/** Publishes this side's report for the other side of the pair. */
 export async function publishReport(
   { client }: ControllerContext,
   observed: ObservedPolicy,
@@ -35,7 +35,7 @@ export async function publishReport(
   await writeReport(client, observed.policy.metadata, { ...facts, changedAt });
 }
 
-/** Adds what leaked on the other side to a member's own list, so that it reports the shared key as exposed too. */
+/** Adds the other side's leaked secrets to this cluster's list, so that it also reports the shared key as exposed. */
 export async function adoptLeaks(
   { management }: ControllerContext,
   observed: ObservedPolicy,

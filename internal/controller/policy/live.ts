@@ -23,7 +23,7 @@ async function viaKubernetes<T>({ view }: ClusterContext, work: (client: KubeCli
   return view.session.anyKube(await view.controlPlanes(), work);
 }
 
-/** A cluster is the Standby while the marker exists in it. */
+/** Detects a cluster's role in its pair. It is the Standby while the standby marker exists in it. */
 export async function detectSide(
   cluster: ClusterContext,
   name: string,
@@ -36,7 +36,7 @@ export async function detectSide(
   );
   const { bundle } = await cluster.store.readBundle();
   const role = marker === undefined || marker.spec?.replicas === 0 ? 'Active' : 'Standby';
-  // Under a new name, the cluster would take its own earlier report for a peer's.
+  // Use the cluster's first ID. If its name in reports changed, it would mistake its own earlier report for a peer's.
   const [firstIdentity] = await readClusterIdDigests(cluster.store, bundle);
   const keys = await liveLayout(cluster.view).then(pairKeysOf, () => undefined);
   return { side: { role, member: `${name}-${firstIdentity.slice(0, 8)}` }, keys };
@@ -54,7 +54,7 @@ export function pairKeysOf(layout: EncryptionLayout): PairKeys {
   };
 }
 
-/** Whether a cluster can be adopted as it is. */
+/** Whether a cluster already matches the policy's encryption settings, so that it can be adopted without a rotation. */
 export async function compareSettings(
   { view }: ClusterContext,
   spec: EncryptionPolicy,
@@ -79,7 +79,10 @@ export function unlistedResources(layout: EncryptionLayout, listed: readonly str
   );
 }
 
-/** With a backup key or a KMS, only a rewrite establishes which key the objects are under. */
+/**
+ * Whether the encryption config matches the policy. With a backup key or a KMS, only a rewrite can establish which key
+ * encrypts the objects.
+ */
 export function matchesSettings(
   layout: EncryptionLayout,
   { provider, resources = [] }: EncryptionPolicy,

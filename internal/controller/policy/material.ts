@@ -81,7 +81,7 @@ async function checkRecipients(recipients: readonly string[]): Promise<void> {
   }
 }
 
-/** Changes exactly when the cluster needs a rotation to match the policy. */
+/** A digest of the encryption settings. It changes exactly when the cluster needs a rotation to match the policy. */
 export function settingsDigest(spec: EncryptionPolicy, { key, backupKey, root }: PolicyKeys): string {
   const { kms, resources = [], retainKeys, deterministic } = spec;
   const parts = [

@@ -66,7 +66,7 @@ async function readInputs({ client }: PolicyContext, policy: RotationPolicy): Pr
   }
 }
 
-/** The oldest policy wins, even while it is suspended. */
+/** Finds an older policy that conflicts with this one. The oldest policy wins, even while it is suspended. */
 function rivalOf({ policies }: PolicyContext, policy: RotationPolicy, cluster: TalosCluster): string | undefined {
   const rank = ({ metadata }: RotationPolicy): string => `${metadata.creationTimestamp} ${metadata.name}`;
   return policies
@@ -107,7 +107,7 @@ async function lacksEvidence(
   return completion === undefined || Date.parse(completion.completedAt) < Date.parse(run.startedAt);
 }
 
-/** The current operation comes from the API server: missing from a cache that is behind, it would look deleted. */
+/** Reads the current operation from the API server, because a stale cache could make it appear deleted. */
 async function operationsOf(
   context: PolicyContext,
   { metadata: { namespace }, status }: RotationPolicy,

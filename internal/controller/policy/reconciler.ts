@@ -19,7 +19,7 @@ import { exportIfStale } from './export.ts';
 import { registerPolicyMetrics } from './metrics.ts';
 import { type ObservedPolicy, observePolicy } from './observe.ts';
 
-/** A fleet changes many objects a second. They share one reconcile. */
+/** A fleet changes many objects a second, so the changes within this time trigger a single reconcile. */
 const DEBOUNCE_MS = 500;
 /** Secrets, seed bundles, roles and timers are polled. */
 const BUSY_POLL_MS = 5_000;

@@ -76,7 +76,7 @@ function questionOf(
   return { verb, group, resource, namespace, name: resource === 'talosclusters' ? cluster : object };
 }
 
-/** Whoever can read the bundle can issue admin credentials anyway. */
+/** The permission to read a cluster's bundle Secret. Anyone who has it can issue admin credentials anyway. */
 export function readBundle({ namespace, bundleSecret }: FleetCluster): AccessQuestion {
   return { verb: 'get', group: '', resource: 'secrets', namespace, name: bundleSecret };
 }

@@ -53,7 +53,7 @@ export function createKubernetesAccess(client: Pick<KubeClient, 'request'>, log:
   }
 
   return {
-    // TLS binds the host name.
+    // Any Host header is allowed, because TLS already verifies the host name.
     allowsHost: () => true,
     async authenticate(token) {
       const { authenticated, user } = await review<{ authenticated: boolean; user: UserInfo }>(

@@ -2,7 +2,10 @@ import { ConnectError } from '@connectrpc/connect';
 import { useCallback, useEffect, useState, useSyncExternalStore } from 'react';
 import { isRefusal } from './client.ts';
 
-/** Neither field: loading. Both: the connection was lost, and `data` is the last known state. */
+/**
+ * Data from the server. While it loads, neither field is set. If both are set, the connection was lost and `data` is
+ * the last known state.
+ */
 export interface Remote<T> {
   readonly data?: T | undefined;
   readonly error?: ConnectError | undefined;
@@ -13,7 +16,9 @@ type Source<T> = (signal: AbortSignal) => AsyncIterable<T | undefined>;
 
 const RETRY_MS = 1_500;
 
-/** A server whose node reboots closes no connection, so a stream with no heartbeat for this long is lost. */
+/**
+ * A stream with no heartbeat for this long counts as lost, because a server whose node reboots closes no connection.
+ */
 const SILENCE_MS = 25_000;
 
 /**

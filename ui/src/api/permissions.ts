@@ -14,7 +14,7 @@ type Method =
 /** Whether the user may call a method. Undefined until the server has answered. */
 export type May = (method: Method) => boolean | undefined;
 
-/** If the server cannot say, everything is offered: it checks each call anyway. */
+/** The user's permissions. If they cannot be loaded, every action is offered, because the server checks each call. */
 export function usePermissions({ namespace, cluster }: ClusterRef, name = ''): May {
   const { data, error } = usePoll(
     useCallback(

@@ -5,7 +5,7 @@ import { Badge, StateBadge } from '../components/feedback.tsx';
 import { dateTime, span } from '../format.ts';
 import { findingsOf } from './findings.ts';
 
-/** `isOffline`: the page has lost the server, so it cannot vouch for the cluster. */
+/** A cluster's status badges. `isOffline` means that the server is unreachable, so the cluster's health is unknown. */
 export function ClusterBadges({ cluster, isOffline }: { cluster: Cluster; isOffline: boolean }): ReactNode {
   const findings = findingsOf(cluster, Date.now());
   const { activeOperation, pairRole } = cluster;
@@ -33,7 +33,7 @@ export function ClusterBadges({ cluster, isOffline }: { cluster: Cluster; isOffl
   );
 }
 
-/** When the nodes were last read. It ages without an update from the server. */
+/** Shows how long ago the nodes were read. The text updates without a message from the server. */
 export function LastCheck({ cluster: { checkedAt } }: { cluster: Cluster }): ReactNode {
   const [, setTicks] = useState(0);
   useEffect(() => {

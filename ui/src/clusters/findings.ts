@@ -49,7 +49,7 @@ export interface Cause extends Finding {
   readonly operations: readonly string[];
 }
 
-/** The findings by cause. Why the cluster is not ready is a cause of its own only if no finding explains it. */
+/** Groups the findings by cause. A cluster that is not ready gets a separate cause only if no finding explains it. */
 export function causesOf({ findings, problem }: Cluster): Cause[] {
   const roots = findings.filter(({ causedBy, message }) => causedBy === '' && message !== problem);
   const explaining = problem === '' ? undefined : roots.find(({ operation }) => operation === '');

@@ -6,7 +6,7 @@ import { Empty } from '../components/layout.tsx';
 import { Paged } from '../components/paged.tsx';
 import { count, roleTitle } from '../format.ts';
 
-/** Problems that are a state in themselves, and need no explanation. */
+/** Node problems that are shown as a state alone, without an explanation. */
 const STATES: Readonly<Record<string, Look>> = {
   Unknown: { tone: 'neutral', icon: 'dash' },
   'Not checked yet': { tone: 'neutral' },
@@ -15,7 +15,7 @@ const STATES: Readonly<Record<string, Look>> = {
   Unreachable: { tone: 'danger' },
 };
 
-/** Each error appears once: the cluster's is above the table, and so is one that several nodes share. */
+/** The table of nodes. A cluster-wide error, or one that several nodes share, is shown once above the table. */
 export function Nodes({ nodes, cluster }: { nodes: readonly Node[]; cluster: Cluster }): ReactNode {
   if (nodes.length === 0) return <Empty title="No nodes found">Nodes appear once a control plane responds.</Empty>;
   const errors = [cluster.problem, ...cluster.findings.map(({ detail }) => detail)].filter((text) => text !== '');

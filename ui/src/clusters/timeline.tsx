@@ -35,7 +35,7 @@ export function Timeline({
   isDetailed = false,
 }: {
   materials: readonly Material[];
-  /** What the axis has to fit, when several timelines share one. */
+  /** The secrets whose lifetimes the axis must cover, when several timelines share one axis. */
   scale?: readonly Material[];
   isDetailed?: boolean;
 }): ReactNode {

@@ -55,7 +55,7 @@ export function Commands({ lines }: { lines: readonly string[] }): ReactNode {
   ));
 }
 
-/** Alternative ways out, best first. Either command of a remedy carries it out. */
+/** Lists alternative remedies, best first. If a remedy shows two commands, either one is enough. */
 export function Remedies({ remedies }: { remedies: readonly Remedy[] }): ReactNode {
   const hasSeveral = remedies.length > 1;
   return (

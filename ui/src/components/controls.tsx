@@ -52,7 +52,8 @@ export function ActionButton({
     <Button
       className={`button ${variant}`}
       isDisabled={isDisabled}
-      // Not isPending: its announcement refers to the button by ID, and most of these buttons are gone by then.
+      // Avoid `isPending`: its screen reader announcement refers to the button by ID, and most buttons are gone by
+      // then.
       aria-disabled={action.isPending}
       onPress={() => {
         if (!action.isPending) action.run(work);

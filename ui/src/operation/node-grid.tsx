@@ -24,7 +24,7 @@ function isActive({ cells }: NodeProgress): boolean {
   return cells.some((cell) => !['pending', 'unaffected', 'done'].includes(cell));
 }
 
-/** Stages by nodes. When there are several pages, the nodes in progress or in trouble come first. */
+/** The grid of nodes and stages. When there are several pages, the nodes in progress or with a problem come first. */
 export function NodeGrid({ operation }: { operation: Operation }): ReactNode {
   const { nodes, nodeStages, etcdRestarted } = operation;
   const [filter, setFilter] = useState('');
