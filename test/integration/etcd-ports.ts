@@ -9,14 +9,13 @@ import { toolPath } from '../tools/tools.ts';
 
 /** A real etcd on the ports that it has on a control plane. */
 export interface TalosLikeEtcd extends AsyncDisposable {
-  /** A loopback address of its own; it listens on 2379 and 2380 there. */
+  /** A dedicated loopback address, on which etcd listens on ports 2379 and 2380. */
   readonly address: string;
 }
 
 /**
- * One member with the flags that decide how a control plane's etcd talks over TLS
- * (Talos 1.14.1): certificates of clients and peers asked for, TLS 1.3, and HTTP/1.1
- * on a port of its own, so that 2379 speaks gRPC and nothing else.
+ * Starts one etcd member with the TLS flags of a Talos 1.14.1 control plane. It requires client and peer certificates
+ * and TLS 1.3, and serves HTTP/1.1 on a separate port, so that 2379 serves only gRPC.
  */
 export async function startTalosLikeEtcd(
   address: string,

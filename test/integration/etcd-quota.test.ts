@@ -29,7 +29,7 @@ describeReal('a rotation in a nearly full etcd', { tools: DATA_TOOLS }, () => {
 
   afterAll(() => steps?.[Symbol.asyncDispose]());
 
-  it('rewrites twice from 70% without an alarm', async () => {
+  it('rewrites every Secret twice without an etcd alarm, starting at 70% of the quota', async () => {
     await fillTo(0.08, 5_000);
     await fillTo(0.7, 100_000);
     const { problem, warnings } = await inspectStorage(await steps.actor(), route);
@@ -45,7 +45,7 @@ describeReal('a rotation in a nearly full etcd', { tools: DATA_TOOLS }, () => {
     expect([errors, dbSize < 0.95 * QUOTA]).toEqual([[], true]);
   });
 
-  it('is refused in the plan above 80%', async () => {
+  it('is refused in the plan if etcd uses over 80% of its quota', async () => {
     await fillTo(0.81, 100_000);
 
     expect((await inspectStorage(await steps.actor(), route)).problem?.reason).toBe('EtcdSpaceLow');

@@ -130,7 +130,7 @@ describe('ichor etcd backup', () => {
     expect((await ichor(folder, 'etcd backup decrypt moved --to db')).code).toBe(0);
   });
 
-  it('names a missing key and writes no patch with the wrong one', async () => {
+  it('names the missing key in its error, and writes no patch, if the store has a different key', async () => {
     using folder = await backedUp();
     await replaceKey(folder);
 
@@ -140,7 +140,7 @@ describe('ichor etcd backup', () => {
     expect(await readdir(folder.path)).not.toContain('db.patch.yaml');
   });
 
-  it('says so when a changed cluster secret no longer opens a backup', async () => {
+  it('reports that a backup cannot be decrypted after cluster.secret has changed', async () => {
     using folder = await backedUp();
     const file = join(folder.path, 'secrets.yaml');
     expect((await ichor(folder, 'etcd backup list')).stdout).toMatch(/ \d+ KiB .* ok$/m);
@@ -163,7 +163,7 @@ describe('ichor etcd backup', () => {
     await store.replaceBundle(bundleFingerprint(bundle), { join: newJoinSecrets(['cluster-identity']) });
     await store.settlePrevious('Remove');
     await store.releaseLock();
-    // The shared lab keeps its identity, so the command would refuse this store.
+    // The backup is saved directly: the shared lab still has the old identity, so the command would refuse this store.
     const layout = [{ resources: ['secrets'], ciphers: [parseEncryptionKey('secretbox', 'key2', key), IDENTITY] }];
     const source = {
       node: 'cp1',
@@ -192,7 +192,7 @@ describe('ichor etcd backup', () => {
     await retireKeys(store, [parseEncryptionKey('secretbox', 'key2', key)], { now: 1, operation: 'first' });
     await retireKeys(store, [createEncryptionKey('secretbox', 'key2')], { now: 2, operation: 'second' });
     await replaceKey(folder);
-    // The patch starts with the current key, so it differs from the first one.
+    // Decrypts again for comparison: a patch starts with the current key, which has just changed.
     await json(folder, `etcd backup decrypt ${folder.backup.name} --to again.db`);
 
     for (const name of ['talosctl.db', 'copy.db']) {
@@ -203,7 +203,7 @@ describe('ichor etcd backup', () => {
     }
   });
 
-  it("records the key that opens the objects, not the node's key of the same name", async () => {
+  it("records the key that decrypts the objects, not the node's key of the same name", async () => {
     using folder = await backedUp();
     await json(folder, `etcd backup decrypt ${folder.backup.name} --to db`);
     const store = await openEmbeddedStore({ directory: folder.path, clock });
@@ -220,7 +220,7 @@ describe('ichor etcd backup', () => {
     expect(backup).toMatchObject({ rules, keys, keysNotLoaded: keys });
   });
 
-  it('refuses a store that lacks the key in use, and does not learn that key', async () => {
+  it("refuses to run from a store that lacks the cluster's encryption key, and does not copy that key", async () => {
     using folder = await backedUp();
     await replaceKey(folder);
 

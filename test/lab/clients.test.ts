@@ -37,7 +37,7 @@ describe('ichor cluster clients and access', () => {
   const ichor = (line: string) =>
     runInProcess(line.split(' '), { directory: home.path, now: Date.now(), connections: createConnections({}) });
 
-  it('lists the clients of both APIs, and Ichor only with --all', async () => {
+  it('lists the clients of the Talos and Kubernetes APIs, and includes Ichor itself only with --all', async () => {
     const { code, stdout, stderr } = await ichor('cluster clients -o json');
     const list: ClientList = JSON.parse(stdout);
 
@@ -50,7 +50,7 @@ describe('ichor cluster clients and access', () => {
     expect((await ichor('cluster clients --all')).stdout).toMatch(/kubernetes +admin +certificate +ichor/);
   });
 
-  it('reads rotated files, prints their text without control characters, and honours --since', async () => {
+  it('reads rotated log files, prints their text without control characters, and honours --since', async () => {
     const plane = lab.world.planes()[0] ?? expect.unreachable();
     const request = {
       user: { name: 'ci\u001b[31m', groups: [] },
@@ -68,7 +68,7 @@ describe('ichor cluster clients and access', () => {
     expect(await ichor('cluster clients --since yesterday')).toMatchObject({ code: 2 });
   });
 
-  it('lists a planted CA, tokens and an admin binding, and nothing before that', async () => {
+  it('lists nothing on a clean cluster, then an added CA, added tokens and an added admin binding', async () => {
     expect(await ichor('cluster access')).toMatchObject({
       code: 0,
       stdout: expect.stringContaining('Found no access'),

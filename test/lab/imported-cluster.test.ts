@@ -10,7 +10,7 @@ import { builtIchor } from '../support/built-ichor.ts';
 import { folderOf } from '../support/folder.ts';
 import { run } from '../support/run.ts';
 
-/** A suggested command that does not quote this name fails. */
+/** This name needs shell quoting, so a suggested command fails if Ichor does not quote it. */
 const DIRECTORY = "it's $(prod)";
 
 async function onNode<T>(talosconfig: string, work: (node: TalosMachine) => Promise<T>): Promise<T> {

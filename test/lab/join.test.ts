@@ -24,7 +24,7 @@ import { aFolder } from '../builders/cli.ts';
 const POLL = { timeout: 10_000, interval: 100 };
 const OTHER = Secret.of('token', 'abcdef.0123456789abcdef');
 
-describe.each(['1.14.1', '1.12.11'])('the join secrets of a lab on Talos %s', (talosVersion) => {
+describe.each(['1.14.1', '1.12.11'])('the Talos and Kubernetes clients, on a lab with Talos %s', (talosVersion) => {
   const home = aFolder();
   const connections = createConnections({});
   let lab: Lab;
@@ -53,7 +53,7 @@ describe.each(['1.14.1', '1.12.11'])('the join secrets of a lab on Talos %s', (t
     home[Symbol.dispose]();
   });
 
-  it('distinguishes an accepted trustd token from a refused one and from no answer', async () => {
+  it('tell an accepted trustd token from a refused one and from no answer', async () => {
     const { trustdToken: token, talos: ca, etcd } = lab.world.bundle;
     const good = { host, trust: [ca.certificate], token };
     const changes = [{}, { token: OTHER }, { trust: [etcd.certificate] }, { port: 50_002 }];
@@ -61,7 +61,7 @@ describe.each(['1.14.1', '1.12.11'])('the join secrets of a lab on Talos %s', (t
     expect(probes.map(({ outcome }) => outcome)).toEqual(['accepted', 'refused', 'unknown', 'unreachable']);
   });
 
-  it('accepts a bootstrap token only while its Secret exists', async () => {
+  it('find a bootstrap token valid only while its Secret exists', async () => {
     const trust = [lab.world.bundle.kubernetes.certificate];
     const probe = () => probeBearerToken(connections, { host, port: 6443, trust, token: OTHER });
     expect([await readBootstrapSecret(kube, OTHER), (await probe()).outcome]).toEqual(['absent', 'refused']);
@@ -75,7 +75,7 @@ describe.each(['1.14.1', '1.12.11'])('the join secrets of a lab on Talos %s', (t
     await expect.poll(async () => (await probe()).outcome, POLL).toBe('refused');
   });
 
-  it('starts a new apid process', async () => {
+  it('restart apid and see its new process', async () => {
     const before = await readApidProcess(talos);
     expect(before).toBeDefined();
     await talos.restartApid();
@@ -84,7 +84,7 @@ describe.each(['1.14.1', '1.12.11'])('the join secrets of a lab on Talos %s', (t
     expect(await talos.list(KUBESPAN_PEER)).toEqual([]);
   });
 
-  it('reports the values that the node has loaded', async () => {
+  it('read the join secrets that the node has loaded', async () => {
     const old = joinSecretsOf(lab.world.bundle);
     expect(await readLoadedJoinSecrets(talos)).toEqual(joinFingerprints(old));
     const next = newJoinSecrets(['bootstrap-token', 'cluster-identity']);

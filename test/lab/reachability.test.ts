@@ -10,8 +10,8 @@ const { folder, lab, addressOf, rotate, edit } = firewalledLab();
 const WORKER = /\.31:/;
 const CLUSTER_ENDPOINT = /\.10:/;
 
-describe('a cluster behind a firewall', { timeout: 300_000 }, () => {
-  it.each(['http://me:secret@', 'socks5://'])('is reached through the proxy-url %s', async (prefix) => {
+describe('Ichor, with a cluster behind a firewall', { timeout: 300_000 }, () => {
+  it.each(['http://me:secret@', 'socks5://'])('connects through the proxy-url %s', async (prefix) => {
     using proxy = await forwardProxy('me:secret');
     edit('talosconfig', /^( +)endpoints:/m, `$1proxy-url: ${prefix}${proxy.address}\n$&`);
     edit('kubeconfig', /^( +)server:/m, `$1proxy-url: ${prefix}${proxy.address}\n$&`);

@@ -65,7 +65,7 @@ function post(method: string, body: object, headers: Record<string, string> = {}
   });
 }
 
-/** An operation that no process runs. */
+/** Stores an operation in the given stage, without a process that runs it. */
 async function storeOperation(name: string, stage: 'Accepting' | 'Dropping'): Promise<AsyncDisposable> {
   const { spec, status } = anOperation({ stage });
   await store.updateOperation(await store.createOperation({ name, spec }), { status });
@@ -154,7 +154,7 @@ describe('the local server', () => {
     }
   });
 
-  it('serves the page under a strict policy, and no other file', async () => {
+  it('serves the UI under a strict Content Security Policy, and serves no other file', async () => {
     const response = await fetch(`${url}/clusters/-/lab`);
     const [, nonce] = (await response.text()).split('"');
 
@@ -178,7 +178,7 @@ describe('the local server', () => {
     ],
     ['not_found', 'cluster other not found', { cluster: 'other' }],
     ['resource_exhausted', '65536', { cluster: 'x'.repeat(70_000) }],
-  ])('answers %s: %s', async (code, message, body) => {
+  ])('answers a bad request with %s: %s', async (code, message, body) => {
     expect(await (await post('CreateOperation', { cluster, ...body })).json()).toEqual({
       code,
       message: expect.stringContaining(message),
@@ -200,7 +200,7 @@ describe('the local server', () => {
   });
 });
 
-describe('operations over the API', () => {
+describe("the server's API for operations", () => {
   it('spells out the default targets in a plan', async () => {
     const { caTargets, plan } = await api.planOperation({ cluster });
 
@@ -236,7 +236,7 @@ describe('operations over the API', () => {
     expect(materials?.[4]).toMatchObject({ fingerprint: report.replaced[0].new, createdAt: expect.anything() });
   });
 
-  it('refuses a late delete with the stage', async () => {
+  it('refuses to delete an operation past the point of no return, and names its stage', async () => {
     await using _operation = await storeOperation('late', 'Dropping');
 
     const error = ConnectError.from(
@@ -247,7 +247,7 @@ describe('operations over the API', () => {
     expect(error.findDetails(PointOfNoReturnSchema)).toMatchObject([{ stage: 'Dropping' }]);
   });
 
-  it('refuses credentials before the nodes trust them', async () => {
+  it('refuses to hand out new credentials before the nodes trust them', async () => {
     await using _operation = await storeOperation('early', 'Accepting');
 
     await expect(api.getCredentials({ cluster, name: 'early' })).rejects.toThrow(
@@ -256,7 +256,7 @@ describe('operations over the API', () => {
     await expect(api.acknowledgeCredentials({ cluster, name: 'early' })).rejects.toThrow('in stage Accepting');
   });
 
-  it('starts one of two concurrent requests, guards its hand-off and abandons it', async () => {
+  it('starts only one of two concurrent rotations, refuses a wrong hand-off token, and aborts on delete', async () => {
     const secrets = await readFile(join(store.directory, 'secrets.yaml'), 'utf8');
     const started = await Promise.allSettled([1, 2].map(() => api.createOperation({ cluster, caTargets: ['talos'] })));
     expect(started.map(({ status }) => status).sort()).toEqual(['fulfilled', 'rejected']);

@@ -134,14 +134,17 @@ describeReal('the Helm chart', { programs: ['helm', 'promtool'] }, () => {
     expect(get('Deployment').spec.template.spec.containers[0].args).toContain('--namespace=ops,a,b');
   });
 
-  it.each(['clusterWide=true', 'namespaces={a}'])('keeps both forms of the user roles with %s', async (value) => {
-    const names = (await render(value)).objects.map(
-      ({ kind, metadata }) => `${kind} ${metadata.namespace ?? '*'} ${metadata.name}`,
-    );
+  it.each(['clusterWide=true', 'namespaces={a}'])(
+    'creates the user roles as both Role and ClusterRole with %s',
+    async (value) => {
+      const names = (await render(value)).objects.map(
+        ({ kind, metadata }) => `${kind} ${metadata.namespace ?? '*'} ${metadata.name}`,
+      );
 
-    for (const role of ['ichor-viewer', 'ichor-operator'])
-      expect(names).toEqual(expect.arrayContaining([`Role ops ${role}`, `ClusterRole * ${role}`]));
-  });
+      for (const role of ['ichor-viewer', 'ichor-operator'])
+        expect(names).toEqual(expect.arrayContaining([`Role ops ${role}`, `ClusterRole * ${role}`]));
+    },
+  );
 
   it('leaves out the admission policies on request, and on Kubernetes 1.29', async () => {
     expect(await helm(['template', 'ichor'], ['admissionPolicies=false'])).not.toContain('AdmissionPolicy');
@@ -198,7 +201,7 @@ describeReal('the Helm chart', { programs: ['helm', 'promtool'] }, () => {
     expect(await output('promtool', ['test', 'rules', 'tests.json'], { cwd: folder.path })).toContain('SUCCESS');
     expect(spec.groups[0].rules.map(({ alert }: { alert: string }) => alert)).toEqual([
       ...Object.keys(ALERTS),
-      // test/integration/controller/health.test.ts covers it.
+      // test/integration/controller/health.test.ts covers this alert.
       'IchorControllerDown',
     ]);
   });

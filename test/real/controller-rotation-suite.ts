@@ -31,7 +31,8 @@ export function controllerRotationSuite(cluster: () => TalosCluster): void {
       rotation = await rotateWithController(cluster(), {
         extraArgs: ['--settle=10s'],
         example: 'leak-response.yaml',
-        // The clients share the nodes' processors. An API server takes seconds to start, so no outage escapes this rate.
+        // The clients share the nodes' CPUs, so they poll slowly. An API server takes seconds to start, so this
+        // interval still catches every outage.
         everyMs: 500,
       });
       console.info(JSON.stringify({ ...rotation, traffic: { ...rotation.traffic, examples: undefined } }));
@@ -64,7 +65,7 @@ export function controllerRotationSuite(cluster: () => TalosCluster): void {
       await expectValidConfigurations(cluster());
     });
 
-    it('has the old credentials rejected everywhere', async () => {
+    it('leaves no endpoint that accepts the old credentials', async () => {
       await expectOldRefused(cluster(), before, CA_TARGETS);
       await leaked.expectWorthless();
     });

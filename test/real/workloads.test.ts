@@ -18,7 +18,7 @@ import { describeReal } from '../support/real.ts';
 const PATIENT = { timeout: 60_000, interval: 250 };
 const PODS = '/api/v1/namespaces/default/pods';
 
-describeReal('the root CA bundle and drains on a real control plane', { tools: CONTROL_PLANE_TOOLS }, () => {
+describeReal("Ichor's handling of workloads, on a real control plane", { tools: CONTROL_PLANE_TOOLS }, () => {
   let plane: ControlPlane;
   let client: KubeClient;
 
@@ -38,7 +38,7 @@ describeReal('the root CA bundle and drains on a real control plane', { tools: C
   });
   afterAll(() => plane[Symbol.asyncDispose]());
 
-  it('keeps the bundle against kube-controller-manager, and lets new namespaces and the final write through', async () => {
+  it('protects the root CA bundle from kube-controller-manager, but allows new namespaces and cleanup', async () => {
     const single = { namespace: 'default', pem: plane.kubernetesCa.certificate.pem, bundledAt: 'now' };
     const pem = writeCertificates([plane.kubernetesCa.certificate, plane.aggregatorCa.certificate]);
     await expect.poll(() => certificatesIn('default'), PATIENT).toBe(1);
@@ -63,7 +63,7 @@ describeReal('the root CA bundle and drains on a real control plane', { tools: C
     expect(await readRootCaPolicy(client)).toBe('absent');
   });
 
-  it('spares a new pod that is pinned by nodeName, but not one that the scheduler bound', async () => {
+  it('does not drain a new pod that is pinned by nodeName, but drains one that the scheduler bound', async () => {
     const since = Date.now() - 1_000;
     await create('/api/v1/nodes', { metadata: { name: 'cp1' } });
     await expect.poll(() => createPod('pinned', { nodeName: 'cp1' }), PATIENT).toBeDefined();
@@ -76,7 +76,7 @@ describeReal('the root CA bundle and drains on a real control plane', { tools: C
     });
   });
 
-  it('names bare pods, emptyDir data and a budget that can never be met', async () => {
+  it('reports bare pods, emptyDir data and a disruption budget that can never be met as risks of a drain', async () => {
     await create('/api/v1/nodes', { metadata: { name: 'cp2' } });
     await expect
       .poll(() => createPod('cache', { nodeName: 'cp2', volumes: [{ name: 'data', emptyDir: {} }] }), PATIENT)

@@ -57,7 +57,7 @@ async function genConfig(contract: string, secrets: Uint8Array): Promise<string>
   return result;
 }
 
-/** Every PEM certificate in a configuration, whether it stands there as text or as base64 of text. */
+/** Every PEM certificate in a configuration, whether it is plain text or base64-encoded. */
 function certificatesIn(path: string): string[] {
   const found: string[] = [];
   const look = (value: unknown): void => {
@@ -70,7 +70,7 @@ function certificatesIn(path: string): string[] {
   return found;
 }
 
-describeReal('talosctl and our bundle', { tools: ['talosctl'] }, () => {
+describeReal("Ichor's bundle code, checked against talosctl", { tools: ['talosctl'] }, () => {
   describe.each(CONTRACTS)('contract %s', (contract) => {
     let secrets: Buffer;
 
@@ -112,7 +112,7 @@ describeReal('talosctl and our bundle', { tools: ['talosctl'] }, () => {
       expect(certificatesIn(config).sort()).toEqual(
         [talos, kubernetes, etcd, aggregator].map((ca) => ca.certificate.pem).sort(),
       );
-      // What talosctl takes out of that configuration again is the bundle that we wrote.
+      // The bundle that talosctl extracts from that configuration must equal the one that Ichor wrote.
       const { bundle } = await openBundle(readFileSync(extracted), { path: extracted });
       expect(exportFingerprint(bundle)).toBe(exportFingerprint(after.bundle));
       expect(bundle.serviceAccount.fingerprint).toBe(after.bundle.serviceAccount.fingerprint);

@@ -9,7 +9,7 @@ import { builtIchor } from '../../support/built-ichor.ts';
 import { folderOf, type PrivateFolder } from '../../support/folder.ts';
 import { type RunResult, run } from '../../support/run.ts';
 
-/** What the process of a test sees of its caller: nothing but a home. */
+/** The program to run, and the home directory that its process gets. */
 interface Home {
   readonly program: string;
   readonly home: string;

@@ -36,7 +36,7 @@ describe.skipIf(!HAS_PSEUDO_TERMINAL).each([80, 120])('a terminal of %i columns'
     expect(await rotation.exitCode).toBe(0);
     const { rows, splitRows } = rotation.screen();
     expect(running.filter((row) => TIMES.test(row))).toHaveLength(1);
-    // One display stays above the hand-off, and one above the summary.
+    // The progress display remains on screen twice: above the hand-off and above the summary.
     expect(rows.filter((row) => TIMES.test(row))).toHaveLength(2);
     expect(rows.join('\n').match(/\[y\/N].*/g)).toEqual(['[y/N] y', '[y/N] n', '[y/N] y']);
     expect(splitRows).toEqual([]);
@@ -51,7 +51,7 @@ describe.skipIf(!HAS_PSEUDO_TERMINAL).each([80, 120])('a terminal of %i columns'
     }
   });
 
-  it('ends a refused rotation with what to do', async () => {
+  it('shows what to do next as the last output of a refused rotation', async () => {
     await using stack = new AsyncDisposableStack();
     const { lab, ichor } = await aLab(stack);
     lab.break('power-loss', 'w1');

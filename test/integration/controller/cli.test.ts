@@ -10,14 +10,14 @@ import { describeReal } from '../../support/real.ts';
 
 let server: ManagementCluster;
 
-describeReal('recovery and verification with the CLI and the controller', { tools: MANAGEMENT_TOOLS }, () => {
+describeReal('the CLI, used together with the controller', { tools: MANAGEMENT_TOOLS }, () => {
   beforeAll(async () => {
     server = await startManagementCluster();
   });
 
   afterAll(() => server?.[Symbol.asyncDispose]());
 
-  it.concurrent('finishes a key rotation from an export, and the returning controller stores the same keys', async () => {
+  it.concurrent('finishes a key rotation from an export; the restarted controller keeps those keys', async () => {
     await using user = await aUser(server);
     const { ichor, store, home } = user;
     await using controller = await user.startController();
@@ -59,7 +59,7 @@ describeReal('recovery and verification with the CLI and the controller', { tool
     expect(await store.leaseHolder()).toBeUndefined();
   }, 900_000);
 
-  it.concurrent('verifies a cluster in either store', async () => {
+  it.concurrent('runs cluster verify on a directory and on a registered cluster', async () => {
     await using user = await aUser(server);
     const { ichor } = user;
     await using _controller = await user.startController();

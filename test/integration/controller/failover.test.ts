@@ -5,17 +5,17 @@ import { startReplica } from '../../real/controller/replica.ts';
 import { describeReal } from '../../support/real.ts';
 import { directoryRun } from './directory-run.ts';
 
-// Longer than the waits of a test together, so that a failing test reports its state and stops its processes.
+// The timeout exceeds the sum of a test's waits, so that a failing test can report its state and stop its processes.
 vi.setConfig({ testTimeout: 1_200_000 });
 
-describeReal('takeover between controller replicas', { tools: MANAGEMENT_TOOLS }, () => {
+describeReal('a controller replica that takes over', { tools: MANAGEMENT_TOOLS }, () => {
   let server: ManagementCluster;
   beforeAll(async () => {
     server = await startManagementCluster();
   });
   afterAll(() => server?.[Symbol.asyncDispose]());
 
-  it.concurrent('finishes after a crash between the boot-ID marker and the reboot, with an allowed hook', async () => {
+  it.concurrent('finishes a rotation with an evacuation hook after a crash just before the first reboot', async () => {
     await using lab = await startManagedLab(server, { controlPlanes: 3, workers: 0 });
     const flags = ['-n', lab.store.namespace, '--reboot-retry', '45s', '--allow-evacuation-hook', '/usr/bin/true'];
     const start = () => startReplica(server.kubeconfig, flags, { ICHOR_FAILPOINT: 'before-first-reboot' });
@@ -57,7 +57,7 @@ describeReal('takeover between controller replicas', { tools: MANAGEMENT_TOOLS }
     await lab.untilCondition('Drifted', 'InSync');
   });
 
-  it.concurrent('stops a replica that was frozen while another took over', async () => {
+  it.concurrent('is the only one to act, even when the frozen previous leader wakes up', async () => {
     await using lab = await startManagedLab(server);
     const start = (POD_NAME: string) => startReplica(server.kubeconfig, ['-n', lab.store.namespace], { POD_NAME });
     await using frozen = await start('a');

@@ -80,7 +80,7 @@ describeReal('the controller beside a GitOps tool', { tools: MANAGEMENT_TOOLS },
     expect(replaced).toHaveLength(6);
     expect([exported.filter((value) => !config(value)).length, replaced.filter(config).length]).toEqual([0, 0]);
 
-    // Once git holds the export, nothing is left to report.
+    // Once git holds the export, the controller has nothing left to report.
     await stack.disposeAsync();
     await sync({ 'secrets.yaml': bytes.toString('base64') });
     await untilCondition('BundleSecretStale', 'SecretCurrent');

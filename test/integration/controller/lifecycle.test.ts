@@ -11,7 +11,7 @@ import { type Replica, startReplica } from '../../real/controller/replica.ts';
 import { describeReal } from '../../support/real.ts';
 import { directoryRun } from './directory-run.ts';
 
-describeReal('the life of an operation under two replicas', { tools: MANAGEMENT_TOOLS }, () => {
+describeReal('a controller with two replicas', { tools: MANAGEMENT_TOOLS }, () => {
   const running = new AsyncDisposableStack();
   let server: ManagementCluster;
   let replica: Replica;
@@ -22,7 +22,7 @@ describeReal('the life of an operation under two replicas', { tools: MANAGEMENT_
   });
   afterAll(() => running.disposeAsync());
 
-  it.concurrent('finishes with the same keys after its Secret was restored, edited and deleted', async () => {
+  it.concurrent('rotates to the same keys although the bundle Secret is reverted, edited and deleted', async () => {
     await using lab = await startManagedLab(server);
     const { secrets, operations, until, store } = lab;
     await lab.apply('rotate');
@@ -36,7 +36,7 @@ describeReal('the life of an operation under two replicas', { tools: MANAGEMENT_
     await lab.untilCondition('BundleBackupStale', 'BundleChanged');
     await eventually(async () => expect(await store.leaseHolder()).toBeUndefined());
 
-    // No changed spec, copy without status or recreated manifest starts the finished operation again.
+    // The finished operation must not run again after a spec change, as a copy without status, or when recreated.
     const { metadata } = await operations.patch('rotate', { spec: { previousBundle: 'Remove' } });
     await lab.apply('copy', {}, { annotations: metadata.annotations });
     await until('copy', { phase: 'Pending', reason: 'CompletionUnverified' });
@@ -68,7 +68,7 @@ describeReal('the life of an operation under two replicas', { tools: MANAGEMENT_
     );
   });
 
-  it.concurrent('runs other operations while a key rotation fails its preflight, and returns to it', async () => {
+  it.concurrent('runs other operations while a key rotation fails its preflight, then retries it', async () => {
     await using lab = await startManagedLab(server);
     const keyRotation = { keyFrom: { document: 'supplied.yaml' } };
     await lab.apply('keys', { type: 'key-rotation', caRotation: undefined, keyRotation });
@@ -113,7 +113,7 @@ describeReal('the life of an operation under two replicas', { tools: MANAGEMENT_
     });
   });
 
-  it.concurrent('drops an early acknowledgement, holds a late delete, and keeps the keys of a deleted cluster', async () => {
+  it.concurrent("ignores an early acknowledgement, defers a late delete, keeps a deleted cluster's keys", async () => {
     await using lab = await startManagedLab(server);
     const { operations, store } = lab;
     // With the record in place, the correct token is known before the operation exists.
@@ -146,7 +146,7 @@ describeReal('the life of an operation under two replicas', { tools: MANAGEMENT_
     expect(kept.flatMap(({ metadata }) => metadata.ownerReferences ?? [])).toEqual([]);
   });
 
-  it.concurrent('explains operations that cannot start, and takes turns with a directory', async () => {
+  it.concurrent('says why an operation cannot start, and never rotates while a directory does', async () => {
     await using lab = await startManagedLab(server);
     await lab.apply('hook', { evacuationHook: '/usr/bin/true' });
     await lab.apply('typo', { clusterRef: { name: 'lob' } });

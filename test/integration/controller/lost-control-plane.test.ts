@@ -8,7 +8,7 @@ import { describeReal } from '../../support/real.ts';
 import { runIchor } from '../../support/real-cli.ts';
 
 describeReal('an operation of the controller that loses a control plane', { tools: MANAGEMENT_TOOLS }, () => {
-  it('retires it, and completes with a replacement under a new name', { timeout: 900_000 }, async () => {
+  it('retires the node, and completes with a replacement under a new name', { timeout: 900_000 }, async () => {
     await using server = await startManagementCluster();
     await using replica = await startReplica(server.kubeconfig, ['--settle', '1s', '--resync', '10s']);
     onTestFailed(() => console.log(replica.log().slice(-6_000)));

@@ -38,7 +38,8 @@ describeReal('a user with the role ichor-operator', NEEDS, () => {
     const operator = await chart.addUser('operator', 'operator');
     const ui = ['--ui-address=127.0.0.1:0', `--ui-tls-cert=${tls.certFile}`, `--ui-tls-key=${tls.keyFile}`];
     const flags = ['-n', namespace, '--settle=1s', '--resync=5s', ...ui];
-    // Only one release of a name can own the UI's ClusterRole, so the controller runs as the administrator.
+    // The UI's ClusterRole can belong to only one Helm release of a given name, so this controller runs as the
+    // administrator.
     const replica = parts.use(await startReplica(server.kubeconfig, flags));
     const env = { KUBECONFIG: operator.kubeconfig, PATH: `${dirname(toolPath('kubectl'))}:${process.env.PATH}` };
     const started = parts.move();
@@ -80,7 +81,7 @@ describeReal('a user with the role ichor-operator', NEEDS, () => {
     await managed.untilCondition('SecretsExposed', 'NoLeakedSecret');
   }
 
-  it.concurrent('answers a leak during a scheduled rotation with kubectl alone', async () => {
+  it.concurrent('can respond to a leak during a scheduled rotation with kubectl alone', async () => {
     await using site = await install();
     const leaked = await leakDuringSchedule(site);
 
@@ -93,7 +94,7 @@ describeReal('a user with the role ichor-operator', NEEDS, () => {
     await expectNoneRemains(site, leaked);
   });
 
-  it.concurrent('answers a leak during a scheduled rotation in a browser', async () => {
+  it.concurrent('can respond to a leak during a scheduled rotation in a browser', async () => {
     await using site = await install();
     const leaked = await leakDuringSchedule(site);
     await using browser = await launchBrowser();
@@ -121,7 +122,7 @@ describeReal('a user with the role ichor-operator', NEEDS, () => {
     expect(tab.problems).toEqual([]);
   });
 
-  it.concurrent('sees leaked secrets that remain in kubectl get and the UI, and pastes the next step', async () => {
+  it.concurrent('sees exposed secrets in kubectl get and the UI, and can run the advised command', async () => {
     await using site = await install();
     const { managed, shell } = site;
     const rotation = { compromised: true, targets: ['talos-token'] };
@@ -145,7 +146,7 @@ describeReal('a user with the role ichor-operator', NEEDS, () => {
     expect(tab.problems).toEqual([]);
   });
 
-  it.concurrent('cannot start an operation from a bundle that was rotated elsewhere', async () => {
+  it.concurrent('cannot start an operation if a rotation elsewhere has outdated the bundle', async () => {
     await using site = await install();
     const { managed, shell } = site;
     const rotate = 'cluster rotate --only bootstrap-token --yes --follow --settle 1s --dir';
@@ -157,7 +158,7 @@ describeReal('a user with the role ichor-operator', NEEDS, () => {
     await eventually(async () => expect(await shell('kubectl get taloscluster prod')).toContain('StoreOutdated'));
   });
 
-  it.concurrent('explains, pauses, resumes, aborts and acknowledges with the CLI', async () => {
+  it.concurrent('can explain, pause, resume, abort and acknowledge an operation with the CLI', async () => {
     await using site = await install();
     const { managed, ichor, shell } = site;
     await managed.apply('first');

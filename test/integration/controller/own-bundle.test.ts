@@ -14,7 +14,7 @@ import { runIchor } from '../../support/real-cli.ts';
 const dataOf = (bundle) => ({ data: { 'secrets.yaml': Buffer.from(bundleText(bundle)).toString('base64') } });
 
 describeReal('a rotation to a bundle in a Secret', { tools: MANAGEMENT_TOOLS }, () => {
-  it('runs from the CLI and from a manifest, whatever happens to the Secret later', async () => {
+  it('starts from the CLI or a manifest, and completes even if the Secret is later changed or deleted', async () => {
     await using server = await startManagementCluster();
     await using replica = await startReplica(server.kubeconfig, ['--settle', '1s', '--resync', '10s']);
     onTestFailed(() => console.log(replica.log()));

@@ -29,7 +29,7 @@ describeReal('the status of a TalosCluster', { tools: MANAGEMENT_TOOLS }, () => 
     await eventually(() => clustersOf(lab).create('lab', { metadata, spec: { ...spec, ...changes } }));
   }
 
-  it.concurrent('is the same after its objects are recreated, and follows an initial Secret', async () => {
+  it.concurrent('survives recreating the object, and reports whether the initial Secret is outdated', async () => {
     await using lab = await startManagedLab(server, ONE_NODE);
     const { store, secrets, untilCondition } = lab;
     const inGit = { bundle: (await secrets.get('lab-bundle'))?.data?.['secrets.yaml'] };
@@ -65,7 +65,7 @@ describeReal('the status of a TalosCluster', { tools: MANAGEMENT_TOOLS }, () => 
     await untilCondition('BundleBackupStale', 'BackupCurrent');
   });
 
-  it.concurrent('reports a stranded record, and starts only the operation that resumes it', async () => {
+  it.concurrent('reports a rotation whose operation was deleted, until a new operation resumes it', async () => {
     await using lab = await startManagedLab(server, ONE_NODE);
     await lab.apply('lost');
     await lab.until('lost', { reason: 'AwaitingCredentials' });
@@ -82,7 +82,7 @@ describeReal('the status of a TalosCluster', { tools: MANAGEMENT_TOOLS }, () => 
     await lab.untilCondition('Ready', 'Healthy');
   });
 
-  it.concurrent('reports a key that was rotated elsewhere, and takes the bundle that the nodes confirm', async () => {
+  it.concurrent('reports drift after a key was rotated elsewhere, until the bundle Secret is updated', async () => {
     await using lab = await startManagedLab(server, ONE_NODE);
     const { directory } = lab.lab;
     // Leaves unexported keys in the recovery Secret, so that an unknown bundle is not trusted at once.
@@ -104,7 +104,7 @@ describeReal('the status of a TalosCluster', { tools: MANAGEMENT_TOOLS }, () => 
     await lab.untilCondition('BundleSecretStale', 'SecretCurrent');
   });
 
-  it.concurrent('gives a bundle Secret to the older of two clusters', async () => {
+  it.concurrent('reports BundleShared on the newer of two clusters that refer to the same bundle Secret', async () => {
     await using lab = await startManagedLab(server, ONE_NODE);
     await clustersOf(lab).create('twin', { spec: (await lab.store.readCluster()).spec });
     await lab.apply('rotate', { clusterRef: { name: 'twin' } });

@@ -39,7 +39,7 @@ describeReal('the Kubernetes client on a real API server', { tools: ['etcd', 'ku
   let client: KubeClient;
 
   beforeAll(async () => {
-    // Compaction every 2 s, so that a continue token and a resource version can be seen to run out.
+    // Compacts every 2 s, so that a continue token and a resource version expire during the test.
     plane = await startControlPlane({ apiServerFlags: ['--etcd-compaction-interval=2s'] });
     client = plane.client();
   });
@@ -150,7 +150,7 @@ describeReal('the Kubernetes client on a real API server', { tools: ['etcd', 'ku
 
   it('restarts a list whose continue token has expired', async () => {
     for (let index = 0; index < 4; index += 1) await createConfigMap(client, `compacted-${index}`);
-    // The first page is read, then its snapshot is made to run out, then the rest is asked for.
+    // Reads the first page, lets its snapshot expire, and then requests the remaining pages.
     let pages = 0;
     const slow: KubeClient = {
       ...client,
@@ -178,7 +178,7 @@ describeReal('the Kubernetes client on a real API server', { tools: ['etcd', 'ku
 
     expect((await next).value).toMatchObject({ type: 'ADDED', object: { metadata: { name: 'watched' } } });
     await watching.return?.();
-    // A server that has just started knows nothing from before its own start.
+    // A newly started API server cannot serve a watch from a version older than its start.
     const late = await plane.addApiServer();
     const old = plane.client({ server: late.url }).watch<KubeObject>({ ...request, resourceVersion: '1' });
     await expect(old[Symbol.asyncIterator]().next()).rejects.toMatchObject({ kind: 'expired' });

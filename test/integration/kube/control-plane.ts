@@ -26,11 +26,14 @@ import { toolPath } from '../../tools/tools.ts';
 /** The programs that a control plane is made of; a suite that uses one is skipped where they are missing. */
 export const CONTROL_PLANE_TOOLS = ['etcd', 'kube-apiserver', 'kube-controller-manager'] as const;
 
-/** What a control plane consists of. */
+/** Selects the components of a test control plane and their flags. */
 export interface ControlPlaneOptions {
   /** How many API servers share the one etcd; 1 when absent. */
   readonly apiServers?: number;
-  /** Also run a kube-controller-manager (garbage collection, budgets, rollouts, kube-root-ca.crt); no when absent. */
+  /**
+   * Whether to also run kube-controller-manager (garbage collection, budgets, rollouts, kube-root-ca.crt). Defaults to
+   * false.
+   */
   readonly controllerManager?: boolean;
   /** More flags for each kube-apiserver. */
   readonly apiServerFlags?: readonly string[];
@@ -45,12 +48,12 @@ export interface ApiServer {
   readonly process: ManagedProcess;
 }
 
-/** A program that runs, and its log. */
+/** A running program and its log. */
 export interface ManagedProcess {
   readonly child: ChildProcess;
-  /** Everything that it has written so far. */
+  /** Returns everything that the process has logged so far. */
   log(): Promise<string>;
-  /** Ends it with a signal and waits until it is gone. */
+  /** Sends the process a signal and waits until it has exited. */
   stop(signal?: NodeJS.Signals): Promise<void>;
 }
 
@@ -64,7 +67,7 @@ export interface ControlPlane {
   readonly admin: CertificateAndKey;
   readonly apiServers: readonly ApiServer[];
   readonly controllerManager: ManagedProcess | undefined;
-  /** The administrator's client of one API server (of the first when absent). */
+  /** Returns an administrator's client for the API server at `index`, by default the first. */
   client(overrides?: Partial<KubeClientOptions> & { readonly index?: number }): KubeClient;
   /** Starts another kube-apiserver on the same etcd and files, with other flags if given. */
   addApiServer(flags?: readonly string[], port?: number): Promise<ApiServer>;
@@ -84,7 +87,7 @@ export async function startControlPlane(options: ControlPlaneOptions = {}): Prom
   };
   const dispose = async (): Promise<void> => {
     for (const client of clients) client.close();
-    // The last one started goes first: an API server without etcd does not stop by itself.
+    // Stops the processes in reverse order, because an API server does not shut down once etcd is gone.
     for (const one of running.toReversed()) await one.stop('SIGKILL');
     await rm(directory, { recursive: true, force: true });
   };
@@ -146,7 +149,7 @@ interface Material {
   readonly controllerManager: CertificateAndKey;
 }
 
-/** Certificates and keys under the names that Talos gives them. */
+/** Writes the certificates and keys under the file names that Talos uses. */
 async function writeMaterial(directory: string): Promise<Material> {
   const now = Date.now();
   const kubernetesCa = await createCa('kubernetes', { now });
@@ -221,7 +224,7 @@ function apiServerFlags(at: { directory: string; etcdUrl: string; port: number }
     `--service-account-signing-key-file=${file('service-account.key')}`,
     '--service-cluster-ip-range=10.96.0.0/16',
     '--authorization-mode=Node,RBAC',
-    // Pods of tests need no service account.
+    // The tests' pods need no service account.
     '--disable-admission-plugins=ServiceAccount',
     '--shutdown-watch-termination-grace-period=1s',
   ];
@@ -284,7 +287,7 @@ async function startProcess(of: {
   const output = openSync(logFile, 'a', 0o600);
   const child = spawn(toolPath(of.name), of.flags, { cwd: of.directory, stdio: ['ignore', output, output] });
   const gone = new Promise<void>((resolve) => child.once('exit', () => resolve()));
-  // Nothing may outlive the test run, not even when it is interrupted.
+  // Kills the child process when the test run exits, even if the run is interrupted.
   const onExit = (): void => {
     child.kill('SIGKILL');
   };

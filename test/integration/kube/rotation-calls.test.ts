@@ -32,7 +32,7 @@ import { type StandInKubelet, startStandInKubelet } from './stand-in-kubelet.ts'
 
 const NODE = 'worker-1';
 
-describeReal('the calls of a rotation on a real control plane', { tools: CONTROL_PLANE_TOOLS }, () => {
+describeReal("Ichor's Kubernetes client code, on a real control plane", { tools: CONTROL_PLANE_TOOLS }, () => {
   let plane: ControlPlane;
   let client: KubeClient;
   let kubelet: StandInKubelet;
@@ -84,7 +84,7 @@ describeReal('the calls of a rotation on a real control plane', { tools: CONTROL
     for (const one of all) expect(one).toMatchObject({ leaving: false, fingerprints: [fingerprint] });
   });
 
-  it('deletes extension-apiserver-authentication by UID, and never its replacement', async () => {
+  it('deletes the extension-apiserver-authentication ConfigMap by UID, so a recreated one is kept', async () => {
     const before = await readAggregatorAuth(client);
     if (before === undefined) throw new Error('there is no extension-apiserver-authentication');
     expect(before.requestHeaderCas).toEqual([plane.aggregatorCa.certificate.fingerprint]);
@@ -137,7 +137,7 @@ describeReal('the calls of a rotation on a real control plane', { tools: CONTROL
     await expect.poll(budget, LONG).toBeUndefined();
     await expect.poll(rollout, LONG).toEqual({ done: true });
     const asked = await restartWorkload(client, web, at);
-    // The answer to the patch is older than all that its controller makes of it.
+    // The patch returns before the Deployment controller has acted on it, so the rollout is not done yet.
     expect(rolloutState('Deployment', asked)).toMatchObject({ done: false });
     expect(restartAskedAt(asked)).toBe(at);
     await expect.poll(rollout, LONG).toEqual({ done: true });
@@ -145,7 +145,7 @@ describeReal('the calls of a rotation on a real control plane', { tools: CONTROL
     const after = await podNames('web');
     expect(after).toHaveLength(2);
     expect(after.filter((name) => before.includes(name))).toEqual([]);
-    // The same time again is no change: nothing is replaced twice.
+    // A second restart with the same timestamp changes nothing, so no pod is replaced twice.
     expect((await restartWorkload(client, web, at)).metadata.generation).toBe(asked.metadata.generation);
   });
 
@@ -157,7 +157,7 @@ describeReal('the calls of a rotation on a real control plane', { tools: CONTROL
       return (await podNames('web')).filter((name) => before.includes(name));
     };
 
-    // The replacements land on the same node, as there is no other; what counts is that the old ones went.
+    // The replacement pods run on the same node, because it is the only one. Only the old pods must be gone.
     await expect.poll(afterRound, LONG).toEqual([]);
 
     await uncordonNode(client, { node: NODE, owner: 'drain' });
@@ -303,7 +303,7 @@ describeReal('the calls of a rotation on a real control plane', { tools: CONTROL
         (error: unknown) => error,
       );
 
-    // A webhook takes effect some moments after it was made.
+    // A webhook takes effect a moment after it is created.
     await expect
       .poll(() => made('closed'), LONG)
       .toMatchObject({ kind: 'webhook', outcome: 'not-done', transient: true });
@@ -382,7 +382,7 @@ function aWebhook(name: string, url: string, caPem: string) {
   };
 }
 
-/** Group, kind and plural as Talos installs them; the rest does not matter here. */
+/** A CRD with the group, kind and plural that Talos installs. Its other fields do not matter here. */
 const TALOS_SERVICE_ACCOUNTS = {
   apiVersion: 'apiextensions.k8s.io/v1',
   kind: 'CustomResourceDefinition',

@@ -13,12 +13,12 @@ interface Pod extends KubeObject {
   readonly status?: { readonly phase?: string };
 }
 
-/** What a cluster without machines lacks: something that places pods, says that they run, and ends them. */
+/** Replaces the scheduler and kubelet in a cluster without nodes: binds pods, marks them as running, and ends them. */
 export interface StandInKubelet {
   [Symbol.asyncDispose](): Promise<void>;
 }
 
-/** Makes a ready Node with a Lease of now and tends every pod of the cluster as if it ran there. */
+/** Creates a Ready Node with a fresh Lease, and manages every pod of the cluster as if it ran on that Node. */
 export async function startStandInKubelet(client: KubeClient, node: string): Promise<StandInKubelet> {
   await createNode(client, node);
   const stop = new AbortController();
@@ -62,7 +62,7 @@ async function createNode(client: KubeClient, name: string): Promise<void> {
   });
 }
 
-/** A Node's report is refused without any of these. */
+/** The API server rejects a Node status that lacks any of these fields. */
 const NODE_INFO = {
   architecture: 'amd64',
   containerRuntimeVersion: 'none://0',
@@ -85,7 +85,7 @@ async function tend(client: KubeClient, node: string, signal: AbortSignal): Prom
   }
 }
 
-/** Brings one pod one step further; each step shows as an event that leads to the next. */
+/** Advances a pod by one lifecycle step. Each step causes a watch event, which triggers the next step. */
 async function step(client: KubeClient, pod: Pod, node: string): Promise<void> {
   const path = pathOf('api', 'v1', 'namespaces', pod.metadata.namespace ?? '', 'pods', pod.metadata.name);
   try {
@@ -117,7 +117,7 @@ async function step(client: KubeClient, pod: Pod, node: string): Promise<void> {
       });
     }
   } catch (error) {
-    // Somebody else was faster; the next event tells how it is now.
+    // The pod was changed or deleted concurrently. The next watch event carries its current state.
     if (!isKubeError(error, 'not-found', 'conflict')) throw error;
   }
 }

@@ -12,11 +12,11 @@ import { describeReal } from '../../support/real.ts';
 import { type RunResult, run } from '../../support/run.ts';
 import { toolPath } from '../../tools/tools.ts';
 
-/** What one rotation on a rehearsal of such a cluster is. */
+/** One test case: the cluster that the lab simulates, and the CAs to rotate. */
 interface Rehearsed {
   readonly shape: 'legacy' | 'typed';
   readonly talos: string;
-  /** Of the control planes, in their order. */
+  /** The API server port of each control plane, in order. */
   readonly ports: readonly number[];
   readonly ca: readonly string[];
 }
@@ -45,7 +45,7 @@ describeReal('a cluster whose API servers listen on other ports than 6443', { to
     return stdout;
   }
 
-  /** A directory with secrets and configurations, as people keep them. */
+  /** Writes a directory with a secrets bundle and machine configs, as users keep them. */
   async function writeCluster({ shape, ports }: Rehearsed): Promise<string> {
     const from = join(folder.path, 'real');
     await mkdir(from);
@@ -96,11 +96,12 @@ describeReal('a cluster whose API servers listen on other ports than 6443', { to
     const proofs = await proveRotation({ machines, bundle, old, new: await clientsOf(bundle, Date.now()) });
     const replaced = proofs.filter(({ what }) => isAll || !what.includes('front proxy'));
     expect(replaced.filter(({ holds }) => !holds)).toEqual([]);
-    // Four of each control plane, the Talos API of the worker; the aggregator CA is not everywhere among them.
+    // Expects one check for each rotated CA on each control plane, and one for the worker's Talos API. Not every case
+    // rotates the aggregator CA.
     expect(replaced).toHaveLength(ports.length * ca.length + 1);
   });
 
-  /** What `talosctl` shows of the ports of these machines. */
+  /** Checks that `talosctl` shows these API server ports for the machines. */
   async function expectShown(machines: LabStatus['machines'], ports: readonly number[]): Promise<void> {
     const talosconfig = join(directory, 'talosconfig');
     const shown = async (node: string | undefined, kind: string): Promise<string> =>

@@ -9,12 +9,13 @@ import { folderOf, type PrivateFolder } from '../../support/folder.ts';
 import { type RunResult, run } from '../../support/run.ts';
 
 /**
- * What each call of the hook does, in order; those after the last are done at once. `paused` is done, and has paused the
- * rotation before: nothing further happens until it is continued. `broken` fails until the test has mended it.
+ * What one call of the hook does. A test lists one behaviour for each call, and further calls succeed at once. `paused`
+ * pauses the rotation and then succeeds, so nothing happens until the rotation is resumed. `broken` fails until the
+ * test fixes it.
  */
 type Behaviour = 'not-yet' | 'paused' | 'broken' | 'hangs' | 'done';
 
-/** A hook that writes down what it was asked, and how its Node stood then by the kubeconfig that it was pointed to. */
+/** A hook that logs each call with the state of its Node, which it reads with the kubeconfig that Ichor passes. */
 const HOOK = `
 const { appendFileSync, existsSync, readFileSync, writeFileSync } = require('node:fs');
 const { spawnSync } = require('node:child_process');
@@ -75,7 +76,7 @@ describe('the evacuation hook of a rotation, on a lab', () => {
   const asked = (): Asked[] => lines(at('asked'));
   const calls = () => asked().map(({ call }) => call);
 
-  /** What was done in a stage, in order, each run of the same once. */
+  /** Returns the effects of a stage in order, with consecutive duplicates removed. */
   function effects(stage: string, operation: string): string[] {
     const trail = lines(join(directory, 'audit.jsonl')).filter((each) => each.operation === operation);
     const done = trail.filter((each) => each.stage === stage && each.phase === 'before').map((each) => each.effect);
@@ -93,7 +94,7 @@ describe('the evacuation hook of a rotation, on a lab', () => {
     }
   }
 
-  /** What the operation says while it stands so, with such a message. */
+  /** Waits until `operation explain` reports this reason and a matching message, and returns its output. */
   const stands = (reason: string, message = /./) =>
     until(`it stands at ${reason}`, async () => {
       const { code, stdout } = await ichor('operation', 'explain', '--stored', '-o', 'json');
@@ -101,7 +102,7 @@ describe('the evacuation hook of a rotation, on a lab', () => {
       return explained?.reason === reason && message.test(explained.message) ? explained : undefined;
     });
 
-  /** A rotation of the etcd CA in a process of its own. */
+  /** Starts a rotation of the etcd CA in a separate process. */
   function rotating(...args: string[]): { child: ChildProcess; ended: Promise<number | null>; printed: () => string } {
     const words = [
       'cluster',
@@ -210,7 +211,7 @@ describe('the evacuation hook of a rotation, on a lab', () => {
     );
     expect([failed.state, failed.needsSomebody]).toEqual(['blocked', true]);
     expect(failed.advice).toContain('ichor operation resume --evacuation-hook PROGRAM');
-    // Not on the command line of the second run: it was kept.
+    // The second run was not given the hook on its command line, so it must have read it from the operation.
     expect(goesOn.printed()).toContain(`evacuation hook: ${hook}\n`);
     const name = failed.operation;
     const around = ['evacuate', 'cordon', 'drain', 'reboot', 'readmit', 'uncordon'];
@@ -220,7 +221,8 @@ describe('the evacuation hook of a rotation, on a lab', () => {
     expect(effects('Dropping', name).filter((each) => each !== 'drain')).toEqual(
       around.filter((each) => each !== 'drain'),
     );
-    // By what the hook saw: evacuated before the cordon and the reboot, readmitted after the one and before the end of the other.
+    // The hook's log must show `evacuate` before the cordon and the reboot, and `readmit` after the reboot but before
+    // the uncordon.
     const [first] = asked();
     const boots = [...new Set(asked().map(({ boot }) => boot))];
     expect(boots).toHaveLength(3);

@@ -5,16 +5,16 @@ import { aKubeLab, type KubeLab } from '../../builders/kube-lab.ts';
 import { describeReal } from '../../support/real.ts';
 import { type ControlPlane, startControlPlane } from '../kube/control-plane.ts';
 
-/** One request, the same to both. */
+/** A request that is sent to both the lab and the real API server. */
 interface Asked {
   readonly method: string;
   readonly path: string;
   readonly body?: object | undefined;
   readonly type?: string | undefined;
   readonly accept?: string | undefined;
-  /** Whom the administrator speaks for, and more of the kind. */
+  /** Extra request headers, such as those for impersonation. */
   readonly headers?: Readonly<Record<string, string | readonly string[]>>;
-  /** Its message is longer than what a lab says; everything else is the same. */
+  /** Set if the lab's message is shorter than the real one. Everything but the message is still compared. */
   readonly isTerse?: true;
 }
 
@@ -43,26 +43,38 @@ const WHO = {
   body: { apiVersion: 'authentication.k8s.io/v1', kind: 'SelfSubjectReview' },
 } as const;
 
-/** Requests in their order: each is answered with what those before it left behind. */
+/** The requests run in this order, and each sees the objects that the earlier ones left. */
 const REQUESTS: Readonly<Record<string, Asked>> = {
-  'a map that is not there': { method: 'GET', path: `${MAPS}/map` },
-  'a dry run': { method: 'POST', path: `${MAPS}?dryRun=All`, body: aMap('map', { a: '1' }) },
-  'what a dry run left': { method: 'GET', path: `${MAPS}/map` },
-  'a new map': { method: 'POST', path: MAPS, body: aMap('map', { a: '1' }, { labels: { app: 'x' } }) },
-  'the same map again': { method: 'POST', path: MAPS, body: aMap('map', { a: '1' }) },
-  'the map': { method: 'GET', path: `${MAPS}/map` },
-  'its metadata': { method: 'GET', path: `${MAPS}/map`, accept: METADATA },
-  'its table': { method: 'GET', path: `${MAPS}/map`, accept: TABLE },
+  'a GET of a missing ConfigMap': { method: 'GET', path: `${MAPS}/map` },
+  'a dry-run create': { method: 'POST', path: `${MAPS}?dryRun=All`, body: aMap('map', { a: '1' }) },
+  'a GET after a dry-run create': { method: 'GET', path: `${MAPS}/map` },
+  'the creation of a ConfigMap': {
+    method: 'POST',
+    path: MAPS,
+    body: aMap('map', { a: '1' }, { labels: { app: 'x' } }),
+  },
+  'the creation of a duplicate ConfigMap': { method: 'POST', path: MAPS, body: aMap('map', { a: '1' }) },
+  'a GET of a ConfigMap': { method: 'GET', path: `${MAPS}/map` },
+  'a GET of only the metadata': { method: 'GET', path: `${MAPS}/map`, accept: METADATA },
+  'a GET of a ConfigMap as a table': { method: 'GET', path: `${MAPS}/map`, accept: TABLE },
   'a list by label': { method: 'GET', path: `${MAPS}?labelSelector=app%3Dx` },
   'a list by label that picks nothing': { method: 'GET', path: `${MAPS}?labelSelector=app+in+(y,z)` },
   'a list by name': { method: 'GET', path: `${MAPS}?fieldSelector=metadata.name%3Dmap` },
-  'a map without a name': { method: 'POST', path: MAPS, body: { apiVersion: 'v1', kind: 'ConfigMap', metadata: {} } },
-  'a map in a namespace that is not there': {
+  'a ConfigMap without a name': {
+    method: 'POST',
+    path: MAPS,
+    body: { apiVersion: 'v1', kind: 'ConfigMap', metadata: {} },
+  },
+  'a ConfigMap in a missing namespace': {
     method: 'POST',
     path: '/api/v1/namespaces/nowhere/configmaps',
     body: aMap('map', {}),
   },
-  'a map with another namespace': { method: 'POST', path: MAPS, body: aMap('other', {}, { namespace: 'kube-system' }) },
+  'a ConfigMap whose namespace differs from the path': {
+    method: 'POST',
+    path: MAPS,
+    body: aMap('other', {}, { namespace: 'kube-system' }),
+  },
   'an update under another name': { method: 'PUT', path: `${MAPS}/map`, body: aMap('other', {}) },
   'an update of an old version': {
     method: 'PUT',
@@ -75,7 +87,7 @@ const REQUESTS: Readonly<Record<string, Asked>> = {
     ...{ method: 'PATCH', path: `${MAPS}/map`, type: MERGE },
     body: { metadata: { resourceVersion: '1' }, data: { z: '1' } },
   },
-  'a merge patch of what is not there': { method: 'PATCH', path: `${MAPS}/none`, type: MERGE, body: { data: {} } },
+  'a merge patch of a missing object': { method: 'PATCH', path: `${MAPS}/none`, type: MERGE, body: { data: {} } },
   'a strategic patch': {
     ...{ method: 'PATCH', path: `${MAPS}/map`, type: STRATEGIC },
     body: { metadata: { annotations: { note: 'x' } }, data: { b: null } },
@@ -105,7 +117,7 @@ const REQUESTS: Readonly<Record<string, Asked>> = {
     type: APPLY,
     body: aMap('applied', { a: '2' }),
   },
-  'an apply of less': {
+  'an apply that drops fields': {
     method: 'PATCH',
     path: `${MAPS}/applied?fieldManager=one`,
     type: APPLY,
@@ -118,11 +130,11 @@ const REQUESTS: Readonly<Record<string, Asked>> = {
   'a patch of the name': { method: 'PATCH', path: `${MAPS}/map`, type: MERGE, body: { metadata: { name: 'other' } } },
   'a patch of the UID': { method: 'PATCH', path: `${MAPS}/map`, type: MERGE, body: { metadata: { uid: 'another' } } },
   'an apply without a manager': { method: 'PATCH', path: `${MAPS}/map`, type: APPLY, body: aMap('map', {}) },
-  'a name that is none': { isTerse: true, method: 'POST', path: MAPS, body: aMap('Not_A_Name', {}) },
+  'an invalid name': { isTerse: true, method: 'POST', path: MAPS, body: aMap('Not_A_Name', {}) },
   'a body that is no object': { isTerse: true, method: 'POST', path: MAPS, body: [] },
-  'something below a map': { method: 'GET', path: `${MAPS}/map/nothing` },
+  'a GET of an unknown subresource': { method: 'GET', path: `${MAPS}/map/nothing` },
   'a verb that pods lack': { method: 'PUT', path: '/api/v1/namespaces/default/pods' },
-  'a label selector that is none': { isTerse: true, method: 'GET', path: `${MAPS}?labelSelector=a+b+c` },
+  'an invalid label selector': { isTerse: true, method: 'GET', path: `${MAPS}?labelSelector=a+b+c` },
   'a deletion of another version': {
     ...{ method: 'DELETE', path: `${MAPS}/map` },
     body: { preconditions: { resourceVersion: '1' } },
@@ -131,7 +143,7 @@ const REQUESTS: Readonly<Record<string, Asked>> = {
   'a deletion of another UID': { method: 'DELETE', path: `${MAPS}/map`, body: { preconditions: { uid: 'another' } } },
   'a deletion': { method: 'DELETE', path: `${MAPS}/map` },
   'a second deletion': { method: 'DELETE', path: `${MAPS}/map` },
-  'a secret of text': {
+  'a Secret with stringData': {
     ...{ method: 'POST', path: '/api/v1/namespaces/default/secrets' },
     body: { apiVersion: 'v1', kind: 'Secret', metadata: { name: 'secret' }, stringData: { key: 'value' } },
   },
@@ -146,61 +158,61 @@ const REQUESTS: Readonly<Record<string, Asked>> = {
     accept: TABLE,
   },
   'a namespace': { method: 'GET', path: '/api/v1/namespaces/default' },
-  'a namespace that may not go': { method: 'DELETE', path: '/api/v1/namespaces/default' },
+  'a deletion of the default namespace': { method: 'DELETE', path: '/api/v1/namespaces/default' },
   'a resource that is not served': { method: 'GET', path: '/api/v1/nothings' },
   'a group that is not served': { method: 'GET', path: '/apis/nothing.example/v1/things' },
   'a path that is not served': { method: 'GET', path: '/nothing' },
-  'who somebody is': WHO,
-  'who somebody is for whom an administrator speaks': { ...WHO, headers: { 'impersonate-user': 'bob' } },
-  'the same with groups': {
+  'a SelfSubjectReview': WHO,
+  'a SelfSubjectReview as an impersonated user': { ...WHO, headers: { 'impersonate-user': 'bob' } },
+  'a SelfSubjectReview as an impersonated user with groups': {
     ...WHO,
     headers: { 'impersonate-user': 'bob', 'impersonate-group': ['one', 'two'] },
   },
-  'a service account for which an administrator speaks': {
+  'a SelfSubjectReview as an impersonated service account': {
     ...WHO,
     headers: { 'impersonate-user': 'system:serviceaccount:default:robot' },
   },
-  'groups of nobody for whom an administrator speaks': {
+  'impersonation of a group without a user': {
     ...WHO,
     isTerse: true,
     headers: { 'impersonate-group': 'one' },
   },
-  'what somebody without rights asks for through an administrator': {
+  'a list as an impersonated user without rights': {
     ...{ method: 'GET', path: MAPS },
     headers: { 'impersonate-user': 'bob' },
   },
-  'a label whose key is none': {
+  'a label with an invalid key': {
     ...{ isTerse: true, method: 'POST', path: MAPS },
     body: aMap('labelled', {}, { labels: { 'bad key': '1' } }),
   },
-  'a label whose prefix is none': {
+  'a label with an invalid prefix': {
     ...{ isTerse: true, method: 'POST', path: MAPS },
     body: aMap('labelled', {}, { labels: { '/key': '1' } }),
   },
-  'a label whose value is none': {
+  'a label with an invalid value': {
     ...{ isTerse: true, method: 'POST', path: MAPS },
     body: aMap('labelled', {}, { labels: { key: 'bad value' } }),
   },
-  'labels that are some': {
+  'unusual but valid labels': {
     ...{ method: 'POST', path: MAPS },
     body: aMap('labelled', { a: '1' }, { labels: { 'example.com/a-key': '', b_1: 'x.y' } }),
   },
-  'a patch to a label whose key is none': {
+  'a patch that adds a label with an invalid key': {
     ...{ isTerse: true, method: 'PATCH', path: `${MAPS}/labelled`, type: MERGE },
     body: { metadata: { labels: { 'a/b/c': '1' } } },
   },
   'a pod that is not there': { method: 'GET', path: '/api/v1/namespaces/default/pods/none' },
-  'an eviction of what is not there': {
+  'an eviction of a missing pod': {
     ...{ method: 'POST', path: '/api/v1/namespaces/default/pods/none/eviction' },
     body: { apiVersion: 'policy/v1', kind: 'Eviction', metadata: { name: 'none', namespace: 'default' } },
   },
   'a deployment that is not there': { method: 'GET', path: '/apis/apps/v1/namespaces/default/deployments/none' },
-  'an unsupported field': { method: 'GET', path: '/api/v1/pods?fieldSelector=spec.other%3Dx' },
-  'health in one word': { method: 'GET', path: '/readyz' },
+  'an unsupported field selector': { method: 'GET', path: '/api/v1/pods?fieldSelector=spec.other%3Dx' },
+  'a GET of /readyz': { method: 'GET', path: '/readyz' },
 };
 
 describeReal(
-  'the lab answers as kube-apiserver does',
+  "the lab's Kubernetes API, compared with a real kube-apiserver",
   { tools: ['etcd', 'kube-apiserver', 'kube-controller-manager'], newestKubernetes: true },
   () => {
     let real: ControlPlane;
@@ -219,7 +231,7 @@ describeReal(
         ask(`https://${lab.machine('cp1').address}:6443`, lab.admin, asked),
       ]);
 
-    it.each(Object.entries(REQUESTS))('%s', async (_name, asked) => {
+    it.each(Object.entries(REQUESTS))('gives the same response to %s', async (_name, asked) => {
       const [theirs, ours] = await both(asked);
 
       const compared = asked.isTerse === true ? withoutMessages : plain;
@@ -230,7 +242,7 @@ describeReal(
       const PATHS = ['/api/v1', '/apis/apps/v1', '/apis/policy/v1', '/apis/coordination.k8s.io/v1'];
       const more = ['/apis/certificates.k8s.io/v1', '/apis/events.k8s.io/v1', '/apis/apiregistration.k8s.io/v1'];
 
-      it.each([...PATHS, ...more])('%s has the same names, and no verb that a real one lacks', async (path) => {
+      it.each([...PATHS, ...more])('lists the same resources at %s, and no extra verb', async (path) => {
         const [theirs, ours] = await both({ method: 'GET', path });
         const known = new Map(resourcesOf(theirs).map((each) => [each.name, each]));
 
@@ -256,7 +268,7 @@ describeReal(
         ],
         ...['/apis/policy/v1/poddisruptionbudgets', '/apis/certificates.k8s.io/v1/certificatesigningrequests'],
         '/apis/apiregistration.k8s.io/v1/apiservices',
-      ])('%s has the same columns', async (path) => {
+      ])('returns the same table columns for %s', async (path) => {
         const [theirs, ours] = await both({ method: 'GET', path, accept: TABLE });
 
         // Columns that are always empty in a lab may be left out at the end.
@@ -293,12 +305,12 @@ function columnsOf({ body }: Answered): ColumnDefinition[] {
   return columnDefinitions.map(({ name, priority }) => ({ name, priority }));
 }
 
-/** An answer without what is another one each time, and without what only a whole Kubernetes adds. */
+/** Strips a response of the fields that vary between runs, and of those that only a full Kubernetes adds. */
 function plain({ status, body }: Answered): unknown {
   return { status, body: typeof body === 'string' ? body : withoutAges(JSON.parse(JSON.stringify(body), drop)) };
 }
 
-/** A table whose ages say only that they are some: the two were asked, and made what they show, at other moments. */
+/** Masks the ages in a table, because the two servers created their objects and answered at different times. */
 function withoutAges(body: Partial<Table>): unknown {
   const { columnDefinitions, rows } = body;
   if (columnDefinitions === undefined || rows === undefined) return body;

@@ -39,12 +39,12 @@ describeReal('kubectl against a lab', { tools: ['kubectl'] }, () => {
 
   interface Run {
     readonly ended: Promise<Ended>;
-    /** Resolves when so many lines are printed. */
+    /** Resolves once kubectl has printed `count` lines. */
     lines(count: number): Promise<string[]>;
     stop(): void;
   }
 
-  /** Starts kubectl as `admin`, or as somebody else. */
+  /** Starts kubectl as `admin`, or as the user in `options.as`. */
   function start(line: string, options: { readonly as?: string; readonly input?: string } = {}): Run {
     const config = ['--kubeconfig', join(directory, options.as ?? 'admin'), '--cache-dir', join(directory, 'cache')];
     const child = spawn(toolPath('kubectl'), [...config, ...line.split(' ')], {
@@ -80,7 +80,7 @@ describeReal('kubectl against a lab', { tools: ['kubectl'] }, () => {
     };
   }
 
-  /** Runs kubectl to its end. */
+  /** Runs kubectl and waits until it exits. */
   const kubectl = (...of: Parameters<typeof start>): Promise<Ended> => start(...of).ended;
 
   const rows = ({ out }: Ended): string[][] =>
@@ -225,7 +225,10 @@ describeReal('kubectl against a lab', { tools: ['kubectl'] }, () => {
     const { certificate } = lab.bundle.kubernetes;
     const both = [certificate, next.certificate];
     const apiServers = () => lab.lab.world.planes().flatMap(({ plane }) => plane?.apiServer ?? []);
-    /** Until every API server has been started anew and takes requests: it is away for a moment some time after the change. */
+    /**
+     * Enters a stage, and waits until every API server has restarted and accepts requests. The restart comes some time
+     * after the config change.
+     */
     const enter = async (stage: 'Accepting' | 'Issuing' | 'Dropping') => {
       const before = apiServers().map(({ instance }) => instance);
       await lab.rotate('kubernetes', next, stage);

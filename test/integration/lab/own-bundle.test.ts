@@ -57,7 +57,7 @@ describeReal('ichor cluster rotate --to on a lab', { programs: ['sops'] }, () =>
     await expectOn(next);
   });
 
-  it('rotates to intermediates, reads etcd under one, and rotates away from them', async () => {
+  it('rotates to intermediate CAs, and then from them to newly generated CAs and a new encryption key', async () => {
     const { ichor, expectOn, path } = await aLab();
     const next = await withIntermediates(await aNewBundle());
     writeFileSync(path('next.yaml'), bundleText(next));

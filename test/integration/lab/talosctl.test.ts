@@ -10,7 +10,7 @@ import { describeReal } from '../../support/real.ts';
 import { type RunResult, run } from '../../support/run.ts';
 import { toolPath } from '../../tools/tools.ts';
 
-/** Each command that people rehearse with, on a lab of three control planes and a worker. */
+/** Runs each talosctl command that users rehearse with, on a lab of three control planes and a worker. */
 describeReal('talosctl on a lab', { tools: ['talosctl'] }, () => {
   let lab: Lab;
   let folder: string;
@@ -78,7 +78,7 @@ describeReal('talosctl on a lab', { tools: ['talosctl'] }, () => {
       .split('\n')
       .map((line) => line.split(/ {2,}/));
     expect(rows).toHaveLength(3);
-    // No entry of the log is older than a version that the API servers have shown.
+    // Each member's Raft index must be at least the resource version that the API servers have returned.
     for (const row of rows) expect(Number(row[head.indexOf('RAFT INDEX')])).toBeGreaterThanOrEqual(version);
     for (const name of ['cp1', 'cp2', 'cp3']) expect(members).toContain(`https://${addressOf(name)}:2380`);
     expect(await printed('etcd', 'alarm', 'list')).not.toContain('NOSPACE');
@@ -131,7 +131,7 @@ describeReal('talosctl on a lab', { tools: ['talosctl'] }, () => {
     [['etcd', 'defrag'], ''],
     [['get', 'kubeletsecrets'], 'KubeletSecret'],
     [['get', 'machinestatus', '-o', 'json'], '"stage": "running"'],
-  ] as const)('%s answers', async (args, expected) => {
+  ] as const)('%s prints the expected output', async (args, expected) => {
     expect(await printed(...args)).toContain(expected);
   });
 
@@ -214,7 +214,7 @@ describeReal('talosctl on a lab', { tools: ['talosctl'] }, () => {
     const path = join(folder, 'rotated');
     const rotated = await talosctl(['rotate-ca', '--dry-run=false', '-o', path]);
 
-    // Nothing else of its output is looked at, or told: it holds keys.
+    // The rest of the output contains keys, so the test neither compares nor prints it.
     expect([rotated.code, /Writing new talosconfig/.test(rotated.stdout + rotated.stderr)]).toEqual([0, true]);
     const old = await talosctl(['version', '-n', addressOf('w1')]);
     expect([old.code, old.stderr]).toEqual([1, expect.stringContaining('failed to verify certificate')]);

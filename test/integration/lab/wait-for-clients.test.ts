@@ -13,7 +13,7 @@ import { callKubernetes, callTalos } from '../../builders/other-clients.ts';
 import { withAcceptedCa } from '../../builders/planted-access.ts';
 import { waitFor } from '../../talos/wait.ts';
 
-it('blocks on a planted CA, waits for clients until they switch or are waived, and reports them', async () => {
+it('a rotation blocks on an unknown CA, waits for old clients to switch or be waived, and reports them', async () => {
   const home = aFolder();
   const lab = await startLab({
     directory: home.path,

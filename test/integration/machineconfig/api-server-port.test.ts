@@ -24,7 +24,7 @@ describeReal('the kube-apiserver port that Talos reads from a config', { tools: 
     inserted('v1.13', /^ {8}endpoint: .*\n/m, `        localAPIServerPort: ${value}\n`);
   const typed = (value: string): string => inserted('v1.14', /^kind: KubeAPIServerConfig\n/m, `apiPort: ${value}\n`);
 
-  /** What `talosctl gen config` made, with a line behind another one. */
+  /** Returns the output of `talosctl gen config` with `line` inserted after the line that matches `behind`. */
   function inserted(contract: string, behind: RegExp, line: string): string {
     const text = generated.get(contract) ?? '';
     const config = text.replace(behind, (found) => found + line);
@@ -32,7 +32,9 @@ describeReal('the kube-apiserver port that Talos reads from a config', { tools: 
     return config;
   }
 
-  /** What Talos itself takes for the port, and what we do; undefined where it is no port to us. */
+  /**
+   * Returns the port that Talos reads and the port that Ichor reads, which is undefined if Ichor finds no valid port.
+   */
   async function ports(config: string): Promise<[talos: number, ours: number | undefined]> {
     const file = join(directory, 'config.yaml');
     writeFileSync(file, config, { mode: 0o600 });
@@ -63,7 +65,7 @@ describeReal('the kube-apiserver port that Talos reads from a config', { tools: 
     expect(await ports(typed('0'))).toEqual([0, undefined]);
     expect(await ports(typed('70000'))).toEqual([70_000, undefined]);
     expect(await ports(legacy('-1'))).toEqual([-1, undefined]);
-    // Octal to Go: whoever reads the digits goes to another port.
+    // Go parses a leading zero as octal, so reading the digits as decimal would give a different port.
     expect(await ports(legacy('016443'))).toEqual([7459, undefined]);
     expect(await ports(legacy('7_443'))).toEqual([7443, undefined]);
   });

@@ -11,12 +11,12 @@ import { output } from '../../support/run.ts';
 import { toolPath } from '../../tools/tools.ts';
 import { type ControlPlane, startControlPlane } from '../kube/control-plane.ts';
 
-/** A kind of object with a rule of its own, and the provider that its key goes from and to. */
+/** A resource with its own encryption rule, and the providers of its old and new key. */
 interface Switch {
   readonly resource: string;
   readonly from: EncryptionProvider;
   readonly to: EncryptionProvider;
-  /** What the kind needs besides a name. */
+  /** The fields that an object of this kind needs besides a name. */
   readonly body: object;
 }
 
@@ -60,7 +60,10 @@ describeReal(
     });
     afterAll(() => plane[Symbol.asyncDispose]());
 
-    /** A server with what Talos hands to it at a stage: the document's `config` with the type filled in. */
+    /**
+     * Runs `use` against an API server with the config that Talos would give it in a stage: the document's `config`,
+     * with the type filled in.
+     */
     async function withServer(stage: RenderStage, use: (client: KubeClient) => Promise<void>): Promise<void> {
       const rendered = changes.reduce(
         (text, change) => renderStage(text, [change], stage, { talosVersion: 'v1.14.1' }),

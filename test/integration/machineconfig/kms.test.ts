@@ -18,91 +18,87 @@ import { type ApiServer, type ControlPlane, startControlPlane } from '../kube/co
 const PATIENCE = { timeout: 180_000, interval: 3_000 };
 
 // The tests share one etcd and run in order.
-describeReal(
-  'the routes to, between and from KMS v2 plugins on a real API server',
-  { tools: DATA_TOOLS, linux: true },
-  () => {
-    const plugins = new Map<string, ChildProcess>();
-    let layout: EncryptionLayout = [{ resources: ['secrets'], ciphers: [createEncryptionKey('secretbox', 'key2')] }];
-    let plane: ControlPlane;
-    let server: ApiServer | undefined;
-    let client: KubeClient;
+describeReal('a real API server with the KMS v2 configs that Ichor plans', { tools: DATA_TOOLS, linux: true }, () => {
+  const plugins = new Map<string, ChildProcess>();
+  let layout: EncryptionLayout = [{ resources: ['secrets'], ciphers: [createEncryptionKey('secretbox', 'key2')] }];
+  let plane: ControlPlane;
+  let server: ApiServer | undefined;
+  let client: KubeClient;
 
-    async function load(next: EncryptionLayout): Promise<void> {
-      await server?.process.stop('SIGKILL');
-      const flag = await encryptionFlag(plane.directory, layoutValues(next));
-      server = await plane.addApiServer([flag]);
-      client = plane.client({ server: server.url });
-      layout = next;
-      expect((await readServerMetrics(client)).configHash).toBe(
-        hash('sha256', await readFile(flag.replace(/^.*?=/, ''))),
-      );
+  async function load(next: EncryptionLayout): Promise<void> {
+    await server?.process.stop('SIGKILL');
+    const flag = await encryptionFlag(plane.directory, layoutValues(next));
+    server = await plane.addApiServer([flag]);
+    client = plane.client({ server: server.url });
+    layout = next;
+    expect((await readServerMetrics(client)).configHash).toBe(
+      hash('sha256', await readFile(flag.replace(/^.*?=/, ''))),
+    );
+  }
+
+  /** Rewrites, and returns the keys that the Secrets are stored under. */
+  async function rewrite(): Promise<string[]> {
+    const options = { resources: keyedResources(layout), clock: createSystemClock() };
+    expect((await toTheEnd((progress) => rewriteSlice(client, { ...options, progress }))).failures).toEqual([]);
+    const { groups } = await takeCensus({ snapshot: () => snapshotOf(plane) });
+    return groups
+      .filter(({ directory }) => directory === 'secrets')
+      .map(({ count, keyName, kmsKeyId = '' }) => `${count} ${keyName}${kmsKeyId.slice(-2)}`);
+  }
+
+  /** Rotates the key. It skips the Add step, which only prepares other API servers, because there is just one. */
+  async function rotate(spec: KeyRotationSpec): Promise<string[]> {
+    const route = planRoute(layout, spec, { ...createEncryptionKey('secretbox', 'new'), readKeys: [] });
+    for (const [index, next] of [...route.entries()].slice(POSITIONS.indexOf('Promote'))) {
+      if (isRemoval(POSITIONS[index])) await rewrite();
+      await load(next);
     }
+    return rewrite();
+  }
 
-    /** Rewrites, and returns the keys that the Secrets are stored under. */
-    async function rewrite(): Promise<string[]> {
-      const options = { resources: keyedResources(layout), clock: createSystemClock() };
-      expect((await toTheEnd((progress) => rewriteSlice(client, { ...options, progress }))).failures).toEqual([]);
-      const { groups } = await takeCensus({ snapshot: () => snapshotOf(plane) });
-      return groups
-        .filter(({ directory }) => directory === 'secrets')
-        .map(({ count, keyName, kmsKeyId = '' }) => `${count} ${keyName}${kmsKeyId.slice(-2)}`);
-    }
+  function startPlugin(name: string): KeyRotationSpec['kms'] {
+    const socket = `ichor-${randomUUID()}`;
+    plugins.set(name, spawn(process.execPath, [join(import.meta.dirname, '../../e2e/kms-plugin.ts'), socket]));
+    return { name, endpoint: `unix:///@${socket}`, timeoutSeconds: 10 };
+  }
 
-    /** A single API server has no neighbour that needs the step Add. */
-    async function rotate(spec: KeyRotationSpec): Promise<string[]> {
-      const route = planRoute(layout, spec, { ...createEncryptionKey('secretbox', 'new'), readKeys: [] });
-      for (const [index, next] of [...route.entries()].slice(POSITIONS.indexOf('Promote'))) {
-        if (isRemoval(POSITIONS[index])) await rewrite();
-        await load(next);
-      }
-      return rewrite();
-    }
+  beforeAll(async () => {
+    plane = await startControlPlane({ apiServers: 0 });
+    await load(layout);
+    await createSecrets(client, 'kept', 5);
+  });
 
-    function startPlugin(name: string): KeyRotationSpec['kms'] {
-      const socket = `ichor-${randomUUID()}`;
-      plugins.set(name, spawn(process.execPath, [join(import.meta.dirname, '../../e2e/kms-plugin.ts'), socket]));
-      return { name, endpoint: `unix:///@${socket}`, timeoutSeconds: 10 };
-    }
+  afterAll(async () => {
+    for (const plugin of plugins.values()) plugin.kill();
+    await plane?.[Symbol.asyncDispose]();
+  });
 
-    beforeAll(async () => {
-      plane = await startControlPlane({ apiServers: 0 });
-      await load(layout);
-      await createSecrets(client, 'kept', 5);
-    });
+  it('moves the resources of two encryption rules to one KMS plugin', async () => {
+    expect(await rotate({ kms: startPlugin('first'), resources: ['configmaps'] })).toEqual(['5 first-1']);
+  });
 
-    afterAll(async () => {
-      for (const plugin of plugins.values()) plugin.kill();
-      await plane?.[Symbol.asyncDispose]();
-    });
+  it("moves objects to the plugin's new key ID without a restart", async () => {
+    plugins.get('first')?.kill('SIGHUP');
+    await vi.waitFor(async () => expect(await rewrite()).toEqual(['5 first-2']), PATIENCE);
+  });
 
-    it('moves two rules to one plugin', async () => {
-      expect(await rotate({ kms: startPlugin('first'), resources: ['configmaps'] })).toEqual(['5 first-1']);
-    });
+  it('moves to another plugin, and back to a local key', async () => {
+    expect(await rotate({ kms: startPlugin('second') })).toEqual(['5 second-1']);
+    expect(await rotate({ provider: 'secretbox' })).toEqual(['5 key2']);
+  });
 
-    it("moves objects to the plugin's new key ID without a restart", async () => {
-      plugins.get('first')?.kill('SIGHUP');
-      await vi.waitFor(async () => expect(await rewrite()).toEqual(['5 first-2']), PATIENCE);
-    });
-
-    it('moves to another plugin, and back to a local key', async () => {
-      expect(await rotate({ kms: startPlugin('second') })).toEqual(['5 second-1']);
-      expect(await rotate({ provider: 'secretbox' })).toEqual(['5 key2']);
-    });
-
-    it('is not ready while a plugin that it only reads with is down', async () => {
-      const [, added = []] = planRoute(
-        layout,
-        { kms: startPlugin('third') },
-        { ...createEncryptionKey('secretbox', 'new'), readKeys: [] },
-      );
-      await load(added);
-      plugins.get('third')?.kill();
-      await vi.waitFor(
-        async () =>
-          expect((await readApiServerHealth(client, { deadlineMs: 90_000 })).failing).toContain('kms-providers'),
-        PATIENCE,
-      );
-    });
-  },
-);
+  it('is not ready while a plugin that it only reads with is down', async () => {
+    const [, added = []] = planRoute(
+      layout,
+      { kms: startPlugin('third') },
+      { ...createEncryptionKey('secretbox', 'new'), readKeys: [] },
+    );
+    await load(added);
+    plugins.get('third')?.kill();
+    await vi.waitFor(
+      async () =>
+        expect((await readApiServerHealth(client, { deadlineMs: 90_000 })).failing).toContain('kms-providers'),
+      PATIENCE,
+    );
+  });
+});

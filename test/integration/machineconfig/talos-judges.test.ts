@@ -26,10 +26,10 @@ import { toolPath } from '../../tools/tools.ts';
 
 const STAGES: readonly RenderStage[] = ['Accepting', 'Issuing', 'Dropping'];
 const ROLES = ['controlplane', 'worker'] as const;
-/** What the old fields cannot do in a machine that runs a Talos before 1.14. */
+/** The targets that cannot be rotated with the legacy config fields, and so not before Talos 1.14. */
 const NEEDS_TYPED: readonly Target[] = ['etcd-encryption', 'service-account'];
 
-/** One rendered configuration of the matrix. */
+/** One rendered config, for a combination of contract, role, targets and stage. */
 interface Rendering {
   readonly name: string;
   readonly path: string;
@@ -40,7 +40,7 @@ interface Rendering {
   readonly text: string;
 }
 
-/** What `test/tools/talos/configjudge` prints of one file, as far as it is compared. */
+/** The fields of `test/tools/talos/configjudge`'s output for one file that the tests compare. */
 interface Judgement {
   readonly error?: string;
   readonly role: string;
@@ -92,7 +92,7 @@ describeReal('rendered configs, checked by Talos', { tools: ['talosctl', 'config
 
   afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
-  /** Every target alone, what the version can do all together, each at every stage. */
+  /** Renders every stage for each target alone, and for all targets that the Talos version supports together. */
   function renderAll(cluster: GeneratedCluster, role: (typeof ROLES)[number], running: string): void {
     const changes = rotationOf(cluster.material, after);
     const isOld = running !== 'v1.14.1' && !running.startsWith('v1.14');
@@ -167,7 +167,7 @@ describeReal('rendered configs, checked by Talos', { tools: ['talosctl', 'config
   }, 600_000);
 
   it.each(CONTRACTS)(
-    '%s: what talosctl writes for the rotated bundle equals Dropping in every PKI field',
+    '%s: the config for Dropping has the same PKI fields as one that talosctl generates from the new bundle',
     async (contract) => {
       const cluster = clusters.find((each) => each.contract === contract);
       if (cluster === undefined) throw new Error(`no cluster for ${contract}`);
@@ -179,13 +179,14 @@ describeReal('rendered configs, checked by Talos', { tools: ['talosctl', 'config
       const written = await configsOf(contract, rotated, join(directory, `rotated-${contract}`));
 
       const changes = changesBetween(cluster.material, after).filter(
-        // A bundle holds one encryption key under Talos's fixed name; with another name it cannot write it.
+        // A bundle holds one encryption key under Talos's fixed name, so talosctl cannot generate a key with another
+        // name.
         ({ target }) => target !== 'etcd-encryption',
       );
       for (const role of ROLES) {
         const dropped = renderStage(cluster[role], changes, 'Dropping', { talosVersion: 'v1.14.1' });
         expect(pkiOf(dropped)).toEqual(pkiOf(written[role]));
-        // Not only the fields: every byte. Compared without printing, as both hold keys.
+        // The files must also match byte for byte. They contain keys, so they are compared without printing a diff.
         expect(dropped === written[role]).toBe(true);
       }
     },
@@ -213,7 +214,7 @@ describeReal('rendered configs, checked by Talos', { tools: ['talosctl', 'config
   });
 });
 
-/** What Talos sees of one change, compared with the table of stages. */
+/** Compares what Talos reads for one change with what the stage should contain, and returns the differences. */
 function meaningFaults(judgement: Judgement, { role, stage, text }: Rendering, change: Change): string[] {
   const sides = { Accepting: [change.old, change.new], Issuing: [change.new, change.old], Dropping: [change.new] }[
     stage
@@ -268,7 +269,7 @@ function meaningFaults(judgement: Judgement, { role, stage, text }: Rendering, c
     .filter((fault) => fault !== '');
 }
 
-/** A bundle with other material: each old text stands there once, in base64. */
+/** Replaces the CAs and the service-account key in a bundle's text. Each old value must occur once, in base64. */
 function replaceInSecrets(text: string, before: ClusterMaterial, after: ClusterMaterial): string {
   const pairs: [string, string][] = [];
   for (const name of ['talos', 'kubernetes', 'etcd', 'aggregator'] as const) {
@@ -283,7 +284,7 @@ function replaceInSecrets(text: string, before: ClusterMaterial, after: ClusterM
   }, text);
 }
 
-/** Every field with PKI in it, read with a plain YAML reader; material as digests, so that a difference prints no key. */
+/** Reads every PKI field with a plain YAML parser. Long values become digests, so that a diff prints no key. */
 function pkiOf(config: string): unknown[] {
   return parseAllDocuments(config).map((document) => {
     const all = document.toJS({ reviver: (_key, value) => digestOfLong(value) }) as {

@@ -13,7 +13,7 @@ import { aCa, aLeaf } from '../../builders/certificates.ts';
 
 const now = Date.now();
 
-/** Greets each client over mutual TLS; gives what the client read, or why it did not. */
+/** Has a server greet a client over mutual TLS. Returns what the client read, or why it read nothing. */
 async function greet(
   server: CertificateAndKey,
   client: CertificateAndKey,
@@ -82,7 +82,7 @@ describe('Node and its OpenSSL, over mutual TLS 1.3', () => {
     const server = await aLeaf(fresh, { now, usages: ['server'], ips: ['127.0.0.1'] });
     const client = await aLeaf(fresh, kubernetesAdminProfile({ now }));
 
-    // Node's server sends along what it finds in its own trust: the root that the client does not know.
+    // Node's server adds the root CA from its own trust store to the chain, and the client does not trust that root.
     expect(await greet(server, client, { server: both, client: [old.certificate] })).toBe('SELF_SIGNED_CERT_IN_CHAIN');
     // Node's server verifies after the handshake and hangs up without an alert.
     expect(await greet(server, client, { server: [old.certificate], client: both })).toMatch(

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { describe, it } from 'vitest';
 import { output, type RunResult, run } from '../../support/run.ts';
 
-/** A suite judged by the system's openssl; without it, skipped by name, and a failure in continuous integration. */
+/** Defines a suite that needs the system's openssl. Without openssl, the suite fails in CI and is skipped elsewhere. */
 export function describeWithOpenssl(name: string, suite: () => void): void {
   const found = spawnSync('openssl', ['version']).status === 0;
   if (found) {
@@ -21,17 +21,17 @@ export function describeWithOpenssl(name: string, suite: () => void): void {
   }
 }
 
-/** What openssl prints; it must succeed. */
+/** Runs openssl, which must succeed, and returns its output. */
 export function openssl(...args: string[]): Promise<string> {
   return output('openssl', args, { timeoutMs: 60_000 });
 }
 
-/** How openssl ends. */
+/** Runs openssl and returns its result, even if it fails. */
 export function tryOpenssl(...args: string[]): Promise<RunResult> {
   return run('openssl', args, { timeoutMs: 60_000 });
 }
 
-/** Files in a folder of their own, for programs that read files only; keys are readable by their owner alone. */
+/** Writes files to a temporary folder, for programs that read only files. Only their owner can read the keys. */
 export async function withFiles<T>(
   files: Readonly<Record<string, string | Uint8Array>>,
   use: (path: (name: string) => string) => Promise<T>,

@@ -49,7 +49,7 @@ function decoded(base64: string): string {
   return Buffer.from(base64, 'base64').toString();
 }
 
-/** Everything in a certificate that is not random or a time, in the order and encoding in which it stands. */
+/** Returns every field of a certificate except random values and times, in its original order and encoding. */
 function profileOf(certificate: Certificate) {
   const { subject, issuer, signatureAlgorithm, extensions, subjectKeyId, authorityKeyId, serial } = readX509(
     certificate.der,
@@ -88,7 +88,7 @@ describeReal('talosctl', { tools: ['talosctl'] }, () => {
         expect(lintCa(theirs, { now, name: field })).toEqual([]);
         expect(theirs.certificate.pem).toBe(decoded(secrets.certs[field]?.crt ?? ''));
         expect(theirs.key.expose()).toBe(decoded(secrets.certs[field]?.key ?? ''));
-        // The identifier is not a digest of the key, which is what other tools write there.
+        // Talos's key identifier is not a digest of the public key, unlike that of other tools.
         const spki = readX509(theirs.certificate.der).publicKeyInfo;
         const digest = Buffer.from(await crypto.subtle.digest('SHA-1', new Uint8Array(spki))).toString('hex');
         expect(Buffer.from(readX509(theirs.certificate.der).subjectKeyId ?? []).toString('hex')).not.toBe(digest);

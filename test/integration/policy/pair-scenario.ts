@@ -45,7 +45,7 @@ export async function runPair(server: ManagementCluster, pair: Pair): Promise<vo
     sayOnStderr(`revision ${revision} is ${phase} on the ${from === active ? 'Active' : 'Standby'}`);
   }
 
-  // Revision 1: a wrong root on the Standby is exposed, then approval is manual.
+  // Revision 1: a wrong derivation root on the Standby is detected, and then the user approves manually.
   await carry(active, standby, 1, 'WaitingApproval');
   expect((await active.ichor('policy approve keys')).stderr).toContain('has not reported');
   await carry(standby, active, 1, 'Failed');
@@ -63,7 +63,7 @@ export async function runPair(server: ManagementCluster, pair: Pair): Promise<vo
   await carry(standby, active, 1, 'Active');
   expect(await pair.replicate('before')).toMatch(/^r1-/);
 
-  // Revision 2: the timer has long run out, and still waits for the Standby.
+  // Revision 2: the approval timer expired long ago, but the Active still waits for the Standby.
   await active.patch({
     etcdEncryption: { interval: '1s', deterministic: { activationPolicy: 'timed-approval', approvalDelay: '1s' } },
   });

@@ -19,7 +19,7 @@ function markStandby(world): SimMachine {
   return machine;
 }
 
-describeReal('a pair of labs', { tools: MANAGEMENT_TOOLS }, () => {
+describeReal('a RotationPolicy for an Active and a Standby lab', { tools: MANAGEMENT_TOOLS }, () => {
   it('derives the same keys on both sides', async () => {
     await using server = await startManagementCluster();
     await using active = await startManagedLab(server, { controlPlanes: 1, workers: 0 });
@@ -39,7 +39,7 @@ describeReal('a pair of labs', { tools: MANAGEMENT_TOOLS }, () => {
     });
   }, 1_200_000);
 
-  it('prepares the Standby for a resource that the Active encrypts outside its policy', async () => {
+  it('gives the Standby the key for a resource that the Active encrypts but the policy does not list', async () => {
     await using server = await startManagementCluster();
     await using east = await startManagedLab(server, { controlPlanes: 1, workers: 0 });
     await using west = await startManagedLab(server, { controlPlanes: 1, workers: 0 });

@@ -23,7 +23,10 @@ export function setRole({ lab: { world } }, role: 'Active' | 'Standby'): void {
   answer(world, world.planes()[0], { ...request, query: {} });
 }
 
-/** Two labs at revision 1, east as the Active, each with a policy in its own namespace. The guide's sync keeps running. */
+/**
+ * Starts two labs at revision 1, each with a policy in its own namespace. East is the Active. Their seed bundles are
+ * synced continuously, as the guide describes.
+ */
 export async function startSyncedPair() {
   await using stack = new AsyncDisposableStack();
   const server = stack.use(await startManagementCluster());
@@ -101,7 +104,7 @@ export async function approve({ policy }, revision: number): Promise<void> {
   sayOnStderr(`approved revision ${revision}`);
 }
 
-/** The keys that a side's running API server has loaded, the one that it writes with first. */
+/** Returns the keys that a side's running API server has loaded, starting with its write key. */
 export function keysOn({ lab: { world } }) {
   return world.planes()[0].plane.apiServer.storageKeys;
 }

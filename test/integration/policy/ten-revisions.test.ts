@@ -8,7 +8,7 @@ import { applyPolicy } from '../../real/policy/applied-policy.ts';
 import { describeReal } from '../../support/real.ts';
 
 describeReal('a policy under two replicas', { tools: MANAGEMENT_TOOLS }, () => {
-  it('takes a lab through ten revisions despite kills, and keeps the eight latest retired keys', async () => {
+  it("rotates a lab's key ten times despite killed replicas, and keeps the eight latest retired keys", async () => {
     await using stack = new AsyncDisposableStack();
     const server = stack.use(await startManagementCluster());
     const { lab, store } = stack.use(await startManagedLab(server, { controlPlanes: 1, workers: 0 }));

@@ -20,7 +20,7 @@ beforeEach(() => {
 
 afterEach(() => rmSync(directory, { recursive: true, force: true }));
 
-/** Lets a process write `rounds` rounds, and kills it `delayMs` later: somewhere in the next one. */
+/** Lets a process complete `rounds` rounds of writes, and kills it `delayMs` later, during the next round. */
 async function killAfter(
   rounds: number,
   delayMs: number,

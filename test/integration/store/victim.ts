@@ -3,8 +3,8 @@ import { createRotationRecord } from '../../../pkg/bundle/index.ts';
 import { aNewCa } from '../../builders/bundle.ts';
 
 /**
- * A process that writes to a store until it is killed. After each round, which is durable by then, it prints the number
- * of the round. Run with the folder of the store; goes on where the last one was killed.
+ * A process that writes to a store until it is killed. It prints the number of each round once the round is durable.
+ * Its argument is the store's directory, and it resumes where the previous process was killed.
  */
 const [directory = '.'] = process.argv.slice(2);
 const store = await openEmbeddedStore({ directory });

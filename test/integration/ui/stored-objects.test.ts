@@ -247,7 +247,7 @@ describeReal("the controller's web UI on stored objects", { tools: MANAGEMENT_TO
     expect(tab.problems).toEqual([]);
   });
 
-  it('shows the way out of a block as commands to copy, and a refused operation as refused', async () => {
+  it("shows a blocked operation's remedies as commands to copy, and marks a refused operation as refused", async () => {
     const at = { namespace: await server.newNamespace(), name: 'prod' };
     const node = 'worker-large-eu-central-1a-07.nodes.internal.example.com';
     await createCluster(server.client, at);
@@ -294,7 +294,7 @@ describeReal("the controller's web UI on stored objects", { tools: MANAGEMENT_TO
     expect(tab.problems).toEqual([]);
   });
 
-  it('shows one notice for each cause, both choices, and no old status as in sync', async () => {
+  it('shows one notice per cause and both possible next steps, and never a stale status as in sync', async () => {
     const at = { namespace: await server.newNamespace(), name: 'prod' };
     const error = 'untrusted-server: cp1 presented a certificate of another CA';
     const spec = { endpoints: ['127.0.0.1'], bundleSecretRef: { name: 'bundle' } };

@@ -26,7 +26,7 @@ const EDIT = {
 const READ_SECRETS = { apiGroups: [''], resources: ['secrets'], verbs: ['get'] };
 const UI = ['ui.enabled=true', 'ui.tlsSecret=tls'];
 
-/** Whether a request passes RBAC and admission. Any other failure is a fault of the test. */
+/** Whether a request passes RBAC and admission. Any other failure means that the test itself is wrong. */
 function isAllowed(request: Promise<unknown>): Promise<boolean> {
   return request.then(
     () => true,
@@ -45,7 +45,7 @@ describeReal("the chart's roles", { tools: [...MANAGEMENT_TOOLS, 'kubectl'], pro
   });
   afterAll(() => stack.disposeAsync());
 
-  describe('on stored objects', () => {
+  describe('with the admission policies, on custom resources', () => {
     let namespace: string;
     let chart: InstalledChart;
     let users: Record<Exclude<Role, 'admin'>, User>;
@@ -98,7 +98,7 @@ describeReal("the chart's roles", { tools: [...MANAGEMENT_TOOLS, 'kubectl'], pro
     });
 
     if (FILLS_IN_NAMES) {
-      it('names the user of a plain kubectl hand-off or approval', async () => {
+      it("a hand-off or approval made with plain kubectl is annotated with the user's name", async () => {
         const dry = ['--dry-run=server', '-o', 'jsonpath={.metadata.annotations}'];
         const { operator } = users;
 
@@ -135,7 +135,7 @@ describeReal("the chart's roles", { tools: [...MANAGEMENT_TOOLS, 'kubectl'], pro
       ['rpol/exporting', { etcdEncryption: { provider: 'aesgcm' } }, /^$/],
       ['top/rewriting', { keyRotation: { provider: 'aesgcm' } }, /past Accepting, so it keeps its key/],
       ['top/waiting', { keyRotation: { provider: 'aesgcm' } }, /^$/],
-    ])('warns only if a key change has to wait: %s %j', async (object, spec, warning) => {
+    ])('kubectl warns only if a change of key cannot take effect now: %s %j', async (object, spec, warning) => {
       const result = await kubectl(
         users.operator,
         'patch',
@@ -149,7 +149,7 @@ describeReal("the chart's roles", { tools: [...MANAGEMENT_TOOLS, 'kubectl'], pro
       expect(result).toMatchObject({ code: 0, stderr: expect.stringMatching(warning) });
     });
 
-    it('warns about a missing user name and rejects a false one if Kubernetes cannot fill it in', async () => {
+    it('a missing user name gets a warning and a false one is rejected, if Kubernetes cannot fill it in', async () => {
       const type = {
         apiVersion: 'admissionregistration.k8s.io/v1',
         kind: 'MutatingAdmissionPolicyBinding',
@@ -179,7 +179,7 @@ describeReal("the chart's roles", { tools: [...MANAGEMENT_TOOLS, 'kubectl'], pro
     });
   });
 
-  it('lets a controller with a list of namespaces serve each role its routes, rotate, and write nothing foreign', async () => {
+  it('let a namespace-scoped controller rotate and serve the UI by role, but make no unrelated write', async () => {
     await using managed = await startManagedLab(server, { controlPlanes: 1, workers: 0 });
     const { namespace } = managed.store;
     const [home, other] = [await server.newNamespace(), await server.newNamespace()];

@@ -46,7 +46,9 @@ const INTERRUPTED: Record<Release, Rotation[]> = {
   '746c4618': ['all'],
 };
 
-/** `npm run test:real` has one stop for each stored format: the oldest CA and key records, and the newest of all. */
+/**
+ * `npm run test:real` runs one case for each stored format: the oldest CA and key records, and the newest combined one.
+ */
 const SAMPLE = ['fa625ab cas Accepting', '049db94 keys Rewriting', '746c4618 all Dropping'];
 
 export type Tier = 'real' | 'nightly';
@@ -57,7 +59,7 @@ interface Stop {
   readonly effect: string | undefined;
 }
 
-/** The stops of a release that belong to a tier. */
+/** Returns the points at which a test tier kills this release. */
 export function stopsOf(commit: Release, tier: Tier): Stop[] {
   return INTERRUPTED[commit]
     .flatMap((rotation) => STOPS[rotation].map(([stage = '', effect]) => ({ rotation, stage, effect })))

@@ -7,7 +7,10 @@ import { sameAnswers } from './same-answers.ts';
 import { sameInterface } from './same-interface.ts';
 import { storedDocuments } from './stored-documents.ts';
 
-/** Defines a tier's share of the tests. The latest release has all that the earlier ones have, so `real` compares with it. */
+/**
+ * Defines the compatibility tests of a tier. The latest release has every feature of the earlier ones, so the `real`
+ * tier compares with that release.
+ */
 export function compatibilitySuites(tier: Tier): void {
   for (const [index, commit] of RELEASES.entries()) {
     const isCompared = (commit === RELEASES.at(-1)) === (tier === 'real');

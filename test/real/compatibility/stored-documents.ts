@@ -10,7 +10,7 @@ import { aLab, CURRENT } from './released-lab.ts';
 
 /** Continues from the documents that releases have stored since 6e3ba07f. */
 export function storedDocuments(released: () => string): void {
-  it.concurrent('continues a split response to a leak from the documents of the release', async () => {
+  it.concurrent('finishes a leak response in several parts that the release started', async () => {
     await using lab = await aLab();
     const { directory } = lab;
     const [source, next] = [join(directory, '../next.yaml'), await aNewBundle()];
@@ -44,7 +44,7 @@ export function storedDocuments(released: () => string): void {
     expect(differing).toEqual(TARGETS.filter((target) => !target.startsWith('talos')));
   }, 900_000);
 
-  it.concurrent('replaces a lost rotation that the release imported', async () => {
+  it.concurrent('recovers a cluster that the release imported in the middle of a rotation', async () => {
     await using lab = await aLab();
     const { directory } = lab;
     const rotate = 'cluster rotate --only kubernetes-aggregator --yes --follow --settle 1s';

@@ -29,7 +29,7 @@ import { describeReal } from '../../support/real.ts';
 import { storeContract } from '../../support/store-contract.ts';
 import { MANAGEMENT_TOOLS, type ManagementCluster, startManagementCluster } from './management.ts';
 
-describeReal("Ichor's API on a real API server", { tools: MANAGEMENT_TOOLS }, () => {
+describeReal("Ichor's Kubernetes store and CRDs on a real API server", { tools: MANAGEMENT_TOOLS }, () => {
   let server: ManagementCluster;
   let operations: Objects<OperationResource>;
   beforeAll(async () => {
@@ -40,7 +40,7 @@ describeReal("Ichor's API on a real API server", { tools: MANAGEMENT_TOOLS }, ()
   const minimal = { clusterRef: { name: 'prod' }, type: 'ca-rotation' };
   const newCluster = async () => ({ namespace: await server.newNamespace(), name: 'prod', endpoints: ['127.0.0.1:1'] });
 
-  it('takes a rotation of all secrets from the CLI or the UI, and returns it unchanged', async () => {
+  it('store a rotation of all secrets as the CLI or the UI creates it, and return it unchanged', async () => {
     const cluster = await newCluster();
     await registerCluster(server.client, { ...cluster, bundle: await (await aBundleDocument()).write() });
     const spec = specOf({ command: 'rotate', rotation: { compromised: true }, keys: { provider: 'aescbc' } });
@@ -66,7 +66,7 @@ describeReal("Ichor's API on a real API server", { tools: MANAGEMENT_TOOLS }, ()
     });
   });
 
-  it('registers a cluster again, but never over different keys', async () => {
+  it('register a cluster a second time, but refuse to if its keys differ', async () => {
     const cluster = await newCluster();
     const document = await aBundleDocument();
     const registration = { ...cluster, bundle: await document.write() };
@@ -77,7 +77,7 @@ describeReal("Ichor's API on a real API server", { tools: MANAGEMENT_TOOLS }, ()
     await expect(registerCluster(server.client, { ...cluster, bundle })).rejects.toMatchObject({ kind: 'exists' });
   });
 
-  it("leaves the approval and the key of a pair's revision to its policy", async () => {
+  it('let only the policy approve, or change the key of, an operation that it created for a pair', async () => {
     const keyRotation = { awaitApproval: true, provider: 'secretbox' } as const;
     const annotations = { [POLICY_LABEL]: 'pair', [RUN_ANNOTATIONS.checkValue]: '0123456789abcdef' };
     const spec = { ...minimal, type: 'key-rotation', keyRotation };
@@ -90,7 +90,7 @@ describeReal("Ichor's API on a real API server", { tools: MANAGEMENT_TOOLS }, ()
     expect((await change({ rewrite: { perSecond: 5 } })).spec.keyRotation?.rewrite).toEqual({ perSecond: 5 });
   });
 
-  it("fills in defaults, ignores other tools' metadata and hides other clusters' operations", async () => {
+  it("fill in defaults, ignore other tools' metadata and hide other clusters' operations", async () => {
     const metadata = { labels: { 'kustomize.toolkit.fluxcd.io/name': 'infra' }, finalizers: ['example.com/keep'] };
     const created = await operations.create('minimal', { metadata, spec: minimal });
     expect(parseOperation(created)).toMatchObject({
@@ -101,7 +101,7 @@ describeReal("Ichor's API on a real API server", { tools: MANAGEMENT_TOOLS }, ()
     expect([await store.listOperations(), await store.deleteOperation('minimal')]).toEqual([[], undefined]);
   });
 
-  it('refuses to decrypt a SOPS file in the bundle Secret', async () => {
+  it('refuse to decrypt a SOPS file in the bundle Secret', async () => {
     const cluster = await newCluster();
     await registerCluster(server.client, { ...cluster, bundle: await (await aBundleDocument()).write() });
     const stringData = {
@@ -111,7 +111,7 @@ describeReal("Ichor's API on a real API server", { tools: MANAGEMENT_TOOLS }, ()
     await expect(openKubernetesStore(server, cluster).readState()).rejects.toThrow('Store it decrypted');
   });
 
-  it('accepts the examples', async () => {
+  it('accept the example manifests in the docs', async () => {
     const all = parse(await readFile('docs/examples/rotate-all.yaml', 'utf8'));
     expect((await operations.create(all.metadata.name, all)).spec.type).toBe('rotation');
     const example = parse(await readFile('docs/examples/ca-rotation.yaml', 'utf8'));
@@ -126,7 +126,7 @@ describeReal("Ichor's API on a real API server", { tools: MANAGEMENT_TOOLS }, ()
     ['spec.caRotation.targets[1]', { caRotation: { targets: ['etcd', 'etcd'] } }],
     ['spec.keyRotation', { keyRotation: {} }],
     ['spec.evacuationHook', { evacuationHook: 'hook.sh' }],
-  ])('rejects a bad %s by name', async (field, spec) => {
+  ])('reject a bad %s, and name the field in the error', async (field, spec) => {
     await expect(operations.create('bad', { spec: { ...minimal, ...spec } })).rejects.toThrow(field);
   });
 
@@ -134,7 +134,7 @@ describeReal("Ichor's API on a real API server", { tools: MANAGEMENT_TOOLS }, ()
     ['type', { type: 'key-rotation' }],
     ['clusterRef', { clusterRef: { name: 'staging' } }],
     ['caRotation.targets', { caRotation: { targets: ['etcd'] } }],
-  ])('rejects a change to spec.%s', async (field, spec) => {
+  ])('reject a change to spec.%s', async (field, spec) => {
     const created = await operations.create(field.toLowerCase().replace('.', '-'), { spec: minimal });
     await expect(operations.patch(created, { spec })).rejects.toThrow(new RegExp(`spec.${field}: .*is immutable`));
   });
@@ -147,7 +147,7 @@ describeReal("Ichor's API on a real API server", { tools: MANAGEMENT_TOOLS }, ()
       return { bundle, kubeconfig, management: await connectManagement({ kubeconfig, env: {} }) };
     }
 
-    it("trusts it from the management cluster's own record, and from no other", async () => {
+    it("the controller trusts the new CA only if it is in the management cluster's own rotation record", async () => {
       const { bundle, management } = await connectWithOldCa();
       using _ = management;
       const record = createRotationRecord(bundle, { kubernetes: server.plane.kubernetesCa });
@@ -161,7 +161,7 @@ describeReal("Ichor's API on a real API server", { tools: MANAGEMENT_TOOLS }, ()
       expect((await whoAmI(management.client)).groups).toContain('system:masters');
     });
 
-    it('reads its files again', async () => {
+    it('the controller rereads its kubeconfig and reconnects', async () => {
       const { kubeconfig, management } = await connectWithOldCa();
       using _ = management;
       await writeFile(kubeconfig, await readFile(server.kubeconfig));

@@ -92,7 +92,7 @@ describeReal("a cluster's keys on a real API server", { tools: MANAGEMENT_TOOLS 
   });
   afterAll(() => server?.[Symbol.asyncDispose]());
 
-  it.each(['applies', 'replaces'])('survive a tool that %s the first bundle after every write', async (how) => {
+  it.each(['applies', 'replaces'])('survive a tool that %s the old bundle after each write', async (how) => {
     const { store, secrets, inGit, rotate, exportWithCli } = await aCluster();
     const revert = async () => {
       const added = how === 'replaces' ? Object.keys((await secrets.get('prod-bundle'))?.data ?? {}) : [];
@@ -127,7 +127,7 @@ describeReal("a cluster's keys on a real API server", { tools: MANAGEMENT_TOOLS 
     expect(await names()).toEqual([]);
   });
 
-  it('stay together, so that the last export has the documents that an earlier one carried', async () => {
+  it('are all in the last export, including documents that an earlier export already had', async () => {
     const { store, document, clusters, names, rotate, deleteSecrets, exportWithCli } = await aCluster();
     await retireBackupKey(store, document.bundle);
     await store.writeDocument('encryption-patch.yaml', 'a: 1\n');
@@ -145,7 +145,7 @@ describeReal("a cluster's keys on a real API server", { tools: MANAGEMENT_TOOLS 
     expect(await names()).toEqual([]);
   });
 
-  it('are held from the first record, and released by an abort', async () => {
+  it('are protected from deletion once a rotation record exists, and no longer after an abort', async () => {
     const { store, document, names, deleteSecrets } = await aCluster();
     await store.writeRecord(createRotationRecord(document.bundle, { etcd: await aNewCa('etcd') }));
     await deleteSecrets();
@@ -154,7 +154,7 @@ describeReal("a cluster's keys on a real API server", { tools: MANAGEMENT_TOOLS 
     expect(await names()).toEqual([]);
   });
 
-  it('are not released by an export that was taken before they changed', async () => {
+  it('still count as unexported if the only export was taken before they changed', async () => {
     const { store, rotate } = await aCluster();
     await rotate();
     const early = await backUpRegistered({ store }, { path: 'export' });
@@ -163,7 +163,7 @@ describeReal("a cluster's keys on a real API server", { tools: MANAGEMENT_TOOLS 
     expect((await store.protectKeys(await store.readCluster())).unexported).toEqual(['secrets.yaml']);
   });
 
-  it('are not held if they came from the user', async () => {
+  it('are not protected from deletion if the user supplied them', async () => {
     const from = await aCluster();
     await retireBackupKey(from.store, from.document.bundle);
     const { at, store, names, deleteSecrets } = await aCluster();
@@ -174,7 +174,7 @@ describeReal("a cluster's keys on a real API server", { tools: MANAGEMENT_TOOLS 
   });
 
   it.each([false, true])(
-    'come with an export in the bundle Secret, and stay (rotated here before: %s)',
+    'are adopted from an export in the bundle Secret, and kept when it is overwritten (rotated before: %s)',
     async (wasRotated) => {
       const { store, secrets, document, rotate, exportWithCli } = await aCluster();
       if (wasRotated) await rotate();
@@ -192,7 +192,7 @@ describeReal("a cluster's keys on a real API server", { tools: MANAGEMENT_TOOLS 
     },
   );
 
-  it('do not pass to another cluster of the same name, and are not deleted for it', async () => {
+  it('are neither given to a new cluster of the same name nor deleted when it is registered', async () => {
     const { at, store, secrets, clusters, document, exportWithCli } = await aCluster();
     const take = async () =>
       takeBundleSecret(store, await store.readCluster(), await store.readKeys(), await readHistory(store));
@@ -228,7 +228,7 @@ describeReal("a cluster's keys on a real API server", { tools: MANAGEMENT_TOOLS 
     expect(bundleDigest((await store.readBundle()).bundle)).toBe(bundleDigest(rotated.bundle));
   });
 
-  it('move to a Secret of their own when the nodes use the older bundle after all', async () => {
+  it('are set aside in a separate Secret if the nodes turn out to use the older bundle', async () => {
     const { document, store, secrets, inGit, rotate } = await aCluster();
     await rotate();
     const newer = (await secrets.get('prod.recovery'))?.data;
@@ -261,7 +261,7 @@ describeReal("a cluster's keys on a real API server", { tools: MANAGEMENT_TOOLS 
     expect(all.map(({ etcd }) => etcd.certificate.fingerprint).sort()).toEqual(fingerprints.slice(0, -1).sort());
   });
 
-  it('keeps the completion of an operation in the history after its evidence is pruned', async () => {
+  it('lose no completion record from their history when the evidence of an operation is pruned', async () => {
     const { store } = await aCluster();
     for (const [day, operation] of ['exists', 'old', 'new'].entries()) {
       const completedAt = new Date(day * 86_400_000).toISOString();

@@ -40,7 +40,7 @@ export async function aUser(server: ManagementCluster) {
     });
     const argv = [...line.replace('$NS', namespace).split(' '), '-o', 'json'];
     const code = await runCli(argv, { ...environment, program, clock: createSystemClock() });
-    // On a busy host a preflight check can miss its deadline. That changes nothing, so the command is repeated.
+    // On a busy host a preflight check can time out. The command has then changed nothing, so it is safe to repeat.
     if (code === 4 && exitCode !== 4 && /^error: .*timeout: /m.test(printed.stderr))
       return ichor(line, exitCode, options);
     expect(code, `${line}\n${printed.stderr}`).toBe(exitCode);

@@ -21,7 +21,7 @@ export async function tool(name: string, ...args: string[]): Promise<string> {
   return (await promisify(execFile)(toolPath(name), args, { maxBuffer: 2 ** 28 })).stdout;
 }
 
-/** The rules of an EncryptionConfiguration in which the first key writes. */
+/** Returns the rules of an EncryptionConfiguration whose write key is the first of `keys`. */
 export function rulesWith(keys: readonly EncryptionKey[], resources: readonly string[] = ['secrets']): object[] {
   const providers = keys.map(({ provider, name, secret }) => ({
     [provider]: { keys: [{ name, secret: secret.expose() }] },
@@ -75,7 +75,9 @@ export function createSecrets(client: KubeClient, prefix: string, count: number,
   );
 }
 
-/** Runs slices to the end. The progress passes through JSON, as it does through an operation's status. */
+/**
+ * Runs the slices of a rewrite until it is done. The progress passes through JSON, as it does in an operation's status.
+ */
 export async function toTheEnd(
   slice: (progress: RewriteProgress | undefined) => Promise<RewriteProgress>,
 ): Promise<RewriteProgress> {
@@ -84,7 +86,7 @@ export async function toTheEnd(
   return progress;
 }
 
-/** The same bytes that Talos streams. */
+/** Streams an etcd snapshot, with the same bytes that Talos would stream. */
 export async function* snapshotOf({
   directory,
   etcdUrl,

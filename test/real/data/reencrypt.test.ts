@@ -21,14 +21,14 @@ function newLayout() {
 }
 
 describeReal('objects written under retired keys', { tools: DATA_TOOLS }, () => {
-  it('are named, and readable again after their repair, for every provider', async () => {
+  it('are reported as unreadable, and are readable again after re-encryption, for every provider', async () => {
     const [retired, current] = [newLayout(), newLayout()];
     await using steps = await startStorageSteps([current, retired], 2 * 1024 ** 3);
     const paths = RESOURCES.map((resource) => `/api/v1/namespaces/default/${resource}`);
     const read = (path: string) => steps.client().request({ method: 'GET', path: `${path}/late`, doing: 'read' });
     const written = [];
     {
-      // It also reads the current keys, or it would never become ready.
+      // This API server also needs the current keys for reading, or it would never become ready.
       const both = retired.map((rule, index) => ({ ...rule, ciphers: [...rule.ciphers, ...current[index].ciphers] }));
       await using reverted = await serverWith(steps.plane, layoutValues(both));
       for (const path of paths)

@@ -24,7 +24,7 @@ const WEBHOOKS = '/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigu
 const PATIENT = { timeout: 120_000, interval: 250 };
 
 // The tests share one etcd and follow one rotation, in order.
-describeReal('rewriting and counting on a real API server', { tools: DATA_TOOLS }, () => {
+describeReal('the rewrite of encrypted objects on a real API server', { tools: DATA_TOOLS }, () => {
   const clock = createSystemClock();
   let plane: ControlPlane;
   let client: KubeClient;
@@ -84,7 +84,7 @@ describeReal('rewriting and counting on a real API server', { tools: DATA_TOOLS 
     ]);
   });
 
-  it('names the object that a webhook holds back, and rewrites the others', async () => {
+  it('reports the object whose update an unreachable webhook blocks, and rewrites the others', async () => {
     await post(client, WEBHOOKS, {
       metadata: { name: 'guard' },
       webhooks: [

@@ -37,7 +37,7 @@ function patch(client: KubeClient, path: string, body: object, query = {}) {
   });
 }
 
-/** A version whose spec has only these fields. */
+/** Returns a CRD version whose spec has only these fields. */
 function version(name: string, fields: string[], storage = false, served = true) {
   const spec = { type: 'object', properties: Object.fromEntries(fields.map((field) => [field, { type: 'string' }])) };
   return { name, served, storage, schema: { openAPIV3Schema: { type: 'object', properties: { spec } } } };
@@ -55,7 +55,9 @@ async function define(client: KubeClient, kind: string, versions: ReturnType<typ
   await vi.waitFor(() => post(client, `/apis/${apiVersion}/${plural}`, object), PATIENT);
 }
 
-/** Labels Secrets on /label, does the same except in dry runs on /sly, and converts with a loss on /convert. */
+/**
+ * Serves three webhooks: /label labels Secrets, /sly does so except in dry runs, and /convert loses data in conversion.
+ */
 async function serveWebhooks({ plane }: Steps) {
   const ca = plane.kubernetesCa;
   const leaf = await issueLeaf(ca, {
@@ -205,7 +207,7 @@ describeReal('a rotation of *.* with custom resources and webhooks', { tools: DA
     expect(await steps.follow(storageChecked)).toBeUndefined();
   });
 
-  it('stops at a webhook that hides from dry runs, and names what it changed', async () => {
+  it('stops if a webhook changes objects only outside dry runs, and lists the objects that changed', async () => {
     await steps.moveTo('Promote');
     original = await everyObject(steps.client());
 
@@ -225,7 +227,7 @@ describeReal('a rotation of *.* with custom resources and webhooks', { tools: DA
     }
   });
 
-  it('leaves every other object equal, and is blocked by those that it names', async () => {
+  it('is blocked by the objects that it cannot rewrite unchanged, and changes no other object', async () => {
     const client = steps.client();
     await client.request({ method: 'DELETE', path: `${WEBHOOKS}/sly`, doing: 'delete' });
     delete original['mutatingwebhookconfigurations.admissionregistration.k8s.io//sly'];
@@ -242,7 +244,7 @@ describeReal('a rotation of *.* with custom resources and webhooks', { tools: DA
     expect(original['converteds.example.com//one'].spec).toEqual({ retention: 'forever', size: '1' });
   });
 
-  it('completes once those are dealt with, and the purge leaves no old or unencrypted value', async () => {
+  it('completes once the blocking objects are fixed, and the purge leaves no old or unencrypted value', async () => {
     const client = steps.client();
     await patch(client, `${SECRETS}/labelled`, {});
     await patch(client, '/apis/example.com/v1/moveds/one', {});

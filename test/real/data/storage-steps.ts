@@ -94,7 +94,7 @@ export async function startStorageSteps(route: Route, quotaBytes: number) {
     state,
     actor,
     client: (): KubeClient => server.client,
-    /** Gives the API server the config of a position. */
+    /** Gives the API server the encryption config for one step of the rotation. */
     async moveTo(position: Position & KeyStep): Promise<void> {
       await restartWith(layoutAt(route, position));
       state.status = patched(state.status, { step: position, rewrite: undefined, storageVerifiedAt: undefined });

@@ -42,12 +42,12 @@ function outline(bytes: Uint8Array): string {
     .replace(/ENC\[.*?\]|-----BEGIN.*?-----END|lastmodified[^\n]*|LS0t\S+/gs, '');
 }
 
-describeReal('a SOPS bundle', { programs: ['sops', 'git'] }, () => {
+describeReal('Ichor, with a SOPS-encrypted bundle', { programs: ['sops', 'git'] }, () => {
   it.each([
     {},
     { encrypted_regex: '^(key|secret.*|.*token)$', mac_only_encrypted: true },
     { unencrypted_regex: '^(crt|id)$' },
-  ])('keeps its recipients, layout and the rules %j, whatever the environment says', async (rules) => {
+  ])('keeps the recipients, layout and rules %j on a write, whatever the environment sets', async (rules) => {
     const before = await encrypted({ age, ...rules }, `# production\n${plain}`);
     const etcd = await aNewCa('etcd');
     const document = await openBundle(before, { path, env: { ...first.env, SOPS_AGE_RECIPIENTS: third.recipient } });
@@ -75,7 +75,7 @@ describeReal('a SOPS bundle', { programs: ['sops', 'git'] }, () => {
     await expect(decrypted(record, first)).rejects.toThrow();
   });
 
-  it('encrypts documents completely in a topf directory, whose rules would not cover them', async () => {
+  it('encrypts its own documents completely in a topf directory, whose SOPS rules would not cover them', async () => {
     await using folder = await folderOf({
       'topf.yaml': 'nodes: [{host: a, ip: 127.0.0.2, role: control-plane}, {host: b, role: worker}]',
     });
@@ -90,7 +90,7 @@ describeReal('a SOPS bundle', { programs: ['sops', 'git'] }, () => {
     expect(await store.endpoints()).toEqual(['127.0.0.2']);
   });
 
-  it('writes an encryption patch that git takes and that sops decrypts to a Talos patch', async () => {
+  it('writes an encryption patch that git does not ignore and that sops decrypts to a Talos patch', async () => {
     await using folder = await folderOf({});
     const git = (...args: string[]) => output('git', args, { cwd: folder.path });
     await git('init');
@@ -99,7 +99,7 @@ describeReal('a SOPS bundle', { programs: ['sops', 'git'] }, () => {
     const key = createEncryptionKey('aesgcm', '2026');
     const layout = [{ resources: ['secrets', '*.apps'], ciphers: [key, IDENTITY] }];
     const file = join(folder.path, 'documents', 'encryption-patch.yaml');
-    // As earlier versions left it: opaque, and excluded from git.
+    // Writes the patch as earlier versions did: encrypted as one opaque value, and excluded from git.
     mkdirSync(dirname(file));
     writeFileSync(file, await (await store.readBundle()).seal(Buffer.from('a: 1'), file));
     writeFileSync(join(folder.path, '.git', 'info', 'exclude'), '/documents/encryption-patch.yaml\n');
@@ -119,7 +119,7 @@ describeReal('a SOPS bundle', { programs: ['sops', 'git'] }, () => {
     expect(layoutPatch(await readCurrentLayout(store, bundle))).toBe(layoutPatch(layout));
   });
 
-  it('keeps the documents of a directory that was plain, and of one with a further recipient', async () => {
+  it('re-encrypts stored documents when a plain bundle is encrypted, and when a recipient is added', async () => {
     await using folder = await folderOf({ [path]: plain });
     const open = (user: SopsUser) => openEmbeddedStore({ directory: folder.path, credentials: { env: user.env } });
     await (await open(first)).writeDocument('retired-keys.yaml', 'keys: []');
@@ -139,7 +139,7 @@ describeReal('a SOPS bundle', { programs: ['sops', 'git'] }, () => {
   it.each([
     ['only a history', []],
     ['retired keys', [createEncryptionKey('secretbox', 'old')]],
-  ])('is exported with %s and imported again, without being decrypted', async (_what, keys) => {
+  ])('exports it with %s and imports it again, without writing it in plain text', async (_what, keys) => {
     await using folder = await folderOf({});
     writeFileSync(join(folder.path, path), await encrypted({ age, encrypted_regex: '^key$' }));
     const credentials = { env: first.env };
@@ -158,7 +158,7 @@ describeReal('a SOPS bundle', { programs: ['sops', 'git'] }, () => {
     expect(await readRetiredKeys(imported)).toHaveLength(keys.length);
   });
 
-  it.each(['state.json', 'terraform.tfstate'])('stays encrypted when it is extracted from %s', async (name) => {
+  it.each(['state.json', 'terraform.tfstate'])('keeps it encrypted when extracting it from %s', async (name) => {
     const state = await encrypted({ age }, aTerraformState({ prod: plain }), name);
 
     const { document } = await extractBundle(state, { path: name, env: first.env });
@@ -166,7 +166,7 @@ describeReal('a SOPS bundle', { programs: ['sops', 'git'] }, () => {
     expect(parse(await decrypted(await document.write(), second))).toEqual(parse(plain));
   });
 
-  it('writes nothing if its rules leave a CA key plain', async () => {
+  it('writes nothing if the SOPS rules would leave a CA key unencrypted', async () => {
     const document = await openBundle(await encrypted({ age, encrypted_regex: '^secret$' }), { path, env: first.env });
 
     await expect(document.seal(Buffer.from('new keys'), 'rotation.yaml')).rejects.toThrow(

@@ -32,7 +32,7 @@ describeReal('a RotationPolicy', { tools: MANAGEMENT_TOOLS }, () => {
     await expect(create({})).rejects.toThrow('set etcdEncryption');
   });
 
-  it('adopts a cluster, rolls out a supplied key that is corrected in Accepting, and exports the result', async () => {
+  it("adopts a cluster, rolls out a user's key that is corrected in Accepting, and exports the bundle", async () => {
     await using managed = await startManagedLab(server, { controlPlanes: 1, workers: 0 });
     const { store, secrets, operations, lab } = managed;
     await using replica = await startReplica(server.kubeconfig, ['-n', store.namespace]);
@@ -104,7 +104,7 @@ describeReal('a RotationPolicy', { tools: MANAGEMENT_TOOLS }, () => {
     await managed.untilCondition('BundleSecretStale', 'SecretReverted');
     await managed.untilCondition('Ready', 'Healthy');
     expect((await secrets.get('lab-export'))?.data).toEqual(exported);
-    // Deleting the namespace would delete the policy's export too, so that releases nothing.
+    // Deleting the namespace would delete the policy's export too, so that export does not remove the finalizer.
     expect((await secrets.get('lab.recovery'))?.metadata).toMatchObject({ finalizers: [UNEXPORTED_KEYS_FINALIZER] });
   }, 600_000);
 });

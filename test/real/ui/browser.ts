@@ -84,7 +84,7 @@ const FIND_PROBLEMS = `axe.run({ resultTypes: ['violations'], preload: false }).
   ...(document.documentElement.scrollWidth > innerWidth ? ['scrolls sideways'] : []),
 ])`;
 
-/** Words that are split over two lines. A digest, an address or another run of over 20 characters may be. */
+/** Finds words that break across two lines. Digests, addresses and other strings of over 20 characters may break. */
 const FIND_SPLIT_WORDS = `(() => {
   const found = [];
   const walker = document.createTreeWalker(document.body, NodeFilter.SHOW_TEXT);

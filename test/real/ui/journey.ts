@@ -7,7 +7,7 @@ import type { Tab } from './browser.ts';
 
 export const LAB = { controlPlanes: 1, workers: 1, bootSeconds: 1, talosVersion: '1.14.1' };
 
-/** From the list of clusters to a rotation of the default CAs that waits for the hand-off. */
+/** Starts at the list of clusters, starts a rotation of the default CAs, and stops at its hand-off. */
 export async function planAndStart(tab: Tab): Promise<void> {
   const { page } = tab;
   await tab.see('In sync');
@@ -35,7 +35,7 @@ export async function planAndStart(tab: Tab): Promise<void> {
   await tab.see('Action required');
 }
 
-/** From the hand-off to a verified report. `selection` holds the CLI options that select the cluster. */
+/** Continues from the hand-off, and verifies the report. `selection` holds the CLI options that select the cluster. */
 export async function finish(
   tab: Tab,
   lab: Lab,
@@ -45,7 +45,7 @@ export async function finish(
   expect(await readFile(await tab.download('Download talosconfig'), 'utf8')).toContain('contexts:');
   expect(await page.getByRole('button', { name: 'Continue rotation' }).count()).toBe(0);
   const kubeconfig = await readFile(await tab.download('Download kubeconfig'), 'utf8');
-  // A directory already holds the new keys.
+  // A cluster directory already holds the new keys, so the UI asks for an export only with the controller.
   expect(await page.getByText('Export the bundle before').count()).toBe(selection.includes('--dir') ? 0 : 1);
   await tab.inspect('handoff');
   await tab.confirm('Continue rotation');

@@ -30,7 +30,7 @@ describe('an abort in Accepting', () => {
     },
   );
 
-  it('of an earlier release is cleaned up by config apply, without the steps for a restore', async () => {
+  it('that an earlier release left incomplete is cleaned up by config apply, with no restore advice', async () => {
     const { run, world, certificate, published, isTrusted } = await stoppedInAccepting('kubernetes');
     await run('operation abort --yes');
     world.kubernetes.authentication.client = [...published(), certificate];

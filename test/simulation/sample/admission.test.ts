@@ -19,7 +19,7 @@ async function withOldConfig(cluster, node, line) {
 }
 
 describe('--if-older-than', () => {
-  it('skips a recent rotation, but not after a leak or while a secret is listed as leaked', async () => {
+  it('does nothing if the secret was rotated recently, unless it has leaked or --compromised is given', async () => {
     const cluster = await aCaCluster(1);
     const job = (only) => `cluster rotate --only ${only} --if-older-than 90d --yes`;
     exited(await cluster.run(JOIN));
@@ -63,7 +63,7 @@ describe('an invalid option value', () => {
   });
 });
 
-describe('the next step', () => {
+describe('the next step that Ichor advises', () => {
   it('is a manual fix if a repair would refuse to approve a worker on Talos 1.12', async () => {
     const cluster = await aCaCluster(1, { workers: 1, talosVersion: '1.12.0', shape: 'legacy' });
     exited(await cluster.run(`${JOIN} --compromised --exclude-node w1`));
@@ -74,7 +74,7 @@ describe('the next step', () => {
     exited(await cluster.run('config apply --approve-node w1 --yes'), 'refused');
   });
 
-  it('is to repair the reachable nodes, and then to fix the unreachable one', async () => {
+  it('is to repair the reachable nodes first if one worker has drifted and another is off', async () => {
     const cluster = await aCaCluster(1, { workers: 2 });
     await withOldConfig(cluster, 'w1', 'cluster rotate --only talos-token --yes');
     powerOff(cluster.world, cluster.world.find('w2'), undefined);
@@ -110,7 +110,7 @@ describe('the next step', () => {
   });
 });
 
-it('keeps the working talosconfig beside a bundle whose Talos CA has been replaced', async () => {
+it('cluster credentials does not overwrite a working talosconfig if the Talos CA in the bundle is old', async () => {
   const cluster = await aCaCluster(1);
   const bundle = cluster.read('secrets.yaml');
   exited(await cluster.run('cluster rotate --only talos --yes --follow --settle 1s'));

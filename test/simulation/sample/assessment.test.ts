@@ -5,7 +5,7 @@ import { storeConfiguration } from '../../../internal/simulator/index.ts';
 import { anEmptyFolder } from './ca-cluster.ts';
 import { aCluster, CHECK, exited } from './cli-cluster.ts';
 
-it('advises an import for an outdated directory, and refuses changes from it until then', async () => {
+it('Ichor advises an import for an outdated directory, and refuses to change the cluster from it', async () => {
   const { world, ichor, path } = await aCluster(1);
   const copy = join(anEmptyFolder(), 'copy');
   cpSync(path, copy, { recursive: true });
@@ -28,7 +28,7 @@ it('advises an import for an outdated directory, and refuses changes from it unt
   exited(await ichor(`${CHECK} --dir ${copy}-new`));
 });
 
-it('does not import a leaked token from a reverted control plane, and repairs that node', async () => {
+it('cluster import skips the leaked token of a reverted control plane, and advises a repair of it', async () => {
   const { world, ichor, path, read, sleep } = await aCluster(3);
   const [plane] = world.planes();
   const [stale, folder] = [plane.config, anEmptyFolder()];

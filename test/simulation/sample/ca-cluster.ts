@@ -6,7 +6,7 @@ import { aCluster, mint } from './cli-cluster.ts';
 
 const stock = vi.hoisted(() => ({ take: undefined }));
 
-// Simulated nodes know only the CAs of the mint. A test file must import this module before the engine.
+// Simulated nodes know only the CAs that the simulator's mint made. Import this module before the engine.
 vi.mock('../../../internal/engine/act/store.ts', async (importOriginal) => ({
   ...(await importOriginal()),
   newCa: async (target) => stock.take(target),

@@ -12,7 +12,7 @@ import { aCluster, exited, mint } from './cli-cluster.ts';
 const AFTER_LEAK = `cluster rotate --only ${JOIN_TARGETS.join()} --compromised --yes`;
 
 describe('a rotation after a leak', () => {
-  it('shows no new token to a control plane that has moved, not even in a probe', async () => {
+  it('sends no new token to a control plane whose address has changed, not even in a probe', async () => {
     const scenario = rotation('1+0', ['talos', ...JOIN_TARGETS], { compromised: true });
     const moveAtHandoff = () => {
       let isMoved = false;
@@ -38,14 +38,14 @@ describe('a rotation after a leak', () => {
   });
 });
 
-describe('a node that leaves a rotation after a leak', () => {
+describe('a node that is excluded during a rotation after a leak', () => {
   async function started(controlPlanes) {
     const cluster = await aCluster(controlPlanes, { workers: 2 });
     await cluster.interrupted(AFTER_LEAK, () => true);
     return { ...cluster, old: cluster.world.find('w2').config };
   }
 
-  it.each([[['w2']], [['w2', 'w1']]])('gets nothing after the exclusions %j', async (exclusions) => {
+  it.each([[['w2']], [['w2', 'w1']]])('keeps its old config after the exclusions %j', async (exclusions) => {
     const { world, ichor, old } = await started(1);
     for (const name of exclusions) exited(await ichor(`operation resume --exclude-node ${name}`));
     const approved = JSON.parse(exited(await ichor('operation get -o json')));
@@ -67,18 +67,21 @@ describe('a node that leaves a rotation after a leak', () => {
     expect(world.find('w2').join.secrets).toEqual(world.find('w1').join.secrets);
   });
 
-  it.each(['operation resume', 'cluster rotate --yes'])('cannot be a control plane in %s', async (command) => {
-    const { ichor } = await started(1);
+  it.each(['operation resume', 'cluster rotate --yes'])(
+    'must be a worker: %s refuses to exclude a control plane',
+    async (command) => {
+      const { ichor } = await started(1);
 
-    const run = await ichor(`${command} --exclude-node cp1`);
+      const run = await ichor(`${command} --exclude-node cp1`);
 
-    exited(run, 'refused');
-    expect(run.stderr).toContain('cp1 is a control plane');
-  });
+      exited(run, 'refused');
+      expect(run.stderr).toContain('cp1 is a control plane');
+    },
+  );
 });
 
-describe('after a rotation after a leak', () => {
-  it('asks for approval of a worker with a revoked secret, even from a store that has no lists', async () => {
+describe('once a rotation after a leak has finished', () => {
+  it('config apply needs approval for a worker with a revoked secret, even if the records are lost', async () => {
     const { world, ichor, path } = await aCluster(1, { workers: 2 });
     const old = world.find('w2').config;
     await ichor(`${AFTER_LEAK} --exclude-node w2`);
@@ -91,7 +94,7 @@ describe('after a rotation after a leak', () => {
     expect(world.find('w2').join.secrets).toEqual(world.find('w1').join.secrets);
   });
 
-  it('repairs the other nodes, and a worker that was left out only once it is approved', async () => {
+  it('config apply repairs the other nodes, but repairs an excluded worker only after approval', async () => {
     const { world, ichor, sleep, path } = await aCluster(1, { workers: 2 });
     const [w1, w2] = [world.find('w1'), world.find('w2')];
     const [old1, old2] = [w1.config, w2.config];
@@ -118,7 +121,7 @@ describe('after a rotation after a leak', () => {
     expect(w2.join.secrets).toEqual(w1.join.secrets);
   });
 
-  it('asks for approval of a later node only if it lacks a current secret', async () => {
+  it('a node that joined later needs approval only if it lacks a current secret', async () => {
     const { world, ichor, sleep } = await aCluster(1, { workers: 1 });
     const old = world.find('w1').config;
     exited(await ichor(AFTER_LEAK));

@@ -3,7 +3,7 @@ import { storeConfiguration } from '../../../internal/simulator/index.ts';
 import { CLUSTER } from '../journeys/controller/management.ts';
 import { aManagedCluster } from './managed-cluster.ts';
 
-describe('an operation that has not started', () => {
+describe('an operation that drift keeps from starting', () => {
   it('lets the advised repair run first, and starts afterwards', async () => {
     const cluster = await aManagedCluster();
     const { world, management } = cluster;
@@ -29,7 +29,7 @@ describe('an operation that has not started', () => {
 });
 
 describe('a response to a leak', () => {
-  it('aborts and lists nothing if the bundle is not known to be current', async () => {
+  it('neither aborts the running operation nor lists leaked secrets if the bundle may be outdated', async () => {
     const cluster = await aManagedCluster();
     const [plane] = cluster.world.planes();
     await cluster.rotate('planned', { targets: ['talos'] });
@@ -46,7 +46,7 @@ describe('a response to a leak', () => {
     expect(await cluster.leaked()).toEqual([]);
   });
 
-  it('finishes a paused rotation without its wait, and leaves its spec alone', async () => {
+  it('first finishes a paused key rotation, skipping its token overlap without editing its spec', async () => {
     const cluster = await aManagedCluster();
     const { operations, management } = cluster;
     const keyRotation = { targets: ['service-account'], tokenOverlapSeconds: 5 };

@@ -3,7 +3,7 @@ import { JOIN_TARGETS } from '../../../api/v1alpha1/index.ts';
 import { aManagedCluster } from './managed-cluster.ts';
 
 describe('the controller', () => {
-  it('does not run an operation again that a backup tool restores without its status', async () => {
+  it('does not rerun a finished operation that a backup tool has restored without its status', async () => {
     const cluster = await aManagedCluster();
     const { api, wait } = cluster.management;
     await cluster.rotate('token', { targets: ['bootstrap-token'] });

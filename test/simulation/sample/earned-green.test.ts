@@ -29,7 +29,7 @@ describe('the status of a directory', () => {
     expect(exited(await ichor('cluster status --verbose'))).toContain(detail);
   });
 
-  it.each(['talos', 'talos-token'])('gives one notice for a copy from before a rotation of %s', async (target) => {
+  it.each(['talos', 'talos-token'])('shows one notice in a copy that predates a rotation of %s', async (target) => {
     const cluster = await aCaCluster(1);
     const copy = cluster.copy();
     exited(await cluster.run(`cluster rotate --only ${target} --yes --follow --settle 1s`));
@@ -52,7 +52,7 @@ describe('the status of a TalosCluster', () => {
     };
   }
 
-  it('reports a refused leak response as an exposure until a later one runs, and as refused until it is deleted', async () => {
+  it('reports a refused leak response as Exposed until another runs, then as Blocked until deleted', async () => {
     const cluster = await aManagedCluster();
     const response = { targets: ['talos-token'], compromised: true };
     await cluster.rotate('typo', { ...response, to: { secretRef: { name: 'mistyped' } } });

@@ -13,7 +13,7 @@ const ROTATE = 'cluster rotate --only etcd-encryption --yes --follow --settle 1s
 const OTHER = 'age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p';
 const IMPORT = 'cluster import --dir imported --talosconfig talosconfig --offline --secrets';
 
-it('keeps every retired key and the history when an export is the bundle of the next rotation', async () => {
+it('no retired key or history is lost when an export is used as the bundle for the next rotation', async () => {
   const { ichor, path, read } = await aCluster(1);
   exited(await ichor(ROTATE));
   exited(await ichor('cluster bundle-export --to first.yaml'));
@@ -34,7 +34,7 @@ it('keeps every retired key and the history when an export is the bundle of the 
 });
 
 it.each(['', ' --provider aesgcm --key-name gcm'])(
-  'reports a reverted bundle as outdated, and keeps the newer export (rotate%s)',
+  'bundle-export warns that a reverted bundle is outdated, and does not overwrite a newer export (rotate%s)',
   async (options) => {
     const { ichor, path, read } = await aCluster(1);
     const before = read('secrets.yaml');
@@ -54,7 +54,7 @@ it.each(['', ' --provider aesgcm --key-name gcm'])(
   },
 );
 
-it('prints, accepts and imports with the recipients of a bundle that is encrypted for two people', async () => {
+it('a bundle that is encrypted for two recipients can be rotated, exported and imported', async () => {
   const { ichor, path, read } = await aCluster(1);
   const identity = String(bundleFixture('identity.txt'));
   const recipients = [/age1\w+/.exec(identity)[0], OTHER];

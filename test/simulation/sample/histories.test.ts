@@ -30,7 +30,7 @@ async function aClusterWith(
 }
 
 describe('a cluster with older or custom settings', () => {
-  it('is imported with an aesgcm key and no identity, and rotated', async () => {
+  it('can be imported and rotated if it has an aesgcm key and no cluster identity', async () => {
     const aesgcm = `- aesgcm: {keys: [{name: mine, secret: ${btoa('m'.repeat(32))}}]}`;
     const { ichor, world, read, configs } = await aClusterWith((config) =>
       config
@@ -49,7 +49,7 @@ describe('a cluster with older or custom settings', () => {
     exited(await ichor('cluster status --dir new --check'));
   });
 
-  it('keeps the name that its generator gave the key, and tells its owner to keep any patch', async () => {
+  it('keeps the custom name of its encryption key in a rotation, and Ichor advises keeping the patch', async () => {
     const { ichor, world, read, configs } = await aClusterWith((config) => config.replace('name: key2', 'name: key1'), {
       provider: 'secretbox',
       name: 'key1',
@@ -65,7 +65,7 @@ describe('a cluster with older or custom settings', () => {
     exited(await ichor('cluster status --check --expiry-days 0'));
   });
 
-  it('keeps an aescbc key of Talos 1.2 in its fields, in the config and in the bundle', async () => {
+  it('keeps using the aescbc fields of Talos 1.2, in the config and the bundle, when its key is rotated', async () => {
     const old = bundle.secretboxEncryptionSecret?.expose();
     const { ichor, path, read, configs } = await aClusterWith(
       (_, hostname) =>
@@ -90,7 +90,7 @@ describe('a cluster with older or custom settings', () => {
     exited(await ichor('cluster status --dir new --check'));
   });
 
-  it('keeps only the CAs and keys that its owner had added when a rotation is aborted', async () => {
+  it('still accepts the CAs and keys that its owner had added, and no others, after an abort', async () => {
     const [talos, kubernetes] = [mint.ca('talos', 1), mint.ca('kubernetes', 1)];
     const serviceAccount = await createServiceAccountKey({ algorithm: 'ecdsa-p256' });
     const { ichor, path, configs } = await aClusterWith((config, node) =>
@@ -116,7 +116,7 @@ describe('a cluster with older or custom settings', () => {
     exited(await ichor('cluster status --check'));
   });
 
-  it('is refused in the plan for problems that would otherwise block after the prompt', async () => {
+  it('is refused a rotation at planning time if its config would block the rotation later', async () => {
     const kubernetes = mint.ca('kubernetes', 1);
     const { ichor, path, configs } = await aClusterWith((config, node) =>
       node === 'w1'

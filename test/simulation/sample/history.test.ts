@@ -47,7 +47,7 @@ async function expectNoWrite({ ichor, plane }, directory) {
 }
 
 describe('after a rotation', () => {
-  it('a bundle that git has reverted is outdated, even without the operations and the in-cluster copy', async () => {
+  it('a bundle reverted by git is reported as outdated, even without operations or in-cluster history', async () => {
     const cluster = await rotated();
     writeFileSync(join(cluster.path, 'secrets.yaml'), cluster.before.bundle);
     rmSync(join(cluster.path, 'operations'), { recursive: true });
@@ -60,7 +60,7 @@ describe('after a rotation', () => {
     await expectNoWrite(cluster, cluster.path);
   });
 
-  it("an older copy learns from the cluster's history that it is outdated, and asks if that is deleted or forged", async () => {
+  it('an older copy of the directory advises an import, or two choices if the history is lost or forged', async () => {
     const cluster = await rotated();
     const { copy } = cluster.before;
     expect((await cluster.assessed(copy)).next.args.slice(0, 2)).toEqual(['cluster', 'import']);
@@ -77,7 +77,7 @@ describe('after a rotation', () => {
     }
   });
 
-  it('the current directory repairs a control plane with its old config, and publishes the history again', async () => {
+  it('the current directory repairs a control plane with a reverted config, and republishes the history', async () => {
     const cluster = await rotated();
     const published = cluster.published();
     await cluster.revertPlane();
@@ -88,7 +88,7 @@ describe('after a rotation', () => {
     expect([cluster.plane.config, cluster.published()]).toEqual([cluster.current, published]);
   });
 
-  it('a directory of an earlier release gets the order and the age from its evidence', async () => {
+  it('a directory from a release without a history derives the order and age of secrets from evidence', async () => {
     const cluster = await rotated();
     const ages = async () => JSON.parse(exited(await cluster.ichor('cluster status -o json'))).secrets;
     const before = await ages();
@@ -103,7 +103,7 @@ describe('after a rotation', () => {
     expect(Math.abs(ageOf(await ages()) - ageOf(before))).toBeLessThan(5_000);
   });
 
-  it('a cluster that is reverted with its bundle fails the check until the secret is replaced again', async () => {
+  it('status --check fails if both cluster and bundle are reverted, until the secret is replaced again', async () => {
     const cluster = await rotated();
     const { copy } = cluster.before;
     await cluster.revertPlane();

@@ -29,10 +29,10 @@ async function expectReplaced({ read, world }: Cluster, targets: readonly string
 const traced = ({ world }: Cluster, pattern: RegExp) =>
   world.lines.filter(({ what }) => pattern.test(what)).map(({ what }) => what.split(' ')[0]);
 
-describe('talos-token before Talos 1.14', () => {
+describe('a rotation of talos-token before Talos 1.14', () => {
   const ROTATE = 'cluster rotate --only talos-token --yes';
 
-  it('shares the reboots for the etcd CA, and reboots the workers after the first control plane', async () => {
+  it('shares its reboots with the etcd CA, and reboots the workers after the first control plane', async () => {
     const cluster = await aCluster(3, { workers: 1, ...OLD_TALOS });
     const rotate = 'cluster rotate --only etcd,talos-token,bootstrap-token --yes';
     const plan = exited(await cluster.ichor(`${rotate} --dry-run`));
@@ -49,7 +49,7 @@ describe('talos-token before Talos 1.14', () => {
     expect([tokens.size, tokens.has(OLD['talos-token'])]).toEqual([1, false]);
   });
 
-  it('reboots every node if only one is old', async () => {
+  it('reboots every node even if only one runs an older Talos', async () => {
     const cluster = await aCluster(1, { workers: 1, shape: 'legacy' });
     Object.assign(cluster.world.find('w1') ?? {}, { version: '1.13.9' });
 
@@ -59,7 +59,7 @@ describe('talos-token before Talos 1.14', () => {
     await expectReplaced(cluster, ['talos-token']);
   });
 
-  it('is still replaced if the rotation is aborted after the token is staged and before the reboot', async () => {
+  it('still replaces the token if it is aborted between staging the token and the reboot', async () => {
     const cluster = await aCluster(1, { workers: 1, ...OLD_TALOS });
     const [cp1] = cluster.world.machines();
     const rotate = 'cluster rotate --only etcd,talos-token --yes';
@@ -71,7 +71,7 @@ describe('talos-token before Talos 1.14', () => {
     await expectReplaced(cluster, ['talos-token']);
   });
 
-  it('refuses two control planes', async () => {
+  it('is refused on a cluster with exactly two control planes', async () => {
     const run = await (await aCluster(2, OLD_TALOS)).ichor('cluster rotate --only talos-token,bootstrap-token --yes');
 
     exited(run, 'refused');
@@ -79,7 +79,7 @@ describe('talos-token before Talos 1.14', () => {
   });
 });
 
-describe('cluster-identity with KubeSpan', () => {
+describe('the cluster identity on a cluster with KubeSpan', () => {
   const ROTATE = `cluster rotate --only ${JOIN_TARGETS.join()} --yes`;
   const ACCEPTED = `${ROTATE} --accept-mesh-interruption`;
   const aMesh = (more = {}) => aCluster(3, { workers: 1, kubeSpan: true, ...more });
@@ -87,7 +87,7 @@ describe('cluster-identity with KubeSpan', () => {
   it.each([
     [ROTATE, {}, /stops for up to 3.5 minutes. Accept that with --accept-mesh-interruption/],
     [ACCEPTED, { firewalled: ['w1'] }, /reaches w1 only through another node/],
-  ])('is refused: %s %j', async (command, more, why) => {
+  ])('is not rotated without consent, or with a firewalled node: %s %j', async (command, more, why) => {
     const run = await (await aMesh(more)).ichor(command);
 
     exited(run, 'refused');
@@ -95,7 +95,7 @@ describe('cluster-identity with KubeSpan', () => {
     expect(run.stderr).toContain('--only talos-token,bootstrap-token');
   });
 
-  it('is refused while a node cannot reach the discovery service, although its tunnels are up', async () => {
+  it('is not rotated while a node cannot reach the discovery service, although its tunnels are up', async () => {
     const cluster = await aMesh();
     cluster.world.find('w1').hardware.cannotDiscover = true;
 
@@ -106,7 +106,7 @@ describe('cluster-identity with KubeSpan', () => {
     expect(traced(cluster, /dropped its KubeSpan peers/)).toEqual([]);
   });
 
-  it('is refused if etcd uses an address that follows from the cluster ID', async () => {
+  it('is not rotated if etcd uses an address that is derived from the cluster ID', async () => {
     const cluster = await aMesh();
     const prefix = createHash('sha256').update(mint.bundle().bundle.clusterId).digest().subarray(16, 24);
     [prefix[0], prefix[7]] = [0xfd, 0x02];
@@ -134,7 +134,7 @@ describe('cluster-identity with KubeSpan', () => {
     await expectReplaced(cluster, ['cluster-identity']);
   });
 
-  it("is committed although a node's clock is behind", async () => {
+  it("is rotated even if a node's clock is behind", async () => {
     const cluster = await aMesh();
     cluster.world.find('w1').clockAheadMs = -25_000;
 
@@ -144,22 +144,25 @@ describe('cluster-identity with KubeSpan', () => {
     await expectReplaced(cluster, JOIN_TARGETS);
   });
 
-  it.each([false, true])('is tried on all nodes at once and committed (hidden STATE: %s)', async (hidesState) => {
-    const cluster = await aMesh();
-    for (const machine of cluster.world.machines()) Object.assign(machine, { hardware: { hidesState }, boot: 2 });
+  it.each([false, true])(
+    'is applied in try mode on all nodes at once, then committed (hidden STATE: %s)',
+    async (hidesState) => {
+      const cluster = await aMesh();
+      for (const machine of cluster.world.machines()) Object.assign(machine, { hardware: { hidesState }, boot: 2 });
 
-    expect(exited(await cluster.ichor(ACCEPTED))).toContain('tested only in the simulator');
+      expect(exited(await cluster.ichor(ACCEPTED))).toContain('tested only in the simulator');
 
-    await cluster.sleep(240_000);
-    expect(traced(cluster, /dropped its KubeSpan peers/).sort()).toEqual(['cp1', 'cp2', 'cp3', 'w1']);
-    await expectReplaced(cluster, JOIN_TARGETS);
-  });
+      await cluster.sleep(240_000);
+      expect(traced(cluster, /dropped its KubeSpan peers/).sort()).toEqual(['cp1', 'cp2', 'cp3', 'w1']);
+      await expectReplaced(cluster, JOIN_TARGETS);
+    },
+  );
 
   it.each([
     ['before one node gets the trial', 'TRY', 0, ACCEPTED],
     ['before one node is committed', 'NO_REBOOT', 0, ROTATE],
     ['before one node is committed, until that node has rolled back', 'NO_REBOOT', 240_000, ROTATE],
-  ])('is resumed after a stop %s', async (_name, mode, awayMs, command) => {
+  ])('finishes rotating when resumed after an interruption %s', async (_name, mode, awayMs, command) => {
     const cluster = await aMesh();
     await cluster.interrupted(ACCEPTED, (node, call) => node === 'cp3' && call === mode);
     await cluster.sleep(awayMs);
@@ -169,7 +172,7 @@ describe('cluster-identity with KubeSpan', () => {
     await expectReplaced(cluster, JOIN_TARGETS);
   });
 
-  it('is not tried again without consent, and an abort then leaves every old value', async () => {
+  it('is not retried without consent after a trial has rolled back, and an abort keeps the old secrets', async () => {
     const cluster = await aMesh();
     await cluster.interrupted(ACCEPTED, (node, call) => node === 'cp3' && call === 'TRY');
     await cluster.sleep(400_000);

@@ -3,16 +3,16 @@ import { journeyOf } from '../journeys/draw.ts';
 import { journey as written } from '../journeys/found.ts';
 import { reportOf, travel } from '../journeys/travel.ts';
 
-// The seeds draw short journeys on one node. Choose others when the draw changes.
-describe('a randomly generated journey', () => {
-  it.each([48, 97])('passes in a directory: seed %i', async (seed) => {
+// These seeds generate short journeys on one node. Choose other seeds if the generator changes.
+describe('a randomly generated sequence of user actions', () => {
+  it.each([48, 97])('violates no safety property with a cluster directory (seed %i)', async (seed) => {
     const journey = journeyOf(seed);
     const outcome = await travel(journey);
 
     expect(outcome.violation, reportOf(journey, outcome)).toBeUndefined();
   });
 
-  it('ends with the controller as it does in a directory', async () => {
+  it('has the same outcome with the controller as with a cluster directory', async () => {
     const journey = journeyOf(69, 'controller');
     const outcome = await travel(journey);
 
@@ -23,7 +23,7 @@ describe('a randomly generated journey', () => {
 
 const TOKEN = { do: 'rotate', only: ['bootstrap-token'] };
 
-describe('following the advice leads to a healthy cluster', () => {
+describe("following Ichor's advice leads to a healthy cluster", () => {
   it.each([
     ['from a second copy of the store', [{ do: 'copy-store' }, TOKEN, { do: 'switch-store' }, { do: 'config-apply' }]],
     ['after git has put the old bundle back', [TOKEN, { do: 'revert-tracked', back: 1 }, { do: 'config-apply' }]],

@@ -29,7 +29,7 @@ async function aClusterToRename(controlPlanes: number) {
 const toKey1 = (config: string) => config.replace('name: key2', 'name: key1');
 
 describe('the current encryption key under another name', () => {
-  it('on two of three control planes is drift, and is repaired with the objects of both names', async () => {
+  it('is reported as drift on two of three control planes, and the repair keeps every object readable', async () => {
     const { ichor, world, apply, names, unreadable, read } = await aClusterToRename(3);
     const texts = () => [...world.planes().map(({ config }) => config.replaceAll(/^ +/gm, '')), read('secrets.yaml')];
     const before = texts();
@@ -47,7 +47,7 @@ describe('the current encryption key under another name', () => {
     exited(await ichor(CHECK));
   });
 
-  it('on the only control plane is renamed back to match the stored objects', async () => {
+  it('is renamed back on a single control plane, to match the stored objects', async () => {
     const { ichor, apply, names, unreadable } = await aClusterToRename(1);
     await apply(['cp1'], toKey1);
 
@@ -79,7 +79,7 @@ describe('the current encryption key under another name', () => {
     exited(await ichor('config apply --yes'));
 
     expect([names(), unreadable()]).toEqual([['key1'], []]);
-    // A checkout that lacks the patch must not take the generator's name for drift.
+    // Without the patch, the store must not report the key's custom name as drift.
     rmSync(join(path, 'documents', 'encryption-patch.yaml'));
     exited(await ichor(CHECK));
   });

@@ -123,7 +123,7 @@ function applies({ calls }: RunResult): string[] {
 const storedSecrets = (world) => storedObjects(world).filter(({ resource }) => resource.plural === 'secrets');
 
 describe('a key rotation', () => {
-  it.each(['typed', 'legacy'] as const)('replaces both keys in a %s config and ends on key2', async (shape) => {
+  it.each(['typed', 'legacy'] as const)('replaces both keys in a %s config, naming the new one key2', async (shape) => {
     const result = await rotate({ ...keyRotation('3+1'), shape });
     const { status } = TalosOperation.parse(result.operation);
     const { bundle } = result.store.document;
@@ -173,7 +173,7 @@ describe('a key rotation', () => {
       'secretbox:r2 secretbox:key2',
     ],
     ['the current key for another resource', OLD_SECRET, { resources: ['configmaps'] }, 'configmaps: secretbox:key2'],
-  ])('uses a document that supplies %s', async (_what, secret, spec, rule) => {
+  ])('takes its key from a keyFrom document that supplies %s', async (_what, secret, spec, rule) => {
     const result = await rotate(keyRotation('1+0', { ...spec, keyFrom: { document: 'mine.yaml' } }), {
       before: ({ store }) => store.texts.set('mine.yaml', `secret: ${secret}`),
     });
@@ -199,7 +199,7 @@ describe('a key rotation', () => {
     expect(result.store.texts.get('retired-keys.yaml')).toContain(newer.secret.expose());
   });
 
-  it('accepts a new target while it waits for approval, and ignores a later change', async () => {
+  it('accepts a new key name while it waits for approval, but ignores a change in Issuing', async () => {
     const result = await rotate(keyRotation('3+0', { keyName: 'wrong', awaitApproval: true }), {
       on: [
         [/WaitingApproval/, respec({ keyName: 'right' })],
@@ -214,7 +214,7 @@ describe('a key rotation', () => {
     ]);
   });
 
-  it('survives a sample of single faults', async () => {
+  it('completes despite one injected fault, in each of ten sampled runs', async () => {
     const scenario = keyRotation('1+0');
     const plans = singleFaults((await run(scenario, { mint, checkers: [] })).calls);
     const random = createRandom(1, 'keys');
@@ -225,7 +225,7 @@ describe('a key rotation', () => {
   });
 });
 
-describe('the preflight', () => {
+describe('the preflight of a key rotation', () => {
   const conflicting = (cluster: Cluster): void => {
     addKeyByHand(cluster, 'cp1', 8, 1);
     addKeyByHand(cluster, 'cp2', 9, 1);
@@ -243,15 +243,15 @@ describe('the preflight', () => {
       { before: conflicting },
     ],
     ['KeyConflict: absent.yaml', keyRotation('1+0', { keyFrom: { document: 'absent.yaml' } }), {}],
-  ])('changes nothing after %s', async (state, scenario, story) => {
+  ])('blocks and changes nothing when it finds %s', async (state, scenario, story) => {
     const result = await rotate(scenario, { ...story, end: 'blocked' });
     expect(stateOf(result)).toContain(`Pending ${state}`);
     expect(new Set(result.calls)).toEqual(new Set(['store status']));
   });
 });
 
-describe('deleting the operation', () => {
-  it('restores the keys during Accepting', async () => {
+describe("deleting a key rotation's operation", () => {
+  it('restores the old keys if the rotation is in Accepting', async () => {
     const result = await rotate(keyRotation('3+0'), { on: [[/^Accepting.* on cp2/, remove]], end: 'gone' });
     for (const { config, view } of result.world.planes()) {
       expect(storageRulesOf(config)).toEqual(storageRulesOf(node(result, 'cp3').config));
@@ -261,14 +261,14 @@ describe('deleting the operation', () => {
     expect([...result.store.texts.keys()]).toEqual(['cluster-history.yaml']);
   });
 
-  it('waits for the rotation to finish from Issuing on', async () => {
+  it('takes effect only after the rotation has finished, if it has reached Issuing', async () => {
     const result = await rotate(keyRotation('1+0'), { on: [[/^Issuing/, remove]], end: 'gone' });
     expect(result.store.document.bundle.secretboxEncryptionSecret?.expose()).not.toBe(OLD_SECRET);
   });
 });
 
 describe('the old encryption key', () => {
-  it('is needed for a repair if a reverted node writes a Secret with it after its removal', async () => {
+  it('is needed for etcd reencrypt if a reverted node still writes a Secret with it after its removal', async () => {
     const result = await rotate(
       { ...keyRotation('3+0', {}), operator: 'ordinary' },
       {
@@ -278,7 +278,7 @@ describe('the old encryption key', () => {
     expect(result.helped).toBe('etcd reencrypt (ObjectUnreadable)');
   });
 
-  it('stays if an object appears under it after the rewrite', async () => {
+  it('is kept for another rewrite if an object is written with it after the first rewrite', async () => {
     const old = { provider: 'secretbox', name: 'key2', secret: OLD_SECRET };
     const { store } = await rotate(keyRotation('1+0', {}), {
       on: [[/^Dropping/, ({ world }) => addSecrets(world, 1, old)]],
@@ -286,7 +286,7 @@ describe('the old encryption key', () => {
     expect(store.audit).toContainEqual(expect.objectContaining({ stage: 'Dropping', effect: 'rewrite-objects' }));
   });
 
-  it('is put back if a node returns to its old config during Dropping', async () => {
+  it('encrypts no object in the end, even if a node returns to its old config during Dropping', async () => {
     const result = await rotate(keyRotation('3+0', {}), {
       on: [[/^Dropping.* on cp1/, (cluster) => revert(cluster, 'cp3')]],
     });
@@ -300,7 +300,7 @@ describe('the old encryption key', () => {
   });
 
   it.each(['Issuing', 'Dropping', 'Finalizing'])(
-    'is replaced although the operation is recreated in %s',
+    'is replaced by a single new key even if the operation is recreated in %s',
     async (stage) => {
       const recreate = ({ store }: Cluster): void =>
         store.edit('rotate', (each) => ({
@@ -317,7 +317,7 @@ describe('the old encryption key', () => {
 describe('the old service-account key', () => {
   const scenario = keyRotation('1+1', { targets: ['service-account'] });
 
-  it('stays for over an hour, unless the workloads are restarted', async () => {
+  it('is accepted for over an hour after the switch, unless the workloads are restarted', async () => {
     const unlimited = { ...scenario, settings: {}, happenings: [{ at: 4_500_000, what: 'leader' }] } as const;
     expect((await rotate(unlimited)).took).toBeGreaterThan(3_907_000);
     expect((await rotate({ ...unlimited, spec: { ...scenario.spec, restartWorkloads: 'Rolling' } })).took).toBeLessThan(
@@ -325,7 +325,7 @@ describe('the old service-account key', () => {
     );
   });
 
-  it('stays until networking and DNS have restarted', async () => {
+  it('is accepted until kube-proxy and CoreDNS have restarted', async () => {
     const { store } = await rotate({ ...scenario, spec: { ...scenario.spec, restartWorkloads: 'System' } });
     const restarts = store.audit.filter(({ effect, phase }) => effect === 'restart-workload' && phase === 'before');
     expect(restarts.map(({ stage, message }) => `${stage} ${message.split(':')[0]}`)).toEqual([
@@ -334,7 +334,7 @@ describe('the old service-account key', () => {
     ]);
   });
 
-  it('stays while a token Secret needs it', async () => {
+  it('is accepted for as long as a Secret holds a token that it signed', async () => {
     const stringData = { token: signToken({}, mint.bundle().bundle.serviceAccount).expose() };
     const result = await rotate(scenario, {
       before: (cluster) =>
@@ -349,15 +349,15 @@ describe('the old service-account key', () => {
   });
 });
 
-describe('the control planes', () => {
-  it('may be joined by another, which gets the new key too', async () => {
+describe('during a key rotation', () => {
+  it('a control plane that joins gets the new key too', async () => {
     const happenings = [{ at: 5_000, what: 'join', name: 'cp4', role: 'controlplane' }] as const;
     const { world } = await rotate({ ...keyRotation('3+0', {}), happenings });
     const keys = world.planes().map(({ plane }) => plane.apiServer.storageKeys);
     expect(keys).toEqual(Array(4).fill(keys[0]));
   });
 
-  it('finish without a retired one, but only once it is unreachable', async () => {
+  it('a control plane can be retired only once it is unreachable, and the others then finish', async () => {
     const { world } = await rotate(keyRotation('3+0'), {
       on: [
         [/^Issuing/, respec({ retiredNodes: ['cp2'] })],

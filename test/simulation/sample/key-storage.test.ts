@@ -61,7 +61,7 @@ function maintenance({ calls }: RunResult): string[] {
   return calls.filter((call) => /Compact|Defragment/.test(call));
 }
 
-describe('the purge', () => {
+describe('the purge of old values from etcd after a key rotation', () => {
   it('is needed: without it, every snapshot holds the Secrets under the old key', async () => {
     const result = await rotate(keyRotation('1+0', { keyName: 'next' }));
 
@@ -94,7 +94,7 @@ describe('the purge', () => {
     expect(result.states).toContain('have not compacted etcd in 24 minutes');
   });
 
-  it('does not pass while a free page holds a value', async () => {
+  it('is blocked while a free database page still holds an unencrypted Secret', async () => {
     const result = await rotate({ ...keyRotation('1+0', PURGE), expect: 'blocked' }, undefined, ({ world }) => {
       const disk = etcdDiskOf(world);
       const plain = { key: '/registry/secrets/a/plain', value: Buffer.from('k8s\0\n\x0c\n\x02v1') };
@@ -136,14 +136,14 @@ describe('a rewrite that does not fit into etcd at once', () => {
   it.each([
     ['compacts etcd', []],
     ['waits for the API servers to compact it', [2379]],
-  ])('pauses and %s', async (_name, closedPorts) => {
+  ])('pauses when etcd is nearly full, and %s', async (_name, closedPorts) => {
     const result = await rotate({ ...keyRotation('1+0', { keyName: 'next' }), closedPorts }, filled(0.55));
 
     expect(result.states).toMatch(/Rewriting CompactingEtcd: the rewrite is paused: etcd on cp1 uses .* \(8\d%\)/);
     expect([result.end, maintenance(result).length > 0]).toEqual(['done', closedPorts.length === 0]);
   });
 
-  it('does not start above 80%', async () => {
+  it('does not start if etcd uses over 80% of its quota', async () => {
     const result = await rotate({ ...keyRotation('1+0', {}), expect: 'blocked' }, filled(0.81));
 
     expect(result.states).toMatch(/Pending EtcdSpaceLow: .*\(81%\).* only below 80%/);
@@ -162,7 +162,7 @@ describe('a rewrite that does not fit into etcd at once', () => {
   });
 });
 
-describe('the plan', () => {
+describe('the plan of a key rotation', () => {
   const withApiServerArgs = async (args: string) => {
     const cluster = await aSimulatedCluster(mint, 1);
     const [plane] = cluster.world.planes();
@@ -175,13 +175,13 @@ describe('the plan', () => {
   it.each([
     ['{etcd-prefix: /prod}', 'not in etcd under /prod/, which is their --etcd-prefix'],
     ['{etcd-servers-overrides: "/secrets#https://a"}', '--etcd-servers-overrides on cp1 keeps secrets'],
-  ])('refuses the extraArgs %s', async (args, message) => {
+  ])('refuses an API server with the extraArgs %s', async (args, message) => {
     const { ichor } = await withApiServerArgs(args);
 
     expect(exited(await ichor('cluster rotate-key --dry-run'))).toContain(message);
   });
 
-  it('accepts another etcd for a resource that is not encrypted, and names what would have no effect', async () => {
+  it('accepts a separate etcd for an unencrypted resource, and warns about options that have no effect', async () => {
     const { ichor } = await withApiServerArgs('{etcd-servers-overrides: "/events#https://a"}');
 
     const text = exited(
@@ -193,8 +193,8 @@ describe('the plan', () => {
   });
 });
 
-describe('an object under a retired key with the name of the current one', () => {
-  it('is named by the next plan, and repaired by ichor etcd reencrypt', async () => {
+describe("an object encrypted with another key that has the current key's name", () => {
+  it('is listed in the next plan, and ichor etcd reencrypt repairs it if the key is a retired one', async () => {
     const { ichor, world, sleep, path } = await aSimulatedCluster(mint, 1);
     const retired = { ...OLD, secret: Buffer.alloc(32, 9).toString('base64') };
     const keys = [{ ...retired, retiredAt: '2026-01-01T00:00:00Z', operation: 'earlier' }];
@@ -229,7 +229,7 @@ describe('an object under a retired key with the name of the current one', () =>
     expect(operation?.status.stage).toBe('Pending');
   });
 
-  it('does not refuse a rotation that adds its key', async () => {
+  it('does not block a rotation that adds the key that the object needs', async () => {
     const scenario = keyRotation('1+0', { keyName: 'next' });
     const [key] = storageKeysOf((await rotate(scenario)).world.planes()[0].config);
 
@@ -238,7 +238,7 @@ describe('an object under a retired key with the name of the current one', () =>
     expect([key.name, result.end]).toEqual(['next', 'done']);
   });
 
-  it('blocks the last check of a rotation', async () => {
+  it('blocks the final check of a rotation if it is written late in the rotation', async () => {
     let isWritten = false;
     const result = await run(
       { ...keyRotation('1+0', {}), expect: 'blocked' },

@@ -52,7 +52,7 @@ describe('a rotation after a leak', () => {
     expect([revoked, exposed]).toEqual([['bootstrap-token'], ['cluster-identity', 'talos-token']]);
   });
 
-  it('lists no further secrets as leaked in the second part of a response', async () => {
+  it('lists no further secrets as leaked when it continues an earlier, partial leak response', async () => {
     const cluster = await aCluster(1);
     const respond = (only) => cluster.ichor(`cluster rotate --only ${only} --compromised --yes --follow --settle 1s`);
     const listed = () => cluster.read('documents/leaked-secrets.yaml').match(/fingerprint: .*/g);
@@ -73,7 +73,7 @@ describe('a rotation after a leak', () => {
   });
 });
 
-it('records a new leak even if the list is full', async () => {
+it('records a new leak even if the list of leaked secrets is full', async () => {
   const store = documentsIn(new Map());
   const entry = (index) => ({
     target: 'talos',
@@ -103,7 +103,7 @@ describe('a CA that is listed as leaked', () => {
   it.each([
     ['before the rotation starts', 'Pending', 'a new secret of this rotation has leaked: talos'],
     ['after it has started', 'Accepting', 'would make a leaked secret valid again: talos'],
-  ])('reaches no node if it is listed %s', async (_when, stage, message) => {
+  ])('is sent to no node if it was listed %s', async (_when, stage, message) => {
     const world = createWorld({ seed: 1, controlPlanes: 1, workers: 0, mint });
     const store = createSimStore(world);
     const engine = createSimEngine({ world, store, faults: createFaultPlan(world, []), process: createProcess('p') });
@@ -125,7 +125,7 @@ describe('a CA that is listed as leaked', () => {
   });
 });
 
-it('reports what is exposed until its advice is followed, even from a directory that lacks the list', async () => {
+it('cluster status reports exposed secrets until they are replaced, even if its list of leaks is lost', async () => {
   const { world, ichor, path, read, sleep } = await aCluster(1, { workers: 1 });
   const worker = world.find('w1');
   const stale = worker.config;

@@ -15,24 +15,27 @@ const NEXT = {
 it.each([
   ['talos', 'in Accepting', 1, 1],
   ['talos,bootstrap-token', 'in Issuing', 2, 2],
-])('a rotation of %s to a bundle ends on it after the directory is lost %s', async (only, _, applies, rotations) => {
-  const cluster = await aCaCluster(1);
-  const source = join(anEmptyFolder(), 'next.yaml');
-  writeFileSync(
-    source,
-    bundleText({ ...NEXT, ...(rotations === 1 && { bootstrapToken: cluster.world.bundle.bootstrapToken }) }),
-  );
-  await stopAfterApplies(cluster, `cluster rotate --only ${only} --to ${source}`, applies);
+])(
+  'rotate --only %s --to reaches the given bundle after the directory is lost %s',
+  async (only, _, applies, rotations) => {
+    const cluster = await aCaCluster(1);
+    const source = join(anEmptyFolder(), 'next.yaml');
+    writeFileSync(
+      source,
+      bundleText({ ...NEXT, ...(rotations === 1 && { bootstrapToken: cluster.world.bundle.bootstrapToken }) }),
+    );
+    await stopAfterApplies(cluster, `cluster rotate --only ${only} --to ${source}`, applies);
 
-  const imported = await importAfterLoss(cluster);
+    const imported = await importAfterLoss(cluster);
 
-  expect(imported.advised).toContain(`--to ${source}`);
-  await expectRecovery(cluster, imported);
-  expect(exited(await cluster.run(`${imported.advised} ${UNATTENDED}`))).toContain('Nothing to rotate');
-  expect(exited(await cluster.run(`config apply --dry-run --dir ${imported.path}`))).not.toContain('Blocked');
-});
+    expect(imported.advised).toContain(`--to ${source}`);
+    await expectRecovery(cluster, imported);
+    expect(exited(await cluster.run(`${imported.advised} ${UNATTENDED}`))).toContain('Nothing to rotate');
+    expect(exited(await cluster.run(`config apply --dry-run --dir ${imported.path}`))).not.toContain('Blocked');
+  },
+);
 
-it('reads a piped bundle once, although it takes two rotations to reach it', async () => {
+it('rotate --to reads a piped bundle only once, even if it takes two rotations to reach that bundle', async () => {
   const cluster = await aCaCluster(1, {}, { stdin: bundleText(NEXT) });
   const line = 'cluster rotate --only bootstrap-token --to -';
   await stopAfterApplies(cluster, line, 1);

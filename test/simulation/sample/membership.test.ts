@@ -8,7 +8,7 @@ import { aTroubledCluster } from './troubled-cluster.ts';
 const ETCD = 'cluster rotate-ca --ca etcd';
 
 describe('a control plane that is lost after the point of no return', () => {
-  it('is retired with a warning, and the other two finish', async () => {
+  it('can be retired with a warning, and the rotation finishes on the other two', async () => {
     const cluster = await aTroubledCluster(3, 0);
     await cluster.loseIn('Issuing', 'cp3', ETCD);
     exited(await cluster.ichor('operation retire-node --node cp33 --yes'), 'refused');
@@ -20,7 +20,7 @@ describe('a control plane that is lost after the point of no return', () => {
     await cluster.expectRotated(['cp1', 'cp2']);
   });
 
-  it('is replaced under its name, twice, and a replacement is not retired when it reboots', async () => {
+  it('can be replaced twice under the same name, and the replacement is not retired when it reboots', async () => {
     const cluster = await aTroubledCluster(3, 0);
     let lost = await cluster.loseIn('Issuing', 'cp3', ETCD);
 
@@ -51,10 +51,10 @@ describe('a control plane that is lost after the point of no return', () => {
   });
 });
 
-describe('a Node without a machine of its own', () => {
+describe('a Node object with no Talos machine behind it', () => {
   const TOKEN = 'cluster rotate --only talos-token';
 
-  it('is named if it has no address, and can be excluded', async () => {
+  it('is named in the error if it has no address, and can be excluded', async () => {
     const { world, ichor, finish } = await aTroubledCluster(1, 0);
     addVirtualNode(world, 'virtual');
 
@@ -62,7 +62,7 @@ describe('a Node without a machine of its own', () => {
     expect(await finish(`${TOKEN} --exclude-node virtual`)).toContain('virtual was left out');
   });
 
-  it('is named if a new hostname left it behind, and can be excluded', async () => {
+  it('is named in the error if it is left over from a hostname change, and can be excluded', async () => {
     const { world, ichor, ok, finish, sleep } = await aTroubledCluster(1, 0);
     moveNode(world, world.find('cp1'), { name: 'renamed' });
     await sleep(90_000);

@@ -8,7 +8,7 @@ import { CHECK, exited, failedChecksOf } from './cli-cluster.ts';
 import { expectRecovery, importAfterLoss, stopAfterApplies } from './lost-directory.ts';
 
 async function expectNoAbortInTheUi({ world, sleep }, directory) {
-  // After ca-cluster.ts, which mocks a part of the engine.
+  // Imported after ca-cluster.ts, because that module mocks a part of the engine.
   const { createDirectoryFleet } = await import('../../../internal/operations/fleet/directory.ts');
   const { createService } = await import('../../../internal/server/service.ts');
   const { aCliEnvironment } = await import('../../builders/cli.ts');
@@ -28,7 +28,7 @@ async function expectNoAbortInTheUi({ world, sleep }, directory) {
   await expect(service.deleteOperation(request, context)).rejects.toThrow('the nodes have reached Dropping');
 }
 
-describe('a copy of the directory from the hand-off, after the rotation has finished', () => {
+describe('a copy of the directory, taken at the hand-off and used after the rotation has finished', () => {
   const rotate = 'cluster rotate --only talos,kubernetes --compromised --yes --settle 1s';
 
   it('cannot abort, and resumes without changing a node or publishing the dropped CA', async () => {
@@ -56,7 +56,7 @@ describe('a copy of the directory from the hand-off, after the rotation has fini
 });
 
 describe('two copies of a directory', () => {
-  it('cannot rotate at once, and an abort in the second leaves the claim of the first', async () => {
+  it("cannot rotate at once, and an abort in the second does not release the first one's lock", async () => {
     const cluster = await aCaCluster(1);
     const copy = cluster.copy();
     exited(await cluster.run('cluster rotate --only etcd-encryption --await-approval --yes'), 'handoff');
@@ -72,8 +72,8 @@ describe('two copies of a directory', () => {
   });
 });
 
-describe('a lost directory', () => {
-  it('is imported while the worker lags behind, and one more rotation leaves no earlier secret', async () => {
+describe('a cluster whose directory is lost in mid-rotation', () => {
+  it('can be imported while the worker lags behind, and one more rotation removes every earlier secret', async () => {
     const cluster = await aCaCluster(1, { workers: 1 });
     await stopAfterApplies(cluster, 'cluster rotate --only talos,service-account,talos-token', 3);
 
@@ -86,7 +86,7 @@ describe('a lost directory', () => {
 });
 
 describe('operation abort', () => {
-  it('refreshes a worker whose apid copied the new CA with its new token', async () => {
+  it('refreshes apid on a worker that picked up the new CA when it got its new token', async () => {
     const cluster = await aCaCluster(1, { workers: 1 });
     await cluster.interrupted(
       'cluster rotate --only talos,talos-token --yes --settle 1s',
@@ -102,7 +102,7 @@ describe('operation abort', () => {
     exited(await cluster.run('cluster status --check --expiry-days 0'));
   });
 
-  it('fails without a name if nothing is in progress, while delete removes the newest', async () => {
+  it('fails if no operation is named or in progress, whereas operation delete removes the newest one', async () => {
     const cluster = await aCaCluster(1);
     exited(await cluster.run('cluster rotate --only talos-token --yes'));
     const operations = () => readdirSync(join(cluster.path, 'operations')).filter((name) => name.endsWith('.yaml'));

@@ -10,7 +10,7 @@ import { failuresOf } from '../verdict.ts';
 
 const { mint } = simulations();
 
-/** Runs a scenario as it is, and returns a search of its trace. */
+/** Runs a scenario unchanged, and returns a function that searches its trace. */
 async function rehearse(scenario: Scenario) {
   const { world } = await run(scenario, { mint: mint(), checkers: [] });
   return (text: string, afterMs = 0) => {
@@ -26,7 +26,7 @@ async function check(scenario: Scenario, ...more) {
 }
 
 describe('a control plane that gets an earlier config', () => {
-  it('invalidates the last verification, even while no process runs', async () => {
+  it('makes a key rotation verify the nodes again, even if the revert happened while Ichor was down', async () => {
     const base = keyRotation('3+0', { targets: ['etcd-encryption'] });
     const { at, call } = (await rehearse(base))('store bundle');
 
@@ -70,19 +70,19 @@ describe('a control plane that gets an earlier config', () => {
   });
 });
 
-describe('a jump of the clock, followed by a kill,', () => {
+describe('a forward jump of the clock, followed by a crash of Ichor,', () => {
   const jump = { at: 500, what: 'clock', byMs: 3_600_000 } as const;
 
-  it('does not end a drain', async () => {
+  it('does not cut a drain short', async () => {
     const base = brisk('3+0', ['etcd'], { happenings: [jump] });
     const find = await rehearse(base);
-    // By the second roll, every pod is younger than the jump.
+    // In the second round of reboots, every pod was created after the clock jumped.
     const { call } = find('POST eviction', find('Dropping: act').at);
 
     expect((await check({ ...base, faults: [{ at: call, outcome: 'crash-before' }] })).end).toBe('done');
   });
 
-  it('does not end a settle time', async () => {
+  it('does not cut the settle time short', async () => {
     const base = brisk('1+0', ['kubernetes-aggregator'], {
       happenings: [jump],
       settings: { aggregatorSettleMs: 60_000 },

@@ -35,7 +35,7 @@ async function withSource(bundle, more = {}) {
 }
 
 describe('ichor cluster rotate --to', () => {
-  it('reaches the bundle in two runs, and says what is left between them', async () => {
+  it('rotates to the given bundle in two runs, and lists the remaining secrets after the first', async () => {
     const cluster = await withSource(NEXT, { workers: 1 });
     const left = /matches neither its old bundle nor next.yaml yet.* rotated etcd, .*cluster-identity/;
 
@@ -61,7 +61,7 @@ describe('ichor cluster rotate --to', () => {
     }
   });
 
-  it('resumes with its own copy, and with no other bundle', async () => {
+  it('resumes from its stored copy of the given bundle, and refuses a different bundle', async () => {
     const next = { ...OLD, aggregator: NEXT.aggregator, trustdToken: NEXT.trustdToken };
     const cluster = await withSource(next);
     await cluster.interrupted(`${TO} --all`, () => true);
@@ -88,7 +88,7 @@ describe('ichor cluster rotate --to', () => {
     exited(await cluster.ichor('cluster status --check --expiry-days 0'));
   });
 
-  it('after a leak, refuses a bundle that keeps a leaked secret, now or later', async () => {
+  it('refuses a bundle that contains a leaked secret, both during the leak response and afterwards', async () => {
     const cluster = await withSource(NEXT);
     for (const only of ['', ' --only etcd']) {
       expect(await cluster.refusal(`${TO} --compromised${only}`)).toContain(
@@ -109,7 +109,7 @@ describe('ichor cluster rotate --to', () => {
       { algorithm: 'ecdsa-p256' },
       { talosVersion: '1.9.5', shape: 'legacy' },
     ],
-  ])('changes nothing for %s', async (message, options, world) => {
+  ])('refuses a bundle and changes nothing, with the error %s', async (message, options, world) => {
     const cluster = await withSource({ ...OLD, talos: await aCa('talos', { now: mint.startsAt, ...options }) }, world);
 
     expect(await cluster.refusal(TO)).toMatch(message);

@@ -9,9 +9,9 @@ import { layoutFrom, readLayout, renderLayout } from '../../../pkg/machineconfig
 import { aCluster, CHECK, exited, failedChecksOf } from './cli-cluster.ts';
 
 /**
- * A cluster that was backed up, changed by these commands, and then restored by the guide up to `config apply`. A
- * simulated snapshot cannot be loaded, so this puts back what one holds. `withPatch: false` is a control plane config
- * from an earlier release's patch, which has the snapshot's keys alone.
+ * A cluster that was backed up, changed by these commands, and then restored as the guide describes, up to `config
+ * apply`. The simulator cannot load a snapshot, so this function puts the snapshot's contents back itself. `withPatch:
+ * false` builds the control plane config from an earlier release's patch, which has only the snapshot's keys.
  */
 export async function restoredAfter(commands: readonly string[], { controlPlanes = 1, withPatch = true } = {}) {
   const cluster = await aCluster(controlPlanes);
@@ -42,7 +42,7 @@ export async function restoredAfter(commands: readonly string[], { controlPlanes
   return {
     ...cluster,
     patched,
-    /** Nothing from before the commands works or is trusted, every object is readable, and the bundle is unchanged. */
+    /** Checks that no replaced secret works or is trusted, every object is readable, and the bundle is unchanged. */
     async expectCurrent(exposed = []) {
       const keys = (rules) => rules.map(({ resources, ciphers }) => [resources, ciphers.filter(({ name }) => name)]);
       for (const plane of world.planes()) {

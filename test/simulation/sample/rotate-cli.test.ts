@@ -38,7 +38,7 @@ function effects({ read }, name) {
 }
 
 describe('ichor cluster rotate', () => {
-  it('replaces the join secrets alone in one apply for each node', async () => {
+  it('needs one apply for each node when it replaces only the join secrets', async () => {
     const cluster = await aCluster(3, { workers: 2 });
 
     const output = exited(await cluster.ichor(`cluster rotate --only ${JOIN_TARGETS.join()} --yes`));
@@ -92,7 +92,7 @@ describe('ichor cluster rotate', () => {
     exited(await cluster.ichor(`${rotate} --approve --approve-node w1`));
   });
 
-  it('refuses --all up front where a target is not possible, and says what is', async () => {
+  it('refuses --all at once if one secret cannot be rotated, and lists those that can', async () => {
     const { ichor, path } = await aCluster(2);
 
     const run = await ichor('cluster rotate --all --yes');
@@ -103,7 +103,7 @@ describe('ichor cluster rotate', () => {
     expect(readdirSync(path).filter((name) => /rotation/.test(name))).toEqual([]);
   });
 
-  it('plans what applies to this cluster, and keeps the rest for --verbose', async () => {
+  it('prints only the parts of the plan that apply to this cluster, unless --verbose is given', async () => {
     const { ichor } = await aCluster(3, { workers: 1 });
 
     const plan = exited(await ichor('cluster rotate --all --compromised --dry-run'));
@@ -117,7 +117,7 @@ describe('ichor cluster rotate', () => {
     expect(verbose.match(/Point of no return|no reboot|No node reboots/g)).toEqual(['Point of no return']);
   });
 
-  it('resumes what rotate-key started, unless it is asked for something else', async () => {
+  it('resumes a rotation that rotate-key started, but refuses if other secrets are requested', async () => {
     const { ichor } = await aCluster(1);
     exited(await ichor('cluster rotate-key --await-approval --yes'), 'handoff');
 
@@ -152,7 +152,7 @@ describe('ichor cluster rotate', () => {
   });
 });
 
-describe('the service-account key before Talos 1.14', () => {
+describe('a rotation of the service-account key before Talos 1.14', () => {
   const OLD_TALOS = { talosVersion: '1.13.9', shape: 'legacy' };
 
   it.each(['--only service-account', '--all --compromised'])('is refused with %s', async (targets) => {
@@ -165,7 +165,7 @@ describe('the service-account key before Talos 1.14', () => {
     expect(result.stderr).not.toMatch(/use --only \S*service-account/);
   });
 
-  it('is swapped on its own after a leak, in one apply for each control plane', async () => {
+  it('is allowed on its own after a leak, and takes one apply for each control plane', async () => {
     const cluster = await aCluster(3, OLD_TALOS);
     const rotate = 'cluster rotate --only service-account --compromised --yes';
     const plan = exited(await cluster.ichor(`${rotate} --dry-run`));
@@ -188,7 +188,7 @@ describe('the service-account key before Talos 1.14', () => {
 
   const SWAP = 'cluster rotate --only service-account --compromised --yes';
 
-  it('replaces pods that exit on 401, although they exhaust their budget, and does not wait for them', async () => {
+  it('replaces pods that crash on a 401 without waiting, although their disruption budget is used up', async () => {
     const cluster = await aCluster(1, { ...OLD_TALOS, talosVersion: '1.9.6', workers: 1 });
     const { clock, kubernetes } = cluster.world;
     for (const each of kubernetes.workloads.deployments) each.exitsOn401 = true;
@@ -226,7 +226,7 @@ describe('config apply after a rotation of both keys', () => {
     return { cluster, node, stale, rotated };
   }
 
-  it('restores them on a control plane that got a stale config', async () => {
+  it('restores the new keys on a control plane that got a stale config', async () => {
     const { cluster, node, stale, rotated } = await rotatedThenStale(3);
 
     exited(await cluster.ichor('config apply --yes'));
@@ -248,7 +248,7 @@ describe('config apply after a rotation of both keys', () => {
   it.each([
     ["no control plane has the bundle's etcd-encryption key", undefined],
     ['hold different secrets (etcd-encryption), and Ichor cannot tell which are newer', withUnknownKey],
-  ])('changes nothing if %s', async (problem, edit) => {
+  ])('refuses and changes nothing, with the error: %s', async (problem, edit) => {
     const { cluster, node, stale } = await rotatedThenStale(1, edit);
 
     const result = await cluster.ichor('config apply --yes');

@@ -6,7 +6,7 @@ import { runInProcess } from '../../builders/cli.ts';
 import { aCluster, exited } from './cli-cluster.ts';
 
 describe('ichor cluster status --check', () => {
-  it('finds another encryption key in a directory that has never rotated', async () => {
+  it("fails if the bundle's encryption key differs from the nodes', even before any rotation", async () => {
     const { ichor, path, read } = await aCluster(1);
     exited(await ichor('cluster status --check --expiry-days 0'));
     const otherKey = Buffer.alloc(32, 7).toString('base64');
@@ -38,7 +38,7 @@ describe('ichor cluster rotate-key', () => {
     expect(readdirSync(path)).not.toContain('keyrotation.yaml');
   });
 
-  it('rotates when it is due, and removes the patch once the bundle is enough again', async () => {
+  it('rotates only when --if-older-than is due, and removes the patch once the key has its default name', async () => {
     const { ichor, path, read, sleep } = await aCluster(1);
     exited(await ichor('cluster rotate-key --yes --if-older-than 5m --key-name mine --metrics-file ichor.prom'));
     expect(read('documents/encryption-patch.yaml')).toContain('name: mine');
@@ -70,7 +70,7 @@ describe('ichor cluster rotate-key', () => {
     exited(await ichor('cluster rotate-ca --ca kubernetes-aggregator --yes --settle 1s'));
   });
 
-  it('plans and checks the restarts, and says which option has no effect', async () => {
+  it('lists and checks workload restarts in a dry run, and warns about options that have no effect', async () => {
     const { ichor, world } = await aCluster(1);
     for (const each of world.kubernetes.workloads.deployments) each.minAvailable = each.replicas;
 
@@ -103,7 +103,7 @@ describe('ichor cluster rotate-key', () => {
     expect(world.clock.now() - startedAt).toBeLessThan(300_000);
   });
 
-  it('says which KMS key and which patch a restore or a generated config needs', async () => {
+  it('advises, after a move away from KMS, updating the patch and keeping the KMS key for old snapshots', async () => {
     const { ichor } = await aCluster(1);
     exited(await ichor('cluster rotate-key --yes --kms vault=unix:///run/kms.sock'));
     expect(exited(await ichor('cluster rotate-key --dry-run'))).not.toContain('while it restarts');
@@ -127,7 +127,7 @@ describe('ichor cluster rotate-key', () => {
     );
   });
 
-  it('explains a waiting rotation and abandons it', async () => {
+  it('can be explained by operation explain, and aborted by operation delete, while it awaits approval', async () => {
     const { ichor, world, path } = await aCluster(1);
     const { operation } = JSON.parse(
       exited(await ichor('cluster rotate-key --all --yes --await-approval -o json'), 'handoff'),

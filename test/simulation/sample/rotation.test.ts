@@ -20,7 +20,7 @@ describe('workloads in a combined rotation', () => {
     [TARGETS, false, 'Rewriting'],
     [TARGETS, true, 'Issuing'],
     [['kubernetes'], true, 'Issuing'],
-  ])('of %j (compromised: %s) restart in Accepting and in %s', async (targets, compromised, stage) => {
+  ])('restart twice for %j (compromised: %s): in Accepting and in %s', async (targets, compromised, stage) => {
     const { store } = await rotate(rotation('1+1', targets, { compromised, restartWorkloads: 'Rolling' }));
 
     const restarts = store.audit.filter(({ effect, phase }) => effect === 'restart-workload' && phase === 'before');
@@ -52,7 +52,7 @@ describe('workloads in a combined rotation', () => {
   });
 });
 
-describe('a sample of the random search', () => {
+describe('a scenario sampled from the random fault search', () => {
   const small = (draw, count) =>
     Array.from({ length: 60 }, (_, seed) => shortened(draw(seed + 1)))
       .filter(
@@ -62,7 +62,7 @@ describe('a sample of the random search', () => {
       .map((scenario) => [scenario.spec.type, scenario.seed, scenario]);
 
   it.each([...small(keySwarm, 3), ...small(rotationSwarm, 3)])(
-    'passes for %s, seed %i',
+    'violates no safety property (%s, seed %i)',
     async (_type, _seed, scenario) => {
       expect((await rotate(scenario)).looks).toBeGreaterThan(0);
     },
@@ -70,7 +70,7 @@ describe('a sample of the random search', () => {
 });
 
 describe('the only control plane', () => {
-  it('gets the key back after a revert, although no Node is Ready without it', async () => {
+  it('gets the new encryption key again after a config revert, although no Node is Ready without the key', async () => {
     const happenings = [
       { at: 20_000, what: 'pause', forMs: 90_000 },
       { at: 30_000, what: 'revert', machine: 'cp1', steps: 9 },

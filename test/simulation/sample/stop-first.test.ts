@@ -38,8 +38,8 @@ async function rotate(overrides: Partial<Scenario>) {
   return { ...result, effects, stoppedFor };
 }
 
-describe('kube-apiserver is stopped first', () => {
-  it('before every apply that replaces it, and leaves the Service each time', async () => {
+describe('a rotation', () => {
+  it('stops kube-apiserver before every apply that replaces it, so that it leaves the Service first', async () => {
     const { stoppedFor, store } = await rotate({});
 
     expect(stoppedFor.filter((effect) => effect === 'apply-config')).toHaveLength(9);
@@ -47,11 +47,11 @@ describe('kube-apiserver is stopped first', () => {
     expect(stops.filter(({ message }) => !message.endsWith('has left the Service'))).toEqual([]);
   });
 
-  it('before every reboot, and not before an apply that restarts nothing', async () => {
+  it('stops kube-apiserver before every reboot, but not before an apply that restarts nothing', async () => {
     expect((await rotate({ targets: ['etcd'] })).stoppedFor).toEqual(Array(6).fill('reboot'));
   });
 
-  it('before each config revert in an abort', async () => {
+  it('stops kube-apiserver before each config revert when it is aborted', async () => {
     const { stoppedFor, effects, end } = await rotate({ happenings: [{ at: 8_000, what: 'delete' }] });
 
     const reverts = effects.filter(({ effect }) => effect === 'revert-config');
@@ -59,25 +59,25 @@ describe('kube-apiserver is stopped first', () => {
     expect(stoppedFor.filter((effect) => effect === 'revert-config')).toHaveLength(reverts.length);
   });
 
-  it('but not on a single control plane', async () => {
+  it('does not stop kube-apiserver on a cluster with a single control plane', async () => {
     expect((await rotate({ controlPlanes: 1, targets: ['etcd', 'kubernetes-aggregator'] })).stoppedFor).toEqual([]);
   });
 
-  it('and a container restart in the old pod is not mistaken for the new pod', async () => {
+  it('does not mistake a container restart in the old kube-apiserver pod for the new pod', async () => {
     // The next node would otherwise be stopped just as this one's pod is replaced.
     const timing = { ...BRISK, apiServerExit: [500, 500], staticPodPoll: [8_000, 8_000] } as const;
 
     expect((await rotate({ timing })).end).toBe('done');
   });
 
-  it('but the stop is skipped if it would come after the apply', async () => {
+  it('skips stopping kube-apiserver if the stop would come after the apply', async () => {
     const slow = { what: 'talos-view', is: 'slow', call: 'containers', at: 0, forMs: 1_200_000, share: 1 };
     const { calls, end } = await rotate({ happenings: [slow] });
 
     expect([end, calls.filter((call) => call.startsWith('Restart kube-apiserver'))]).toEqual(['done', []]);
   });
 
-  it('and the rotation completes whatever the outcome of the stop call', async () => {
+  it('completes whatever the outcome of the call that stops kube-apiserver', async () => {
     const at = (await rotate({})).calls.findIndex((call) => call.startsWith('Restart kube-apiserver'));
 
     for (const outcome of OUTCOMES.filter((each) => each !== 'ok' && each !== 'conflict')) {

@@ -8,10 +8,10 @@ import { aCluster, exited, mint } from './cli-cluster.ts';
 const NEXT = { talosVersion: '1.15.0', shape: 'typed-etcd' };
 const count = ({ lines }, pattern) => lines.filter(({ what }) => pattern.test(what)).length;
 
-describe('Talos 1.9', () => {
+describe('a rotation on Talos 1.9', () => {
   const OLDEST = { talosVersion: '1.9.6', shape: 'legacy', workers: 1 };
 
-  it('verifies a staged token without the persistent resource', async () => {
+  it('verifies a staged token although this version has no persistent config resource', async () => {
     const cluster = await aCluster(1, OLDEST);
 
     exited(await cluster.ichor('cluster rotate --only talos-token --yes'));
@@ -24,11 +24,11 @@ describe('Talos 1.9', () => {
   });
 });
 
-describe('Talos 1.15', () => {
+describe('a rotation of the etcd CA on Talos 1.15', () => {
   it.each([
     ['1.15.0', 'typed-etcd', 6],
     ['1.15.0-beta.1', 'typed', 0],
-  ])('%s with %s configs keeps quorum through %i restarts of etcd', async (talosVersion, shape, restarts) => {
+  ])('keeps quorum on %s with %s configs, through %i restarts of etcd', async (talosVersion, shape, restarts) => {
     const scenario = { seed: 1, controlPlanes: 3, workers: 0, targets: ['etcd'], talosVersion, shape };
 
     const result = await run(scenario, { mint, checkers: CHECKERS });
@@ -40,7 +40,7 @@ describe('Talos 1.15', () => {
       expect([config.includes('kind: EtcdCAConfig'), /^ +etcd:/m.test(config)]).toEqual([restarts > 0, restarts === 0]);
   });
 
-  it("keeps an etcd CA that the cluster's owner accepts", async () => {
+  it("keeps an extra CA that the cluster's owner added to acceptedCAs", async () => {
     const extra = mint.bundle().bundle.aggregator.certificate;
     const listed = `kind: EtcdCAConfig\nacceptedCAs: [${JSON.stringify(extra.pem)}]`;
     const scenario = { seed: 1, controlPlanes: 1, workers: 0, targets: ['etcd'], ...NEXT };
@@ -71,14 +71,14 @@ describe('a node with NTS', () => {
   });
 });
 
-describe('a document that Ichor does not know', () => {
+describe('a machine config document of a kind that Ichor does not know', () => {
   const { bundle } = mint.bundle();
 
   it.each([
     ['talos-token', 'talos-token', `token: ${bundle.trustdToken.expose()}`],
     ['talos', 'talos', `key: ${btoa(bundle.talos.key.expose())}`],
     ['etcd-encryption', 'service-account', `key: ${JSON.stringify(bundle.serviceAccount.privateKey.expose())}`],
-  ])('refuses a rotation of %s if it holds the secret %s', async (target, secret, field) => {
+  ])('blocks a rotation of %s if the document contains the secret %s', async (target, secret, field) => {
     const cluster = await aCluster(1, NEXT);
     const [node] = cluster.world.planes();
     const config = `${node.config}---\napiVersion: v1alpha1\nkind: FutureConfig\n${field}\n`;

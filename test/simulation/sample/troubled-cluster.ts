@@ -69,13 +69,13 @@ export async function aTroubledCluster(controlPlanes, workers, more = {}) {
       await sleep(60_000);
       return machine;
     },
-    /** What a rotation prints that ends blocked. */
+    /** Runs a rotation that ends up blocked, and returns its output. */
     async blocked(command) {
       const run = await until(withFlags(command), within(600_000));
       expect(run.code, printed(run)).not.toBe(0);
       return printed(run) + (await ok('operation explain'));
     },
-    /** Boots an empty machine with what Ichor makes of the config that the lost one was created with. */
+    /** Boots an empty machine with a join config that Ichor derives from the lost node's original config. */
     async replace(lost, name) {
       writeFileSync(join(path, 'usual.yaml'), lost.born);
       rmSync(join(path, 'join.yaml'), { force: true });
@@ -89,7 +89,10 @@ export async function aTroubledCluster(controlPlanes, workers, more = {}) {
       expect(run.code, printed(run).slice(-2_000)).toBe(0);
       return printed(run);
     },
-    /** These are the nodes, each matches the new bundle, and every etcd has loaded only the bundle's CA. */
+    /**
+     * Checks that the cluster has exactly these nodes, each matches the new bundle, and every etcd has loaded only the
+     * bundle's CA.
+     */
     async expectRotated(names) {
       const { machines, drift, operation } = JSON.parse((await ichor('cluster status -o json')).stdout);
       expect(read('secrets.yaml')).not.toBe(before);

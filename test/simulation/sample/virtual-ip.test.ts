@@ -50,16 +50,16 @@ async function rotate(targets, more = {}, checkers = [served]) {
   return { ...result, effects, moves: effects.filter(({ message }) => message.includes('virtual IP')).length };
 }
 
-describe('the virtual IP leaves a control plane before its API server stops', () => {
-  it('for applies, once in each rollout', async () => {
+describe('a rotation on a cluster with a virtual IP', () => {
+  it('moves the IP away before an apply stops the API server, once in each rollout', async () => {
     expect(await rotate(['kubernetes-aggregator'], { shape: 'legacy' })).toMatchObject({ end: 'done', moves: 3 });
   });
 
-  it('for reboots, and for applies that restart the kubelet', async () => {
+  it('moves the IP away before a reboot, and before an apply that restarts the kubelet', async () => {
     expect((await rotate(['kubernetes', 'etcd'])).end).toBe('done');
   });
 
-  it('when a rotation is aborted', async () => {
+  it('moves the IP away before an abort reverts a config', async () => {
     const { end, effects, moves } = await rotate(['kubernetes-aggregator'], {
       happenings: [{ at: 20_000, what: 'delete' }],
     });
@@ -67,7 +67,7 @@ describe('the virtual IP leaves a control plane before its API server stops', ()
     expect([end, moves > 1, effects.some(({ effect }) => effect === 'revert-config')]).toEqual(['gone', true, true]);
   });
 
-  it('and a refused kubelet restart does not stop the rotation', async () => {
+  it('completes even if the kubelet restart that should move the IP is refused', async () => {
     const { world } = await rotate(['kubernetes-aggregator']);
     const moved = world.lines.findIndex(({ what }) => what.startsWith('the virtual IP moves'));
     const call = world.lines.slice(0, moved).findLast(({ what }) => what.includes('ServiceRestart')).what;

@@ -72,11 +72,14 @@ describe('a worker that is off', () => {
     [undefined, 'MachineUnknown', 'w1'],
     [['w1', 'cp1'], 'InvalidExclusion', 'cp1 is a control plane'],
     [['w01'], 'InvalidExclusion', 'cannot exclude w01'],
-  ])('stops any other rotation before it starts, with the exclusions %j', async (excludeNodes, reason, text) => {
-    const result = await rotate({ spec: { excludeNodes } }, { start: off }, 30_000);
+  ])(
+    'blocks a rotation that involves workers before it starts, given the exclusions %j',
+    async (excludeNodes, reason, text) => {
+      const result = await rotate({ spec: { excludeNodes } }, { start: off }, 30_000);
 
-    expect(result).toMatchObject({ stage: 'Pending', reason, message: expect.stringContaining(text) });
-  });
+      expect(result).toMatchObject({ stage: 'Pending', reason, message: expect.stringContaining(text) });
+    },
+  );
 
   it('is excluded on request, and the result and the evidence say how to bring it back', async () => {
     const { world, store, ...result } = await rotate(
@@ -130,14 +133,14 @@ describe('an excluded worker that is up', () => {
   it.each<[string, Hook]>([
     ['has a failed disk', ({ w1 }) => Object.assign(w1.hardware, { hidesState: true, stateError: 'I/O error' })],
     ['runs a trial config', ({ world, w1 }) => tryConfiguration(world, w1, `# trial\n${w1.config}`, 3_600_000)],
-  ])('is left alone if it %s', async (_what, start) => {
+  ])('gets no change if it %s', async (_what, start) => {
     const result = await rotate({ ...EXCLUDED, targets: ['talos'] }, { start });
 
     expect(result).toMatchObject({ end: 'done', leftOut: ['w1'], current: ['cp1', 'w2'] });
   });
 });
 
-it('names an excluded worker in the plan, the summary, the status and the report after a leak', async () => {
+it('the plan, summary, status and report of a leak response all name an excluded worker', async () => {
   const { world, ichor } = await aCluster(1, { workers: 2 });
   powerOff(world, world.find('w1') as SimMachine, undefined);
   const command = 'cluster rotate --only etcd-encryption,talos-token,bootstrap-token --compromised';

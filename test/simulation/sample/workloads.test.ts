@@ -76,7 +76,7 @@ describe('pods in a Kubernetes CA rotation', () => {
     expectNoBundle(result);
   });
 
-  it('restart before Issuing under the System policy: networking, then DNS, and the rest are named', async () => {
+  it('restart before Issuing under the System policy: networking, then DNS; the status lists the others', async () => {
     const result = await rotate({ spec: { restartWorkloads: 'System' } });
 
     expect(effects(result, 'restart-workload')).toEqual([
@@ -104,7 +104,7 @@ describe('pods in a Kubernetes CA rotation', () => {
     expect(result.operation?.status.caRotation.staleWorkloads?.total ?? 0).toBe(0);
   });
 
-  it('are evicted once each, within their budget, if an operator undoes the restart', async () => {
+  it('are evicted once each, within their disruption budget, if a Kubernetes operator undoes the restart', async () => {
     let fewest = 2;
     const undo: Hooks['onAccepting'] = (world) => {
       const { workloads } = world.kubernetes;
@@ -180,7 +180,7 @@ describe('pods in a Kubernetes CA rotation', () => {
   });
 
   it.each(['AwaitingCredentials', 'Issuing', 'Dropping'] as const)(
-    'are left without the root CA bundle if it is turned off in %s',
+    'no longer get the root CA bundle if rootCaBundle is set to Skip in %s',
     async (stage) => {
       const skip: Hooks[keyof Hooks] = (_world, store) =>
         store.edit('rotate', (each) => ({ ...each, spec: { ...each.spec, rootCaBundle: 'Skip' } }));
@@ -207,7 +207,7 @@ describe('pods in a Kubernetes CA rotation', () => {
   );
 });
 
-describe('drains and speed', () => {
+describe('a CA rotation', () => {
   it.each([
     [0, 'Auto', 0],
     [0, 'Always', 2],
@@ -220,7 +220,7 @@ describe('drains and speed', () => {
     expect(effects(result, 'reboot')).toHaveLength(2);
   });
 
-  it('rotates two control planes if none reboots', async () => {
+  it('runs on two control planes if it needs no reboot', async () => {
     expect((await rotate({ controlPlanes: 2, targets: ['talos', 'kubernetes', 'kubernetes-aggregator'] })).end).toBe(
       'done',
     );
@@ -237,7 +237,7 @@ describe('drains and speed', () => {
     expect(effects(await rotate({ timing }), 'restart-kubelet')).toEqual([]);
   });
 
-  it('overlaps both settle times with the reboots', async () => {
+  it('takes no longer with long settle times, because they overlap with the reboots', async () => {
     const scenario = { controlPlanes: 3, workers: 0, targets: ['etcd', 'kubernetes-aggregator'], timing: {} } as const;
     const short = await rotate({ ...scenario, settings: { aggregatorSettleMs: 1_000, authenticationWatchMs: 1_000 } });
     const long = await rotate({ ...scenario, settings: { aggregatorSettleMs: 60_000, authenticationWatchMs: 60_000 } });
