@@ -70,7 +70,7 @@ describe('completion in bash', () => {
 });
 
 describe('completion in fish and zsh', () => {
-  it('names every verb', async () => {
+  it('includes every subcommand in the generated script', async () => {
     const fish = await runInProcess(['completion', 'fish']);
     const zsh = await runInProcess(['completion', 'zsh']);
 

@@ -25,7 +25,7 @@ describe('exit codes', () => {
     });
   });
 
-  it('are all in the reference', () => {
+  it('are all listed in the reference documentation', () => {
     const reference = readFileSync(new URL('../../docs/reference/cli.md', import.meta.url), 'utf8');
 
     const missing = Object.values(EXIT_CODES).filter(

@@ -3,7 +3,7 @@ import { COMMANDS } from './commands/index.ts';
 import { optionGroups, UNGROUPED } from './option-groups.ts';
 
 it.each(COMMANDS.map((command) => [command.path.join(' '), command]))(
-  'lists each option of %s once',
+  'the help of %s lists each option exactly once',
   (name, command) => {
     const groups = optionGroups(command);
 

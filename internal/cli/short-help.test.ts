@@ -3,7 +3,7 @@ import { runInProcess } from '../../test/builders/cli.ts';
 import { COMMANDS } from './commands/index.ts';
 
 it.each(COMMANDS.map((command) => [command.path.join(' '), command] as const))(
-  '%s fits -h on one screen, and lists every option under --help',
+  '%s prints at most one screen for -h, and every option for --help',
   async (_name, { path, options }) => {
     const short = await runInProcess([...path, '-h']);
     const long = await runInProcess([...path, '--help']);
@@ -17,7 +17,7 @@ it.each(COMMANDS.map((command) => [command.path.join(' '), command] as const))(
   },
 );
 
-it('shows the common options of a rotation, wherever -h is given', async () => {
+it('shows the common options of a rotation for -h at any position on the command line', async () => {
   const { code, stdout } = await runInProcess(['cluster', 'rotate', '--all', '--dir', 'missing', '-h']);
 
   expect(code).toBe(0);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'vitest';
 import { beginWithSmallHeap, type Host } from './small-heap.ts';
 
-/** The arguments that a process of this command line begins anew with, if it does. */
+/** The arguments with which this command line is re-executed, if it is. */
 function begunWith(argv: readonly string[], overrides: Partial<Host> = {}): readonly string[] | undefined {
   let begun: readonly string[] | undefined;
   beginWithSmallHeap({

@@ -21,15 +21,18 @@ it.each([
   [`${CONTROLLER} a`, CLAIM_MS, 'directory b there a', undefined],
   [`${CONTROLLER} a`, 0, 'TalosCluster/ichor/prod@2 a', 'being rotated'],
   ['directory a', CLAIM_MS, `${CONTROLLER} a`, 'unfinished rotation from a cluster directory'],
-])('decides whether a claim of "%s", %i ms old, can be taken by "%s"', (holder, age, claimant, expected) => {
-  const [owner = '', rotation = '', copy, ...replaces] = claimant.split(' ');
+])(
+  'allows or refuses the takeover of a cluster Lease held by "%s" and renewed %i ms ago, for the claimant "%s"',
+  (holder, age, claimant, expected) => {
+    const [owner = '', rotation = '', copy, ...replaces] = claimant.split(' ');
 
-  expect(claimRefusal({ holder, renewedAt: 0, annotations: NOTE }, { owner, rotation, copy, replaces }, age)).toEqual(
-    expected && expect.stringContaining(expected),
-  );
-});
+    expect(claimRefusal({ holder, renewedAt: 0, annotations: NOTE }, { owner, rotation, copy, replaces }, age)).toEqual(
+      expected && expect.stringContaining(expected),
+    );
+  },
+);
 
-it('lets any directory take over the stopped claim of a repair or of an earlier release', () => {
+it('lets any cluster directory take over an expired Lease that a repair or an earlier Ichor release left', () => {
   const claimant = { owner: 'directory', rotation: 'b', copy: 'there' };
 
   expect(claimRefusal({ holder: 'directory a', renewedAt: 0 }, claimant, CLAIM_MS)).toBeUndefined();
@@ -39,13 +42,16 @@ it.each([
   ['has expired', -CLAIM_MS, undefined],
   ['is dated far ahead', 365 * 86_400_000, undefined],
   ['is being renewed', 0, expect.stringContaining('being rotated')],
-])('decides whether a leak response can take over another rotation’s claim that %s', (_what, renewedAt, expected) => {
-  const claimant = { owner: 'directory', rotation: 'b', copy: 'here', isAfterLeak: true };
+])(
+  'lets a leak response take over the Lease of another rotation unless its holder is active: the Lease %s',
+  (_what, renewedAt, expected) => {
+    const claimant = { owner: 'directory', rotation: 'b', copy: 'here', isAfterLeak: true };
 
-  expect(claimRefusal({ holder: `${CONTROLLER} a`, renewedAt, annotations: NOTE }, claimant, 0)).toEqual(expected);
-});
+    expect(claimRefusal({ holder: `${CONTROLLER} a`, renewedAt, annotations: NOTE }, claimant, 0)).toEqual(expected);
+  },
+);
 
-it('takes over a claim that a restore of etcd brought back, if the history shows that its operation has ended', () => {
+it('takes over a Lease that an etcd restore brought back, if the history shows that its operation has ended', () => {
   const annotations = annotationsOf({ targets: ['talos'], compromised: false, owners: ['a'], fingerprints: {} });
   const refusal = (ended) =>
     claimRefusal(

@@ -18,6 +18,6 @@ it('reports a rollback only if the operation was deleted before its point of no 
   await expect(endAfter('Finalizing')).rejects.toThrow('deleted after its point of no return');
 });
 
-it('detaches when interrupted', async () => {
+it('stops following an operation when the user interrupts the command', async () => {
   expect(await endAfter('Accepting', AbortSignal.abort())).toBe('detached');
 });

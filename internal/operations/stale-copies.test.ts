@@ -26,7 +26,7 @@ async function repository(files: Record<string, string | Uint8Array>) {
   return { ...folder, store, found };
 }
 
-it('finds each secret by content, in any folder of the repository', async () => {
+it('finds files that contain any cluster secret, in any folder of the repository', async () => {
   const copies = {
     'nodes/eu/w1.yaml': worker,
     'talos/_out/aggregator.yaml': `key: ${btoa(bundle.aggregator.key.expose())}`,
@@ -64,7 +64,7 @@ it('finds a config that shares nothing with the bundle after the join secrets we
 });
 
 it.each([{ depth: 0 }, { entries: 1 }, { files: 1 }, { bytes: 1 }])(
-  'says when the limit %j ends the search',
+  'reports the search for stale files as incomplete when it reaches the limit %j',
   async (limit) => {
     await using folder = await repository({ 'a.yaml': 'a' });
     const search = { roots: [folder.path], skips: () => false };

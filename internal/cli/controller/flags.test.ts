@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { DEFAULT_SETTINGS } from '../../rotation/context.ts';
 import { controllerFlags } from './flags.ts';
 
-it('allows no hook and shortens no wait by default', () => {
+it('the controller allows no evacuation hook and uses the default waits unless flags change them', () => {
   expect(controllerFlags({ listen: '[::1]:9000' })).toMatchObject({
     allowedHooks: [],
     settings: DEFAULT_SETTINGS,
@@ -17,6 +17,6 @@ it.each([
   ['--resync', { resync: '0s' }],
   ['--reboot-retry', { rebootRetry: 'soon' }],
   ['--allow-evacuation-hook', { allowEvacuationHook: '/a,b' }],
-])('names %s in the error for the flags %j', (flag, options) => {
+])('the controller rejects an invalid %s with an error that mentions the flag: %j', (flag, options) => {
   expect(() => controllerFlags({ listen: ':0', ...options })).toThrow(flag);
 });

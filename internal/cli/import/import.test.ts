@@ -18,7 +18,7 @@ import { aTalosconfig } from '../../../test/builders/talosconfig.ts';
 
 const RECIPIENT = 'age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p';
 
-/** The material of the bundle of the tests, as a machine configuration holds it. */
+/** The secrets of the test bundle, in the form that a machine config holds them. */
 async function bundleMaterial(): Promise<ClusterMaterial> {
   const { bundle } = await aBundleDocument();
   return { ...bundle, encryption: { ...(await someMaterial()).encryption, secret: bundle.secretboxEncryptionSecret } };
@@ -29,7 +29,7 @@ function aConfig(options: Omit<Parameters<typeof aMachineConfig>[0], 'role'>): s
   return aMachineConfig(options).replaceAll('c2VjcmV0', `${'QUFB'.repeat(10)}QUE=`);
 }
 
-/** Machines that give this configuration to whoever asks. */
+/** Fake connections whose nodes all return this config. */
 function machines(config: string): CliOptions['connections'] {
   const talos = () => ({
     configuration: async () => ({ config: Secret.of('machine-config', config) }),
@@ -112,7 +112,7 @@ describe('ichor cluster import', () => {
     using folder = aFolder();
     const material = await bundleMaterial();
     const config = renderJoinSecrets(aConfig({ material }), joinSecretsOf((await aBundleDocument()).bundle));
-    // An expired talosconfig does not stand in the way: the bundle has the CA.
+    // An expired talosconfig does not prevent the import, because the bundle has the CA.
     writeFileSync(join(source.path, 'talosconfig'), await aTalosconfig(material.talos, MADE_AT, { validityMs: 1_000 }));
 
     const run = await runInProcess(
@@ -205,7 +205,7 @@ describe('ichor cluster import', () => {
     assert.deepEqual(readdirSync(join(folder.path, 'home')), ['secrets.yaml', 'talosconfig']);
   });
 
-  it('names an age identity file that does not exist', async () => {
+  it('reports the path of an age identity file that does not exist', async () => {
     using folder = aClusterFolder();
     writeFileSync(join(folder.path, 'config'), await aTalosconfig((await aBundleDocument()).bundle.talos, MADE_AT));
     const imported = ['cluster', 'import', 'home', '--talosconfig', 'config', '--offline'];
@@ -239,7 +239,7 @@ describe('ichor cluster import', () => {
       live.stderr,
       'error: "prod" does not match: this cluster is "seed" according to 10.0.0.1\nCheck --talosconfig and --context. To choose the directory name, use --dir. Nothing was changed.\n',
     );
-    // Nobody says otherwise there: the name is that of the folder.
+    // An offline import cannot ask the nodes, so the cluster is named after the directory.
     assert.equal(offline.code, 0, offline.stderr);
     assert.deepEqual(readdirSync(join(folder.path, 'prod')), ['imported-from.json', 'secrets.yaml', 'talosconfig']);
   });
@@ -465,7 +465,7 @@ describe('ichor cluster bundle-export', () => {
     assert.equal(readFileSync(join(folder.path, 'rotation.yaml'), 'utf8'), 'the record of a rotation');
   });
 
-  it('refuses to overwrite a file or to print keys', async () => {
+  it('refuses to overwrite an existing file or to print keys', async () => {
     using folder = aClusterFolder();
 
     writeFileSync(join(folder.path, 'copy'), '');

@@ -13,14 +13,19 @@ const IMPORT = ['cluster', 'import', '--offline', '--dir', 'new', '--secrets'];
 const stdin = bundleFixture('secrets-v1.14.txt').toString();
 const talosconfig = await aTalosconfig((await aBundleDocument()).bundle.talos, MADE_AT, { endpoints: ['cp.example'] });
 
-describe('importing with the talosconfig in TALOSCONFIG', () => {
+describe('the talosconfig that TALOSCONFIG points to', () => {
   it.each<[string, string | Uint8Array, number, string]>([
-    ['UTF-16', encodeText(talosconfig, 'utf-16le'), 0, 'Imported cluster home (cp.example)'],
+    ['UTF-16 encoding', encodeText(talosconfig, 'utf-16le'), 0, 'Imported cluster home (cp.example)'],
     ['a name that looks like a number', talosconfig.replace(/\bhome\b/g, '1.10'), 0, 'Used context "1.10"'],
-    ['the deprecated target', talosconfig.replace(/endpoints:\s+-/, 'target:'), 0, '(cp.example)'],
-    ['Omni', 'context: a\ncontexts:\n  a: {auth: {siderov1: {identity: me}}}', 6, 'Rotate its CAs in Omni'],
+    ['the deprecated target field', talosconfig.replace(/endpoints:\s+-/, 'target:'), 0, '(cp.example)'],
+    [
+      'Omni authentication',
+      'context: a\ncontexts:\n  a: {auth: {siderov1: {identity: me}}}',
+      6,
+      'Rotate its CAs in Omni',
+    ],
     ['too many bytes', '#'.repeat(5_000_000), 6, 'exceeds the limit of 4 MiB'],
-  ])('gives the expected exit code and message for %s', async (_name, content, code, message) => {
+  ])('is imported, or refused with the cause, if it has %s', async (_name, content, code, message) => {
     using folder = aFolder();
     writeFileSync(join(folder.path, 'mine'), content);
 
@@ -29,7 +34,7 @@ describe('importing with the talosconfig in TALOSCONFIG', () => {
     expect([run.code, run.stdout + run.stderr]).toEqual([code, expect.stringContaining(message)]);
   });
 
-  it('supplies the endpoints of a directory only if it trusts that cluster', async () => {
+  it('supplies the endpoints for a cluster directory only if it trusts the Talos CA of that cluster', async () => {
     using folder = aClusterFolder();
     const defaultTalosconfig = join(folder.path, 'mine');
     const store = await openEmbeddedStore({ directory: folder.path, defaultTalosconfig });
@@ -41,8 +46,8 @@ describe('importing with the talosconfig in TALOSCONFIG', () => {
   });
 });
 
-describe('an export', () => {
-  it('for Cluster API has the Secrets of the Cluster that was imported', async () => {
+describe('ichor cluster bundle-export', () => {
+  it('names the Cluster API Secrets after the Cluster that the bundle was imported from', async () => {
     using folder = aFolder();
     const ichor = (line: string, input = '') => runInProcess(line.split(' '), { directory: folder.path, stdin: input });
     writeFileSync(join(folder.path, 'mine'), talosconfig);
@@ -60,7 +65,7 @@ describe('an export', () => {
     expect(ca).toMatchObject({ metadata: { name: 'no-ca' }, data: { 'tls.crt': crt, 'tls.key': key } });
   });
 
-  it('for Cluster API needs the name of the Cluster', async () => {
+  it('requires NAME for --format cluster-api if the name of the Cluster is unknown', async () => {
     using folder = aClusterFolder();
 
     const run = await runInProcess(['cluster', 'bundle-export', '--format', 'cluster-api', '--to', 'out.yaml'], {
@@ -70,7 +75,7 @@ describe('an export', () => {
     expect([run.code, run.stderr]).toEqual([2, expect.stringContaining('Pass it as NAME')]);
   });
 
-  it('is not printed to a terminal', async () => {
+  it('refuses to print an export to a terminal', async () => {
     using folder = aClusterFolder();
 
     const run = await runInProcess(['cluster', 'bundle-export', '--format', 'talosctl', '--to', '-'], {

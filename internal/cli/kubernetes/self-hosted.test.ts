@@ -30,7 +30,7 @@ it("uses the new credentials at the user's server address once the old CA is gon
 it.each([
   ['there was no hand-off', undefined],
   ['the server belongs to another cluster', oldCa],
-])('sends nothing if %s', async (_name, ca) => {
+])('sends no request to an API server with an untrusted CA if %s', async (_name, ca) => {
   await using server = await startKubeServer({ answer, ca: newCa });
 
   await expect(call(server, ca)).rejects.toMatchObject({ kind: 'untrusted-server' });

@@ -19,13 +19,13 @@ describe('wrapped prose', () => {
     ['what to do  2. ', '               '],
     ['12:00:00   ', '           '],
     ['  # ', '  # '],
-  ])('that starts with "%s" indents its next lines with "%s"', (lead, indent) => {
+  ])('indents the continuation of a line that starts with "%s" by "%s"', (lead, indent) => {
     const [first, second] = lines(`${lead}${'word '.repeat(14)}end`, 60);
 
     expect([first.startsWith(`${lead}word`), second.startsWith(`${indent}word`)]).toEqual([true, true]);
   });
 
-  it('keeps every word, and lets the terminal split none, at any width', () => {
+  it('loses no word and splits no word, at any terminal width', () => {
     const word = fc.oneof(
       fc.stringMatching(/^[a-z./=-]{1,24}[.,:]?$/),
       fc.constantFrom('ichor', 'kubectl', '--dir', 'Run:', "node's", 'and', '-', ' '),
@@ -42,7 +42,7 @@ describe('wrapped prose', () => {
     );
   });
 
-  it('fits the advice for every reason into 80 columns', () => {
+  it('fits into 80 columns for the advice text of every status reason', () => {
     const all = Object.keys(REASONS).flatMap((reason) => lines(`what to do  ${adviceFor(reason)}`, 80));
 
     expect(all.filter((line) => line.length > 80)).toEqual([]);
@@ -62,7 +62,7 @@ describe('a command in wrapped text', () => {
     }
   });
 
-  it('keeps the options to add to it together', () => {
+  it('keeps a suggested option and its value on one line', () => {
     expect(lines('Continue without w1. Repeat the command with --exclude-node w1', 60).at(-1)).toBe(
       '  --exclude-node w1',
     );
@@ -79,7 +79,7 @@ describe('a command in wrapped text', () => {
   it.each([
     "ichor operation resume rotate-20261229-132155 --exclude-node w1 --dir '/home/you/my clusters/prod'",
     'for address in 192.0.2.10 192.0.2.11; do sudo ifconfig lo0 alias "$address" up; done',
-  ])('that is wider than the terminal is one line, which the terminal wraps between words: %s', (command) => {
+  ])('stays one line if wider than the terminal, padded so that the terminal wraps between words: %s', (command) => {
     const [lead, line, ...rest] = lines(`To continue, run:\n  ${command}`, 50);
 
     expect([lead, line.trim().replaceAll(/ +/g, ' '), rest]).toEqual(['To continue, run:', command, []]);
@@ -130,7 +130,7 @@ describe('the output of a command', () => {
     ['a help text', ['cluster', 'access', '--help']],
     ['a usage error', ['cluster', 'status', `--${'x'.repeat(85)}`]],
     ['an error', ['help', 'x'.repeat(85)]],
-  ])('fits a terminal, and keeps its lines in a pipe: %s', async (_name, args) => {
+  ])('is wrapped to fit a terminal, but not when piped: %s', async (_name, args) => {
     const [shown, piped] = [await printedBy(args, true), await printedBy(args, false)];
 
     expect(shown.split('\n').filter((line) => line.length > 100)).toEqual([]);

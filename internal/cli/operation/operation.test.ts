@@ -8,7 +8,7 @@ import { anOperation } from '../../../test/builders/rotation.ts';
 import { explain } from '../../rotation/ca/explain.ts';
 import { openEmbeddedStore } from '../../store/index.ts';
 
-/** Stores a rotation that stands in this stage. */
+/** Stores a rotation that is in this stage. */
 async function store(directory: string, stage: CaStage, targets: readonly CaTarget[] = ['talos', 'kubernetes']) {
   const opened = await openEmbeddedStore({ directory });
   const { spec, status } = anOperation({ stage, targets });
@@ -30,7 +30,7 @@ async function store(directory: string, stage: CaStage, targets: readonly CaTarg
 }
 
 describe('ichor operation list', () => {
-  it('shows a table', async () => {
+  it('prints the operations as a table', async () => {
     using folder = aClusterFolder();
     await store(folder.path, 'Accepting');
 
@@ -62,17 +62,20 @@ describe('ichor operation get', () => {
     assert.deepEqual(JSON.parse(run.stdout), await opened.readOperation('rotate-1'));
   });
 
-  it.each(['rotate-2', 'Rotate_1', '../rotate-1'])('exits with code 9 and lists the names for %s', async (name) => {
-    using folder = aClusterFolder();
-    await store(folder.path, 'Issuing');
+  it.each(['rotate-2', 'Rotate_1', '../rotate-1'])(
+    'exits with code 9 and lists the existing operations for the unknown name %s',
+    async (name) => {
+      using folder = aClusterFolder();
+      await store(folder.path, 'Issuing');
 
-    const run = await runInProcess(['operation', 'get', name, '--dir', folder.path]);
+      const run = await runInProcess(['operation', 'get', name, '--dir', folder.path]);
 
-    assert.deepEqual(
-      [run.code, run.stderr],
-      [9, `error: operation ${name} not found; existing operations: rotate-1\n`],
-    );
-  });
+      assert.deepEqual(
+        [run.code, run.stderr],
+        [9, `error: operation ${name} not found; existing operations: rotate-1\n`],
+      );
+    },
+  );
 });
 
 describe('ichor operation explain', () => {
@@ -156,7 +159,7 @@ describe('a process that was killed', () => {
     await opened.acquireLock({ purpose: 'rotating certificate authorities' });
     const path = join(folder.path, 'lock', 'owner', '1');
     const owner = JSON.parse(readFileSync(path, 'utf8'));
-    // The same process number, started at another time: somebody else.
+    // The same PID with another start time belongs to a different process.
     writeFileSync(path, JSON.stringify({ ...owner, startedAt: '1' }));
 
     const run = await runInProcess(['operation', 'explain', '--stored', '--dir', folder.path]);
@@ -278,21 +281,24 @@ describe('ichor operation delete', () => {
     ['Issuing', ['etcd'], 'certificates of the new etcd CA are already in use'],
     ['Dropping', ['talos'], 'nodes no longer trust the old CAs'],
     ['Finalizing', ['talos'], 'nodes no longer trust the old CAs'],
-  ] as const)('is refused in stage %s for the targets %j, and names the stage', async (stage, targets, why) => {
-    using folder = aClusterFolder();
-    const opened = await store(folder.path, stage, targets);
+  ] as const)(
+    'is refused in stage %s for the targets %j, with an error that mentions the stage',
+    async (stage, targets, why) => {
+      using folder = aClusterFolder();
+      const opened = await store(folder.path, stage, targets);
 
-    const run = await runInProcess(['operation', 'delete', '--yes', '--dir', folder.path]);
+      const run = await runInProcess(['operation', 'delete', '--yes', '--dir', folder.path]);
 
-    assert.equal(run.code, 4);
-    assert.equal(
-      run.stderr,
-      `error: rotate-1 is in stage ${stage}, past its point of no return: ${why}\nFinish the rotation. You can delete the operation after it completes.\n`,
-    );
-    assert.equal((await opened.readOperation('rotate-1'))?.metadata.deletionTimestamp, undefined);
-  });
+      assert.equal(run.code, 4);
+      assert.equal(
+        run.stderr,
+        `error: rotate-1 is in stage ${stage}, past its point of no return: ${why}\nFinish the rotation. You can delete the operation after it completes.\n`,
+      );
+      assert.equal((await opened.readOperation('rotate-1'))?.metadata.deletionTimestamp, undefined);
+    },
+  );
 
-  it('only marks the operation if another process runs it, leaving the rollback to that process', async () => {
+  it('marks the operation for deletion and leaves the rollback to the process that runs it', async () => {
     using folder = aClusterFolder();
     const opened = await store(folder.path, 'Accepting');
     await opened.acquireLock({ purpose: 'rotating certificate authorities' });

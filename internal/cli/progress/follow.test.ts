@@ -78,7 +78,7 @@ describe('the live display', () => {
     );
   });
 
-  it('ends with the advice while blocked, and does not redraw it, so that it can be selected', () => {
+  it('shows the advice last while blocked, and does not redraw the advice, so that the user can copy it', () => {
     const { environment, printed } = aCliEnvironment({ isTerminal: true });
     const progress = createProgress(createOutput(environment, 'text'), createManualClock());
     const advice = wrap(adviceFor('ProvingMachine'), 100);

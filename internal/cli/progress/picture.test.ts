@@ -75,7 +75,7 @@ describe('pictureOf', () => {
     );
   });
 
-  it('takes the targets and the remaining work from the spec before the record exists', () => {
+  it('takes the targets and the remaining work from the spec before the rotation record exists', () => {
     const pending = look({ stage: 'Pending', targets: ['etcd'], status: { targets: [] } });
 
     const picture = pictureOf({
@@ -101,7 +101,7 @@ describe('pictureOf', () => {
   });
 });
 
-describe('remaining', () => {
+describe('the count of remaining steps', () => {
   it('counts the remaining config applies of every stage and the unavoidable reboots', () => {
     const picture = pictureOf(
       look({
@@ -112,7 +112,7 @@ describe('remaining', () => {
       }),
     );
 
-    // Accepting: cp3 and w1 to be told, cp2 and cp3 to be rebooted; Issuing and Dropping: everybody.
+    // In Accepting, cp3 and w1 still need the config, and cp2 and cp3 a reboot. Issuing and Dropping need every node.
     assert.deepEqual(remaining(picture), { plane: 1 + 3 + 3, worker: 1 + 1 + 1, roll: 2 + 0 + 3 });
   });
 

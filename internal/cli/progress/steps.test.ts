@@ -35,7 +35,7 @@ it('prints the cause of a block, and shows when the rotation moves again', () =>
   expect(lines[3]).toBe('waiting for kube-apiserver on cp3');
 });
 
-it('limits how often a counter is printed, but never merges numbered nodes', () => {
+it('limits how often a progress counter is printed, but does not mistake node names such as w-1 for a counter', () => {
   const counts = [1, 2, 3, 4].map((done) => ({ message: `${done} of 9 objects` }));
 
   expect(linesFor(counts)).toEqual(['1 of 9 objects', '4 of 9 objects']);

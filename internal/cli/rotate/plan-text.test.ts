@@ -20,14 +20,14 @@ function planFor(options: Parameters<typeof anObservation>[0], verbose = true, m
   return planText({ value, observation, spec: observation.operation.spec, podsToRestart: [], ...more }, { verbose });
 }
 
-describe('planText', () => {
-  it('names the secrets and the nodes', () => {
+describe('the text of a rotation plan', () => {
+  it('lists the secrets to rotate and the nodes', () => {
     const text = planFor({ targets: ['talos', 'etcd'] });
 
     assert.match(text, /^Plan: rotate talos, etcd\n.*\nControl planes: cp1, cp2, cp3\. Workers: w1\.\n/s);
   });
 
-  it('names the leaked secrets that a partial rotation leaves valid', () => {
+  it('lists the leaked secrets that a partial rotation leaves valid', () => {
     const observation = anObservation({ stage: 'Pending', targets: ['talos'] });
     const spec = {
       ...observation.operation.spec,
@@ -62,7 +62,7 @@ describe('planText', () => {
     assert.ok(!text.includes('your switch'), text);
   });
 
-  it('says that no machine reboots for the Talos and the Kubernetes CA, and that the hand-off takes a person', () => {
+  it('says that no machine reboots for the Talos and the Kubernetes CA, and that the hand-off needs the user', () => {
     const text = planFor({ targets: ['talos', 'kubernetes'] });
 
     assert.ok(text.includes('No node reboots.\n'), text);
@@ -74,7 +74,7 @@ describe('planText', () => {
 
     const line =
       '    each reboot: /opt/storage evacuate NODE, cordon, drain, reboot, /opt/storage readmit NODE, uncordon\n';
-    // In Accepting, Issuing and Dropping, below what is rebooted.
+    // The line appears in Accepting, Issuing and Dropping, below the reboot step.
     assert.equal(text.split(line).length, 4, text);
     assert.equal(text.split(`cp1\n${line}`).length, 3, text);
     assert.ok(text.includes(' in total, plus the evacuation hook.\n'), text);
@@ -129,7 +129,7 @@ describe('planText', () => {
     ]);
   });
 
-  it('names the point of no return', () => {
+  it('says which stage is the point of no return', () => {
     assert.deepEqual(
       planFor({ targets: ['talos'] })
         .split('\n')

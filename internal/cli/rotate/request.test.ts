@@ -11,13 +11,13 @@ describe('readRequest', () => {
     ['rotate-key', {}, { type: 'KeyRotation', keyRotation: { targets: ['etcd-encryption'] } }],
     ['rotate-key', { all: true }, { keyRotation: { targets: ['etcd-encryption', 'service-account'] } }],
     ['rotate', { only: 'talos-token,etcd' }, { type: 'Rotation', rotation: { targets: ['etcd', 'talos-token'] } }],
-  ])('translates %s %j', (command, options, spec) => {
+  ])('builds the operation spec for the command %s with the options %j', (command, options, spec) => {
     const defaults = { restartWorkloads: 'System', previousBundle: 'Archive' };
 
     expect(specOf(readRequest(command, options, '/home/me'))).toMatchObject({ ...defaults, ...spec });
   });
 
-  it('contains only the given options, for resuming an operation', () => {
+  it('returns only the options that the user gave, so that a resumed operation keeps the others', () => {
     const { given, targets } = readRequest('rotate-ca', {}, '/home/me');
     const all = {
       restartWorkloads: true,
@@ -42,7 +42,7 @@ describe('readRequest', () => {
     ],
     [{ ca: ' , ' }, '--ca is an empty list'],
     [{ all: true, ca: 'talos' }, '--all and --ca cannot be combined'],
-  ])('refuses %j', (options, message) => {
+  ])('rejects the invalid options %j as a usage error', (options, message) => {
     assert.throws(() => readRequest('rotate-ca', options, '/home/me'), { exit: 'usage', message });
   });
 });
@@ -62,13 +62,13 @@ describe('settingsOf', () => {
     assert.deepEqual(others, usual);
   });
 
-  it('keeps the default of two minutes without the option', () => {
+  it('keeps the default settle time of two minutes without --settle', () => {
     const { aggregatorSettleMs, authenticationWatchMs } = settingsOf(readRequest('rotate-ca', {}, '/home/me'));
 
     assert.deepEqual([aggregatorSettleMs, authenticationWatchMs], [120_000, 120_000]);
   });
 
-  it.each(['0s', '3m', '2', '-1s', '1.5s'])('refuses %s', (settle) => {
+  it.each(['0s', '3m', '2', '-1s', '1.5s'])('rejects the invalid --settle value %s', (settle) => {
     assert.throws(() => readRequest('rotate-ca', { settle }, '/home/me'), {
       exit: 'usage',
       message: `--settle: expected 1s to 120s; "${settle}" was given`,
@@ -125,7 +125,7 @@ describe('--worker-batch-size', () => {
     assert.equal(specOf(readRequest('rotate-ca', { workerBatchSize: '20' }, '/')).workerBatchSize, 20);
   });
 
-  it.each(['0', '501', '1.5', '10%'])('rejects %s', (workerBatchSize) => {
+  it.each(['0', '501', '1.5', '10%'])('rejects the invalid value %s', (workerBatchSize) => {
     assert.throws(() => readRequest('rotate-ca', { workerBatchSize }, '/'), /from 1 to 500/);
   });
 });

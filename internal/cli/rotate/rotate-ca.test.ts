@@ -52,7 +52,7 @@ async function aCluster(folder: TestFolder) {
 
 const ROTATE = ['cluster', 'rotate-ca', '--ca', 'talos'];
 
-/** The private keys of a bundle as they stand in files: no output may hold one. */
+/** The private keys of a bundle as they appear in files. No output may contain one. */
 function keyTexts(bundle: SecretsBundle): string[] {
   return [bundle.talos, bundle.kubernetes, bundle.etcd, bundle.aggregator].map(({ key }) =>
     Buffer.from(key.expose()).toString('base64'),
@@ -95,7 +95,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
   });
 
   it.each([[[...ROTATE, '--yes', '--follow']], [['cluster', 'credentials']]])(
-    'gives new credential files the server and proxies of the default ones: %j',
+    'copies the server and proxies from the default talosconfig and kubeconfig into new credential files: %j',
     async (argv) => {
       using folder = aClusterFolder();
       using home = aFolder();
@@ -131,7 +131,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     assert.deepEqual([machine.applied, await store.listOperations()], [[], []]);
   });
 
-  it('suggests commands that run from another directory, also after --k8s-endpoint', async () => {
+  it('suggests commands that work from another directory, even if --k8s-endpoint was given', async () => {
     using folder = aClusterFolder();
     const { run } = await aCluster(folder);
     writeFileSync(join(folder.path, 'imported-from.json'), '{"kind": "terraform"}');
@@ -196,7 +196,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     assert.equal(taken.code, 0, taken.stderr);
     assert.match(taken.stdout, /^acknowledged: no process is running it, so run ichor cluster rotate --dir \S+\n$/m);
     assert.match(taken.stdout, /talosconfig: valid until /);
-    // Taken twice: a kubeconfig that there was not before is not kept as one from before.
+    // The hand-off ran twice. The kubeconfig from the first one must not be saved as the pre-rotation kubeconfig.
     assert.deepEqual(kept, { 'kubeconfig.old': 0, 'talosconfig.old': size });
     assert.equal(done.code, 0, done.stderr);
     assert.match(done.stdout, new RegExp(`^Cluster home .*\nResuming operation ${waiting?.metadata.name} \\(uid `));
@@ -363,7 +363,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     assert.equal(looked.stdout.includes('The rotation cannot start'), times > 1, looked.stdout);
   });
 
-  it('names closed ports in the plan, and completes with --unreachable-endpoints report', async () => {
+  it('lists closed ports in the plan, and completes with --unreachable-endpoints report', async () => {
     using folder = aClusterFolder();
     const { run, store, machine } = await aCluster(folder);
     machine.closePorts([50_001]);
@@ -406,7 +406,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     );
     assert.deepEqual([machine.config(), readdirSync(folder.path).sort()], before);
     const { dryRun, blocked, kubernetes } = JSON.parse(dry.stdout);
-    // Of Kubernetes, a rotation of the Talos CA asks nothing.
+    // A rotation of the Talos CA makes no changes through the Kubernetes API.
     assert.deepEqual([blocked, kubernetes], [null, []]);
     assert.deepEqual(
       dryRun.map((each: { machine: string; stage: string; changes: boolean }) => [
@@ -431,7 +431,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
       { ...line, time: '2026-01-01T00:01:30.000Z', effect: 'uncordon', phase: 'after', outcome: 'ok' },
     ];
     const outage = async (): Promise<string | undefined> => {
-      // Nobody confirms it: the plan is all that is done.
+      // The prompt is not confirmed, so the command only prints the plan.
       const { stdout } = await run(['cluster', 'rotate-ca', '--ca', 'etcd']);
       return /while the only control plane reboots: .*/.exec(stdout)?.[0];
     };
@@ -511,7 +511,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
       return false;
     };
 
-    // Asked to start, and then to take the new credentials.
+    // There are two prompts: to start, and to switch to the new credentials.
     const ended = await run([...ROTATE, '--follow'], { answers: [true, deleteFirst] });
 
     assert.equal(ended.code, 10, ended.stderr + ended.stdout);

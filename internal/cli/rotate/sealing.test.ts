@@ -31,7 +31,7 @@ async function aRotation(bundle: Uint8Array): Promise<TestFolder> {
   return folder;
 }
 
-/** Runs a command for people who are to be able to open what it writes. */
+/** Runs a command with `--recipient`. */
 function forPeople(folder: TestFolder, command: readonly string[]) {
   return runInProcess([...command, '--recipient', RECIPIENT], {
     directory: folder.path,
@@ -58,7 +58,7 @@ describe('--recipient of a command that runs a rotation', () => {
   });
 
   it.each(COMMANDS)('is refused for a bundle encrypted with a passphrase: %s %s %s', async (...command) => {
-    // As age does it, with a passphrase that is stretched for less long.
+    // Encrypt as age does, but with a lower scrypt work factor.
     const passphrase = Secret.of('passphrase', PASSPHRASE);
     const envelope = createEnvelope({ passphrase, scryptWorkFactor: 8 }, { armored: false });
     using folder = await aRotation(await envelope.seal(PLAIN, 'secrets.yaml'));
@@ -81,7 +81,7 @@ describe('--recipient of a command that runs a rotation', () => {
       options,
     );
     writeFileSync(join(folder.path, 'secrets.yaml'), readFileSync(join(folder.path, 'sealed.age')));
-    // There is no operation to delete: the bundle was opened, and the recipient taken.
+    // The command fails only because there is no operation, so it opened the bundle and accepted the recipient.
     const run = await runInProcess(['operation', 'delete', '--yes', ...known], options);
 
     assert.equal(exported.code, 0, exported.stderr);

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { nodeTable } from './tables.ts';
 
-it('names the out-of-sync CAs of a node, and explains below the table why a node is not Ready', () => {
+it('the node table lists the out-of-sync CAs of each node, followed by why a node is not Ready', () => {
   const worker = { address: '', role: 'worker', version: '1.14.1', node: 'Ready', trusted: {}, problem: null };
 
   const table = nodeTable([

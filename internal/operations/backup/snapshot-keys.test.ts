@@ -28,7 +28,7 @@ it.each<[string, EncryptionLayout, CensusGroup[], EncryptionLayout]>([
     [secrets(current, old)],
   ],
   [
-    'uses the name in the value',
+    'uses the key name that is stored with the encrypted object',
     [secrets(current)],
     [group('secrets', old, 'ichor-1')],
     [secrets(current, { ...old, name: 'ichor-1' })],
@@ -52,7 +52,7 @@ it.each<[string, EncryptionLayout, CensusGroup[], EncryptionLayout]>([
     [group('deployments', other)],
     [{ resources: ['*.apps'], ciphers: [other] }],
   ],
-])('%s', (_name, base, groups, expected) => {
+])('the encryption config for restoring a snapshot %s', (_name, base, groups, expected) => {
   expect(layoutValues(layoutThatReads(base, { groups }))).toEqual(layoutValues(expected));
 });
 

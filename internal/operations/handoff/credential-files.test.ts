@@ -7,7 +7,7 @@ import { aFolder } from '../../../test/builders/cli.ts';
 import { credentialFiles } from './credential-files.ts';
 
 describe('credential files', () => {
-  it('move from offered to current to old, and keep their mode and a backup', async () => {
+  it('move from *.new to current to *.old during a hand-off, and keep their file mode and a backup', async () => {
     using folder = aFolder();
     const files = credentialFiles(folder.path);
     writeFileSync(join(folder.path, 'talosconfig'), 'first talosconfig');
@@ -65,7 +65,7 @@ describe('credential files', () => {
     ]);
   });
 
-  it('may be missing before a hand-off', async () => {
+  it('are created by the hand-off if none existed before', async () => {
     using folder = aFolder();
     const files = credentialFiles(folder.path);
     await files.offer({ talosconfig: 'new', kubeconfig: 'new' });
@@ -76,7 +76,7 @@ describe('credential files', () => {
     assert.deepEqual(await files.read(), { talosconfig: 'new', kubeconfig: 'new' });
   });
 
-  it('that did not exist before the rotation are removed by an abort, even after two hand-offs', async () => {
+  it('are removed by an abort if they did not exist before the rotation, even after two hand-offs', async () => {
     using folder = aFolder();
     const files = credentialFiles(folder.path);
     await files.write({ talosconfig: 'before' });

@@ -66,7 +66,7 @@ describe('makeCredentials', () => {
     assert.equal(made.kubeconfig.expose(), issuedKubeconfig.expose());
   });
 
-  it('refuses a kubeconfig of two clusters, naming what it found', async () => {
+  it('refuses a kubeconfig with two clusters, and reports what it found', async () => {
     const state = await aState({ kubernetes: await aNewCa('kubernetes') });
     const one = await aKubeconfig(state.bundle.kubernetes, NOW);
     const two = Secret.of(

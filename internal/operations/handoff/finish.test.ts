@@ -19,7 +19,7 @@ import { finishCredentials, settleLeftovers } from './finish.ts';
 
 const DAY_MS = 86_400_000;
 
-/** A cluster of one control plane that issues kubeconfigs by this CA. */
+/** A cluster with one control plane, which issues kubeconfigs signed by this CA. */
 async function aView(now: number): Promise<ClusterView> {
   const { bundle } = await aBundleDocument();
   const plane = { name: 'cp1', address: '10.0.0.1', role: 'controlplane', node: undefined } as const;
@@ -84,7 +84,7 @@ describe('finishCredentials', () => {
     );
   });
 
-  it('renews its own context when another cluster’s is selected, and changes nothing else', async () => {
+  it('renews only the context of this cluster, even if that of another cluster is selected', async () => {
     using folder = aClusterFolder();
     const { bundle } = await aBundleDocument();
     const files = credentialFiles(folder.path);
@@ -101,7 +101,7 @@ describe('finishCredentials', () => {
     assert.deepEqual(await (await openEmbeddedStore({ directory: folder.path })).endpoints(), ['10.0.0.1']);
   });
 
-  it('keeps the key of an unknown CA, even under the same name and address', async () => {
+  it('keeps a context from an unknown CA, even if it has the name and address of this cluster', async () => {
     using folder = aClusterFolder();
     const files = credentialFiles(folder.path);
     const other = await aTalosconfig(await aNewCa('talos'), MADE_AT);

@@ -54,11 +54,11 @@ describe('updateKubeconfig', () => {
     undefined,
     '',
     'apiVersion: v1\nkind: Config\nclusters: null\ncontexts: []\nusers: null\ncurrent-context: ""\n',
-  ])('fills the empty file %j', (empty) => {
+  ])('writes all the new entries into the empty kubeconfig %j', (empty) => {
     expect(parse(updated(empty))).toEqual(parse(fresh));
   });
 
-  it('names the file and the line of invalid YAML without quoting it', () => {
+  it('reports the file and line of invalid YAML without quoting the content', () => {
     expect(() => updated('users:\n  - client-key-data: "c2VjcmV0\n')).toThrow(
       /^config is not valid YAML \(missing char\) at line 3$/,
     );

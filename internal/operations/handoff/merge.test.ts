@@ -27,13 +27,13 @@ async function someCredentials() {
   return {
     talos,
     source: { talosconfig: await aTalosconfig(talos, MADE_AT), kubeconfig },
-    /** What the kubeconfig says. */
+    /** The parsed kubeconfig. */
     kube,
     known: [talos, kubernetes].map(({ certificate }) => certificate.fingerprint),
   };
 }
 
-/** The clusters of a kubeconfig, each with its context and user, which stand in the same order. */
+/** The clusters of a kubeconfig, each with the context and user at the same list position. */
 function entriesOf(text: string) {
   const { clusters, contexts, users } = parse(text);
   return (clusters as Record<string, unknown>[]).map((cluster, index) => ({
@@ -95,7 +95,7 @@ describe('mergeIntoHome', () => {
     assert.equal(contexts.home?.trust[0]?.fingerprint, other.certificate.fingerprint);
   });
 
-  it('adds a suffix if another cluster has the name, reuses it later, and reports the context', async () => {
+  it('suffixes a context name that another cluster has, reuses the suffix, and reports the name', async () => {
     using home = aFolder();
     const other = await someCredentials();
     const first = await someCredentials();
@@ -197,7 +197,7 @@ describe('mergeIntoHome', () => {
     for (const [name, text] of Object.entries(filesOf(fresh))) assert.equal(readFileSync(at(name), 'utf8'), text, name);
   });
 
-  it('does not replace a real cluster’s credentials with those of its rehearsal', async () => {
+  it('does not replace a real cluster’s credentials with those of a lab that was copied from it', async () => {
     using home = aFolder();
     const { source, known } = await someCredentials();
     await mergeIntoHome(home.path, source, known);

@@ -17,7 +17,7 @@ const PLANES = [
   { name: 'cp2', address: 'fd00::2' },
 ];
 
-/** What each of them runs with: the second one has a port of its own. */
+/** The config of each control plane. The second uses a different API server port. */
 const CONFIGS: Readonly<Record<string, string>> = {
   '10.0.0.1': 'version: v1alpha1\n',
   'fd00::2': 'version: v1alpha1\ncluster: {controlPlane: {localAPIServerPort: 7443}}\n',
@@ -34,7 +34,7 @@ async function someCredentials(): Promise<AdminCredentials> {
   });
 }
 
-/** Machines that answer; API servers that answer whatever the function says, by server and try. */
+/** Fake connections. Nodes always respond, and API servers return what `whoAmI` gives for that server and attempt. */
 async function someConnections(whoAmI: (server: string, attempt: number) => readonly string[]): Promise<{
   connections: Connections;
   opened: string[];

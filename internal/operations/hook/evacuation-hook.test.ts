@@ -7,7 +7,7 @@ import { describe, it } from 'vitest';
 import { aFolder, type TestFolder } from '../../../test/builders/cli.ts';
 import { checkHook, createEvacuationHook, type HookOptions } from './evacuation-hook.ts';
 
-/** A hook that is this shell script, and how it is asked about cp1. */
+/** Creates a hook from this shell script, and a call to it for cp1. */
 function aHook(folder: TestFolder, script: string, options: Partial<HookOptions> = {}) {
   const program = join(folder.path, 'hook');
   writeFileSync(program, `#!/bin/sh\n${script}\n`);
@@ -23,7 +23,7 @@ function aHook(folder: TestFolder, script: string, options: Partial<HookOptions>
   return { program, ask };
 }
 
-/** A file that a test reads once it is there and not empty. */
+/** Waits until a file exists and is not empty, then returns its content. */
 async function written(path: string): Promise<string> {
   while (!existsSync(path) || readFileSync(path, 'utf8') === '') await new Promise((resolve) => setImmediate(resolve));
   return readFileSync(path, 'utf8').trim();
@@ -32,14 +32,14 @@ async function written(path: string): Promise<string> {
 function isAlive(pid: number): boolean {
   try {
     process.kill(pid, 0);
-    // Who has ended and was not waited for is dead as well.
+    // A zombie process counts as dead.
     return !/^State:\s+Z/m.test(readFileSync(`/proc/${pid}/status`, 'utf8'));
   } catch {
     return false;
   }
 }
 
-/** Whoever was killed takes a moment to be gone. */
+/** Waits for a killed process to exit. */
 async function gone(pid: number): Promise<void> {
   while (isAlive(pid)) await new Promise((resolve) => setImmediate(resolve));
 }
@@ -54,9 +54,9 @@ describe('the result of an evacuation hook', () => {
       'echo to stdout; echo no such node >&2; exit 74',
       { outcome: 'Refused', found: 'exit code 74: to stdout / no such node' },
     ],
-    // The shell that waits for it says of a signal what every shell says.
+    // The wrapper shell reports a signal as exit code 128 plus the signal number.
     ['kill -TERM $$', { outcome: 'Refused', found: 'exit code 143' }],
-  ])('follows from the exit code and output of: %s', async (script, expected) => {
+  ])('is derived from the exit code and output of the script: %s', async (script, expected) => {
     using folder = aFolder();
 
     assert.deepEqual(await aHook(folder, script).ask(), expected);
@@ -154,7 +154,7 @@ describe('an evacuation hook receives', () => {
 });
 
 describe('a hook that hangs', () => {
-  /** It has a child of its own, prints a line and waits for ever. */
+  /** A script that starts a child process, prints a line and hangs. */
   const HANGS = 'sleep 1000 & echo $! >child; echo copying; echo $$ >self; sleep 1000';
 
   it('is killed with its children at the timeout, which is reported', async () => {

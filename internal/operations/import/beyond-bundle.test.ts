@@ -55,7 +55,7 @@ describe('an import', () => {
 
     expect(layoutDigest(await readCurrentLayout(store, bundle))).toBe(layoutDigest(readLayout(config, 'cp1')));
     expect(encryptionPatch !== undefined).toBe(needsPatch);
-    // talosctl gen config refuses any other number.
+    // `talosctl gen config` requires exactly one of these two keys.
     expect([bundle.secretboxEncryptionSecret, bundle.aescbcEncryptionSecret].filter(Boolean)).toHaveLength(1);
   });
 
@@ -65,7 +65,7 @@ describe('an import', () => {
     );
   });
 
-  it('does not hide an outdated key behind a patch', () => {
+  it('writes no encryption patch that would hide an outdated key in the bundle', () => {
     const { bundle } = imported(forSecrets({ secretbox: key('key2', 'a') }));
 
     expect(beyondBundle(forSecrets({ secretbox: key('key2', 'b') }), bundle, 'cp1').encryptionPatch).toBeUndefined();

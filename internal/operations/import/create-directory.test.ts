@@ -32,8 +32,8 @@ it.each([
     await createEnvelope({ recipients }, { armored: true }).seal(EXPORT, 'export.yaml'),
     undefined,
   ],
-  ['the import encrypts it', EXPORT, recipients],
-])('encrypts the record like the bundle if %s', async (_name, bytes, encryptFor) => {
+  ['the import encrypts the bundle', EXPORT, recipients],
+])('an import encrypts the rotation record like the bundle if %s', async (_name, bytes, encryptFor) => {
   using folder = aFolder();
 
   await importInto(folder.path, bytes, encryptFor);
@@ -44,7 +44,7 @@ it.each([
   expect(readFileSync(join(folder.path, 'keyrotation.yaml'), 'utf8')).not.toContain('pending-key');
 });
 
-it('never replaces an existing record', async () => {
+it('an import never overwrites an existing rotation record', async () => {
   using folder = aFolder();
   const path = join(folder.path, 'keyrotation.yaml');
   writeFileSync(path, 'the only copy');

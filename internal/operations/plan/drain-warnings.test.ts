@@ -34,12 +34,15 @@ it('suggests --drain never if a disruption budget makes the drain impossible', a
 it.each([
   ['the pod', LONGHORN, {}],
   ['the budget', VOLUME, { ownerReferences: [CLUSTER] }],
-])('expects an operator that owns %s to lift the budget, and suggests the hook', async (_what, pod, budget) => {
-  const text = await warned(pod, { budget });
+])(
+  'says that the drain waits for the operator that owns %s, and suggests an evacuation hook',
+  async (_what, pod, budget) => {
+    const text = await warned(pod, { budget });
 
-  expect(text).toMatch(/waits for an operator.*default\/strict.*hold storage.*default\/db.*--evacuation-hook/);
-  expect(text).not.toMatch(/cannot finish|--drain/);
-});
+    expect(text).toMatch(/waits for an operator.*default\/strict.*hold storage.*default\/db.*--evacuation-hook/);
+    expect(text).not.toMatch(/cannot finish|--drain/);
+  },
+);
 
 it('does not offer to skip the drain of a node with storage', async () => {
   const text = await warned(VOLUME);

@@ -16,7 +16,10 @@ const plan = {
   ],
 };
 
-/** Two control planes: pods on the first, one of them behind a budget; somebody cordoned the second, and a webhook keeps it. */
+/**
+ * A fake API server with two control planes. The first has pods, one of them under a disruption budget. The second is
+ * cordoned, and a webhook rejects changes to it.
+ */
 function answer({ method, path, query, body }: SeenRequest): Answer {
   if (method !== 'GET' && query.get('dryRun') !== 'All') throw new Error(`${method} ${path} is no dry run`);
   if (path.endsWith('/web-1-a/eviction')) {

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { AuditEntry } from '../../store/index.ts';
 import { measuredDurations } from './measured.ts';
 
-/** One line of the trail, `seconds` into a day. */
+/** An audit trail entry, `seconds` after midnight. */
 function line(seconds: number, effect: string, machine: string, overrides: Partial<AuditEntry> = {}): AuditEntry {
   const time = new Date(Date.parse('2026-11-30T00:00:00Z') + seconds * 1_000).toISOString();
   return {
@@ -17,7 +17,7 @@ function line(seconds: number, effect: string, machine: string, overrides: Parti
   };
 }
 
-/** A reboot from its request until pods are let back. */
+/** The audit entries of a reboot, from its request to the uncordon. */
 function reboot(from: number, to: number, machine = 'cp1'): AuditEntry[] {
   return [
     line(from, 'reboot', machine),

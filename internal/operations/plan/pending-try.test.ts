@@ -13,13 +13,16 @@ it.each([
   ['v1.9.6', 2n, { file: 'earlier' }, true],
   ['v1.9.6', 2n, { file: 'running' }, false],
   ['v1.14.1', 2n, {}, false],
-])('on %s with config version %s and %o, a dry run may cancel a try: %s', async (tag, version, stored, expected) => {
-  const shown = { active: 'running', ...stored };
-  const text = async (which) => shown[which] ?? Promise.reject(absent);
-  const client = {
-    configuration: async (which) => ({ config: Secret.of('machine-config', await text(which)), version }),
-    readFile: async () => Buffer.from(await text('file')),
-  };
+])(
+  'on Talos %s with config version %s and stored configs %o, a dry run may cancel a --mode try rollback: %s',
+  async (tag, version, stored, expected) => {
+    const shown = { active: 'running', ...stored };
+    const text = async (which) => shown[which] ?? Promise.reject(absent);
+    const client = {
+      configuration: async (which) => ({ config: Secret.of('machine-config', await text(which)), version }),
+      readFile: async () => Buffer.from(await text('file')),
+    };
 
-  expect(await mayCancelTry(client, tag)).toBe(expected);
-});
+    expect(await mayCancelTry(client, tag)).toBe(expected);
+  },
+);

@@ -5,12 +5,12 @@ import { replacedNotes } from './replaced-notes.ts';
 
 const { bundle } = await aBundleDocument();
 
-describe('replacedNotes', () => {
-  it('says nothing about a generated bundle', () => {
+describe('the plan warnings about replaced secrets', () => {
+  it('are empty for a generated bundle', () => {
     expect(replacedNotes(bundle, ['talos', 'kubernetes', 'service-account'])).toEqual([]);
   });
 
-  it('names the issuer of a replaced intermediate CA, unless the new CA has the same issuer', async () => {
+  it('mention the issuer of a replaced intermediate CA, unless the new CA has the same issuer', async () => {
     const own = { ...bundle, kubernetes: await anIntermediate('cluster') };
 
     expect(replacedNotes(own, ['kubernetes'])).toEqual([
@@ -25,7 +25,7 @@ describe('replacedNotes', () => {
     expect(replacedNotes(own, ['talos'])).toEqual([]);
   });
 
-  it('warns that a replaced key stays in use if another CA shares it', () => {
+  it('say that a replaced key stays in use if another CA shares it', () => {
     const shared = { ...bundle, etcd: bundle.kubernetes };
 
     expect(replacedNotes(shared, ['talos', 'kubernetes'])).toMatchObject([

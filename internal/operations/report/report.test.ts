@@ -45,7 +45,7 @@ await writeEvidence(store, evidence);
 const files = await reportOn('done');
 
 describe('the content of a report', () => {
-  it('counts only a direct refusal as a rejection', () => {
+  it('lists an old credential as rejected only if a direct test was refused, and otherwise as not verified', () => {
     const { report } = JSON.parse(files.json);
 
     expect(report.rejected).toEqual([{ what: 'apid of cp1', response: 'unknown CA' }]);
@@ -58,7 +58,7 @@ describe('the content of a report', () => {
     );
   });
 
-  it('keeps names as text in the page', () => {
+  it('escapes HTML in names', () => {
     expect(files.html).toContain('&#60;b&#62;ops');
     expect(files.html).not.toContain('<b>');
   });
@@ -78,7 +78,7 @@ describe('the content of a report', () => {
 });
 
 describe.each(['json', 'html'] as const)('the signature of a %s report', (format) => {
-  it('verifies under its own CA only', async () => {
+  it('is valid only against the CA that issued the signing certificate', async () => {
     const file = Buffer.from(files[format]);
 
     expect(await verifyReport(file, trusted)).toEqual({
@@ -178,7 +178,7 @@ describe('ichor operation report', () => {
     [['--verify', '/dev/zero'], 'larger than 16 MiB'],
     [['--verify', 'missing.json'], 'cannot read'],
     [['--ca-file', ca], '--ca-file needs --verify'],
-  ])('explains the error for bad input (case %#)', async (words, message) => {
+  ])('fails and prints the cause for invalid options or files (case %#)', async (words, message) => {
     const { code, stderr } = await run(...words);
 
     expect(stderr).toContain(message);

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { briefHistory } from './briefly.ts';
 
-it('shows the restart of an API server as one short entry', () => {
+it('shortens an API server restart to one entry in the history of an operation', () => {
   const history = [
     ['ReadOnlyDeploy', 'adding the new keys on cp1'],
     ['ProvingMachine', 'cp1: its kube-apiserver is still container 0123456789ab; expected a new one'],

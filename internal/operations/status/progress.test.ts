@@ -23,7 +23,7 @@ function withStatus(operation: TalosOperation, status: Partial<OperationStatus>)
 }
 
 describe('nodeProgressOf', () => {
-  it('does not mark the node that got the latest config as done', () => {
+  it('does not yet show a node as done if it was the last to receive the config', () => {
     expect(column(anOperation({ status: { applied } }), 0)).toEqual(['done', 'applied', 'pending', 'pending']);
   });
 
@@ -53,7 +53,7 @@ describe('stageProgressOf', () => {
     ['kubernetes', 'Issuing', true],
     ['etcd', 'Issuing', false],
     ['kubernetes-aggregator', 'Dropping', false],
-  ] as const)('puts the point of no return of %s at %s', (target, stage, handoff) => {
+  ] as const)('marks the point of no return of a %s rotation at stage %s', (target, stage, handoff) => {
     const stages = stageProgressOf(anOperation({ targets: [target] }));
 
     expect(stages.filter((each) => each.pointOfNoReturn).map(({ name }) => name)).toEqual([stage]);
@@ -76,7 +76,7 @@ describe('a rotation of several kinds of secret', () => {
       'pending pending pending',
     ],
   ] as [Target[], string, string][])(
-    'of %j shows only its own stages, and marks those that change a worker',
+    'shows only the stages that the targets %j need, and marks those that change a worker',
     (targets, stages, worker) => {
       const operation = rotation(targets);
 
@@ -107,7 +107,7 @@ describe('operationStanding', () => {
     ],
     ['Queued', withStatus(anOperation(), { phase: 'Pending', reason: 'CallFailed', remedies: [{ action: 'fix' }] })],
     ['ActionRequired', withStatus(anOperation(), { reason: 'AwaitingCredentials' })],
-  ])('returns the state %s (case %#)', (state, operation) => {
+  ])('derives the displayed state %s from a stored operation (case %#)', (state, operation) => {
     expect(operationStanding(operation).state).toBe(state);
   });
 });

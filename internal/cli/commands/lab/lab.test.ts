@@ -11,14 +11,14 @@ import { aFolder, type CliRun, runInProcess } from '../../../../test/builders/cl
 import { type LabStatus, readLabRecord } from '../../../lab/index.ts';
 import { writeConfiguration } from '../../../simulator/index.ts';
 
-/** Every lab of this file has one control plane: what is asked here does not depend on the number. */
+/** Every lab in this file has one control plane, because these tests do not depend on the number. */
 const SMALL = ['--control-planes', '1', '--workers', '0', '--boot-seconds', '0.5'];
 
 const folder = aFolder();
 const directory = join(folder.path, 'lab');
 
 afterEach(async () => {
-  // Whatever a failed test left running.
+  // Stop any lab that a failed test left running.
   await runInProcess(['lab', 'down', directory]);
   rmSync(directory, { recursive: true, force: true });
 });
@@ -59,7 +59,7 @@ function isGone(pid: number): boolean {
 }
 
 describe('ichor lab', () => {
-  it('adds, moves, renames and replaces a node, and refuses what it cannot do', async () => {
+  it('adds, moves, renames and replaces a node, and refuses a wrong role or a loss of quorum', async () => {
     await up();
     const isReady = async (name: string) =>
       (await status()).machines.some((each) => each.name === name && each.state === 'running' && each.node === 'Ready');
@@ -186,7 +186,7 @@ describe('ichor lab', () => {
     assert.match(logs.stdout, / cp1 {6}reboot begins\n(?:.*\n)* *.* cp1 {6}up in boot 2\n/);
   });
 
-  it('is cleaned up by the next start when its process was killed', async () => {
+  it('cleans up after a killed lab process when the next lab starts', async () => {
     const { pid } = await up();
     process.kill(pid, 'SIGKILL');
     await until('the kernel has taken it', async () => (await readLabRecord(directory))?.isAlive === false);
@@ -242,7 +242,7 @@ describe('ichor lab', () => {
     assert.equal(same.code, 4, same.stderr);
   });
 
-  it('names the age identity that cannot be read', async () => {
+  it('reports the path of an age identity file that cannot be read', async () => {
     const run = await runInProcess(['lab', 'up', 'a', '--from', 'b', '--identity', 'none'], { directory: folder.path });
 
     assert.deepEqual(
@@ -257,7 +257,7 @@ describe('ichor lab', () => {
     [['--control-planes', '0'], 'a lab has 1 to 9 control planes, not 0'],
     [['--replace-keys'], '--replace-keys needs --from: a new lab has new keys'],
     [['--identity', 'key.txt'], '--identity needs --from: the secrets of a new lab are not encrypted'],
-  ])('refuses %j and leaves no files behind', async (options, message) => {
+  ])('refuses lab up with the invalid options %j and leaves no files behind', async (options, message) => {
     const run = await runInProcess(['lab', 'up', directory, ...options]);
 
     assert.deepEqual([run.code, run.stderr.split('\n')[0]], [2, `error: ${message}`]);
