@@ -8,7 +8,7 @@ import { credentialsOf, passphraseFor } from './open-cluster.ts';
 /** A file or a pipe that holds a bundle in some form. */
 export interface BundleInput {
   readonly bytes: Uint8Array;
-  /** For messages. */
+  /** The input's name in messages. */
   readonly path: string;
   /** Absent for standard input. */
   readonly file: string | undefined;

@@ -3,9 +3,8 @@ import { OperationError } from '../operations/error.ts';
 import type { ExitName } from './exit-codes.ts';
 
 /**
- * Why a command ends without having done what was asked, in words for people:
- * what was being done, to which machine or file, what was found, what was
- * expected. `advice` says what to do next.
+ * A command failure. The message says what was attempted, on which node or file, and what was found and expected.
+ * `advice` says what to do next.
  */
 export class CliError extends Error {
   override readonly name = 'CliError';
@@ -19,7 +18,7 @@ export class CliError extends Error {
   }
 }
 
-/** What is printed, and how the process ends, for anything that was thrown. */
+/** The message and exit code for a thrown value. */
 export interface Explained {
   readonly exit: ExitName;
   readonly message: string;
@@ -27,8 +26,8 @@ export interface Explained {
 }
 
 /**
- * How errors of the lower layers end the process. They are told by their names,
- * so that the modules which define them are not loaded to print a usage error.
+ * The exit code for each error of the lower layers. Errors are matched by name, so that printing a usage error does not
+ * load the modules that define them.
  */
 const EXIT_OF: Readonly<Record<string, ExitName>> = {
   TalosError: 'unreachable',
@@ -42,9 +41,9 @@ const EXIT_OF: Readonly<Record<string, ExitName>> = {
   PkiError: 'directory',
 };
 
-/** Turns whatever was thrown into a message and an exit; only what we did not foresee counts as a mistake of ours. */
+/** Converts a thrown value to a message and an exit code. Only an unexpected error is reported as a bug in Ichor. */
 export function explainError(error: unknown): Explained {
-  // What was given back on the way out failed as well; why the command ends is what came before.
+  // The cleanup failed too. Report the original error, which is why the command ended.
   if (error instanceof SuppressedError) return explainError(error.suppressed);
   if (error instanceof CliError || error instanceof OperationError)
     return { exit: error.exit, message: error.message, advice: error.advice };
@@ -64,18 +63,18 @@ export function explainError(error: unknown): Explained {
   return { exit: 'internal', message: `${error.name}: ${error.message}`, advice: error.stack };
 }
 
-/** A lab says itself what to do. */
+/** A lab error includes its own advice. */
 function explainLab(error: Error & { readonly kind?: unknown; readonly advice?: unknown }): Explained {
   const exit = error.kind === 'usage' || error.kind === 'directory' ? error.kind : 'refused';
   return { exit, message: error.message, advice: typeof error.advice === 'string' ? error.advice : undefined };
 }
 
-/** What a person can do about an error of a lower layer, where that layer cannot know the commands. */
+/** Advice for an error from a lower layer, which does not know the CLI's commands. */
 function adviceAbout(error: Error & { readonly kind?: unknown; readonly path?: unknown; readonly field?: unknown }) {
   const { name, kind, path, field } = error;
   const isFile = (end: string): boolean => field === undefined && String(path).endsWith(end);
   if (kind === 'missing' && isFile('talosconfig')) {
-    // A lost talosconfig is no dead end: the bundle has the CA that issues another one.
+    // A lost talosconfig can be reissued from the CA in the bundle.
     return 'To issue a new talosconfig from the bundle, run: ichor cluster credentials --endpoint CONTROL_PLANE_ADDRESS';
   }
   if (name === 'StoreError' && kind === 'missing' && isFile('secrets.yaml')) {

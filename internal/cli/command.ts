@@ -12,9 +12,9 @@ export interface OptionSpec {
   /** The words that a list separated by commas may hold, for completion. */
   readonly listOf?: readonly string[];
   readonly default?: string;
-  /** Whether it is a list: separated by commas, or the option again for each. Any other option is given once. */
+  /** Whether the option takes a list, either comma-separated or by repetition. Other options may be given only once. */
   readonly isList?: true;
-  /** What a shell completes after it. */
+  /** The kind of path that shell completion offers for the option's value. */
   readonly completes?: 'file' | 'directory';
 }
 
@@ -23,9 +23,9 @@ export interface ArgumentSpec {
   readonly name: string;
   readonly summary: string;
   readonly choices?: readonly string[];
-  /** The words that it may be, for completion alone: whoever reads the argument says what is wrong with others. */
+  /** The values that shell completion offers. They are not enforced here: the command validates its own argument. */
   readonly words?: readonly string[];
-  /** What a shell completes for it. */
+  /** The kind of path that shell completion offers for the argument. */
   readonly completes?: 'directory';
 }
 
@@ -46,8 +46,8 @@ export interface Invocation {
 }
 
 /**
- * One command as data. Only `run` does something, and it imports what it needs:
- * the help of every command is there without loading any of them.
+ * The definition of a command. `run` imports the implementation on demand, so help can be printed without loading any
+ * command's code.
  */
 export interface Command {
   /** `['cluster', 'rotate-ca']`, or `['version']`. */
@@ -57,15 +57,15 @@ export interface Command {
   readonly summary: string;
   /** Printed below the options. */
   readonly details?: string;
-  /** `[NAME]` or `<NAME>`, with what it is. */
+  /** The positional argument, such as `[NAME]` or `<NAME>`, and its description. */
   readonly argument?: ArgumentSpec;
-  /** A second one, after it. */
+  /** The second positional argument. */
   readonly secondArgument?: ArgumentSpec;
   readonly options: readonly OptionSpec[];
   run(invocation: Invocation): Promise<ExitName>;
 }
 
-/** The option that says where the cluster is; the same everywhere. */
+/** The option that selects the cluster directory, shared by all commands. */
 export const DIRECTORY_OPTION: OptionSpec = {
   flags: '--dir <directory>',
   summary: 'cluster directory with the bundle and talosconfig (default: the current directory, or ./NAME)',
@@ -101,7 +101,7 @@ export const VERBOSE_OPTION: OptionSpec = {
   summary: 'show every detail of the plan, and every status change',
 };
 
-/** The option that takes the lock from a process of which nobody here can tell whether it lives. */
+/** The option that takes over the lock when this host cannot check whether its holder is still running. */
 export const TAKE_OVER_OPTION: OptionSpec = {
   flags: '--take-over',
   summary: 'take the lock from a process on another host or in another container; make sure that it has exited',
@@ -116,7 +116,7 @@ export const BUNDLE_OPTIONS: readonly OptionSpec[] = [
   },
 ];
 
-/** The option that names who can open what is encrypted, for commands that run a rotation. */
+/** The option that lists the age recipients of encrypted files, for commands that run a rotation. */
 export const RECIPIENT_OPTION: OptionSpec = {
   flags: '--recipient <keys>',
   summary: 'all age recipients of secrets.yaml; required if there are any besides you',
@@ -132,21 +132,24 @@ export const ACCESS_OPTIONS: readonly OptionSpec[] = [
   { flags: '--node-address <pairs>', summary: 'Talos API addresses of nodes, as NODE=HOST[:PORT],...', isList: true },
 ];
 
-/** The option that says what becomes of endpoints that nobody here can try at the end. */
+/** The option that decides how the final verification treats endpoints that this host cannot reach. */
 export const UNREACHABLE_OPTION: OptionSpec = {
   flags: '--unreachable-endpoints <choice>',
   summary: 'for ports that this host cannot reach: hold until they open, or report and skip them',
   choices: ['hold', 'report'],
 };
 
-/** The option that names the program which moves storage away around a reboot; `docs/reference/evacuation-hook.md` has its contract. */
+/**
+ * The option that names the program that moves storage off a node for a reboot. `docs/reference/evacuation-hook.md`
+ * describes the protocol.
+ */
 export const EVACUATION_HOOK_OPTION: OptionSpec = {
   flags: '--evacuation-hook <program>',
   summary: 'program that moves storage off a node before each reboot and back afterwards',
   completes: 'file',
 };
 
-/** The option for the format of the result; the same everywhere. */
+/** The option that selects the output format, shared by all commands. */
 export const OUTPUT_OPTION: OptionSpec = {
   flags: '-o, --output <format>',
   summary: 'output format',
@@ -159,13 +162,13 @@ export function flag(options: OptionValues, name: string): boolean {
   return options[name] === true;
 }
 
-/** The text of an option, or nothing. */
+/** The value of a string option, or `undefined` if it was not given. */
 export function text(options: OptionValues, name: string): string | undefined {
   const value = options[name];
   return typeof value === 'string' && value !== '' ? value : undefined;
 }
 
-/** A comma-separated list, or nothing where the option was not given. Errors: `usage` where it is given and names nothing. */
+/** Reads a comma-separated list, or `undefined` if the option was not given. Errors: `usage` if the list is empty. */
 export function list(options: OptionValues, name: string): string[] | undefined {
   const value = text(options, name);
   if (value === undefined) return undefined;

@@ -1,9 +1,9 @@
 import type { ArgumentSpec, Command, OptionSpec } from './command.ts';
 
-/** A shell that completions are made for. */
+/** A shell for which Ichor can generate completions. */
 export type Shell = 'bash' | 'zsh' | 'fish';
 
-/** A script that completes commands, options and their values; made from the commands themselves. */
+/** Generates a script that completes commands, options and option values, from the command definitions. */
 export function completionScript(shell: Shell, table: readonly Command[]): string {
   const commands = table.flatMap((command) =>
     command.alias === undefined ? [command] : [command, { ...command, path: command.path.with(-1, command.alias) }],
@@ -12,7 +12,7 @@ export function completionScript(shell: Shell, table: readonly Command[]): strin
     case 'bash':
       return bashScript(commands);
     case 'zsh':
-      // zsh runs bash completions; one script to keep right is better than two.
+      // zsh can run bash completions, so there is only one script to maintain.
       return `autoload -U +X bashcompinit && bashcompinit\n${bashScript(commands)}`;
     case 'fish':
       return fishScript(commands);
@@ -24,7 +24,7 @@ function namesOf({ flags }: OptionSpec): string[] {
   return flags.split(/[ ,]+/).filter((part) => part.startsWith('-'));
 }
 
-/** What an argument may be, as far as it is known beforehand. */
+/** The possible values of an argument, if they are known in advance. */
 function wordsOf(argument: ArgumentSpec | undefined): readonly string[] {
   return argument?.choices ?? argument?.words ?? [];
 }

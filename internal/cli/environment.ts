@@ -6,26 +6,23 @@ import type { Logger } from '../telemetry/index.ts';
 /** Where text goes. */
 export interface TextSink {
   write(text: string): void;
-  /** Whether a person looks at it on a terminal that understands cursor movements. */
+  /** Whether the output is a terminal that supports cursor movement. */
   readonly isTerminal: boolean;
-  /** Width of the terminal; 80 where there is none. */
+  /** The width of the terminal, or 80 if there is no terminal. */
   readonly columns: number;
   /** Height of the terminal; absent where there is none. */
   readonly rows?: number | undefined;
 }
 
-/** Asks the person at the terminal; `undefined` answers are impossible: no terminal, no `Ask`. */
+/** Prompts the user on the terminal. Without a terminal there is no `Ask`, so every prompt returns an answer. */
 export interface Ask {
-  /** Yes or no; anything but a clear yes is no. */
+  /** Asks a yes-or-no question. Any answer other than yes counts as no. */
   confirm(question: string): Promise<boolean>;
-  /** Text that is not shown while it is typed. */
+  /** Asks for text without echoing it. */
   secret(question: string): Promise<string>;
 }
 
-/**
- * Everything that the commands reach the world through. Real streams and sockets
- * in the product; whatever a test wants in a test.
- */
+/** All the I/O that commands use: real streams and sockets in production, and substitutes in tests. */
 export interface CliEnvironment {
   /** Opens standard input. */
   stdin(): AsyncIterable<Uint8Array>;
@@ -36,14 +33,14 @@ export interface CliEnvironment {
   readonly workingDirectory: string;
   readonly homeDirectory: string;
   readonly clock: Clock;
-  /** Aborts when the person wants to leave (Ctrl-C). */
+  /** Aborts when the user presses Ctrl-C. */
   readonly interrupted: AbortSignal;
-  /** How this program is started again, without its arguments. */
+  /** The command line that starts this program, without its arguments. */
   readonly program: readonly string[];
   /** Version of ichor. */
   readonly version: string;
   openStore(options: EmbeddedStoreOptions): Promise<EmbeddedStore>;
   connections(): Promise<Connections>;
-  /** A logger that appends to this file; the library for it is loaded only now. */
+  /** Opens a logger that appends to this file. The logging library is loaded on demand. */
   openLog(file: string): Promise<Logger>;
 }

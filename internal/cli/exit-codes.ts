@@ -1,6 +1,6 @@
 /**
- * The exit codes of `ichor`: documented, and never given another meaning. A
- * script may tell by them what to do next without reading a message.
+ * The exit codes of `ichor`. They are documented and never change their meaning, so scripts can act on them without
+ * parsing messages.
  */
 export const EXIT_CODES = {
   ok: { code: 0, meaning: 'success' },
@@ -28,10 +28,10 @@ export const EXIT_CODES = {
   detached: { code: 130, meaning: 'interrupted (Ctrl-C); run the same command to resume' },
 } as const satisfies Record<string, { readonly code: number; readonly meaning: string }>;
 
-/** The name of one way in which `ichor` ends. */
+/** The symbolic name of an exit code. */
 export type ExitName = keyof typeof EXIT_CODES;
 
-/** The number that the shell sees. */
+/** The numeric exit code for a name. */
 export function exitCode(name: ExitName): number {
   return EXIT_CODES[name].code;
 }

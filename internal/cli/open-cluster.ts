@@ -26,15 +26,15 @@ export interface OpenCluster extends AsyncDisposable {
 
 /** How a cluster directory is opened. */
 export interface OpenOptions {
-  /** What the lock is taken for, as others will read it; absent: no lock is taken. */
+  /** The reason for taking the lock, which other processes display. If absent, no lock is taken. */
   readonly purpose?: string;
-  /** Whether the bundle will be needed: a passphrase is asked for where it is encrypted. */
+  /** Whether the command needs the bundle. If so, it prompts for the passphrase of an encrypted one. */
   readonly bundle: boolean;
 }
 
 /**
- * Where the cluster is: `--dir`; else the working directory when it holds a
- * bundle; else the directory of the cluster's name below it.
+ * The cluster directory: `--dir`, else the working directory if it holds a bundle, else the subdirectory named after
+ * the cluster.
  */
 export function directoryOf({
   argument,
@@ -54,7 +54,7 @@ export function defaultTalosconfigOf({ env, homeDirectory, workingDirectory }: C
   return resolve(workingDirectory, defaultTalosconfigPath(env, homeDirectory));
 }
 
-/** Opens the cluster directory of a command and, with `purpose`, takes its lock; disposing of it gives the lock back. */
+/** Opens a command's cluster directory, and locks it if `purpose` is set. Disposing of the result releases the lock. */
 export async function openCluster(invocation: Invocation, { purpose, bundle }: OpenOptions): Promise<OpenCluster> {
   const { environment, output } = invocation;
   const directory = directoryOf(invocation);
@@ -97,7 +97,7 @@ async function recipientsFor(document: BundleDocument, { recipients }: BundleCre
   );
 }
 
-/** A lock that cannot be given back (the disk is full) is no reason to end in another way: it ends with this process. */
+/** Releases the lock. A failure, as on a full disk, does not change the exit code: the lock ends with this process. */
 async function giveBack(store: EmbeddedStore, { people }: Invocation['output']): Promise<void> {
   try {
     await store.releaseLock();
@@ -122,13 +122,16 @@ export async function lockCluster(store: EmbeddedStore, { options }: Invocation,
   }
 }
 
-/** Who works on a cluster directory now; a process that is certainly dead does not. */
+/** The process that holds the directory's lock, unless it is known to have exited. */
 export async function liveLockOwner(store: EmbeddedStore): Promise<LockOwner | undefined> {
   const owner = await store.lockOwner();
   return owner !== undefined && createProcesses().liveness(owner) === 'dead' ? undefined : owner;
 }
 
-/** What the command line and the environment give to open a bundle. Errors: `directory` where the identity cannot be read. */
+/**
+ * Reads the credentials that decrypt a bundle from the options and the environment. Errors: `directory` if the identity
+ * file cannot be read.
+ */
 export async function credentialsOf({ options, environment }: Invocation): Promise<BundleCredentials> {
   const file = text(options, 'identity');
   const passphrase = environment.env.ICHOR_PASSPHRASE;
@@ -149,7 +152,7 @@ async function readIdentity(path: string): Promise<Secret<'age-identity'>> {
   }
 }
 
-/** Asks for the passphrase where the bundle is encrypted, nothing opens it yet, and somebody is there to ask. */
+/** Prompts for a passphrase if the bundle is encrypted, no given credential opens it, and there is a terminal. */
 export async function passphraseFor(
   read: () => Promise<unknown>,
   { ask }: CliEnvironment,

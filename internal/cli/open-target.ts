@@ -66,7 +66,9 @@ export function locationOf(target: OpenedTarget): string {
   return target.kind === 'directory' ? target.directory : target.location;
 }
 
-/** Who is working on the cluster now. The chart's roles may not read the Lease that names the replica. */
+/**
+ * Who is running operations on the cluster. The Helm chart's user roles may not read the Lease that names the replica.
+ */
 export async function runnerOf(target: OpenedTarget): Promise<Runner | undefined> {
   if (target.kind === 'directory') return liveLockOwner(target.store);
   try {
@@ -77,7 +79,7 @@ export async function runnerOf(target: OpenedTarget): Promise<Runner | undefined
   }
 }
 
-/** Whether the user may read the cluster's keys. The chart's roles may not. */
+/** Whether the user may read the cluster's keys. The Helm chart's user roles do not allow that. */
 export async function mayReadKeys(target: OpenedTarget): Promise<boolean> {
   if (target.kind === 'directory') return true;
   return target.store.readBundle().then(
@@ -97,7 +99,7 @@ export function selectionOf({ options }: Pick<Invocation, 'options'>, target: Op
   return [...selection, ...repeated];
 }
 
-/** What the command `words` needs at its end to open the same directory. Empty for a controller. */
+/** The options to append to the command `words` so that it opens the same directory. Empty for a controller. */
 export function directoryOptions(invocation: Suggesting, target: OpenedTarget, words: string): string {
   const options = target.kind === 'directory' ? acceptedSelection(invocation, target, words) : [];
   return options.map((word) => ` ${shellQuote(word)}`).join('');
@@ -121,7 +123,10 @@ function acceptedSelection(invocation: Suggesting, target: OpenedTarget, words: 
   );
 }
 
-/** Another tool reads a plain export, and an abort must work for a user who does not know the other recipients. */
+/**
+ * Some commands omit `--recipient`: an export for another tool must be unencrypted, and an abort must work for a user
+ * who does not know the other recipients.
+ */
 function recipientOption(target: OpenedTarget, words: string): string[] {
   const recipients = target.kind === 'directory' ? target.recipients : undefined;
   const isUnwanted =
@@ -129,7 +134,7 @@ function recipientOption(target: OpenedTarget, words: string): string[] {
   return recipients === undefined || isUnwanted ? [] : ['--recipient', recipients];
 }
 
-/** Writes the commands of remedies in the same way. */
+/** Formats the commands of remedies as `commandFor` does. */
 export function remedyCommands(invocation: Suggesting, target: OpenedTarget): CommandText {
   return (args) => commandLine(args, acceptedSelection(invocation, target, args.join(' ')));
 }

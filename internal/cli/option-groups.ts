@@ -18,7 +18,7 @@ const GROUPS: Readonly<Record<string, string>> = {
 /** The heading of the options that are in no group. */
 export const UNGROUPED = 'Options';
 
-/** A shorter list reads better without headings. */
+/** Options are grouped under headings only if there are at least this many. */
 const GROUPED_FROM = 16;
 
 /** A command's options by heading. No heading is empty. */

@@ -1,24 +1,24 @@
 import type { CliEnvironment, TextSink } from './environment.ts';
 import { wrapFor } from './layout/wrap.ts';
 
-/** How a result is printed. */
+/** The format of a command's result. */
 export type OutputFormat = 'text' | 'json' | 'yaml';
 
 /**
- * Where a command prints. With `-o json` or `-o yaml`, standard output holds
- * exactly one document and everything for people goes to standard error.
+ * A command's output. With `-o json` or `-o yaml`, standard output holds exactly one document, and all human-readable
+ * text goes to standard error.
  */
 export interface Output {
   readonly format: OutputFormat;
-  /** Where text for people goes. */
+  /** The stream for human-readable text. */
   readonly people: TextSink;
-  /** Whether colours may be used there. */
+  /** Whether human-readable text may use colours. */
   readonly color: boolean;
   /** Whether `--verbose` is set. */
   readonly verbose: boolean;
-  /** One line for people. A terminal gets it wrapped. */
+  /** Prints one human-readable line, wrapped on a terminal. */
   say(line: string): void;
-  /** The result: `text` for people, or `value` as a document. Called once. */
+  /** Prints the result: `text` in text mode, or `value` as JSON or YAML. Call it once. */
   result(value: unknown, text: string): Promise<void>;
   /** As `result`, for text that a program reads, which is never wrapped. */
   verbatim(value: unknown, text: string): Promise<void>;
@@ -42,7 +42,7 @@ export function createOutput(
       return;
     }
     const { stringify } = await import('../operations/yaml.ts');
-    // Through JSON, so that YAML omits the same fields.
+    // Convert to JSON first, so that the YAML output omits the same fields.
     stdout.write(stringify(JSON.parse(JSON.stringify(value)), { lineWidth: 0 }));
   }
   return {
@@ -56,12 +56,12 @@ export function createOutput(
   };
 }
 
-/** Prints a line for people. A terminal gets it wrapped. */
+/** Prints one human-readable line, wrapped on a terminal. */
 export function printLine(sink: TextSink, line: string): void {
   sink.write(`${wrapFor(sink, line)}\n`);
 }
 
-/** NO_COLOR (no-color.org) and TERM=dumb turn colours off; so does anything that is no terminal. */
+/** Colours are used only on a terminal, and NO_COLOR (no-color.org) or TERM=dumb turns them off. */
 export function mayColor(sink: TextSink, env: Readonly<Record<string, string | undefined>>): boolean {
   return sink.isTerminal && (env.NO_COLOR ?? '') === '' && env.TERM !== 'dumb';
 }

@@ -5,10 +5,9 @@ import { findBundle, isStoreName, RENDERED_DIRECTORY } from '../store/index.ts';
 import { CliError } from './cli-error.ts';
 
 /**
- * Refuses a file that somebody named to be written where it is one of those that the cluster directory consists of,
- * there or not: in the place of the record or of an operation it would end a rotation under way, and the new keys of
- * that with it. By whatever path it is named: through links, and in whatever case a file system takes for the same.
- * Errors: `refused`, with the name that it has in the directory.
+ * Refuses an output path that Ichor manages in the cluster directory, whether or not the file exists. Overwriting a
+ * rotation record or an operation would destroy a rotation in progress and its new keys. The check follows symlinks and
+ * ignores case. Errors: `refused`, with the file's name in the directory.
  */
 export async function refuseOwnFile(path: string, directory: string): Promise<void> {
   const own = await ownNameOf(path, directory);
@@ -31,7 +30,7 @@ async function ownNameOf(path: string, directory: string): Promise<string | unde
     const found = await stat(folder, { bigint: true }).catch(() => undefined);
     if (found?.dev === dev && found.ino === ino) {
       const name = relative(folder, place);
-      // Where a file system minds the case, one such name more is refused than must be.
+      // Case is ignored. On a case-sensitive file system, this refuses a few names unnecessarily.
       const [first = '', second = ''] = name.toLowerCase().split(sep);
       return isStoreName(first === RENDERED_DIRECTORY ? second : first) ? name : undefined;
     }
@@ -39,7 +38,7 @@ async function ownNameOf(path: string, directory: string): Promise<string | unde
   }
 }
 
-/** The path without links above its last name; folders that are not there yet stay as they are named. */
+/** Resolves symlinks in the path's parent directories. Directories that do not exist yet keep their names. */
 async function withoutLinks(path: string): Promise<string> {
   const folder = dirname(path);
   if (folder === path) return path;

@@ -4,20 +4,20 @@ import { createSystemClock } from '../../pkg/clock/index.ts';
 import type { CliEnvironment, TextSink } from './environment.ts';
 import { exitCode } from './exit-codes.ts';
 
-/** Set by the build; the sources run as themselves. */
+/** Defined by the build, and undefined when running from source. */
 declare const ICHOR_VERSION: string | undefined;
 
 /** The environment of this process: its streams, its terminal, real sockets and real directories. */
 export function createProcessEnvironment(): CliEnvironment {
   const leaving = new AbortController();
-  // Only a command that can be left in the middle listens; for the others Ctrl-C is what it always is.
+  // Only interruptible commands install a signal handler. For the others, Ctrl-C keeps its default behaviour.
   let isListening = false;
   const listen = (): AbortController => {
     if (!isListening) for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => leave(leaving));
     isListening = true;
     return leaving;
   };
-  // Asked of the descriptor: touching process.stdin would open it for every command.
+  // Check the file descriptors, because accessing process.stdin would open it for every command.
   const onTerminal = isatty(0) && isatty(2);
   const stderr = sinkOf(process.stderr, 'standard error');
   return {
@@ -46,7 +46,7 @@ export function createProcessEnvironment(): CliEnvironment {
   };
 }
 
-/** The first time we end between two effects; the second time at once. */
+/** The first interrupt stops the command between two effects. The second exits immediately. */
 function leave(leaving: AbortController): void {
   if (leaving.signal.aborted) process.exit(exitCode('detached'));
   leaving.abort();
@@ -55,10 +55,10 @@ function leave(leaving: AbortController): void {
 function sinkOf(stream: NodeJS.WriteStream, name: string): TextSink {
   let isLost = false;
   stream.on('error', (error: NodeJS.ErrnoException) => {
-    // A reader that went away (`ichor … | head`) is no mistake of ours.
+    // A closed pipe, as in `ichor … | head`, is not an error.
     if (error.code === 'EPIPE' || isLost) return;
     isLost = true;
-    // The disk behind it is full: what was begun goes on, and does not end as if somebody had read it.
+    // The output cannot be written, as on a full disk. The command continues, but must not exit with success.
     process.stderr.write(`error: ${name} cannot be written: ${error.code ?? error.message}\n`);
     process.on('exit', (code) => {
       if (code === exitCode('ok')) process.exitCode = exitCode('directory');

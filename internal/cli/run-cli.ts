@@ -40,7 +40,7 @@ export async function runCli(
   }
 }
 
-/** Says what went wrong and what to do next. */
+/** Prints an error and what to do next. */
 function reportError(error: unknown, { stderr, env }: CliEnvironment): ExitName {
   const { exit, message, advice } = explainError(error);
   const label = mayColor(stderr, env) ? styleText('red', 'error:', { validateStream: false }) : 'error:';
@@ -49,7 +49,7 @@ function reportError(error: unknown, { stderr, env }: CliEnvironment): ExitName 
   return exit;
 }
 
-/** What somebody who has never seen the program runs, in this order. */
+/** The first commands for a new user, in order. */
 const FIRST_STEPS = `First steps:
   ichor lab up DIR                                start a simulated cluster
   ichor cluster import --dir DIR                  import your cluster
@@ -61,13 +61,13 @@ Run ichor COMMAND --help for more. ichor exit-codes lists the exit codes.`;
 const WHERE_HELP_IS = 'Run ichor --help to list the commands, or ichor COMMAND --help for options.';
 
 /**
- * `help COMMAND` as `COMMAND --help`: of several words Commander looks at the first
- * alone, and for one that it does not know it shows all commands and no error.
+ * Rewrites `help COMMAND` to `COMMAND --help`. Commander's own `help` reads only the first word, and for an unknown
+ * command it lists all commands instead of failing.
  */
 function helpAsOption(program: CommanderCommand, argv: readonly string[]): string[] {
   const [first, ...words] = argv;
   if (first !== 'help' || words.length === 0) return [...argv];
-  // Its output is all the help that there is to it.
+  // The output of `exit-codes` is its own help.
   if (words[0] === 'exit-codes') return words;
   let command: CommanderCommand | undefined = program;
   for (const word of words) command = command?.commands.find((each) => each.name() === word || each.alias() === word);
@@ -107,9 +107,8 @@ function createProgram(registered: readonly Command[], running: Running): Comman
 }
 
 /**
- * An empty word is a variable of a script that was not set. It is never the same
- * as a word that is not there: `--ca "$TARGETS"` would replace the default CAs,
- * and `--dir "$DIR"` would work on the directory that somebody stands in.
+ * Rejects empty arguments, which usually come from an unset shell variable. If they counted as omitted,
+ * `--ca "$TARGETS"` would rotate the default CAs, and `--dir "$DIR"` would use the working directory.
  */
 function refuseEmpty(command: CommanderCommand): void {
   const option = command.options.find((each) => command.getOptionValue(each.attributeName()) === '');
@@ -119,13 +118,15 @@ function refuseEmpty(command: CommanderCommand): void {
   throw new CliError('usage', `${what} is empty`, 'Set a value or omit it. Nothing was changed.');
 }
 
-/** A list whose option is given again goes on. An empty word stays one, for `refuseEmpty` to find. */
+/** Appends the value of a repeated list option. An empty value stays empty, so that `refuseEmpty` rejects it. */
 function joined(value: string, before: string | undefined): string {
   if (before === undefined) return value;
   return value === '' || before === '' ? '' : `${before},${value}`;
 }
 
-/** Of two values one would be dropped without a word: of two directories, the cluster that somebody meant. */
+/**
+ * Rejects a repeated single-value option. One value would be dropped silently, which could select the wrong cluster.
+ */
 function refuseRepeated(command: CommanderCommand, option: Option): void {
   let given = 0;
   command.on(`option:${option.name()}`, () => {

@@ -32,14 +32,13 @@ export const SMALL_HEAP_FLAGS = [
 const SMALL_MALLOC = { MALLOC_ARENA_MAX: '1', MALLOC_MMAP_THRESHOLD_: '131072' };
 
 /**
- * Lets a long command begin anew, in the same process, with a small heap. Returns
- * where that is done already, not needed, or not possible (Windows): the command
- * then needs more memory and is otherwise the same.
+ * Re-executes a long-running command in the same process with a small heap. Returns if that is already done, not
+ * needed, or not possible (Windows). The command then only uses more memory.
  */
 export function beginWithSmallHeap(host: Host): void {
   const isLong = LONG.has(host.argv.slice(2, 4).join(' '));
   const isSet = [...host.execArgv, host.env.NODE_OPTIONS ?? ''].some((text) => text.includes('-semi-space-size'));
-  // A node that was replaced under us could not be started again, and that ends the process.
+  // If the Node.js binary was removed since the start, execve would fail and end the process.
   if (!isLong || isSet || host.execve === undefined || !existsSync(host.execPath)) return;
   const [, ...args] = host.argv;
   host.execve(host.execPath, [host.execPath, ...SMALL_HEAP_FLAGS, ...host.execArgv, ...args], {

@@ -4,7 +4,7 @@ import { CliError } from './cli-error.ts';
 import type { TextSink } from './environment.ts';
 import { wrapFor } from './layout/wrap.ts';
 
-/** Asks yes or no on the terminal; only `y` and `yes` are yes. Ctrl-C leaves. */
+/** Asks a yes-or-no question on the terminal. Only `y` and `yes` mean yes. Ctrl-C interrupts the command. */
 export async function confirmOnTerminal(
   question: string,
   stderr: TextSink,
@@ -16,11 +16,11 @@ export async function confirmOnTerminal(
   return /^y(es)?$/i.test(answer.trim());
 }
 
-/** Asks for a text that is not shown. Ctrl-C leaves. */
+/** Asks for text without echoing it. Ctrl-C interrupts the command. */
 export async function secret(question: string, stderr: TextSink, leaving: AbortController): Promise<string> {
   const nowhere = new Writable({ write: (_chunk, _encoding, done) => done() });
   try {
-    // Asked when the terminal no longer shows what is typed: who pastes at once is faster than it is told to.
+    // Print the prompt only after echo is off. Otherwise text that is pasted immediately would be shown.
     return await line('', leaving, nowhere, () => stderr.write(`${wrapFor(stderr, question)} `));
   } finally {
     stderr.write('\n');
@@ -35,7 +35,7 @@ async function line(
 ): Promise<string> {
   const terminal = createInterface({ input: process.stdin, output, terminal: true, historySize: 0 });
   onReady?.();
-  // In raw mode Ctrl-C is a key and no signal.
+  // In raw mode, Ctrl-C arrives as a key press instead of a signal.
   terminal.on('SIGINT', () => leaving.abort());
   const onEndOfInput = (): void => leaving.abort();
   terminal.on('close', onEndOfInput);

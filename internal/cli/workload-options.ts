@@ -7,7 +7,7 @@ const BUNDLE_CHOICES = { publish: 'Publish', skip: 'Skip' } as const;
 const DRAIN_CHOICES = { auto: 'Auto', always: 'Always', never: 'Never' } as const;
 const REBOOT_MODES = { default: 'Default', powercycle: 'PowerCycle' } as const;
 
-/** For every kind of rotation. */
+/** The option that excludes a node, shared by all rotate commands. */
 export const EXCLUDE_NODE_OPTION: OptionSpec = {
   flags: '--exclude-node <names>',
   summary:

@@ -37,7 +37,7 @@ export interface ClaimOptions {
   readonly owner?: string;
   /** Ends the run between two effects. */
   readonly signal: AbortSignal;
-  /** Prints one line for people. */
+  /** Prints one line for the user. */
   readonly say?: (line: string) => void;
 }
 

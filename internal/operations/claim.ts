@@ -25,7 +25,7 @@ export const CLAIM_MS = 75_000;
 /** The owner of every claim from a directory. `Claimant.copy` tells them apart. */
 export const DIRECTORY_OWNER = 'directory';
 
-/** The owner that stands for a store. */
+/** The owner name under which a store claims the cluster. */
 export async function ownerOf(store: ClusterStore | KubernetesStore): Promise<string> {
   if (!('readCluster' in store)) return DIRECTORY_OWNER;
   const { metadata } = await store.readCluster();
@@ -45,13 +45,13 @@ export interface Claimant {
   readonly replaces?: readonly string[] | undefined;
   /** The uids of the operations that this store's history shows to have ended. */
   readonly ended?: readonly string[] | undefined;
-  /** It responds to a leak, so whoever has the leaked credentials may have written the claim. */
+  /** Whether the operation responds to a leak. If so, an attacker may have written the existing claim. */
   readonly isAfterLeak?: boolean;
 }
 
 type Held = Pick<Lease, 'holder' | 'renewedAt' | 'annotations'>;
 
-/** Who asks for the claim when this store runs the named operation. */
+/** The identity with which this store claims the cluster for the named operation. */
 export async function claimantOf(store: EngineStore, owner: string, name: string | undefined): Promise<Claimant> {
   const { record, lost } = await store.readState();
   const operation = name === undefined ? undefined : await store.readOperation(name);
@@ -89,8 +89,8 @@ function isOwn(holder: Claimant, claimant: Claimant): boolean {
 }
 
 /**
- * A stopped rotation still excludes others, since its keys are on the nodes. A directory may take it over if it has the
- * same keys or was imported to replace it. A controller never takes it back from a directory.
+ * The claim of a stopped rotation still blocks others, since its keys are on the nodes. A directory may take it over if
+ * it has the same keys or was imported to replace that rotation. A controller never takes it from a directory.
  */
 function mayTakeOver(held: Held, holder: Claimant, claimant: Claimant): boolean {
   if (holder.rotation === claimant.rotation)
@@ -148,7 +148,7 @@ export async function takeClaim(
   }
 }
 
-/** Leaves alone the claim of another owner, and that of another rotation from another directory. */
+/** Releases the claim, unless it belongs to another owner, or to another rotation from another directory. */
 export async function releaseClaim(client: KubeClient, claimant: Claimant): Promise<void> {
   const held = await readClaim(client);
   const holder = holderOf(held);

@@ -1,10 +1,10 @@
 import type { ClusterView } from './cluster-view.ts';
 import { OperationError } from './error.ts';
 
-/** What a cluster is called, and who says so. */
+/** A name of the cluster, and its source. */
 export interface ClusterName {
   readonly name: string;
-  /** `its control planes`, or the one that was asked, or what stands for them where none is asked. */
+  /** The source of the name, for messages: `its control planes`, one node, or a local source if no node was queried. */
   readonly by: string;
 }
 
@@ -12,8 +12,8 @@ const ADVICE =
   'Select the right directory with --dir, or omit NAME if this is the cluster that you meant. Nothing was changed.';
 
 /**
- * A NAME on the command line must be one that the cluster has: nobody works on another cluster than the one that was
- * meant, or writes its keys. Without a NAME nothing is compared. Errors: `refused`, with every name that was found.
+ * Checks that NAME, if given, is one of the cluster's names, so that a command never changes the wrong cluster or
+ * exports its keys. Errors: `refused`, with every name that was found.
  */
 export function checkClusterName(
   asked: string | undefined,
@@ -25,7 +25,7 @@ export function checkClusterName(
   throw new OperationError('refused', `"${asked}" does not match: this cluster is ${names}`, advice);
 }
 
-/** As {@link checkClusterName}, with the name that the control planes say; they are asked only where it is needed. */
+/** As {@link checkClusterName}, with the name that the control planes report. They are queried only if needed. */
 export async function checkLiveName(asked: string | undefined, view: Pick<ClusterView, 'clusterName'>): Promise<void> {
   if (asked === undefined) return;
   checkClusterName(asked, [{ name: await view.clusterName(), by: 'its control planes' }]);

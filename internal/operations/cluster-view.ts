@@ -29,7 +29,7 @@ import type { ClusterStore } from '../store/index.ts';
 import { OperationError } from './error.ts';
 import type { KubeconfigText } from './handoff/kubeconfig-text.ts';
 
-/** Looks at a cluster without an engine: for the plan, the status and the hand-off. Only reads. */
+/** Read-only access to a cluster without the engine, for the plan, the status and the hand-off. */
 export interface ClusterView extends Disposable {
   readonly session: Session;
   /** The endpoints that the user gave in place of the store's. */
@@ -37,7 +37,7 @@ export interface ClusterView extends Disposable {
   /** The control planes as Kubernetes lists them now. Errors: those of the call that failed last. */
   controlPlanes(): Promise<readonly ListedMachine[]>;
   machines(): Promise<readonly ListedMachine[]>;
-  /** The Nodes of the last list that lead to no machine of their own. */
+  /** The Nodes in the latest listing that have no machine of their own. */
   strays(): readonly StrayNode[];
   /** The name in the configuration of the first control plane that answers. */
   clusterName(): Promise<string>;
@@ -46,14 +46,14 @@ export interface ClusterView extends Disposable {
   talosCa(): Promise<Certificate>;
   /** An admin kubeconfig, issued by the first of these control planes that answers. */
   issueKubeconfig(planes: readonly MachineRef[]): Promise<KubeconfigText>;
-  /** Where old credentials could not be tried from this host, with why; for the plan. */
+  /** The endpoints at which this host could not test the old credentials, with the reasons. Used by the plan. */
   unreachableEndpoints(
     machines: readonly Located[],
     targets: readonly CaTarget[],
   ): Promise<readonly UnreachableEndpoint[]>;
-  /** Those of these machines whose kubelet serves a certificate of the Kubernetes CA in the bundle; for the plan. */
+  /** The nodes, among these, whose kubelet serves a certificate from the bundle's Kubernetes CA. Used by the plan. */
   kubeletsOfCa(machines: readonly Pick<ListedMachine, 'name' | 'address'>[]): Promise<readonly string[]>;
-  /** The picture on which the engine would decide about this operation, which need not be stored. */
+  /** The observation that the engine would use to reconcile this operation. The operation need not be stored. */
   observe(operation: TalosOperation, source?: SecretsBundle): Promise<Observation>;
 }
 
@@ -76,16 +76,16 @@ export interface ViewOptions {
   readonly store: EngineStore;
   readonly connections: Connections;
   readonly clock: Clock;
-  /** Where to ask instead of the endpoints of the talosconfig; with the port of the Talos API or without it. */
+  /** Endpoints to use instead of those in the talosconfig. The Talos API port is optional. */
   readonly endpoints?: readonly string[] | undefined;
   /** Archived bundles, whose Talos CAs a repair also tries. */
   readonly retired?: readonly SecretsBundle[] | undefined;
 }
 
-/** How often the machines are listed when an API server fails, and answers right after. */
+/** The maximum attempts to list the nodes when an API server fails and then recovers immediately. */
 const LISTINGS = 3;
 
-/** Opens nothing before the first question. */
+/** Creates a view that opens no connection until it is first used. */
 export function createClusterView({ store, connections, clock, endpoints: given, retired }: ViewOptions): ClusterView {
   const ports = { store, connections, clock, ...(retired && { retired }) };
   const session = createSession(ports);
@@ -109,9 +109,9 @@ export function createClusterView({ store, connections, clock, endpoints: given,
       memory.strays = list.strays;
       if (list.machines.length > 0) return list.machines;
       await refuseExpired();
-      // Asked once more for the error itself: callers decide on its kind whether to wait.
+      // Repeat the call to get the original error, because callers use its kind to decide whether to wait.
       await session.anyKube([{ name: address, address }], (client) => listNodes(client));
-      // It answers now.
+      // The API server has recovered.
       if (attempt === LISTINGS)
         throw new OperationError(
           'unreachable',
@@ -164,7 +164,7 @@ export function createClusterView({ store, connections, clock, endpoints: given,
   };
 }
 
-/** Asks one machine after the other; throws what the last one said where none answers. */
+/** Tries each node in turn. If all fail, it throws the last error. */
 export async function firstAnswer<Machine, T>(
   machines: readonly Machine[],
   ask: (machine: Machine) => Promise<T>,

@@ -1,7 +1,7 @@
 import type { CaTarget, TalosOperation } from '../../api/v1alpha1/index.ts';
 import type { Observation, PkiReading } from '../rotation/observation.ts';
 
-/** What was read back from one machine at the end: the CAs that it issues with, or accepts where it issues with none. */
+/** The CAs read from one node after a rotation: its issuing CAs, or its accepted CAs where it has no issuing one. */
 export interface MachineFingerprints {
   readonly machine: string;
   readonly fingerprints: Readonly<Partial<Record<CaTarget, readonly string[]>>>;
@@ -12,13 +12,13 @@ export interface Completion {
   readonly name: string;
   readonly uid: string;
   readonly tookMs: number | undefined;
-  /** What it ended with; names what could not be tried. */
+  /** The final status message, which names anything that could not be verified. */
   readonly message: string;
   readonly certificates: TalosOperation['status']['caRotation']['certificates'];
   readonly machines: readonly MachineFingerprints[];
 }
 
-/** What the last look saw of a rotation that is done. */
+/** Summarizes a completed rotation from its last observation. */
 export function completionOf(operation: TalosOperation | undefined, observation: Observation | undefined): Completion {
   const { certificates, targets } = operation?.status.caRotation ?? { certificates: [], targets: [] };
   const { completedAt, message = '' } = operation?.status ?? {};

@@ -23,7 +23,7 @@ export interface Diagnosis {
 
 type Live = ConfigPorts & { readonly view: ClusterView };
 
-/** A store that was restored in mid-operation blames the nodes. The assessment tells which side is behind. */
+/** If the store was restored in mid-operation, the remedies blame the nodes. The assessment shows which is outdated. */
 async function withStoreFirst(remedies: Remedies, live: Live): Promise<Remedies> {
   const assessed = await assessCluster(live, live.view).catch(() => undefined);
   const { findings = [], next } = assessed?.assessment ?? {};
@@ -37,10 +37,10 @@ async function withStoreFirst(remedies: Remedies, live: Live): Promise<Remedies>
   ];
 }
 
-/** A new process waits out the grace period again, and retries the step. The status knows that neither has helped. */
+/** Keeps the stored block. A new process would wait and retry first, but the status shows that this has not helped. */
 function stillBlocked({ status }: TalosOperation, decision: Decision): Decision {
   const wasBlocked = status.phase === 'Paused' && status.reason !== 'PausedByUser';
-  // Only the effect itself shows that it fails, and an explanation runs none.
+  // A failing effect is only detected by running it, and an explanation runs no effects.
   const keepsFailing =
     wasBlocked && decision.kind === 'act' && ['CallFailed', 'SecretLeaked', 'ObjectUnreadable'].includes(status.reason);
   if (keepsFailing) return blockedBy({ reason: status.reason, message: status.message });

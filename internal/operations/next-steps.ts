@@ -10,7 +10,7 @@ export interface FollowUp {
   readonly text: string;
   /** The words of the `ichor` command that does it. */
   readonly command?: string;
-  /** The cluster's assessment says this too. */
+  /** Whether the cluster's assessment also reports this step as a finding. */
   readonly isFinding?: boolean;
 }
 

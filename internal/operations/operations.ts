@@ -28,7 +28,7 @@ export function isUnderWay(operation: TalosOperation): boolean {
   return operation.status.phase !== 'Completed' || operation.metadata.finalizers.length > 0;
 }
 
-/** The operation that is under way on this cluster. Only a repair that interrupts a rotation makes two that have begun. */
+/** The cluster's operation in progress. Two can have started only if a repair has interrupted a rotation. */
 export async function operationUnderWay(store: ClusterStore): Promise<TalosOperation | undefined> {
   const open = await openOperations(store);
   const begun = open.filter((each) => each.status.stage !== 'Pending');
@@ -38,12 +38,12 @@ export async function operationUnderWay(store: ClusterStore): Promise<TalosOpera
 /** The operations that are running or waiting for their turn. */
 export async function openOperations(store: ClusterStore): Promise<TalosOperation[]> {
   const all = (await store.listOperations()).filter(isUnderWay);
-  // One that has stored its keys keeps its place, because they belong to this bundle.
+  // A stopped operation that has stored its keys stays first in line, because those keys belong to this bundle.
   const owner = all.some(isStoppedBeforeStart) ? await readRecordOwner(store) : undefined;
   return all.filter((each) => !blocksNothing(each) || each.metadata.uid === owner);
 }
 
-/** It blocks nothing, but the engine has run it, so it can be resumed. */
+/** Whether an operation stopped before it started. It blocks no other operation, and it can be resumed. */
 export function isStoppedBeforeStart(operation: TalosOperation): boolean {
   return operation.status.phase === 'Paused' && blocksNothing(operation);
 }
@@ -76,7 +76,7 @@ export async function hasUnfinishedRotation(store: ClusterStore): Promise<boolea
   return found !== undefined;
 }
 
-/** The operation of that name; without a name the one under way, else the newest. Errors: `not-found`. */
+/** The named operation. Without a name, the one in progress, or else the newest. Errors: `not-found`. */
 export async function findOperation(store: ClusterStore, name: string | undefined): Promise<TalosOperation> {
   if (name !== undefined) {
     const found = isOperationName(name) ? await store.readOperation(name) : undefined;
@@ -97,16 +97,16 @@ export async function findOperation(store: ClusterStore, name: string | undefine
   return last;
 }
 
-/** What an operation replaces: the targets that were frozen when it began, before that those that were asked for. */
+/** An operation's targets: those recorded when it started, or the requested ones if it has not started. */
 export function targetsAskedFor({ spec, status }: Pick<TalosOperation, 'spec' | 'status'>): readonly CaTarget[] {
   const { targets } = status.caRotation;
   return targets.length > 0 ? targets : (spec.caRotation?.targets ?? []);
 }
 
-/** What may be changed of an operation that has begun. */
+/** The spec fields that may change after an operation has started. */
 export type SpecChange = NonNullable<OperationChange['spec']>;
 
-/** Changes what was asked for, also while a process runs the operation: it reads that at its next look. */
+/** Updates an operation's spec. A process that is running the operation sees the change at its next reconcile. */
 export async function changeSpec(store: ClusterStore, name: string, asked: SpecChange): Promise<TalosOperation> {
   for (;;) {
     const operation = await findOperation(store, name);
@@ -117,7 +117,7 @@ export async function changeSpec(store: ClusterStore, name: string, asked: SpecC
     try {
       return await store.updateOperation(operation, { spec: change });
     } catch (error) {
-      // The engine wrote in between.
+      // The engine updated the operation concurrently, so try again.
       if (!(error instanceof StaleOperationError)) throw error;
     }
   }
@@ -129,7 +129,7 @@ export function operationName(now: number, prefix: string = 'rotate-ca'): string
   return `${prefix}-${digits.slice(0, 8)}-${digits.slice(9, 15)}`;
 }
 
-/** An operation that is not stored: what the engine would decide about it is the plan. */
+/** Creates an operation without storing it. The plan shows what the engine would decide for it. */
 export function draftOperation(spec: OperationSpec, now: number): TalosOperation {
   return {
     apiVersion: API_VERSION,
@@ -156,7 +156,7 @@ export function resumeCommand({ spec }: Pick<TalosOperation, 'spec'>): string {
 /** Who runs a cluster's operations: a process that locked its directory, or the controller replica that holds its Lease. */
 export type Runner = LockOwner | { readonly controller: string | null };
 
-/** Who takes an operation further that nothing else holds, in words. */
+/** Says which process or command continues an operation that is not blocked. */
 export function nextOf({ metadata, spec }: TalosOperation, holder: Runner | undefined, options: string): string {
   if (spec.paused) return `it is paused; resume it with ichor operation resume ${metadata.name}${options}`;
   if (holder !== undefined && 'controller' in holder) return 'the controller continues it';

@@ -66,14 +66,15 @@ export async function takeInitialBundle(client: KubeClient, cluster: TalosCluste
     throw new StoreError('malformed', document.path, `cannot be the initial bundle: ${unfinishedRotation().message}`);
   const store = openKubernetesStore({ client }, metadata);
   await checkName(client, store, document, content.documents);
-  // The bundle goes last, so that a crash before it repeats everything.
+  // Write the bundle last, so that after an earlier crash the next attempt repeats every step.
   await addDocuments(store, content.documents, document.bundle);
   await ensureBundleSecret(client, { ...metadata, bundle: content.plain }, spec.bundleSecretRef.name);
 }
 
 /**
- * Stores the documents of an export that was put into the bundle Secret, so that they outlive its next update.
- * Returns whether a key document changed. Errors: `exists` if a new TalosCluster has the name, and so the documents, of another cluster.
+ * Stores the documents of an export that was put into the bundle Secret, so that they survive its next update. Returns
+ * whether a key document changed. Errors: `exists` if a new TalosCluster reuses the name of another cluster whose
+ * documents remain.
  */
 export async function takeBundleSecret(
   store: KubernetesStore,
@@ -92,7 +93,7 @@ export async function takeBundleSecret(
     owner !== undefined &&
     !(await isConnected(owner.secrets, changes, document.bundle, (await readExport(document)).documents))
   ) {
-    // A bundle that was rotated elsewhere may share no secret with the last one either. The nodes decide about that.
+    // A bundle that was rotated elsewhere may also share no secret with the last one. Reading the nodes settles that.
     if (owner.cluster === metadata.uid) return false;
     throw nameInUse(store);
   }
@@ -101,7 +102,7 @@ export async function takeBundleSecret(
 
   const isShadowed = copies.standing === 'current' && keysIn(copies.secret)[BUNDLE_FILE] !== files[BUNDLE_FILE];
   const given = isShadowed ? await open(keysIn(copies.secret)) : document;
-  // The recovery Secret counts then, and a synced copy must not undo what Ichor has changed since that export.
+  // While the recovery Secret takes precedence, a synced copy must not undo Ichor's changes since that export.
   const skipped = isShadowed
     ? [BACKUPS_DOCUMENT, ...(ENCRYPTION_PATCH_DOCUMENT in files ? [ENCRYPTION_PATCH_DOCUMENT] : [])]
     : [];

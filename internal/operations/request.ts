@@ -13,7 +13,10 @@ import type { SecretsBundle } from '../../pkg/bundle/index.ts';
 import { DEFAULT_SETTINGS, type Settings } from '../rotation/context.ts';
 import type { SpecChange } from './operations.ts';
 
-/** It decides the default targets, the stored type and the shape of the JSON. The rotation itself is the same. */
+/**
+ * The rotate command that was used. It decides the default targets, the stored type and the shape of the JSON, but not
+ * how the rotation runs.
+ */
 export type RotateCommand = 'rotate' | 'rotate-ca' | 'rotate-key';
 
 /** The rotation that a user asked for, from the CLI or the API. */

@@ -17,13 +17,13 @@ import { asHurried } from './recovery/hurry.ts';
 /** What running an operation needs. */
 export interface DriveOptions extends ClaimOptions {
   readonly settings: Settings;
-  /** Where to look for a leak response that waits, if that is cheaper than asking the store. */
+  /** A cheaper source than the store for finding a queued leak response. */
   readonly others?: Pick<EngineStore, 'listOperations'>;
   /** Called after every reconcile. Returning `true` ends the run. */
   readonly onLook?: (reconciled: Reconciled) => boolean | Promise<boolean>;
 }
 
-/** How a run ended, and what was seen last. */
+/** How a run ended, and its last observation. */
 export interface RunOutcome {
   readonly end: RunEnd;
   readonly operation: TalosOperation | undefined;

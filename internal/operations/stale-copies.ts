@@ -18,7 +18,10 @@ import { findFiles, secretsMatcher } from './stale-files.ts';
 
 const LISTED_FILES = 30;
 
-/** On an operation in a directory: the files that its plan found. A later search no longer knows the old secrets. */
+/**
+ * The annotation that lists the stale files that an operation's plan found, in a cluster directory. A later search
+ * could not find them, because it no longer knows the old secrets.
+ */
 const STALE_FILES_ANNOTATION = 'ichor.maesh.dev/stale-files';
 const REMEMBERED_FILES = 200;
 
@@ -35,7 +38,7 @@ export interface StaleCopy {
 /** A planned rotation, or a stored one. */
 export type Rotation = Pick<TalosOperation, 'spec'> & Partial<Pick<TalosOperation, 'metadata'>>;
 
-/** Ichor cannot see these. */
+/** Copies that may exist where Ichor cannot search. */
 export const COPIES_ELSEWHERE: StaleCopy = {
   what: 'Machine configs, Terraform state, autoscaler and cloud user data, and backups kept elsewhere',
   refresh: 'Regenerate them from the new bundle before you apply a config or add a node.',
@@ -125,7 +128,7 @@ async function holdsSource(path: string, current: SecretsBundle, { fingerprint }
     const { document } = await extractBundle(bytes, { path, successorOf: current, chosen: fingerprint });
     return secretsFingerprint(document.bundle) === fingerprint;
   } catch {
-    // Most of these files hold no whole bundle.
+    // Most of these files do not contain a complete bundle.
     return false;
   }
 }

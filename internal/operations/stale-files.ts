@@ -15,7 +15,7 @@ export const SEARCH_LIMITS = { depth: 12, entries: 20_000, files: 2_000, bytes: 
 
 const SKIPPED_FOLDERS = new Set(['.git', '.terraform', 'node_modules']);
 const LIKELY_NAME = /\.(ya?ml|json|tfstate)(\.[\w-]+)?$/;
-/** A file with another name is read only if a machine config could be that small. */
+/** A file with an unlikely name is read only up to this size, which is enough for a machine config. */
 const OTHER_FILE_BYTES = 2 ** 20;
 
 /** The result of a search. */
@@ -35,8 +35,8 @@ export interface Search {
 }
 
 /**
- * Makes a test for text that holds one of the cluster's nine secrets, plain or in base64. After a rotation of them all,
- * an old config shares nothing with the bundle, so the test also knows the earlier cluster IDs and encryption keys.
+ * Returns a predicate for text that contains one of the cluster's nine secrets, plain or in base64. It also matches
+ * earlier cluster IDs and encryption keys, because an old config shares nothing with a fully rotated bundle.
  */
 export async function secretsMatcher(
   store: Pick<DocumentStore, 'readDocument'>,

@@ -48,7 +48,7 @@ function restartCommand(owner: string): string | null {
   return kind === undefined ? null : `kubectl -n ${namespace} rollout restart ${kind.toLowerCase()}/${name}`;
 }
 
-/** What the latest Kubernetes CA rotation left to restart and is still running. Falls back to its recorded list. */
+/** The workloads that still need a restart after the latest Kubernetes CA rotation. Falls back to its recorded list. */
 export async function currentStaleWorkloads(
   { store, view }: Pick<ClusterContext, 'store' | 'view'>,
   observation: Observation,

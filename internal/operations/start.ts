@@ -15,11 +15,11 @@ export async function startOperation(
 ): Promise<TalosOperation> {
   if (plan.blocked !== undefined) throw new OperationError('refused', plan.blocked.message, plan.blocked.advice);
   const ahead = await operationUnderWay(store);
-  // Another one may have started since the plan.
+  // Another operation may have started since the plan was made.
   const late = await notItsTurn({ store }, draftOperation(plan.spec, 0));
   if (late !== undefined) throw new OperationError('refused', late.message, 'Finish or abort it first.');
   // The controller copies a Secret itself.
   if (plan.source && plan.spec.rotation?.to?.secretRef === undefined) await saveSourceBundle(store, plan.source);
-  // One that waits has nothing to undo, and its abort must not touch the records of the one ahead.
+  // A queued operation has nothing to undo, and its abort must not touch the records of the operation ahead of it.
   return store.createOperation({ name, annotations, spec: plan.spec, finalizers: ahead ? [] : [ROTATION_FINALIZER] });
 }

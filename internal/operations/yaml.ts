@@ -1,3 +1,3 @@
-// Loaded when YAML is read or written, and not before. A module of our own, because the names of a CommonJS package
-// cannot be imported lazily from a bundle.
+// Lets the YAML library be loaded on demand. This wrapper is needed because a bundle cannot lazily import the named
+// exports of a CommonJS package.
 export { parseDocument, stringify } from 'yaml';

@@ -44,7 +44,7 @@ export function clientLines(operation: TalosOperation | undefined): string[] {
   return [heading, ...indented([...tableOf(rows, total), ...limits])];
 }
 
-/** For the summary after a leak: who used old credentials, what changed, and what a stranger means. */
+/** For the summary after a leak: who used old credentials, what changed, and what an unknown client implies. */
 export function afterLeakLines(evidence: Evidence, verbose: boolean): string[] {
   const { oldCredentialUse: use, accessChanges: changes, startedAt } = evidence;
   if (changes === undefined) return [];

@@ -14,7 +14,7 @@ import {
 } from '../command.ts';
 import { WORKLOAD_OPTIONS } from '../workload-options.ts';
 
-/** Written out: to import them would load the whole API to print a help. A test holds the two together. */
+/** Duplicated here so that printing the help does not load the API module. A test checks that the lists match. */
 const TARGETS: readonly CaTarget[] = ['talos', 'kubernetes', 'etcd', 'kubernetes-aggregator'];
 
 /** `ichor cluster rotate-ca` */

@@ -12,7 +12,7 @@ import {
 import { EXCLUDE_NODE_OPTION } from '../workload-options.ts';
 import { clusterRotateCa } from './cluster-rotate-ca.ts';
 
-/** Written out, so that printing the help does not load the API. */
+/** Duplicated here so that printing the help does not load the API module. */
 const TARGETS: readonly KeyTarget[] = ['etcd-encryption', 'service-account'];
 
 /** The options that mean the same as in `rotate-ca`. */

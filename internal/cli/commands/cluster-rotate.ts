@@ -4,7 +4,7 @@ import type { Command } from '../command.ts';
 import { clusterRotateCa } from './cluster-rotate-ca.ts';
 import { clusterRotateKey } from './cluster-rotate-key.ts';
 
-/** Written out, so that printing the help does not load the API. */
+/** Duplicated here so that printing the help does not load the API module. */
 const TARGETS: readonly Target[] = [
   'talos',
   'kubernetes',
@@ -17,7 +17,7 @@ const TARGETS: readonly Target[] = [
   'cluster-identity',
 ];
 
-/** The options with which the two older commands choose their targets. */
+/** The options with which `rotate-ca` and `rotate-key` choose their targets. */
 const NOT_SHARED = /^--(ca|key|all)\b(?!-)/;
 
 const SHARED = [...clusterRotateCa.options, ...clusterRotateKey.options].filter(

@@ -53,7 +53,7 @@ export async function showCredentials(invocation: Invocation): Promise<ExitName>
     for (const line of [...workloadLines(operation), ...clientLines(operation)]) output.say(line);
     next = await handOver(invocation, { cluster, view }, acknowledging ? operation.metadata.name : undefined);
   } else if (record !== undefined || (operation !== undefined && operation.status.stage !== 'Pending')) {
-    // They may have been issued by the CAs of the record, which secrets.yaml does not hold yet.
+    // The credentials may have been issued by the new CAs in the rotation record, which secrets.yaml does not hold yet.
     const why =
       operation === undefined
         ? 'rotation.yaml holds the new CAs of an unfinished rotation (resume it with ichor cluster rotate-ca)'
@@ -113,7 +113,7 @@ async function bringUpToDate({ environment, output }: Invocation, { cluster, vie
   for (const line of done) output.say(line);
 }
 
-/** Merges where that was asked for, and says how the files stand. */
+/** Merges the credentials if requested, and prints the state of each file. */
 async function report({ options, environment, output }: Invocation, cluster: OpenedTarget): Promise<void> {
   const { files } = cluster;
   const state = await cluster.store.readState();

@@ -60,7 +60,7 @@ export async function runExport(invocation: Invocation): Promise<ExitName> {
   const how = { path: path ?? 'standard output', format, recipients: list(options, 'recipient') };
   const { bundle, ...checked } = format === 'original' ? { warnings: [] } : await checkedForTool(invocation, cluster);
   const warnings = [...(outdated ? [outdatedWarning(outdated)] : []), ...checked.warnings];
-  // Saving an export may release the Secrets that this reads.
+  // Read this first: saving an export may allow the Secrets that it reads to be deleted.
   const missing = format === 'original' ? await missingKeyNotes(cluster.store, cluster.kind === 'deleted') : [];
   const backup = format === 'original' ? await backUp(cluster, how) : undefined;
   const { exported, steps } = backup
@@ -198,13 +198,13 @@ async function exportForTool(
 }
 
 /**
- * Nobody is asked over the network here, so a directory has the name of its folder, or of the context that its
- * talosconfig selects. Without it, whoever stands in the directory of one cluster and names another would get the wrong keys.
+ * Checks NAME against the directory's name and the selected talosconfig context, without contacting the cluster.
+ * Otherwise a user who names one cluster while in another's directory would export the wrong keys.
  */
 export async function checkName(name: string, { directory, store }: OpenCluster): Promise<void> {
   const talosconfig = await store.readCredential('talosconfig');
   const folder = { name: basename(directory), by: `its directory ${directory}` };
-  // The folder is enough: a talosconfig that cannot be read does not stand in the way of a copy.
+  // A matching directory name is enough, so an unreadable talosconfig does not prevent an export.
   if (folder.name === name || talosconfig === undefined) return checkClusterName(name, [folder]);
   const { context } = parseTalosconfig(await store.readTalosconfig(), join(directory, 'talosconfig'));
   checkClusterName(name, [folder, { name: context, by: 'its talosconfig' }]);

@@ -8,7 +8,7 @@ import type { Cell, Look, Picture } from '../progress/picture.ts';
 
 const CELLS = { Pending: 'todo', Deploying: 'told', Success: 'done', Unknown: 'unknown' } as const;
 
-/** The live picture of a key rotation. Its time estimate covers the API server restarts. */
+/** The live display of a key rotation. Its time estimate covers the API server restarts. */
 export function keyPictureOf({ operation, observation, decision }: Look): Picture {
   const { stage } = operation.status;
   const { targets, step = 'Add', nodes = [], rewrite } = keyStatusOf(operation);

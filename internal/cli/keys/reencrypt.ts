@@ -9,7 +9,7 @@ import { openTarget } from '../open-target.ts';
 export async function reencrypt(invocation: Invocation): Promise<ExitName> {
   const { argument, options, environment, output } = invocation;
   const dryRun = flag(options, 'dryRun');
-  // It takes no lock: each write is conditional, and a blocked rotation may be waiting for this repair.
+  // This command takes no lock: each write is conditional, and a blocked rotation may be waiting for this repair.
   await using target = await openTarget(invocation, { bundle: true, readOnly: true });
   if (argument !== undefined && target.kind === 'directory') await checkName(argument, target);
   const { store } = target;

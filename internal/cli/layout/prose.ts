@@ -3,7 +3,7 @@ import { commandLength, isCommand, unbrokenLine, wordsOf } from './commands.ts';
 /** The narrowest column that prose is wrapped into. */
 export const MIN_PROSE_COLUMNS = 28;
 
-/** What continuation lines are indented past: spaces, a time of day or a padded label, and a list marker. */
+/** Matches the prefix that sets the hanging indent: spaces, a time of day or a padded label, and a list marker. */
 const LEAD = /^ *(?:\d\d:\d\d:\d\d +|(?:[^ ']+ )*?[^ ']+ {2,})?(?:[-#] |\d+\. )?/;
 
 /** Wraps one line at spaces, with a hanging indent. */
@@ -59,5 +59,5 @@ function unitsOf(text: string): string[] {
   return units;
 }
 
-/** In words. */
+/** The maximum length of a command, in words. */
 const LONGEST_COMMAND = 200;

@@ -2,7 +2,7 @@ import type { TextSink } from '../environment.ts';
 import { fill, wrapLine } from './prose.ts';
 import { fitTable, tableAt } from './table.ts';
 
-/** Text for people as this sink should get it: wrapped on a terminal, and unchanged anywhere else. */
+/** Wraps human-readable text if the sink is a terminal, and otherwise returns it unchanged. */
 export function wrapFor(sink: TextSink, text: string): string {
   return sink.isTerminal ? wrap(text, sink.columns) : text;
 }

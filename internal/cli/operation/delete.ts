@@ -17,7 +17,7 @@ import { afterAbort } from '../rotate/after-abort.ts';
 import { checkRunOptions } from '../rotate/check-options.ts';
 import { runRotation } from '../rotate/run.ts';
 
-/** `ichor operation delete`: refuses what cannot be gone back from, abandons the rest. */
+/** `ichor operation delete`: aborts an operation, or refuses if it is past the point of no return. */
 export async function deleteOperation(invocation: Invocation): Promise<ExitName> {
   const { output, environment } = invocation;
   await using cluster = await openTarget(invocation, { names: 'operation', bundle: true });
@@ -72,7 +72,7 @@ async function rollBack(invocation: Invocation, cluster: OpenedTarget, name: str
   );
   if (end === 'detached') return 'detached';
   if ((await store.readOperation(name)) !== undefined) {
-    // It went past its point of no return between our look and the mark: it was held, and is complete now.
+    // The operation passed its point of no return between the check and the deletion mark, so it ran to completion.
     throw new CliError(
       'refused',
       `${name} passed its point of no return before it could be aborted; it is in ${last?.status.stage ?? 'an unknown stage'}`,

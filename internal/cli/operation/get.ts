@@ -21,7 +21,7 @@ export async function getOperation(invocation: Invocation): Promise<ExitName> {
   return 'ok';
 }
 
-/** The facts of an operation, one line each; why it stands where it stands is not among them. */
+/** The details of an operation, one per line, without the reason for its current state. */
 export function operationFactLines({ metadata, spec, status }: TalosOperation): string[] {
   const { caRotation } = status;
   const { stageStartedAt } = rolloutOf(status);

@@ -36,7 +36,7 @@ function targetsText(targets: readonly string[]): string {
     : `${targets.length} secrets`;
 }
 
-/** What people are told: that it is being deleted or that somebody paused it, though its process has not seen it yet. */
+/** The phase to display. It shows a requested deletion or pause even before the running process has noticed it. */
 function phaseOf({ metadata, spec, status }: Pick<TalosOperation, 'metadata' | 'spec' | 'status'>): string {
   if (metadata.deletionTimestamp !== undefined) return 'Deleting';
   return spec.paused ? 'Paused' : status.phase;

@@ -12,7 +12,7 @@ import { checkRunOptions } from '../rotate/check-options.ts';
 import { evacuationHookOf, unreachableOf } from '../rotate/request.ts';
 import { workloadOptionsOf } from '../workload-options.ts';
 
-/** `ichor operation pause` and `ichor operation resume`: both may be said twice. */
+/** `ichor operation pause` and `ichor operation resume`. Both are idempotent. */
 export async function setPaused(invocation: Invocation, paused: boolean): Promise<ExitName> {
   const { options, environment } = invocation;
   const hook = evacuationHookOf(options, environment.workingDirectory);

@@ -2,33 +2,33 @@ import type { Target } from '../../../api/v1alpha1/index.ts';
 import { DEFAULT_SETTINGS } from '../../rotation/context.ts';
 import { type Cell, COLUMNS, type Picture } from './picture.ts';
 
-/** What takes time in a rotation, as far as it is counted. */
+/** The kinds of step that the time estimate counts. */
 type Step = 'plane' | 'worker' | 'roll';
 
 /**
- * What a step takes before one was measured in this run, in ms: a control plane
- * until its new kube-apiserver is ready, a worker until it is proved, a control
- * plane from its drain until the cluster is whole again (measured on real Talos).
+ * The default duration of each step in ms, measured on real Talos and used until this run has measured its own. `plane`
+ * lasts until the new kube-apiserver is ready, `worker` until the node is verified, and `roll` from the drain of a
+ * control plane until the cluster is healthy again.
  */
 const TYPICAL_MS: Readonly<Record<Step, number>> = { plane: 15_000, worker: 5_000, roll: 45_000 };
 
-/** The proofs at the end. */
+/** The duration of the final verification. */
 const PROOFS_MS = 15_000;
 
 /** The restarts of apid after a new Talos CA, and the last scans of etcd after a new encryption key. */
 const CLEAN_UP_MS: Readonly<Partial<Record<Target, number>>> = { talos: 15_000, 'etcd-encryption': 20_000 };
 
-/** Tells how long a rotation will still take, from how long its steps took so far. */
+/** Estimates a rotation's remaining time from the duration of its steps so far. */
 export interface Estimator {
-  /** Takes note of a picture and says what is left, in ms; people's own time is not in it. */
+  /** Records the current progress and returns the remaining time in ms, excluding waits for the user. */
   look(picture: Picture, now: number): number;
 }
 
-/** What is known before anything was measured in this run, in ms. */
+/** The durations, in ms, that are known before this run has measured any. */
 export interface KnownDurations {
   /** The settle period of Accepting; two minutes if absent. */
   readonly settleMs?: number | undefined;
-  /** How long a control plane of this cluster took for its reboot before. */
+  /** How long a control plane of this cluster took to reboot in earlier rotations. */
   readonly rebootMs?: number | undefined;
 }
 
@@ -56,7 +56,7 @@ export function createEstimator({
     const finished = (['plane', 'worker', 'roll'] as const).filter((step) => counts[step] < last[step]);
     const [only] = finished;
     if (only === undefined) return;
-    // Only a step that ended alone was measured; a stage that ends takes several at once with it.
+    // Measure a step only if it finished alone. The end of a stage completes several steps at once.
     const count = last[only] - counts[only];
     if (finished.length === 1 && count === 1 && !isWaitingForPeople) measured[only].push(now - at);
     before = { counts, at: now };
@@ -105,13 +105,14 @@ export function remaining({ rows, targets, stages, finalRestarts = 0 }: Picture)
       continue;
     }
     counts.plane += untold;
-    // The one after Issuing is skipped where the new certificate is served without it, which is the rule.
+    // The reboot after Issuing is not counted: it is skipped if etcd already serves the new certificate, as it usually
+    // does.
     counts.roll += targets.includes('etcd') ? open.filter((column) => column !== 'Issuing').length : 0;
   }
   return counts;
 }
 
-/** Cells of a machine that has its configuration of the stage. */
+/** The states of a node that has received the stage's config. */
 const TOLD: ReadonlySet<Cell> = new Set(['told', 'draining', 'rebooting']);
 
 function settles({ targets, stages }: Picture, settleMs: number): number {

@@ -10,16 +10,16 @@ import { renderPicture, SMALLEST_PICTURE } from './render.ts';
 import { rotationPictureOf } from './rotation-picture.ts';
 import { createStepPrinter } from './steps.ts';
 
-/** Shows people how a rotation goes. */
+/** Displays the progress of a rotation. */
 export interface Progress {
   look(look: Look): void;
-  /** One line that stays, above the picture where there is one. */
+  /** Prints a permanent line, above the live display if there is one. */
   say(line: string): void;
-  /** The picture stays as it is; what is printed next comes below it. */
+  /** Stops redrawing the live display. Later output appears below it. */
   end(): void;
 }
 
-/** A live picture on a terminal; lines, one for every news, everywhere else and with NO_COLOR. */
+/** Uses a live display on a terminal. Elsewhere, or with NO_COLOR, it prints one line for each change. */
 export function createProgress(
   output: Output,
   clock: Clock,
@@ -27,7 +27,7 @@ export function createProgress(
   commandText?: CommandText,
 ): Progress {
   const estimator = createEstimator(known);
-  // NO_COLOR asks for plain text; a picture that is drawn over and over is not that.
+  // NO_COLOR asks for plain text, so it also turns off the live display.
   return (output.color && !output.verbose ? livePicture : plainLines)(output, clock, estimator, commandText);
 }
 
@@ -36,7 +36,7 @@ interface Frame {
   readonly picture: Picture;
   readonly createdAt: number;
   readonly leftMs: number;
-  /** The ways out of a block, or empty. */
+  /** The remedies for a blocked operation, or empty. */
   readonly advice: string;
 }
 
@@ -49,7 +49,7 @@ function livePicture(output: Output, clock: Clock, estimator: Estimator, command
   function draw({ picture, createdAt, leftMs, advice }: Frame, said: string): void {
     const { columns, rows = Number.POSITIVE_INFINITY } = people;
     const wrapped = advice === '' ? '' : `${wrap(advice, columns)}\n`;
-    // Advice that is too tall to stay under the picture is printed once above it.
+    // Advice that is too tall to fit under the live display is printed once above it.
     const below = heightOf(wrapped, columns) + SMALLEST_PICTURE <= rows ? wrapped : '';
     const above = below === '' && advice !== advisedAbove ? wrapped : '';
     advisedAbove = advice;

@@ -1,16 +1,16 @@
 import { rename, rm, writeFile } from 'node:fs/promises';
 import { CliError } from '../cli-error.ts';
 
-/** A file with metrics that a collector reads whenever it likes (node exporter's textfile collector). */
+/** A metrics file that a collector, such as node exporter's textfile collector, may read at any time. */
 export interface MetricsFile {
-  /** Replaces what it holds. A file that cannot be written any more is said once, and never keeps a rotation. */
+  /** Replaces the file's content. If writing fails, it warns once and never blocks the rotation. */
   write(text: string): Promise<void>;
 }
 
 /**
- * Begins a metrics file. Readable by everybody: it holds names and numbers alone, and its reader is another user.
+ * Creates a world-readable metrics file: it holds only names and numbers, and the collector runs as another user.
  *
- * @throws {CliError} `usage` where it cannot be written, while nothing has begun
+ * @throws {CliError} `usage` if the file cannot be written, before any work starts
  */
 export async function openMetricsFile(path: string, say: (line: string) => void): Promise<MetricsFile> {
   let isSaid = false;
@@ -34,7 +34,7 @@ export async function openMetricsFile(path: string, say: (line: string) => void)
   };
 }
 
-/** A collector that reads in this moment gets the one or the other, whole. */
+/** Replaces the file atomically, so that a collector reads either the old or the new content in full. */
 async function replace(path: string, text: string): Promise<void> {
   const temporary = `${path}.${process.pid}.tmp`;
   try {

@@ -4,27 +4,27 @@ import { descriptorsOf } from '../../rotation/ca/targets/index.ts';
 import type { Decision } from '../../rotation/decision.ts';
 import { CONFIG_STAGES, configStageOf, type MachineObservation, type Observation } from '../../rotation/observation.ts';
 
-/** How far one machine is with one stage. */
+/** The progress of one node in one stage. */
 export type Cell =
-  /** Not yet. */
+  /** The node has not received the config yet. */
   | 'todo'
-  /** It was given the configuration and is being proved, or its turn in the roll has not come. */
+  /** The node has the config, and is being verified or is waiting for its turn to reboot. */
   | 'told'
   | 'draining'
   | 'rebooting'
   | 'done'
-  /** Its configuration was changed by somebody else. */
+  /** Something other than Ichor changed the node's config. */
   | 'foreign'
-  /** It does not answer. */
+  /** The node is unreachable. */
   | 'unknown';
 
-/** The stages in which machines are told something: the columns of the picture. */
+/** The stages that apply a config to the nodes. Each is a column of the live display. */
 export const COLUMNS = ['Accepting', 'Issuing', 'Dropping'] as const;
 
 /** One of the columns. */
 export type Column = (typeof COLUMNS)[number];
 
-/** One machine and its cells. */
+/** One node and its state in each stage. */
 export interface Row {
   readonly machine: string;
   readonly role: 'controlplane' | 'worker';
@@ -37,7 +37,7 @@ export interface StageMark {
   readonly state: 'done' | 'current' | 'todo';
 }
 
-/** Everything that the live picture shows, as data. */
+/** The data that the live display shows. */
 export interface Picture {
   readonly operation: string;
   readonly targets: readonly Target[];
@@ -49,21 +49,21 @@ export interface Picture {
   readonly rows: readonly Row[];
   readonly reason: Reason;
   readonly message: string;
-  /** Somebody has to do something. */
+  /** Whether the operation is blocked until the user acts. */
   readonly isBlocked: boolean;
 }
 
-/** What a picture is drawn from: one look of the engine. */
+/** The input of the live display: the result of one reconcile. */
 export interface Look {
   readonly operation: TalosOperation;
   readonly observation: Observation;
   readonly decision: Decision;
 }
 
-/** Draws one look. */
+/** Builds the live display's data from one reconcile. */
 export function pictureOf({ operation, observation, decision }: Look): Picture {
   const { status } = operation;
-  // In Pending the status names none yet; how long it takes depends on them from the first line on.
+  // In Pending the status has no targets yet, so use the spec's. The time estimate needs them from the start.
   const { targets: frozen } = status.caRotation;
   const targets = frozen.length > 0 ? frozen : targetsOf({ operation, store: observation.store });
   return {
@@ -102,7 +102,7 @@ function cellOf(machine: MachineObservation, { operation, decision }: Seen, colu
   const current = CONFIG_STAGES.indexOf(configStageOf(status.stage));
   if (wanted < current || status.stage === 'Done') return 'done';
   if (wanted > current) return 'todo';
-  // Past the stage's own pass: Accepting is over in AwaitingCredentials, Dropping in Finalizing.
+  // The rollout of this column is finished: Accepting's in AwaitingCredentials, and Dropping's in Finalizing.
   if (status.stage !== column && machine.talos.known) return 'done';
   const { etcdRebooting, etcdDraining } = status.caRotation;
   if (etcdRebooting === machine.name) return 'rebooting';
@@ -118,7 +118,7 @@ interface Asked {
   readonly reason: Reason;
 }
 
-/** What is decided once every machine of a stage is proved: the machine that was told last is not waited for any more. */
+/** The reasons that occur only after every node of a stage is verified, including the last one to get the config. */
 const AFTER_PASS: ReadonlySet<Reason> = new Set<Reason>([
   'RollingControlPlanes',
   'EvacuatingStorage',
@@ -151,6 +151,6 @@ function standsAt(
   }
   const isRolled = targets.includes('etcd') && machine.role === 'controlplane';
   if (isRolled) return etcdRestarted.includes(machine.name) ? 'done' : 'told';
-  // The machine that was told last is the one being proved: the next is told only after it.
+  // Only the last node to get the config is being verified, because the next node gets it only after that.
   return applied.at(-1)?.machine === machine.name && !AFTER_PASS.has(reason) ? 'told' : 'done';
 }

@@ -2,10 +2,10 @@ import { styleText } from 'node:util';
 import { wrap } from '../layout/wrap.ts';
 import { type Cell, COLUMNS, type Picture, type StageMark } from './picture.ts';
 
-/** How a picture is written. */
+/** Options for rendering the live display. */
 export interface RenderOptions {
   readonly columns: number;
-  /** How many lines the terminal has; absent where there is no end to them. */
+  /** The height of the terminal in lines. Absent if there is no limit. */
   readonly rows?: number | undefined;
   readonly color: boolean;
   readonly elapsedMs: number;
@@ -38,10 +38,10 @@ const FRAME = 5;
 /** The fewest lines for the nodes: one node, and the count of the others. */
 const FEWEST_NODE_LINES = 2;
 
-/** The height below which a picture no longer fits. */
+/** The minimum terminal height for the live display. */
 export const SMALLEST_PICTURE: number = FRAME + FEWEST_NODE_LINES + 2;
 
-/** The picture as lines that fit the terminal. A line that wraps or scrolls away would survive the next redraw. */
+/** Renders lines that fit the terminal. A line that wraps or scrolls away would survive the next redraw. */
 export function renderPicture(picture: Picture, options: RenderOptions): string[] {
   const { columns } = options;
   const paint = painter(options.color);
@@ -70,7 +70,7 @@ export function renderPicture(picture: Picture, options: RenderOptions): string[
   ];
 }
 
-/** The name and the targets give way to the times. */
+/** The title line. If it is too wide, the name and the targets are shortened so that the times still fit. */
 function title({ operation, targets }: Picture, { columns, elapsedMs, leftMs }: RenderOptions): string {
   const times = `${duration(elapsedMs)} so far, about ${duration(leftMs)} left`;
   const count = `${targets.length} ${targets.length === 1 ? 'secret' : 'secrets'}`;
@@ -84,7 +84,7 @@ function messageLines({ isBlocked, message }: Picture, columns: number, room: nu
   return shown.map((text) => clip(text, columns));
 }
 
-/** As many machines as there is room for, in their order: those that something happens on before those that wait or are done. */
+/** Selects the nodes that fit, in their original order. Active nodes take priority over waiting and finished ones. */
 function shownRows(rows: Picture['rows'], room: number): { rows: Picture['rows']; more: string } {
   if (rows.length <= room) return { rows, more: '' };
   const byInterest = [...rows].sort((a, b) => interestOf(a) - interestOf(b));
@@ -96,7 +96,7 @@ function shownRows(rows: Picture['rows'], room: number): { rows: Picture['rows']
   };
 }
 
-/** Smaller for what is looked at first. */
+/** A row's display priority. Lower values are shown first. */
 function interestOf({ cells }: Picture['rows'][number]): number {
   const all = COLUMNS.map((column) => cells[column]);
   if (all.some((cell) => cell !== 'todo' && cell !== 'done')) return 0;
@@ -106,7 +106,7 @@ function interestOf({ cells }: Picture['rows'][number]): number {
 /** Text and its style. */
 type Part = readonly [text: string, style: Style];
 
-/** Parts beside each other, cut where the terminal ends. */
+/** Joins styled parts into one line, truncated at the terminal's width. */
 function line(
   parts: readonly Part[],
   { columns, paint, gap }: { columns: number; paint: (text: string, style: Style) => string; gap: string },
@@ -140,7 +140,7 @@ export function duration(ms: number): string {
   return `${Math.floor(minutes / 60)} h ${minutes % 60} min`;
 }
 
-/** A line that does not wrap: a wrapped one would be left behind when the picture is drawn again. */
+/** Truncates a line to the terminal's width, because a wrapped line would not be erased by the next redraw. */
 function clip(text: string, columns: number): string {
   return text.length <= columns ? text : `${text.slice(0, Math.max(columns - 1, 0))}…`;
 }

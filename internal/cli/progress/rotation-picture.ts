@@ -6,7 +6,7 @@ import { contextOf } from '../../rotation/tracks.ts';
 import { keyPictureOf } from '../keys/picture.ts';
 import { type Look, type Picture, pictureOf } from './picture.ts';
 
-/** The live picture of any operation: the nodes as its leading track shows them, and the stages of all tracks. */
+/** The live display of any operation: the nodes as its leading track shows them, and the stages of all tracks. */
 export function rotationPictureOf(look: Look): Picture {
   const { operation, observation } = look;
   const { stage } = operation.status;

@@ -40,7 +40,7 @@ export function createStepPrinter(
     const line = `${isBlocked ? 'blocked, ' : ''}${reason}: ${message}`;
     if (saysTheSame(line, lastLine)) return;
     lastLine = line;
-    // The step after a block is news, even if it was printed before.
+    // After a block, print the next step even if it was printed before.
     printed.clear();
     print(`  ${line}`);
     if (!isBlocked) return;

@@ -71,13 +71,13 @@ export function checkNewRequest(request: RotationRequest): void {
     throw new CliError('usage', 'an option for the keys was given, but --only names neither key');
 }
 
-/** What `--unreachable-endpoints` says; nothing where it is not given. */
+/** Reads `--unreachable-endpoints`. The result is empty if the option is not given. */
 export function unreachableOf(options: OptionValues): Pick<OperationSpec, 'unreachableEndpoints'> {
   const choice = text(options, 'unreachableEndpoints');
   return choice === undefined ? {} : { unreachableEndpoints: choice === 'report' ? 'Report' : 'Hold' };
 }
 
-/** What `--evacuation-hook` says; nothing where it is not given. Errors: `usage`. */
+/** Reads `--evacuation-hook`. The result is empty if the option is not given. Errors: `usage`. */
 export function evacuationHookOf(
   options: OptionValues,
   workingDirectory: string,
@@ -89,7 +89,7 @@ export function evacuationHookOf(
   throw new CliError('usage', '--evacuation-hook: the path contains control characters', 'Nothing was changed.');
 }
 
-/** `2s`, `90s` or `2m`, and never longer than the default. */
+/** Parses a settle time such as `2s`, `90s` or `2m`. It may not exceed the default. */
 export function settleOf(given: string | undefined): { readonly settleMs?: number } {
   if (given === undefined) return {};
   const match = /^(\d+)(s|m)$/.exec(given);

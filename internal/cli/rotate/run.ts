@@ -33,11 +33,11 @@ export interface RunContext extends Suggesting {
   readonly cluster: OpenedTarget;
   readonly view: ClusterView;
   readonly log: Logger;
-  /** Keeps what each look came to as metrics; absent where nobody asked for it. */
+  /** Receives the metrics after each reconcile. Absent without `--metrics-file`. */
   readonly metrics?: MetricsFile | undefined;
-  /** Stay at the hand-off until the credentials are taken. */
+  /** Wait at the hand-off until the user has switched to the new credentials. */
   readonly follow: boolean;
-  /** Ask nothing; with `follow`, take the credentials. */
+  /** Do not prompt. With `follow`, switch to the new credentials automatically. */
   readonly yes: boolean;
   readonly settings: Settings;
 }
@@ -101,7 +101,7 @@ async function runHere(context: RunContext, name: string): Promise<RunOutcome> {
     const isWaiting = decision.kind === 'wait' && decision.reason === 'AwaitingCredentials';
     if (!isWaiting || isOffered) return false;
     isOffered = true;
-    // The live picture must not be redrawn over a prompt.
+    // The live display must not be redrawn over a prompt.
     progress.end();
     return handOff(context, (line) => progress.say(line), name);
   }
@@ -115,7 +115,7 @@ async function runHere(context: RunContext, name: string): Promise<RunOutcome> {
   }
 }
 
-/** Offers the new credentials, and takes them where that was asked for; `true` ends the run. */
+/** Writes the new credentials, and switches to them if the user asked for that. Returns `true` to end the run. */
 async function handOff(context: RunContext, say: (line: string) => void, name: string): Promise<boolean> {
   const { environment, view, cluster, output } = context;
   const { store, files } = cluster;

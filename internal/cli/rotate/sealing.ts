@@ -4,9 +4,9 @@ import { CliError } from '../cli-error.ts';
 import { list, type OptionValues } from '../command.ts';
 
 /**
- * What is written beside a bundle is closed as the bundle is. Where that is for nobody's public key, `--recipient` would
- * count for nothing, and keys would lie plain, or behind a passphrase, that somebody believes to be encrypted for these
- * people. Errors: `usage`.
+ * Refuses `--recipient` unless the bundle is encrypted for public keys. Files beside the bundle are encrypted as it is,
+ * so the option would be ignored, and the user would wrongly believe that the keys are encrypted for those recipients.
+ * Errors: `usage`.
  */
 export async function checkRecipients(options: OptionValues, store: Pick<EmbeddedStore, 'readBundle'>): Promise<void> {
   if (list(options, 'recipient') === undefined) return;
@@ -24,8 +24,8 @@ export async function checkRecipients(options: OptionValues, store: Pick<Embedde
 }
 
 /**
- * Whether what a rotation is going to write can be encrypted for the people for whom secrets.yaml is: found before
- * anything is stored, because a rotation that cannot store its keys gets nowhere. Errors: `refused`.
+ * Checks that a rotation's files can be encrypted for the recipients of secrets.yaml. It runs before anything is
+ * stored, because a rotation that cannot store its keys cannot proceed. Errors: `refused`.
  */
 export async function checkSealing(store: Pick<EmbeddedStore, 'readBundle'>): Promise<void> {
   const document = await store.readBundle();
@@ -33,7 +33,7 @@ export async function checkSealing(store: Pick<EmbeddedStore, 'readBundle'>): Pr
   try {
     await document.seal(Buffer.from('ichor'), 'rotation.yaml');
   } catch (error) {
-    // A recipient that is none is a mistake on the command line, and said as one.
+    // An invalid recipient is reported as a usage error.
     if (!(error instanceof BundleError) || error.kind === 'recipient') throw error;
     if (document.encryption === 'sops') {
       throw new CliError(

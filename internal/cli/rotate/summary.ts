@@ -58,7 +58,7 @@ export async function summaryOf(
   const secrets = evidence ? secretRows(evidence) : [];
   const { leftToUser = [], oldCredentialUse, accessChanges } = evidence ?? {};
   const { verbose } = invocation.output;
-  // After a leak there is more to say than one screen holds, and the reader is in a hurry.
+  // After a leak, the full summary would not fit one screen, so it is shortened.
   const isBrief = evidence !== undefined && operation.spec.rotation?.compromised === true && !verbose;
   const { staleCopies, lines } = await staleCopiesFor(isBrief ? 'brief' : 'summary', invocation, cluster, operation);
   const source = await sourceOutcome(cluster.store, operation);

@@ -29,7 +29,7 @@ export async function writeStatusMetrics(
   if (given === undefined) return;
   const path = resolve(environment.workingDirectory, given);
   await refuseOwnFile(path, cluster.directory);
-  // The nodes' own name is unknown while they are unreachable, which is when the series matters most.
+  // The nodes report the cluster's name only while they are reachable, and the metric matters most when they are not.
   const name = cluster.kind === 'controller' ? cluster.store.name : basename(cluster.directory);
   await (await openMetricsFile(path, (line) => output.say(line))).write(
     statusMetrics(name, status, environment.clock.now()),

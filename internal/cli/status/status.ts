@@ -69,7 +69,7 @@ interface Status extends ClusterStatus {
   readonly credentials: readonly { readonly file: string; readonly standing: string }[];
 }
 
-/** Nobody would be told of the next problem, so a controller that has stopped reading the cluster is a finding too. */
+/** A controller that has stopped checking the cluster would miss the next problem, so that is a finding too. */
 function withStaleness({ findings, next }: Assessment, { stale, next: step }: BelievedStatus): Partial<Assessment> {
   if (stale === undefined || step === undefined) return {};
   return { findings: [...findings, stale], next: next ?? { action: 'fix', description: step.description } };

@@ -11,10 +11,10 @@ import type { RegisteredCluster } from '../kubernetes/open-registered.ts';
 import { credentialsOf } from '../open-cluster.ts';
 import { type OpenedTarget, selectionOf } from '../open-target.ts';
 
-/** The lane polls the audit trail as fast as it can, which suits a file but not an API server. */
+/** The verification polls the audit trail as fast as it can, which suits a file but not an API server. */
 const AUDIT_POLL_MS = 250;
 
-/** Gives the lane access to a cluster in either store. */
+/** Gives the checks of `ichor cluster verify` access to a cluster in either store. */
 export function laneTarget(invocation: Invocation, target: OpenedTarget): LaneTarget {
   const { kind, store, files, directory } = target;
   const path = files.path('talosconfig');

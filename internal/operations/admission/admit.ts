@@ -8,7 +8,7 @@ import { repairRefusal, replacementRefusal } from './repair.ts';
 import { rotationRefusal } from './rotation.ts';
 import { storeNotCurrent } from './store.ts';
 
-/** Decides whether a move may go ahead, and returns why not. Changes nothing. Every entry point asks this first. */
+/** Returns why a requested action is refused, if it is. Changes nothing. Every entry point calls this first. */
 export async function admit(move: Move, facts: Facts): Promise<Refusal | undefined> {
   switch (move.kind) {
     case 'rotate':

@@ -39,7 +39,7 @@ async function replacedTalosCa(facts: Facts): Promise<Refusal | undefined> {
   return report && storeNotCurrent(facts, report.observation.machines, 'repair');
 }
 
-/** Whether the credentials of people are yet to be replaced. */
+/** Whether the operation has yet to replace the admin credentials. */
 function isBeforeHandOff(operation: TalosOperation): boolean {
   if (!tracksOf(operation.spec).includes('ca')) return false;
   const targets = targetsAskedFor(operation);
@@ -47,7 +47,7 @@ function isBeforeHandOff(operation: TalosOperation): boolean {
   return isHandedOff && !isAtLeast(operation.status.stage, 'Issuing');
 }
 
-/** Merged now, those in use would stop working in the next stages. */
+/** Refuses a merge before the hand-off, because the current credentials stop working in later stages. */
 function mergeTooEarly({ metadata, status }: TalosOperation): Refusal {
   const waits =
     status.stage === 'AwaitingCredentials'

@@ -56,7 +56,7 @@ async function deadBootstrapTokens(facts: Facts, planes: Nodes, nodes: Nodes): P
   };
 }
 
-/** The nodes whose token is not among the valid ones, as text. */
+/** Lists, as text, the nodes whose token is not a valid one. */
 async function holdersOfOthers(session: Session, nodes: Nodes, target: Target, valid: Tokens): Promise<string> {
   const held = await tokensOn(session, nodes, target);
   const others = nodes.filter((_, index) => held[index] !== undefined && !valid.includes(held[index]));

@@ -10,7 +10,7 @@ export interface Asking extends ClusterContext {
   readonly settings?: Settings | undefined;
 }
 
-/** What one decision is made from. Nodes are read only when a rule asks. */
+/** The input of an admission decision. Nodes are read only when a rule needs them. */
 export interface Facts extends ClusterContext {
   readonly commandText: CommandText;
   readonly settings: Settings;
@@ -18,7 +18,7 @@ export interface Facts extends ClusterContext {
   readonly drift: () => Promise<DriftReport>;
 }
 
-/** `read` replaces the reading of drift, for a caller that has one. */
+/** Builds the input of an admission decision. A caller that has already read the drift can supply it with `read`. */
 export function factsOf(cluster: Asking, read?: () => Promise<DriftReport>): Facts {
   const { store, view, clock, settings = DEFAULT_SETTINGS } = cluster;
   const selection = store.directory === undefined ? [] : ['--dir', store.directory];

@@ -20,7 +20,7 @@ export interface Rotate {
   readonly source?: SecretsBundle | undefined;
   /** The operation's observation, if the caller has it. */
   readonly observation?: Observation | undefined;
-  /** The checks that are too costly to repeat: etcd's storage and a rehearsal. It gets what the preflight found. */
+  /** The checks that are too costly to repeat: etcd's storage and a rehearsal. `found` is the preflight's blocker. */
   readonly trial?: (found: Blocker | undefined) => Promise<Blocker | undefined>;
 }
 
@@ -70,23 +70,23 @@ export interface IssueCredentials {
   readonly operation: TalosOperation | undefined;
 }
 
-/** A move to advise, or, without one, work for a person. */
+/** A recommended action. Without a `move`, it is a manual step. */
 export interface AdvisedStep {
   readonly advice: NextStep;
   readonly move?: Move;
-  /** Present if the move is the refused one with another option. This says how to add that option. */
+  /** Set if the advice is to repeat the refused action with another option. It says how to add that option. */
   readonly option?: Remedy;
 }
 
-/** Why a move must not go ahead. Nothing has changed. */
+/** Why an action is refused. Nothing has changed. */
 export interface Refusal {
   readonly reason: Reason;
   readonly message: string;
-  /** The ways out, best first. */
+  /** The recommended next steps, best first. */
   readonly first: readonly [AdvisedStep, ...AdvisedStep[]];
-  /** What a command prints in place of the list of ways out. */
+  /** Text that a command prints instead of the list of next steps. */
   readonly advice?: string;
-  /** The engine's own preflight finds the same. */
+  /** Whether the engine's own preflight check would find the same problem. */
   readonly isPreflight?: boolean;
   /** The secrets that this cluster cannot rotate, if it could rotate the others. */
   readonly limits?: readonly RefusedTarget[];

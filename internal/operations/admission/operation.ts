@@ -46,7 +46,7 @@ export async function resumeRefusal(move: Resume, facts: Facts): Promise<Refusal
   // The controller makes these checks itself, and its users may lack the right to read the keys.
   if (facts.store.directory === undefined || move.change !== undefined) return undefined;
   if (!blocksNothing(operation) || isRepair(operation.spec)) return expiredCa(facts);
-  // It starts only now. The engine reports its own preflight.
+  // The operation has not started yet, so the checks for a start apply. The engine reports its own preflight.
   const start = await rotationRefusal(
     { kind: 'rotate', operation: { ...operation, spec: { ...operation.spec, ...change } } },
     facts,
@@ -54,7 +54,7 @@ export async function resumeRefusal(move: Resume, facts: Facts): Promise<Refusal
   return start?.isPreflight ? undefined : start;
 }
 
-/** `rotate` resumes any rotation, and the two older commands one of their own secrets. */
+/** `rotate` resumes any rotation. `rotate-ca` and `rotate-key` resume only a rotation of their own kind of secret. */
 export function isResumedBy(operation: TalosOperation, request: RotationRequest): boolean {
   const { spec } = operation;
   const fits =
@@ -127,7 +127,7 @@ async function wrongExclusion(
   return exclusionRefusal(invalidExclusion(operation, unchecked, known, known.length > 0));
 }
 
-/** A pause that would have no effect must not seem to have one. */
+/** Refuses a pause that would have no effect, so that the user does not rely on it. */
 async function overriddenPause(facts: Facts, operation: TalosOperation): Promise<Refusal | undefined> {
   const name = (await hurryingResponse(facts.store, operation))?.metadata.name;
   if (name === undefined) return undefined;

@@ -31,7 +31,7 @@ export function checkLeakOptions({ rotation, given, keys }: RotationRequest): vo
   if (conflict !== undefined) throw new OperationError('usage', conflict.message);
 }
 
-/** Whether the age of its secrets may decide if a rotation runs. It never does after a leak or with work unfinished. */
+/** Whether a rotation may be skipped because its secrets are recent. Never after a leak or with unfinished work. */
 export async function mayWait(store: ClusterStore, request: RotationRequest): Promise<boolean> {
   if (request.rotation?.compromised || (await hasUnfinishedRotation(store))) return false;
   const targets = targetsOfOperation(draftOperation(specOf(request), 0));

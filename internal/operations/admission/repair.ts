@@ -174,7 +174,7 @@ function lacksApproval({ request }: Repair, { observation, unapproved, next }: R
   };
 }
 
-/** A new repair must be able to take its first step. */
+/** Refuses a new repair that would be blocked at its first step. */
 function blockedAtOnce(move: Repair, facts: Facts, draft: RepairDraft): Refusal | undefined {
   const { decision, observation, isResumed } = draft;
   if (decision === undefined || (decision.reason !== 'RepairRefused' && (decision.kind === 'act' || isResumed)))
@@ -183,7 +183,7 @@ function blockedAtOnce(move: Repair, facts: Facts, draft: RepairDraft): Refusal 
   const key = repairOf(draft).withOldKeys?.length ? objection(draft) : undefined;
   const { reason, message } = decision;
   if (key !== undefined || reason === 'RepairRefused') return key ?? unrepairable(message);
-  // One of them sends the user of a TalosOperation to this very command.
+  // For a TalosOperation, one of the remedies recommends the command that is being refused.
   const remedies = remediesFor({ reason, message }, observation).filter(
     ({ args }) => args?.join(' ') !== 'config apply',
   );
@@ -219,7 +219,7 @@ function unreadSecrets(move: Repair, draft: RepairDraft): Refusal | undefined {
   return { reason: 'MachineUnknown', message: `${node.name}: ${unread.get(node.name)}`, first };
 }
 
-/** The message has its own advice. */
+/** A refusal for drift that cannot be repaired. `message` already includes the advice. */
 function unrepairable(message: string): Refusal {
   return { reason: 'RepairRefused', message, first: [byHand('')] };
 }

@@ -79,20 +79,20 @@ export async function notItsTurn(facts: Pick<Facts, 'store'>, operation: TalosOp
   return { reason: 'ForeignOperation', message, first: [byHand(secondLeakAdvice(response))] };
 }
 
-/** What to do if the store leaks again during a response. It cannot be told from a retry, so the user must act. */
+/** Advice for a second leak during a leak response. Ichor cannot distinguish it from a retry, so the user must act. */
 export function secondLeakAdvice(response: TalosOperation): string {
   const end = operationAbandonable(response).abandonable ? 'abort it' : 'let it finish';
   const source = response.spec.rotation?.to ? ', to another bundle' : '';
   return `If the secrets have leaked again since ${response.metadata.name} started, its new ones have leaked too. In that case ${end}, and then rotate all secrets after a leak again${source}.`;
 }
 
-/** One late answer is no reason to refuse, so a blocker that may pass by itself is checked twice. */
+/** One slow response should not cause a refusal, so a blocker that may be transient is checked twice. */
 export async function observeStart(
   { view, settings }: Facts,
   { operation, source }: Pick<Rotate, 'operation' | 'source'>,
 ): Promise<Observation> {
   const { spec, metadata } = operation;
-  // Ichor does not read the file of a rotation that it only advises.
+  // For a rotation that Ichor only recommends, the bundle file of `--to` has not been read.
   const lacksSource = spec.rotation?.to !== undefined && source === undefined && metadata.uid === DRAFT_UID;
   const observed = lacksSource
     ? { ...operation, spec: { ...spec, rotation: { ...spec.rotation, to: undefined } } }
@@ -102,7 +102,7 @@ export async function observeStart(
   return blocker !== undefined && passesByItself(blocker) ? view.observe(observed, source) : first;
 }
 
-/** The engine waits for these before it resumes a record. A new operation is refused instead. */
+/** Blockers that the engine would wait for before it resumes a rotation record. A new operation is refused instead. */
 function adoptionBlocker(observation: Observation): Blocker | undefined {
   const context = contextOf(observation);
   const isDraft = observation.operation.metadata.uid === DRAFT_UID;
@@ -111,7 +111,9 @@ function adoptionBlocker(observation: Observation): Blocker | undefined {
     : undefined;
 }
 
-/** These stop only some targets, but are no limits of the cluster. The user fixes the cause and keeps the targets. */
+/**
+ * These reasons block only some targets, but the user can fix them, so Ichor does not suggest dropping those targets.
+ */
 const NO_LIMITS: readonly Reason[] = ['BundleMismatch', 'MachineUnknown', 'NodeNotApproved', 'SourceRefused'];
 
 function limitsOf(blocker: Blocker, observation: Observation, { settings }: Facts): RefusedTarget[] {
@@ -120,7 +122,7 @@ function limitsOf(blocker: Blocker, observation: Observation, { settings }: Fact
   return refused.length < targetsOfOperation(observation.operation).length ? refused : [];
 }
 
-/** A node with old secrets shows as one of these. */
+/** The reasons that a node with old secrets can cause. */
 const MAY_BE_DRIFT: readonly Reason[] = [
   'ApiServerNotReady',
   'BundleMismatch',
@@ -154,10 +156,10 @@ async function waysAround(
   return orByHand(steps, adviceFor(blocker.reason));
 }
 
-/** A repair, or else the rotation without the workers that no repair can reach before it. */
+/** Advice for drift: repair first, or else rotate without the workers that cannot be repaired beforehand. */
 async function forDrift({ move, facts, observation }: Refused): Promise<AdvisedStep[]> {
   if (observation.isBehind) return [];
-  // The refusal stands even if its cause cannot be found.
+  // The rotation is still refused if reading the drift fails.
   const { drift = [], rebootRequired = [] } = (await facts.drift().catch(() => undefined)) ?? {};
   const repair = drift.length + rebootRequired.length > 0 ? [toRepair('Bring the nodes back to the bundle.')] : [];
   const context = contextOf(observation);
@@ -183,12 +185,12 @@ function withoutTargets(limits: readonly RefusedTarget[], { move, facts, observa
   return { ...step, advice: { ...step.advice, description: `This cluster cannot rotate ${limitsText(limits)}.` } };
 }
 
-/** The targets of an operation that the cluster's limits leave. */
+/** The targets of an operation that this cluster is able to rotate. */
 export function possibleTargets(operation: TalosOperation, limits: readonly RefusedTarget[]): Target[] {
   return targetsOfOperation(operation).filter((target) => !limits.some((each) => each.target === target));
 }
 
-/** Each cause once, after the targets that it stops. */
+/** Lists each cause once, after the targets that it blocks. */
 export function limitsText(limits: readonly RefusedTarget[]): string {
   return [...Map.groupBy(limits, ({ message }) => message)]
     .map(([message, group]) => `${group.map(({ target }) => target).join(', ')}: ${message}`)

@@ -23,12 +23,12 @@ export type Advised = KeptOptions & { readonly targets: readonly Target[]; reado
 /** A repair without options. */
 export const PLAIN_REPAIR: ApplyRequest = { trustRetiredCa: false, spec: {} };
 
-/** Work for a person. */
+/** A step that the user performs manually. */
 export function byHand(description: string): AdvisedStep {
   return { advice: fix(description) };
 }
 
-/** Starts a rotation. */
+/** A step that starts a rotation. */
 export function toRotate({ clock }: Facts, description: string, advised: Advised): AdvisedStep {
   const { targets, compromised, to, excludeNodes = [] } = advised;
   const rotation = { ...(compromised && { compromised }), ...(to && { to }) };
@@ -39,7 +39,7 @@ export function toRotate({ clock }: Facts, description: string, advised: Advised
   };
 }
 
-/** Starts a repair. */
+/** A step that starts a repair. */
 export function toRepair(description: string, request: ApplyRequest = PLAIN_REPAIR): AdvisedStep {
   const { approved = [], trustRetiredCa, spec } = request;
   const args = [
@@ -51,7 +51,7 @@ export function toRepair(description: string, request: ApplyRequest = PLAIN_REPA
   return { advice: run(description, args), move: { kind: 'repair', request } };
 }
 
-/** Replaces expired CAs. */
+/** A step that replaces expired CAs. */
 export function toReplaceExpired(targets: readonly CaTarget[]): AdvisedStep {
   return {
     advice: run('First replace the expired CA, which is an outage.', replacingWords(targets).split(' ')),
@@ -59,7 +59,7 @@ export function toReplaceExpired(targets: readonly CaTarget[]): AdvisedStep {
   };
 }
 
-/** Takes an operation further. */
+/** A step that resumes an operation. */
 export function toFinish({ store }: Pick<Facts, 'store'>, operation: TalosOperation): AdvisedStep {
   const { metadata, spec } = operation;
   const { name } = metadata;
@@ -103,7 +103,7 @@ export function repairWithout({ request }: Repair, workers: readonly string[], d
   };
 }
 
-/** The engine's remedies for a move, as steps. Those that start a repair or exclude a node must be admitted too. */
+/** Converts the engine's remedies to steps. A step that starts a repair or excludes a node must pass admission too. */
 export function stepsOf(facts: Facts, move: Rotate | Repair, remedies: readonly Remedy[]): AdvisedStep[] {
   return remedies.map((remedy) => {
     const { description, field, args = [] } = remedy;

@@ -10,7 +10,7 @@ import type { Facts } from './facts.ts';
 import type { AdvisedStep, Refusal } from './move.ts';
 import { byHand, toReplaceExpired, toRotate } from './steps.ts';
 
-/** Nothing is written from a store that is not known to be current. */
+/** Refuses an action because the store may be outdated. Nothing is written from such a store. */
 export async function storeNotCurrent(
   facts: Facts,
   machines: readonly MachineObservation[],
@@ -31,7 +31,7 @@ export async function expiredCa({ store, clock }: Facts): Promise<Refusal | unde
   return { reason: 'MachineListIncomplete', message, first: [toReplaceExpired(targets)] };
 }
 
-/** A record whose operation is gone must be resumed first. `resuming` may be the operation that does. */
+/** Refuses while a rotation record without an operation exists, unless `resuming` is the operation that resumes it. */
 export async function strandedRecordRefusal(facts: Facts, resuming?: TalosOperation): Promise<Refusal | undefined> {
   const records = await readRecords(facts.store);
   const own = resuming === undefined ? [] : recordsFor(targetsOfOperation(resuming));

@@ -6,15 +6,15 @@ import { admit } from './admit.ts';
 import { type Asking, type Facts, factsOf } from './facts.ts';
 import type { AdvisedStep, Move, Refusal } from './move.ts';
 
-/** Advice that can be followed now: a move that is admitted, or work for a person. */
+/** Advice that can be followed now: an action that passes admission, or a manual step. */
 export interface Followable {
   readonly advice: NextStep;
   readonly isMove: boolean;
 }
 
 /**
- * The step if it is admitted, or else the first way out of its refusal that is, and so on. Returns nothing if they all
- * lead back to a move in `waiting`, or to a repair that has nothing to do.
+ * Returns the step if it passes admission. Otherwise it searches the refusal's own recommended steps, recursively.
+ * Returns nothing if they all lead back to an action in `waiting`, or to a repair that has nothing to do.
  */
 export async function followable(
   { advice, move }: AdvisedStep,
@@ -35,13 +35,13 @@ export async function followable(
       facts,
       trail,
     );
-    // What stopped this repair was all that it had to do.
+    // The obstacle was all that this repair had to fix, so nothing is left to advise.
     if (found !== undefined || (isVariant && move.kind === 'repair')) return found;
   }
   return undefined;
 }
 
-/** A rotation may have to wait for another one, but not for one that waits in turn. */
+/** Detects circular advice. A rotation may wait for another rotation, but not for one that is itself waiting. */
 function leadsBack({ kind }: Move, trail: readonly Move['kind'][]): boolean {
   return trail.slice(0, -1).includes(kind);
 }
@@ -55,7 +55,10 @@ async function isIdle(move: Move, facts: Facts): Promise<boolean> {
   return draftRepair(await facts.drift(), move.request, await repairToResume(facts)).next === undefined;
 }
 
-/** Whoever reads this has not seen the refusal, so it gets the cause, and the choices about a node that it names. */
+/**
+ * Converts a refusal to a manual step. The user has not seen the refusal, so the step includes its cause and the
+ * options for any node that it names.
+ */
 function personsStep({ kind }: Move, { message, first }: Refusal, step: AdvisedStep): NextStep {
   const { node, description } = step.advice;
   const cannot = kind === 'repair' ? 'repair this' : 'rotate the secrets';
@@ -73,7 +76,7 @@ function personsStep({ kind }: Move, { message, first }: Refusal, step: AdvisedS
   };
 }
 
-/** The ways out of the refusal of a move, for whoever asked for it. Each other command in it is admitted. */
+/** The next steps to recommend after a refusal. Every other command that they suggest passes admission. */
 export async function waysOut({ kind }: Move, refusal: Refusal, facts: Facts): Promise<Remedies> {
   const found: Remedy[] = [];
   for (const step of refusal.first) {

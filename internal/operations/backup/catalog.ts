@@ -15,7 +15,7 @@ export interface ListedBackup extends Backup {
   readonly missingKeys: readonly NeededKey[];
 }
 
-/** Where the record of a backup lies beside it. */
+/** The path of the manifest file that is stored beside a backup. */
 export function manifestPath(path: string): string {
   return `${path}.json`;
 }

@@ -98,7 +98,7 @@ async function namedAsIn(
   return withKeyNames(layout, names.slice(0, 1));
 }
 
-/** Returns the SHA-256 of the snapshot. */
+/** Decrypts a backup to a file, and returns the SHA-256 of the snapshot. */
 async function decryptTo(store: BackupStore, from: string, to: string): Promise<string> {
   const hash = createHash('sha256');
   async function* hashed(): AsyncGenerator<Uint8Array> {

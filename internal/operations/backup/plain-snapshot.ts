@@ -5,7 +5,7 @@ import { OperationError } from '../error.ts';
 
 /** bbolt's magic number, which follows the header of the first page. */
 const BOLT_MAGIC = { offset: 16, bytes: 'edda0ced' };
-/** A database is a whole number of these. A snapshot has its SHA-256 after that. */
+/** The size of a bbolt database is a multiple of this. A snapshot appends its SHA-256 to the database. */
 const SECTOR_BYTES = 512;
 
 const ARCHIVE_MAGIC: Readonly<Record<string, string>> = { gzip: '1f8b', zstd: '28b52ffd' };

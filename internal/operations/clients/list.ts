@@ -34,7 +34,7 @@ export interface ClientQuery {
   /** Also list Ichor and the cluster's components. */
   readonly includeOwn?: boolean | undefined;
   readonly apis?: readonly ClientApi[] | undefined;
-  /** Gives each client its state in this rotation. */
+  /** If set, each client is classified by its state in this rotation. */
   readonly timeline?: Timeline | undefined;
   /** Ends the reading. The result holds what was read until then. */
   readonly signal: AbortSignal;

@@ -14,7 +14,7 @@ const BUDGET_MS = { usual: 3_000, thorough: 60_000 };
 export interface PreviewOptions {
   readonly connections: Connections;
   readonly targets: readonly string[];
-  /** The user cares more about a whole answer than about a quick one. */
+  /** Whether to spend more time on the logs for a more complete result. */
   readonly isThorough: boolean;
 }
 

@@ -67,7 +67,7 @@ export interface PendingRotation {
   readonly isAccepted: boolean;
 }
 
-/** Reads that from the store alone. */
+/** Determines the progress of a pending rotation from the store, without contacting a node. */
 export async function pendingRotation(store: ClusterStore): Promise<PendingRotation> {
   const active = await operationUnderWay(store);
   const state = await store.readState();
@@ -86,8 +86,8 @@ export async function pendingRotation(store: ClusterStore): Promise<PendingRotat
 }
 
 /**
- * Notes on the key documents that a backup should carry and the store no longer has. Completed operations show which
- * ones existed. A deleted cluster has lost those too, so there any absent document is named.
+ * Notes on the key documents that a backup should include but the store has lost. Completed operations show which
+ * documents existed. A deleted cluster has no operations left, so every absent document is reported.
  */
 export async function missingKeyNotes(store: ClusterStore, isDeleted: boolean): Promise<string[]> {
   const documents = await store.listDocuments();

@@ -14,7 +14,7 @@ import { clusterStatus } from '../status/status.ts';
 import { createDirectoryRunner, type DirectoryOptions } from './directory-runner.ts';
 import { activeOperationOf, type ClusterOverview, type Fleet, type FleetCluster, type NodeOverview } from './fleet.ts';
 
-/** What only the nodes can tell. */
+/** The part of a cluster's overview that must be read from the nodes. */
 interface Survey extends Pick<ClusterOverview, 'checkedAt' | 'drift' | 'findings' | 'next' | 'problem'> {
   readonly nodes: readonly NodeOverview[];
   readonly pastReturn?: Stop['pastReturn'];
@@ -54,7 +54,7 @@ export function createDirectoryFleet(options: DirectoryOptions): Fleet & AsyncDi
   async function overview(): Promise<ClusterOverview> {
     const [operations, stop] = await Promise.all([store.listOperations(), runner.stop()]);
     const { nodes: _nodes, pastReturn: _pastReturn, ...found } = latestSurvey(OVERVIEW_MAX_AGE_MS);
-    // Surveys run only while someone watches, so the first page after a pause would vouch for an old one.
+    // Surveys run only while the UI is open, so after a pause the first page must not present an old one as current.
     const isOld = clock.monotonic() - surveyedAt > BELIEVED_MS;
     return {
       namespace: '',

@@ -50,9 +50,9 @@ export interface FleetCluster extends ClusterRef {
   peek(name: string): Promise<TalosOperation>;
   /** Set if no process would run an unfinished operation. */
   stop(): Promise<Stop | undefined>;
-  /** Calls `create` and has the new operation run. */
+  /** Calls `create`, and ensures that the new operation runs. */
   start(create: () => Promise<TalosOperation>): Promise<TalosOperation>;
-  /** Has an unfinished operation run, unless a process already runs it. */
+  /** Ensures that an unfinished operation is running. */
   resume(name: string): Promise<void>;
   approve(policy: string, revision: number, user: string): Promise<void>;
 }

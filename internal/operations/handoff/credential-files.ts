@@ -1,38 +1,37 @@
 import { credentialPath } from '../../store/index.ts';
 import { backUp, readPrivateFile, removePrivateFile, updateUserFile, writeKeyFile } from './private-file.ts';
 
-/** Kept in the place of a file that was not there before: what was taken instead is of no use once it is given back. */
+/** An empty *.old file marks a file that did not exist before the hand-off, so that an abort removes the new one. */
 const NONE = '';
 
-/** The two files with which people reach a cluster. */
+/** The two credential files of a cluster. */
 const NAMES = ['talosconfig', 'kubeconfig'] as const;
 
-/** Text of the two files; one that is not there is absent. */
+/** The contents of the two credential files. A field is absent if its file does not exist. */
 export interface CredentialTexts {
   readonly talosconfig: string | undefined;
   readonly kubeconfig: string | undefined;
 }
 
 /**
- * The credentials in a cluster directory. During a hand-off there are three
- * generations: `talosconfig` and `kubeconfig` are in use; `*.new` were written
- * and verified and wait to be taken; `*.old` were in use before, and are kept
- * until the rotation is over, for the case that it is abandoned.
+ * The credential files in a cluster directory. A hand-off has three generations. `talosconfig` and `kubeconfig` are in
+ * use. `*.new` are verified and wait for the switch. `*.old` are the previous ones, which are kept until the rotation
+ * ends in case it is aborted.
  */
 export interface CredentialFiles {
   path(name: (typeof NAMES)[number]): string;
   read(): Promise<CredentialTexts>;
-  /** Writes the next generation beside the one in use. */
+  /** Writes the new credentials as `*.new`, beside the current ones. */
   offer(texts: { readonly talosconfig: string; readonly kubeconfig: string }): Promise<void>;
-  /** The next generation comes into use; the first one that was in use is kept. */
+  /** Switches to `*.new`, and keeps the pre-rotation credentials as `*.old`. */
   take(): Promise<void>;
-  /** The generation from before the rotation, as far as it is kept. */
+  /** Reads the pre-rotation credentials, if they still exist. */
   readOld(): Promise<CredentialTexts>;
-  /** What was in use before comes back: the rotation was abandoned. */
+  /** Restores the pre-rotation credentials after an abort. */
   restore(): Promise<void>;
-  /** The rotation is over: the other generations become backups. */
+  /** Turns `*.old` and `*.new` into backups after the rotation has ended. */
   settle(): Promise<void>;
-  /** Replaces what is in use, outside of a hand-off. */
+  /** Replaces the current credentials, outside a hand-off. */
   write(texts: Partial<{ readonly talosconfig: string; readonly kubeconfig: string }>): Promise<void>;
 }
 
@@ -77,7 +76,7 @@ export function credentialFiles(directory: string): CredentialFiles {
 async function take(path: string): Promise<void> {
   const next = await readPrivateFile(`${path}.new`);
   if (next === undefined) return;
-  // Taken twice (after a crash, by two people), the generation from before the rotation stays the one from before.
+  // If the switch is repeated (after a crash, or by a second user), *.old must keep the pre-rotation credentials.
   if ((await readPrivateFile(`${path}.old`)) !== undefined) await backUp(path);
   else await writeKeyFile(`${path}.old`, (await readPrivateFile(path)) ?? NONE);
   await updateUserFile(path, next);

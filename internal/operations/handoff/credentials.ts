@@ -21,19 +21,17 @@ export interface AdminCredentials {
   readonly kubernetesFingerprint?: string;
 }
 
-/** Old and new CA of one target, while they differ. */
+/** The CAs that a client needs for one target. During a rotation they include the old and the new CA. */
 interface Authorities {
-  /** Trusted: the old one first. One alone outside of a rotation of this target. */
+  /** The CAs to trust, the old one first. There is only one unless this target is being rotated. */
   readonly trust: readonly Certificate[];
-  /** The one whose leaves are accepted now and after. */
+  /** The CA whose certificates are accepted both now and after the rotation. */
   readonly issuing: CertificateAndKey;
 }
 
 /**
- * The CAs of one target as a client has to know them. From stage Accepting on,
- * every machine accepts leaves of the new CA, and until Issuing is over some
- * still serve leaves of the old one: so credentials are issued by the new CA and
- * trust both.
+ * The CAs that a client needs for one target. From Accepting on, every node accepts certificates from the new CA, but
+ * some serve certificates from the old one until Issuing ends. So credentials are issued by the new CA and trust both.
  */
 export function authoritiesFor(state: ClusterState, target: CaTarget): Authorities {
   const held = caOf(state.bundle, target);
@@ -50,7 +48,7 @@ export function authoritiesFor(state: ClusterState, target: CaTarget): Authoriti
 export interface MakeOptions {
   readonly state: ClusterState;
   readonly now: number;
-  /** What the old talosconfig says besides trust and credentials. */
+  /** The settings of the old talosconfig context, other than its CA and client certificate. */
   readonly context: Pick<TalosContext, 'endpoints' | 'nodes' | 'rest'>;
   /** An admin kubeconfig that a control plane issued for this call. */
   readonly issuedKubeconfig: KubeconfigText;
@@ -72,7 +70,7 @@ export async function makeCredentials(options: MakeOptions): Promise<AdminCreden
       trust: talos.trust,
       credentials: await issueLeaf(talos.issuing, talosAdminProfile({ now, roles: ['os:admin', ...mark] })),
     },
-    // Outside of a rotation of the Kubernetes CA what Talos issued is right as it is.
+    // Unless the Kubernetes CA is being rotated, the kubeconfig that Talos issued needs no change.
     kubeconfig: leaf
       ? await withMaterial(options.issuedKubeconfig, { trust: kubernetes.trust, credentials: leaf })
       : options.issuedKubeconfig,

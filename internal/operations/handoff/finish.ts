@@ -13,22 +13,21 @@ import { refreshTalosconfig, whyRenewKubeconfig } from './refresh.ts';
 import { type RetryOptions, retryHandoff } from './retry.ts';
 import { adminContextOf } from './talosconfig-text.ts';
 
-/** What bringing the credentials of a directory up to date needs. */
+/** Options for updating the credentials of a cluster directory. */
 export interface FinishOptions extends RetryOptions {
   readonly store: ClusterStore & Pick<EngineStore, 'access'>;
   readonly files: CredentialFiles;
   readonly view: ClusterView;
-  /** Whether a kubeconfig is written where there is none. */
+  /** Whether to create a kubeconfig if there is none. */
   readonly makeKubeconfig: boolean;
 }
 
 /**
- * Brings the credentials of a cluster directory in line with its bundle, outside
- * of a rotation: leftovers of a hand-off go, both files trust the bundle's CAs
- * alone, and what is near its end is renewed. Run at the end of every rotation,
- * and again wherever that was interrupted.
+ * Updates the credentials of a cluster directory to match its bundle, outside a rotation. It clears leftover hand-off
+ * files, makes both files trust only the bundle's CAs, and renews certificates that expire soon. It runs at the end of
+ * every rotation, and again if that was interrupted.
  *
- * @returns what was done, one line each
+ * @returns one line for each change
  */
 export async function finishCredentials(options: FinishOptions): Promise<string[]> {
   const { store, files, view, clock } = options;
@@ -73,21 +72,21 @@ async function refreshKubeconfig(options: FinishOptions, held: Held): Promise<st
 }
 
 /**
- * What an operation that ended elsewhere left: after an abandoned rotation the
- * credentials of before come back, after a completed one the new ones stay.
+ * Clears the hand-off files of an operation that another process ended. After an abort it restores the previous
+ * credentials, and after a completed rotation it keeps the new ones.
  *
- * @returns what was done, in words, or nothing
+ * @returns a description of the change, if any
  */
 export async function settleLeftovers(
   { store, files }: Pick<FinishOptions, 'store' | 'files'>,
   now: number,
 ): Promise<string | undefined> {
   const { bundle, record } = await store.readState();
-  // The rotation is still under way, and may still be abandoned.
+  // The rotation is still in progress, and may yet be aborted.
   if (record !== undefined) return undefined;
   const old = await files.readOld();
   if (old.talosconfig === undefined && old.kubeconfig === undefined) {
-    // What was offered and never taken.
+    // Back up any *.new files that the user never switched to.
     await files.settle();
     return undefined;
   }
@@ -124,7 +123,7 @@ function wasAbandoned(
   return !old.includes(false) && current.some((works, index) => works === false || (!works && old[index]));
 }
 
-/** Whether this CA signed it; whether it is expired is another question. */
+/** Whether this CA signed the certificate, regardless of expiry. */
 function isBy(leaf: Certificate, ca: Certificate, now: number): boolean {
   const at = Math.min(Math.max(now, leaf.notBefore), leaf.notAfter);
   return verifyChain(leaf, [ca], { now: at, usage: 'client' }).ok;

@@ -27,7 +27,7 @@ export interface HandoffOptions {
   readonly view: ClusterView;
   readonly clock: Clock;
   readonly signal: AbortSignal;
-  /** Prints one line for people. */
+  /** Prints one line for the user. */
   readonly say: (line: string) => void;
 }
 
@@ -102,9 +102,8 @@ export async function issueCredentials(
 }
 
 /**
- * Takes what was offered into use and tells the operation so, with the token of
- * its new certificate authorities. The files come first: whoever finds the
- * operation acknowledged finds the credentials in place.
+ * Switches to the new credentials, then acknowledges the hand-off with the token of the new CAs. The files are written
+ * first, so an acknowledged operation always has its credentials in place.
  */
 export async function acknowledge(
   store: ClusterStore,
@@ -135,7 +134,7 @@ export async function acknowledgeHandoff(store: ClusterStore, name: string, user
         annotations: { [HANDOFF_ANNOTATION]: token, ...(user && { [ACKNOWLEDGED_BY_ANNOTATION]: user }) },
       });
     } catch (error) {
-      // The engine wrote in between; its stage is looked at again.
+      // The engine updated the operation concurrently, so read it and check its stage again.
       if (!(error instanceof StaleOperationError)) throw error;
     }
   }

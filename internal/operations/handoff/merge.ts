@@ -17,7 +17,7 @@ export interface MergeSource {
 export interface MergedFile {
   readonly path: string;
   readonly context: string;
-  /** What was selected before, where that was another one. */
+  /** The previously selected context, if it was a different one. */
   readonly before: string | undefined;
 }
 
@@ -60,7 +60,7 @@ export async function mergeIntoHome(
   return merged.map(({ file }) => file);
 }
 
-/** Where a file really is: people keep these two behind links. */
+/** Resolves symlinks, because users often symlink their talosconfig and kubeconfig. */
 async function targetOf(path: string): Promise<string> {
   return realpath(path).catch(() => resolve(path));
 }

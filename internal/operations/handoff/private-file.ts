@@ -9,7 +9,7 @@ import { OperationError } from '../error.ts';
 
 type Content = string | Uint8Array | AsyncIterable<Uint8Array>;
 
-/** Text of a file, or nothing where it is not there. */
+/** Reads a file as text, or returns `undefined` if it does not exist. */
 export async function readPrivateFile(path: string): Promise<string | undefined> {
   try {
     return decodeText(await readLimited(path, YAML_LIMITS.bytes));
@@ -20,9 +20,8 @@ export async function readPrivateFile(path: string): Promise<string | undefined>
 }
 
 /**
- * Puts what holds keys into a file, readable by its owner only, in one
- * step and durably: whoever reads, or finds it after a crash, has the old text or
- * the new one. What is no plain file (a link, a device, a folder) is not replaced.
+ * Writes a file that only its owner can read, atomically and durably: a reader sees the old or the new content, even
+ * after a crash. Refuses to replace anything but a regular file, such as a symlink, a device or a directory.
  */
 export function writePrivateFile(path: string, content: Content): Promise<void> {
   return writeAtomically(path, content, 0o600);
@@ -96,9 +95,8 @@ async function makeFolderOf(path: string): Promise<void> {
 }
 
 /**
- * Whether a file of this name is there. Errors: `directory` for what is no plain
- * file: a new one would take its name, so that `/dev/stdout` would be gone, and a
- * link would no longer point anywhere.
+ * Whether a regular file exists at this path. Errors: `directory` for any other kind of file, because replacing it
+ * would destroy a symlink or a device such as `/dev/stdout`.
  */
 export async function isPlainFileThere(path: string): Promise<boolean> {
   const found = await lstat(path).catch((cause: unknown) => {
@@ -113,7 +111,7 @@ export async function isPlainFileThere(path: string): Promise<boolean> {
   );
 }
 
-/** Removes a file durably; nothing happens where it is not there. */
+/** Removes a file durably. Does nothing if it does not exist. */
 export async function removePrivateFile(path: string): Promise<void> {
   if (!(await isPlainFileThere(path))) return;
   await rm(path, { force: true });

@@ -5,10 +5,10 @@ import { adminsOf, readEntries, trustOf } from './kubeconfig-entries.ts';
 import type { KubeconfigFile } from './kubeconfig-text.ts';
 import { adminContextOf, type NamedContext, updateTalosconfig } from './talosconfig-text.ts';
 
-/** A client certificate with less time than this is renewed: a month, so that no long weekend comes in between. */
+/** A client certificate is renewed if it expires within this time. A month leaves a margin for holidays. */
 export const RENEW_BEFORE_MS = 30 * 24 * 3_600_000;
 
-/** Why a client certificate that one of these CAs must have issued is to be renewed; `undefined` where it is fine. */
+/** Why a client certificate needs renewal, or `undefined` if it does not. One of these CAs must have issued it. */
 export function whyRenew(
   certificate: Certificate | undefined,
   authorities: readonly Certificate[],
@@ -17,20 +17,20 @@ export function whyRenew(
   if (certificate === undefined) return 'there was none';
   const end = new Date(certificate.notAfter).toISOString();
   if (now >= certificate.notAfter) return `it expired at ${end}`;
-  // Asked before its end: one of another CA does not work today.
+  // Check the issuer before the expiry, because a certificate from another CA already fails.
   if (!verifyChain(certificate, authorities, { now, usage: 'client' }).ok)
     return 'it was not issued by the CA of secrets.yaml';
   return certificate.notAfter - now < RENEW_BEFORE_MS ? `it expires at ${end}` : undefined;
 }
 
-/** What became of the talosconfig. */
+/** The result of refreshing a talosconfig. */
 export interface Refreshed {
-  /** In words for people; absent where nothing had to be done. */
+  /** A description of the change for the user. Absent if nothing changed. */
   readonly said: string | undefined;
   readonly expires: number;
 }
 
-/** What the talosconfig is made fit for. */
+/** Options for refreshing a talosconfig. */
 export interface RefreshOptions {
   readonly files: CredentialFiles;
   readonly bundle: SecretsBundle;
@@ -42,10 +42,8 @@ export interface RefreshOptions {
 }
 
 /**
- * Renews the administrator's certificate from the bundle's own CA where it
- * expired, is near its end or is from a retired CA, and leaves that CA alone as
- * the trusted one. No CA changes by it: a lost talosconfig is no dead end while
- * secrets.yaml is there.
+ * Reissues the admin certificate from the bundle's CA if it has expired, expires soon or is from a retired CA, and
+ * makes that CA the only trusted one. No CA is rotated. A lost talosconfig can be recreated this way from secrets.yaml.
  */
 export async function refreshTalosconfig(options: RefreshOptions): Promise<Refreshed> {
   const { files, bundle, now, fallback } = options;
@@ -74,7 +72,7 @@ export async function refreshTalosconfig(options: RefreshOptions): Promise<Refre
   };
 }
 
-/** Why the kubeconfig in the directory is to be replaced; `undefined` where it is fine. */
+/** Why the directory's kubeconfig must be replaced, or `undefined` if it need not be. */
 export function whyRenewKubeconfig(file: KubeconfigFile, bundle: SecretsBundle, now: number): string | undefined {
   const [admin] = adminsOf(readEntries(file.text, file.path), file.knownCas);
   const ca = bundle.kubernetes.certificate;

@@ -2,25 +2,23 @@ import type { Clock } from '../../../pkg/clock/index.ts';
 import { isKubeError, isTransientForHandoff } from '../../../pkg/kube/index.ts';
 import { isTalosError } from '../../../pkg/talos/index.ts';
 
-/** How long a call of the hand-off is repeated: an API server that restarts is back long before. */
+/** How long a hand-off call is retried. An API server restart takes far less time. */
 const WINDOW_MS = 600_000;
 const FIRST_PAUSE_MS = 1_000;
 const LONGEST_PAUSE_MS = 15_000;
 
-/** What waiting needs. */
+/** Options for retrying a hand-off call. */
 export interface RetryOptions {
   readonly clock: Clock;
   readonly signal?: AbortSignal;
-  /** Called before the first pause of this call; the caller says it to people once. */
+  /** Called before the first retry delay of this call, so that the caller can tell the user once. */
   readonly onWaiting: (error: Error) => void;
 }
 
 /**
- * Makes a call of the hand-off until it succeeds: what can pass by itself is
- * tried again for ten minutes, after pauses that grow from 1 s to 15 s, or as
- * long as the API server asks for in Retry-After where that is longer. A final
- * answer (a certificate that does not authenticate, Forbidden, NotFound, a
- * webhook that said no) is thrown at once, and the last error when time is up.
+ * Retries a hand-off call on transient errors for up to ten minutes, then throws the last error. The delay grows from 1
+ * s to 15 s, or follows the API server's Retry-After if that is longer. A permanent error (a rejected certificate,
+ * Forbidden, NotFound or a webhook denial) is thrown immediately.
  */
 export async function retryHandoff<T>(call: () => Promise<T>, options: RetryOptions): Promise<T> {
   const { clock, signal } = options;
@@ -37,7 +35,7 @@ export async function retryHandoff<T>(call: () => Promise<T>, options: RetryOpti
   }
 }
 
-/** The hand-off also asks machines; one that is rebooting is no final answer either. */
+/** The hand-off also calls the Talos API, so an error from a rebooting node counts as transient too. */
 function isTransient(error: unknown): boolean {
   return isTransientForHandoff(error) || isTalosError(error, 'unreachable', 'timeout', 'interrupted');
 }

@@ -7,7 +7,7 @@ import { adminsOf, readEntries, trustOf } from './kubeconfig-entries.ts';
 import { whyRenew } from './refresh.ts';
 import { adminContextOf, contextsOf } from './talosconfig-text.ts';
 
-/** How one of the files of credentials stands, in words. */
+/** The state of one credential file, as text for the user. */
 export interface FileStanding {
   readonly file: 'talosconfig' | 'kubeconfig';
   readonly standing: string;
@@ -15,8 +15,8 @@ export interface FileStanding {
 }
 
 /**
- * How the administrator's credentials in the directory stand; a file that is not there or cannot be read is said so. During
- * a rotation those of the old CA are good until the new ones are taken, and those of the new one from then on.
+ * Describes the admin credentials in the directory, including files that are missing or unreadable. During a rotation,
+ * credentials from the old CA count as valid until the switch, and those from the new CA after it.
  */
 export async function credentialStanding(
   files: CredentialFiles,

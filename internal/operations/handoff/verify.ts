@@ -22,7 +22,7 @@ import { OperationError } from '../error.ts';
 import type { AdminCredentials } from './credentials.ts';
 import { type RetryOptions, retryHandoff } from './retry.ts';
 
-/** What new credentials are tried against. */
+/** Options for verifying new credentials. */
 export interface VerifyOptions extends RetryOptions {
   readonly connections: Connections;
   readonly controlPlanes: readonly Pick<ListedMachine, 'name' | 'address'>[];
@@ -33,12 +33,11 @@ export interface VerifyOptions extends RetryOptions {
 }
 
 /**
- * Tries the new credentials as their owner will use them, over new connections:
- * the Talos API of every control plane, the API server on every control plane, at
- * the port that its configuration says, and the server that the kubeconfig names. Nothing is offered that was not seen
- * to work.
+ * Verifies the new credentials over new connections, as the user will use them. It calls the Talos API and the API
+ * server (at its configured port) of every control plane, and the server in the kubeconfig. Only verified credentials
+ * are handed off.
  *
- * @returns what was tried, one line each
+ * @returns one line for each check
  */
 export async function verifyCredentials(credentials: AdminCredentials, options: VerifyOptions): Promise<string[]> {
   const tried: string[] = [];
@@ -86,7 +85,7 @@ async function askTalos(
   machine: Pick<ListedMachine, 'name' | 'address'>,
   { connections, signal }: VerifyOptions,
 ): Promise<{ readonly tag: string; readonly port: number }> {
-  // A client of its own: an open connection is never verified again.
+  // Use a new client, because an existing connection does not repeat the TLS handshake.
   const client = connections.talos({
     name: machine.name,
     address: machine.address,
@@ -117,7 +116,7 @@ async function askKubernetes(
   }
 }
 
-/** Who the API server takes the client for. Errors: `unreachable` if that is not an administrator. */
+/** The identity that the API server assigns to the client. Errors: `unreachable` if it is not an administrator. */
 async function administrator(client: KubeClient, options: CallOptions): Promise<string> {
   const refusal = (found: string): OperationError =>
     new OperationError(

@@ -6,18 +6,18 @@ import type { EvacuationHook, HookCall } from '../../engine/index.ts';
 import { OperationError } from '../error.ts';
 import { KEPT_BYTES, lastWords } from './hook-output.ts';
 
-/** How long one call may take. Nothing else is done meanwhile, so a hook whose work takes longer answers `NOT_YET`. */
+/** The timeout of one hook call. The engine waits meanwhile, so a hook that needs longer must return `NOT_YET`. */
 const TIMEOUT_MS = 30_000;
 
-/** How long the pipes of a program that has ended may stay open: what left its process group may still hold them. */
+/** How long to wait for the pipes to close after the hook exits. A process that left its group may hold them open. */
 const PIPES_MS = 1_000;
 
-/** Ask again: EX_TEMPFAIL of sysexits.h. */
+/** The exit code with which a hook asks to be called again: EX_TEMPFAIL of sysexits.h. */
 const NOT_YET = 75;
 
 /**
- * Runs the program and kills its whole process group, this shell with it, when the other end of descriptor 3 is gone:
- * that is how `ichor` has ended where it could not say so any more (kill -9, out of memory).
+ * A wrapper script that runs the hook, and kills the whole process group when the other end of descriptor 3 closes.
+ * This stops the hook if `ichor` dies without cleaning up (kill -9, out of memory).
  */
 const GUARD = `"$@" 3<&- &
 program=$!
@@ -25,13 +25,13 @@ exec >/dev/null 2>&1
 { read -r line <&3; kill -KILL 0; } &
 wait "$program"`;
 
-/** Where and for whom hooks run. */
+/** Options for running evacuation hooks. */
 export interface HookOptions {
-  /** The environment that they get, without what is ours in it. */
+  /** The hook's environment. Ichor's own variables are removed from it. */
   readonly env: Readonly<Record<string, string | undefined>>;
-  /** The cluster directory, in which they start. */
+  /** The cluster directory, which is the hook's working directory. */
   readonly directory: string;
-  /** Aborts when the person wants to leave: the program is killed at once, and asked again by the next run. */
+  /** Aborts when the user interrupts Ichor. The hook is killed immediately, and the next run calls it again. */
   readonly signal: AbortSignal;
   /** For tests. */
   readonly timeoutMs?: number;
@@ -49,7 +49,7 @@ export function createEvacuationHook(options: HookOptions): EvacuationHook {
   };
 }
 
-/** Refuses a program that could not be run, before anything is begun with it. Errors: `usage`. */
+/** Checks that the hook is executable before an operation uses it. Errors: `usage`. */
 export async function checkHook(program: string): Promise<void> {
   const problem = await whyNotRunnable(program);
   if (problem === undefined) return;
@@ -72,7 +72,7 @@ function run(call: HookCall, options: HookOptions): Promise<Answer> {
     cwd: options.directory,
     env: environmentOf(call, options),
     stdio: ['ignore', 'pipe', 'pipe', 'pipe'],
-    // A process group of its own: Ctrl-C does not reach it, and it can be killed as a whole.
+    // Give the hook its own process group, so that Ctrl-C does not reach it and its children can be killed with it.
     detached: true,
   });
   const printed = keepEnd(child);
@@ -96,7 +96,7 @@ function run(call: HookCall, options: HookOptions): Promise<Answer> {
     });
 }
 
-/** Our own variables are not for it: `ICHOR_PASSPHRASE` opens the bundle. */
+/** The hook's environment, without Ichor's own variables: `ICHOR_PASSPHRASE` would decrypt the bundle. */
 function environmentOf(call: HookCall, { env, directory }: HookOptions): NodeJS.ProcessEnv {
   const others = Object.entries(env).filter(([name]) => !name.startsWith('ICHOR_'));
   const kubeconfig = join(directory, 'kubeconfig');
@@ -110,7 +110,7 @@ function environmentOf(call: HookCall, { env, directory }: HookOptions): NodeJS.
   };
 }
 
-/** Keeps the end of what it prints to either stream, in the order in which it comes. */
+/** Keeps the tail of the hook's stdout and stderr, interleaved in order of arrival. */
 function keepEnd({ stdout, stderr }: ChildProcess): () => string {
   let kept = Buffer.alloc(0);
   let isCut = false;
@@ -121,7 +121,7 @@ function keepEnd({ stdout, stderr }: ChildProcess): () => string {
   };
   stdout?.on('data', keep);
   stderr?.on('data', keep);
-  // Of a line that was cut nobody can tell what it was.
+  // Drop a truncated first line, because there is no way to tell what it contained.
   return () => kept.toString('utf8').replace(isCut ? /^[^\n]*/ : '', '');
 }
 
@@ -131,7 +131,7 @@ function ended(child: ChildProcess): Promise<HowEnded> {
   return new Promise((resolve) => {
     child.on('error', (error) => resolve({ error }));
     child.on('exit', (code, signal) => {
-      // What the program has left behind, and what the guard would otherwise hold open for a second.
+      // Kill any processes that the hook left behind, and the wrapper, which would hold the pipes open for a second.
       killGroup(child);
       const timer = setTimeout(() => {
         for (const pipe of child.stdio) pipe?.destroy();
@@ -149,7 +149,7 @@ function killGroup({ pid }: ChildProcess): void {
   try {
     process.kill(-pid, 'SIGKILL');
   } catch (error) {
-    // Nobody is left in it, or (EPERM, on macOS) only who has ended already.
+    // The process group is empty, or (EPERM, on macOS) contains only zombies.
     if (!['ESRCH', 'EPERM'].includes((error as NodeJS.ErrnoException).code ?? '')) throw error;
   }
 }

@@ -1,18 +1,20 @@
 import { redactKeys } from '../../../pkg/pki/index.ts';
 
-/** As much of what a hook prints as is kept: its end, with room for a whole key, so that none is cut in two unseen. */
+/**
+ * How many bytes are kept from the end of a hook's output. A whole key fits, so that it can be detected and redacted.
+ */
 export const KEPT_BYTES = 8_192;
 
-/** What stands in the place of what may be a key. */
+/** The replacement for text that may be a key. */
 const REMOVED = '[removed]';
 
-/** As much of it as people read in a reason. */
+/** How many lines of a hook's output appear in a status message. */
 const LINES = 3;
 const CHARACTERS = 300;
 
 /**
- * The end of what a program printed, in one line that may stand in a status, a log and a terminal: without control
- * characters and whatever may be key material.
+ * The end of a program's output as one line that is safe for a status, a log or a terminal. Control characters and
+ * possible key material are removed.
  */
 export function lastWords(printed: string): string {
   const lines = withoutKeys(withoutControls(printed))
@@ -23,7 +25,7 @@ export function lastWords(printed: string): string {
   return words.length <= CHARACTERS ? words : `…${words.slice(-CHARACTERS).trimStart()}`;
 }
 
-/** Lines stay lines; colours, cursor movements and what turns the direction of text go. */
+/** Removes colours, cursor movements and bidirectional text controls, but keeps line breaks. */
 function withoutControls(text: string): string {
   return (
     text
@@ -34,7 +36,7 @@ function withoutControls(text: string): string {
   );
 }
 
-/** Also of a key whose beginning is missing: only the end of what a program prints is kept. */
+/** Redacts keys, including one whose beginning is missing because only the end of the output is kept. */
 function withoutKeys(text: string): string {
   const begun = text.replace(/^(?:(?!-----BEGIN)[\s\S])*?-----END[^\n]*/, REMOVED);
   return redactKeys(begun, REMOVED);

@@ -67,7 +67,8 @@ async function restore(
   try {
     if (documents.size + rotation.size > 0) bytes = await envelope.seal(plain, 'secrets.yaml', 'yaml');
   } catch (error) {
-    // An age file does not name its other recipients. The store reads the documents from the export until it is told them.
+    // An age file does not list its recipients. Until the user supplies them, the store reads the documents from the
+    // export.
     if (!(error instanceof BundleError) || error.kind !== 'unsupported' || files.size > documents.size) throw error;
     await recordImported(directory, documents);
     return whole;

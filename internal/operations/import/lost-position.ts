@@ -106,7 +106,7 @@ export function lostPosition(
   return { bundle, layout: isOpen('etcd-encryption') ? adoptLayouts(layouts) : [], lost, changes };
 }
 
-/** A lost rotation is finished from a directory, which cannot read a Secret. */
+/** Removes the Secret reference: a lost rotation is finished from a directory, which cannot read a Secret. */
 function outsideKubernetes({ secretRef, ...rest }: RotationSource): RotationSource {
   return secretRef ? { ...rest, name: sourceName({ secretRef }) } : rest;
 }
@@ -134,7 +134,7 @@ function orderOf(target: Target, note: ClaimNote | undefined, { leaked, publishe
   return (a, b) => Number(isRevoked(a)) - Number(isRevoked(b)) || isOlder(a, b) - isOlder(b, a) || age(b) - age(a);
 }
 
-/** A control plane may have gone back. Where there is no order, the more common secret counts. */
+/** Picks the newest secret, since a control plane may have reverted. If the order is unknown, the most common wins. */
 function newestOf(bundles: readonly SecretsBundle[], byAge: (target: Target) => Order): SecretsBundle {
   const [first] = bundles;
   if (first === undefined) throw new TypeError('no control plane was read');

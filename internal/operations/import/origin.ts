@@ -12,7 +12,7 @@ export const Origin = z.object({
   resource: z.string().optional(),
 });
 
-/** See the schema. */
+/** Where a bundle was imported from. */
 export type Origin = z.infer<typeof Origin>;
 
 /** Records the origin in a cluster directory. */

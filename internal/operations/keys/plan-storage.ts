@@ -8,7 +8,7 @@ import { PLACEHOLDER, planEncryption } from '../../rotation/keys/preflight.ts';
 import { hasUnreadyServer } from '../../rotation/keys/storage-checked.ts';
 import type { ClusterContext } from '../cluster-view.ts';
 
-/** What only etcd and a dry run of the rewrite can show. Changes nothing. */
+/** The findings that require a scan of etcd and a dry run of the rewrite. Changes nothing. */
 export async function storageFindings(
   { store, view, clock }: ClusterContext,
   context: KeyContext,
@@ -23,7 +23,7 @@ export async function storageFindings(
   if (encryption !== undefined)
     return inspectStorage(inspector, (context.record?.encryption ?? planEncryption(context, PLACEHOLDER)).route);
   if (!hasUnreadyServer(context)) return { warnings: [] };
-  // The plan is refused already. If the scan fails too, that refusal stands.
+  // If the plan is already refused and the scan fails too, report the original refusal.
   const census = await scan(inspector).catch(() => undefined);
   const message = census && describeUnreadable(census);
   return { ...(message !== undefined && { problem: { reason: 'ObjectUnreadable', message } }), warnings: [] };

@@ -1,7 +1,7 @@
 import { type Note, notes } from '../../rotation/notes.ts';
 import type { Plan } from '../../rotation/plan.ts';
 
-/** A backup that is younger than this is not asked for again. */
+/** Ichor does not suggest a new backup if the last one is younger than this. */
 const FRESH_MS = 3_600_000;
 
 /** Whether the last backup, from this time in ISO 8601, is recent enough to rotate with. */

@@ -19,16 +19,16 @@ import type { PlannedWorkload } from '../../rotation/workloads/plan.ts';
 import type { ClusterView } from '../cluster-view.ts';
 import { dryRunRestarts } from '../workloads/plan.ts';
 
-/** What an API server said to a change that it was asked to check and not to make. */
+/** The API server's response to a dry run of one change. */
 export interface KubeDryRunResult {
   readonly change: 'cordon' | 'drain' | 'reset-authentication' | 'restart-workload' | 'publish-root-ca-bundle';
   /** The Node, the ConfigMap or the workload. */
   readonly object: string;
-  /** What would be in the way now, or is to be known; empty where it would simply be done. */
+  /** Obstacles and warnings. Empty if the change would succeed. */
   readonly found: readonly string[];
 }
 
-/** What is checked. */
+/** Options for the dry run of the Kubernetes changes. */
 export interface KubeDryRunOptions {
   readonly view: Pick<ClusterView, 'session' | 'controlPlanes'>;
   readonly request: { readonly targets: readonly CaTarget[] } & Pick<OperationSpec, 'restartWorkloads'>;
@@ -36,13 +36,16 @@ export interface KubeDryRunOptions {
     CaPlan,
     'skipsDrain' | 'publishesRootCaBundle'
   >;
-  /** Written where a rollout would be asked for, ms since the epoch. */
+  /** The timestamp to use in a rollout restart request, in ms since the epoch. */
   readonly now: number;
 }
 
 const AUTHENTICATION = 'kube-system/extension-apiserver-authentication';
 
-/** Has an API server check every kind of change that this rotation will ask Kubernetes for; nothing is stored. Errors: those of a server that does not answer. */
+/**
+ * Sends a server-side dry run for each kind of Kubernetes change that the rotation will make. Stores nothing. Errors:
+ * those of an unreachable API server.
+ */
 export async function checkKubernetes(options: KubeDryRunOptions): Promise<KubeDryRunResult[]> {
   const planes = await options.view.controlPlanes();
   return options.view.session.anyKube(planes, (client) => checkAll(withDryRun(client), planes, options));
@@ -74,7 +77,7 @@ async function checkAll(
   return [...results, ...(await dryRunRestarts(client, request.restartWorkloads, plan.podsToRestart, now))];
 }
 
-/** A refusal is a finding; a server that does not answer has found nothing. */
+/** Turns a rejection by the API server into a finding. An unreachable server is an error instead. */
 async function answered(ask: () => Promise<string[]>): Promise<string[]> {
   try {
     return await ask();
@@ -121,7 +124,7 @@ const WOULD: Readonly<Record<KubeDryRunResult['change'], string>> = {
   'restart-workload': 'can be restarted',
 };
 
-/** One line for people. */
+/** Formats a dry-run result as one line. */
 export function kubeDryRunText({ change, object, found }: KubeDryRunResult): string {
   return found.length === 0 ? `${object}: ${WOULD[change]}` : `${object}: ${change}: ${found.join('; ')}`;
 }

@@ -20,7 +20,7 @@ import { checkKubernetes, type KubeDryRunResult } from './dry-run-kubernetes.ts'
 import { mayCancelTry } from './pending-try.ts';
 import type { RotationPlan } from './plan.ts';
 
-/** What one node said about one config. */
+/** The result of validating one config on one node. */
 export interface ConfigResult {
   readonly machine: string;
   readonly track: 'ca' | 'keys' | 'join';

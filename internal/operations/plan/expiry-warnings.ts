@@ -4,7 +4,9 @@ import { caOf, type SecretsBundle } from '../../../pkg/bundle/index.ts';
 /** A rotation takes an hour or so, but its hand-off may wait for people over a weekend. */
 const SOON_MS = 7 * 86_400_000;
 
-/** CAs that may end before a rotation does. No reason to refuse: a rotation is the only cure. */
+/**
+ * Warns about CAs that may expire before the rotation ends. This never blocks it, since only a rotation renews them.
+ */
 export function expiryWarnings(bundle: SecretsBundle, now: number): string[] {
   return CA_TARGETS.flatMap((target) => {
     const { notAfter } = caOf(bundle, target).certificate;

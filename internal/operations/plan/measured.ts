@@ -1,12 +1,12 @@
 import type { Durations } from '../../rotation/ca/plan-durations.ts';
 import type { AuditEntry } from '../../store/index.ts';
 
-/** Longer than that nobody waited for a machine, but for a person. */
+/** A reboot that took longer than this is assumed to include a wait for the user, and is ignored. */
 const LONGEST_REBOOT_MS = 20 * 60_000;
 
 /**
- * How long this cluster's own control planes took from the request of their reboot until the cluster was whole again, by
- * the audit trail of the rotations before: the median, as one may have waited for somebody. Nothing where none rebooted.
+ * The median time from a control plane's reboot request until the cluster was healthy again, from the audit trail of
+ * earlier rotations. The median discounts reboots that waited for the user. Empty if no node has rebooted.
  */
 export function measuredDurations(trail: readonly AuditEntry[]): Partial<Durations> {
   const took: number[] = [];
@@ -14,9 +14,9 @@ export function measuredDurations(trail: readonly AuditEntry[]): Partial<Duratio
   for (const { time, operation, effect, machine, phase, outcome } of trail) {
     const key = `${operation}/${machine}`;
     const at = Date.parse(time);
-    // One that was asked for again has lasted since the first request.
+    // A repeated reboot is measured from the first request.
     if (effect === 'reboot' && phase === 'before' && !requested.has(key)) requested.set(key, at);
-    // What the evacuation hook takes once the cluster is whole is no part of it.
+    // Time that the evacuation hook takes after the cluster is healthy again does not count.
     const isWhole =
       (effect === 'readmit' && phase === 'before') || (effect === 'uncordon' && phase === 'after' && outcome === 'ok');
     if (!isWhole) continue;

@@ -132,7 +132,7 @@ async function planFrom(facts: Facts, request: RotationRequest, observation: Obs
   ].filter((each) => each !== undefined);
   const workloads = [...new Map(listed.flat().map((each) => [each.owner, each])).values()];
 
-  // Only installed nodes hide STATE; containers boot in seconds.
+  // Only a node with Talos installed on disk hides its STATE partition. Container nodes boot in seconds.
   const isMetal = machines.some(({ talos }) => talos.known && talos.value.hidesState);
   const reboots = plan.reboots.atMost > 0;
   const { bundle } = await store.readState();
@@ -177,7 +177,7 @@ async function planFrom(facts: Facts, request: RotationRequest, observation: Obs
 }
 
 async function observeForPlan(facts: Facts, request: RotationRequest): Promise<Observation> {
-  // Fails with the cause if no control plane answers. rotate-ca was released with a refusal for that.
+  // Fail with the cause if no control plane responds. For compatibility, rotate-ca reports a refusal instead.
   if (request.command !== 'rotate-ca') await facts.view.controlPlanes();
   const operation = draftOperation(specOf(request), facts.clock.now());
   const observation = await observeStart(facts, { operation, source: request.source });

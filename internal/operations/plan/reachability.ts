@@ -7,7 +7,7 @@ import { type Draft, type Note, notes } from '../../rotation/notes.ts';
 import type { MachineObservation, Observation } from '../../rotation/observation.ts';
 import type { ClusterView } from '../cluster-view.ts';
 
-/** Enough for every port of a small cluster. */
+/** The maximum number of endpoints to list, which is enough for every port of a small cluster. */
 const NAMED = 20;
 
 type Machines = readonly MachineObservation[];

@@ -31,7 +31,7 @@ export function withApprovals(
   };
 }
 
-/** Describes the command that approves a node. */
+/** The warning that accompanies the command to approve a node. */
 export const DOUBT =
   'Whoever has the leaked secrets could be running such a node. Remove it unless you trust it. If you do, approve it.';
 

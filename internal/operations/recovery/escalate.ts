@@ -28,7 +28,7 @@ export async function operationToResume(
 /** How the operation ahead of a response ends. */
 export interface Ending {
   readonly aborts: boolean;
-  /** Says so in a sentence. */
+  /** One sentence that tells the user how that operation will end. */
   readonly text: string;
 }
 

@@ -20,22 +20,22 @@ const STALE_SERVICES =
   'If no API server answers since a control plane got another config, reboot it so that etcd loads its certificates.';
 
 /**
- * What to do about a cluster's findings: the first wanted move that is admitted, or a way out of its refusal that is.
- * If there is none, it is work for a person. Only a cluster with findings is asked.
+ * The next step for a cluster's findings: the most urgent action that passes admission, or an admitted step that
+ * resolves its refusal. If there is none, the step is manual. Called only for a cluster with findings.
  */
 export async function nextStep(facts: Facts, stored: Stored, nodes: Compared): Promise<NextStep> {
   if (nodes.outdated.length > 0) return outdatedStep(nodes.outdated, nodes.unordered, stored.directory);
   let byHand: NextStep | undefined;
   for (const step of await wanted(facts, stored, nodes)) {
     const found = await followable(step, facts);
-    // Work that may take long, such as an upgrade, must not hide a move. Work on one node is more urgent than the rest.
+    // Slow manual work, such as an upgrade, must not hide an action that Ichor can run. Work on one node comes first.
     if (found?.isMove || found?.advice.node !== undefined) return found.advice;
     byHand ??= found?.advice;
   }
   return byHand ?? nodeWork(stored, nodes);
 }
 
-/** What the findings call for, most urgent first. Whether it can be done now is for the admission to say. */
+/** The actions that the findings call for, most urgent first. Admission decides whether each can run now. */
 async function wanted(facts: Facts, stored: Stored, nodes: Compared): Promise<AdvisedStep[]> {
   const { underWay, unstarted = [], stranded, lost, partial, kept } = stored;
   const { exposed, drift, rebootRequired, unconfirmed, unread, leftOut, workers, revived = [] } = nodes;
@@ -88,7 +88,7 @@ async function wanted(facts: Facts, stored: Stored, nodes: Compared): Promise<Ad
   ].filter((step) => typeof step === 'object');
 }
 
-/** The engine knows best what a blocked operation needs. */
+/** The next step for an unfinished operation. If it is blocked, the engine's own remedies are used. */
 function operationStep(facts: Facts, operation: TalosOperation): AdvisedStep {
   const { metadata, status } = operation;
   const isBlocked = ['Blocked', 'Refused'].includes(operationStanding(operation).state);
@@ -96,14 +96,14 @@ function operationStep(facts: Facts, operation: TalosOperation): AdvisedStep {
   return remedy === undefined ? toFinish(facts, operation) : { advice: { ...remedy, operation: metadata.name } };
 }
 
-/** The remedies in the status of a refused operation date from its last turn. */
+/** The next step for an operation that has not started. The remedies in its status may be out of date. */
 function startStep(facts: Facts, operation: TalosOperation): AdvisedStep {
   const isCurrent = facts.store.directory === undefined && operation.status.remedies?.[0]?.args?.[0] !== 'config';
   const { advice } = isCurrent ? operationStep(facts, operation) : toFinish(facts, operation);
   return { advice, move: { kind: 'rotate', operation } };
 }
 
-/** What is left when Ichor has nothing to do. */
+/** Manual work on the nodes, for when no Ichor command applies. */
 function nodeWork({ directory }: Stored, nodes: Compared): NextStep {
   const { untrusted, controlPlanes, leftOut, notReady, incomplete, unread } = nodes;
   const planes = untrusted.filter((name) => controlPlanes.includes(name));

@@ -27,7 +27,7 @@ function isUnordered(targets: readonly Target[], unordered: readonly Target[]): 
   return targets.every((target) => unordered.includes(target));
 }
 
-/** The step for such a store. It keeps its files, because its backups and retired keys exist nowhere else. */
+/** The next step for an outdated store. Its files are kept, because its backups and retired keys exist nowhere else. */
 export function outdatedStep(
   targets: readonly Target[],
   unordered: readonly Target[] = [],
@@ -63,7 +63,7 @@ export async function outdatedForWrite(
   const rotation = typeof write === 'string' ? undefined : write;
   const isAfterLeak = rotation !== undefined && isLeakResponse(rotation);
   const { targets, unordered, isKeyAdded, claim } = await readOutdated(store, view.session, machines, { isAfterLeak });
-  // A backup and a rotation of the encryption key save the nodes' keys.
+  // An etcd backup and an encryption key rotation both save the nodes' keys to the store.
   const takesKeys = rotation ? targetsOfOperation(rotation).includes('etcd-encryption') : write === 'backup';
   if (targets.length === 0 || (isKeyAdded && takesKeys)) return undefined;
   if (rotation !== undefined && (await isStoppedByClaim(store, isAfterLeak, claim))) return undefined;
@@ -71,7 +71,9 @@ export async function outdatedForWrite(
   return { message: outdatedText(targets, unordered), advice: stepText(step, commandLine), step };
 }
 
-/** Whether the claim will stop a rotation at its start, with the name of the holder, even once the holder has stopped. */
+/**
+ * Whether the cluster's claim will block a rotation at its start and name the holder, even if the holder has stopped.
+ */
 async function isStoppedByClaim(store: ClusterStore, isAfterLeak: boolean, claim: Lease | undefined): Promise<boolean> {
   const claimant = await claimantOf(store, await ownerOf(store), undefined);
   return claimRefusal(claim, { ...claimant, isAfterLeak }, Number.POSITIVE_INFINITY) !== undefined;

@@ -11,7 +11,7 @@ import { showsRestore } from '../status/drift.ts';
 import { type ApplyRequest, draftRepair, type RepairDraft, repairToResume } from './draft-repair.ts';
 import { type ConfigPorts, inspectDrift, REPAIR } from './inspect.ts';
 
-/** The ports of a repair, and how its caller writes commands. */
+/** The dependencies of a repair, and the caller's formatter for suggested commands. */
 export interface RepairPorts extends ConfigPorts {
   readonly commandText?: CommandText;
 }
@@ -24,7 +24,7 @@ export interface ApplyPlan extends RepairDraft {
   readonly blocked: OperationError | undefined;
 }
 
-/** With these there is no plan to show: drift means nothing during a rotation. */
+/** The refusals for which no plan is shown, because drift is meaningless during a rotation. */
 const WITHOUT_PLAN: readonly Refusal['reason'][] = ['ForeignOperation', 'RotationInterrupted', 'InvalidExclusion'];
 
 /** Finds the drift and asks whether it may be repaired. Changes nothing. Errors: `refused` during a rotation. */
@@ -40,7 +40,7 @@ export async function planConfigApply(
   const blocked = refusal && (await refusalError(move, refusal, facts));
   if (refusal && blocked && WITHOUT_PLAN.includes(refusal.reason)) throw blocked;
   const draft = draftRepair(await facts.drift(), request, await repairToResume(ports));
-  // A move that only corrects the key's name has nothing to purge.
+  // A key rotation that only corrects the key's name has nothing to purge.
   const moving = draft.underWay?.spec;
   const isMoving = moving !== undefined && keepsKey(moving) && moving.keyRotation?.purgeHistory === true;
   const isOnlyKeys = repairOf(draft).secrets.every(({ target }) => target === 'etcd-encryption');

@@ -111,7 +111,9 @@ async function drive(
 /** Waits whose length the user decides. */
 const OPEN_ENDED: readonly Reason[] = ['PausedByUser', 'EvacuatingStorage', 'ReadmittingStorage'];
 
-/** Tells when an operation has made no progress for as long as a reboot may take. Repeating a step is not progress. */
+/**
+ * Detects when an operation has made no progress for as long as a reboot may take. Repeating a step is not progress.
+ */
 function watchProgress(clock: Clock): (reconciled: Reconciled) => boolean {
   const steps = new Set<string>();
   let progressAt = clock.monotonic();

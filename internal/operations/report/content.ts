@@ -5,7 +5,7 @@ import { isUserAction } from '../audit.ts';
 import { clientGaps } from './clients.ts';
 import { type SecretRow, secretRows } from './secret-rows.ts';
 
-/** The circumstances of a report that the evidence does not hold. */
+/** The fields of a report that do not come from the operation's evidence. */
 export interface ReportHeader {
   readonly cluster: string;
   readonly generatedAt: string;
@@ -24,7 +24,7 @@ export interface Report extends ReportHeader, Omit<Evidence, 'probes' | 'gaps'> 
   readonly userActions: readonly Pick<AuditEntry, 'time' | 'message'>[];
 }
 
-/** What no rotation of a target can verify. */
+/** For each target, what a rotation cannot verify. */
 const LIMITS: Readonly<Record<string, string>> = {
   talos: 'Only new Talos API connections were tested. Open ones end when apid restarts or the node reboots.',
   kubernetes: 'Clients outside the cluster may still trust the old Kubernetes CA.',

@@ -2,7 +2,7 @@ import { TARGETS, type Target } from '../../../api/v1alpha1/index.ts';
 import { PURGE_CHECK, scanCheck, tokensCheck } from '../../rotation/keys/purged.ts';
 import type { Evidence } from '../../store/evidence.ts';
 
-/** What was done to check that the old value of one secret is worthless. */
+/** The checks that show whether the old value of one secret still works. */
 export interface SecretRow {
   readonly target: Target;
   /** `refused` only if every place that was tried refused it directly. `rewritten` if Ichor changed no key. */

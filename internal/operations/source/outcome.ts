@@ -12,7 +12,7 @@ export interface SourceOutcome {
   readonly onlyInStore: readonly string[];
 }
 
-/** Nothing if Ichor generated the secrets. */
+/** The outcome of a rotation to a source bundle, or `undefined` if Ichor generated the secrets. */
 export async function sourceOutcome(store: ClusterStore, { spec }: TalosOperation): Promise<SourceOutcome | undefined> {
   const to = spec.rotation?.to;
   if (to === undefined) return undefined;

@@ -10,7 +10,7 @@ export interface Source extends Omit<RotationSource, 'fingerprint'> {
   readonly bundle: SecretsBundle;
 }
 
-/** The secrets that a rotation to `source` replaces: those that were asked for, or all, if they differ. */
+/** The secrets that a rotation to `source` replaces: the requested ones (by default all) that differ from it. */
 export async function targetsFromSource(
   store: ClusterStore,
   source: SecretsBundle,

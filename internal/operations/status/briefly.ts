@@ -1,6 +1,6 @@
 import type { OperationStatus, Reason } from '../../../api/v1alpha1/index.ts';
 
-/** What an operation says at one moment. */
+/** The status text of an operation at one moment. */
 export interface StepText extends Pick<OperationStatus, 'reason' | 'message'> {
   readonly isBlocked: boolean;
   /** The node names that the message may mention. */

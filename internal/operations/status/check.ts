@@ -1,7 +1,7 @@
 import type { FileStanding } from '../handoff/standing.ts';
 import type { ClusterStatus } from './status.ts';
 
-/** What `ichor cluster status --check` judges. */
+/** The input of `ichor cluster status --check`. */
 export interface CheckedStatus extends Pick<ClusterStatus, 'certificates' | 'findings'> {
   readonly credentials: readonly FileStanding[];
 }

@@ -34,7 +34,7 @@ export function describeLeftovers(seen: Seen): Drift[] {
   ];
 }
 
-/** Whether something that only a restored snapshot explains is among those. An abort can leave the others behind. */
+/** Whether any leftover secret can only be explained by a restored snapshot. An abort can leave the other kinds. */
 export function showsRestore(seen: Seen): boolean {
   const { oldTokenIds, revoked, withOldKeys = [], keyNames } = repairOf(seen);
   const hasOldKey = withOldKeys.length > 0 && keyNames === undefined;

@@ -5,7 +5,7 @@ import type { LostRotation } from '../../store/lost-rotation.ts';
 import type { PartialRotation } from '../../store/source-bundle.ts';
 import type { LeftOut } from './left-out.ts';
 
-/** What the store says about its cluster. */
+/** The facts about a cluster that come from its store. */
 export interface Stored {
   /** Absent for a TalosCluster. */
   readonly directory?: string | undefined;
@@ -24,9 +24,9 @@ export interface Stored {
 export interface Compared {
   /** The secrets for which the store is not known to be current. */
   readonly outdated: readonly Target[];
-  /** Those of them for which the control planes may be the ones that are behind. */
+  /** The outdated secrets for which the control planes, rather than the store, may have the older value. */
   readonly unordered?: readonly Target[];
-  /** The secrets for which both sides are back on a value that a rotation has replaced. */
+  /** The secrets for which both the store and the control planes have reverted to a value that a rotation replaced. */
   readonly revived?: readonly Target[];
   readonly exposed: readonly ExposedSecret[];
   readonly drift: readonly Drift[];

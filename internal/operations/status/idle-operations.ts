@@ -18,7 +18,7 @@ import { operationStanding } from './progress.ts';
 /** The operations that make no progress, although they are not blocked in mid-run. */
 export interface IdleOperations {
   readonly findings: readonly Finding[];
-  /** What a person must do for them, if Ichor has no command for it. */
+  /** The manual step that these operations need, if Ichor has no command for it. */
   readonly step: NextStep | undefined;
 }
 
@@ -30,7 +30,7 @@ export async function readIdleOperations(
 ): Promise<IdleOperations> {
   const refused = await readRefused(cluster.store);
   const findings = refused.map(refusalFinding);
-  // A block is a finding already, and says more.
+  // A blocked operation already has its own, more detailed finding.
   if (
     !underWay ||
     operationStanding(underWay).state === 'Blocked' ||
@@ -72,7 +72,7 @@ async function readRefused(store: ClusterStore): Promise<RefusedOperation[]> {
     .sort((a, b) => Number(b.leavesLeak) - Number(a.leavesLeak));
 }
 
-/** Whoever created a leak response has said that the secrets leaked, so its refusal leaves them exposed. */
+/** Creating a leak response declares that the secrets leaked, so a refused response leaves them exposed. */
 function refusalFinding({ metadata: { name }, status, leavesLeak }: RefusedOperation): Finding {
   const what = leavesLeak
     ? `the leak response ${name} is refused and has replaced no secret`
@@ -86,7 +86,7 @@ function refusalStep({ metadata: { name }, status }: RefusedOperation): NextStep
   return { ...remedy, description: `For operation ${name}: ${remedy.description}${withdraw}`, operation: name };
 }
 
-/** Whether no process runs an unfinished operation. Where its lock cannot tell, the claim in the rotated cluster does. */
+/** Whether no process runs an unfinished operation. If the lock is inconclusive, the cluster's claim decides. */
 async function isUnattended(
   { store, view, clock }: ClusterContext,
   { metadata }: TalosOperation,
@@ -103,7 +103,7 @@ async function isUnattended(
   const planes = machines.filter(isKnown).filter(({ role }) => role === 'controlplane');
   return view.session.anyKube(planes, readClaim).then(
     (claim) => !isRenewed(claim, clock.now()),
-    // A Lease that nobody renews is evidence by itself. A lock from another host is not.
+    // An unrenewed Lease proves that no process is running. A lock from another host does not.
     () => store.leaseRenewedAt !== undefined,
   );
 }

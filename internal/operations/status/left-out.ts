@@ -7,11 +7,11 @@ import type { MachineObservation } from '../../rotation/observation.ts';
 export interface LeftOut {
   readonly operation: string;
   readonly nodes: readonly string[];
-  /** Names them, with the steps to bring them back. */
+  /** A message that names the workers and says how to bring them back. */
   readonly message: string;
 }
 
-/** Finds them among the nodes. One that is reachable and Ready is back, and one without a Node was removed. */
+/** Finds the workers that missed the last rotation. It omits those that are reachable and Ready, or have no Node. */
 export function leftOutOf(
   operations: readonly TalosOperation[],
   machines: readonly MachineObservation[],

@@ -28,7 +28,10 @@ export async function readMaterials(store: HistoryStore): Promise<Material[]> {
   });
 }
 
-/** The same from the status of a TalosCluster, for a reader who cannot open the store. Empty until it has been read. */
+/**
+ * The nine secrets from a TalosCluster's status, for a user who cannot open the store. Empty until the controller has
+ * read the bundle.
+ */
 export function materialsIn(status: TalosClusterStatus | undefined): Material[] {
   if (status === undefined || status.certificates.length === 0) return [];
   return TARGETS.map((target) => {

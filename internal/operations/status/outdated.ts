@@ -26,9 +26,9 @@ import { noteIn } from '../claim-note.ts';
 export interface Outdated {
   /** The secrets for which the store is not known to be current. */
   readonly targets: readonly Target[];
-  /** Those of them for which the control planes may be the ones that are behind. */
+  /** The secrets in `targets` for which the control planes, rather than the store, may have the older value. */
   readonly unordered: readonly Target[];
-  /** The secrets for which both sides are back on a value that a rotation has replaced. */
+  /** The secrets for which both the store and the control planes have reverted to a value that a rotation replaced. */
   readonly revived: readonly Target[];
   /** The only difference is an encryption key in front of the store's, which a key rotation can start from. */
   readonly isKeyAdded: boolean;
@@ -36,7 +36,7 @@ export interface Outdated {
   readonly claim?: Lease | undefined;
 }
 
-/** What a caller of {@link readOutdated} knows. */
+/** Options for {@link readOutdated}. */
 export interface OutdatedOptions {
   /** The drift of these machines. */
   readonly drift?: readonly SecretDrift[] | undefined;
@@ -47,11 +47,11 @@ export interface OutdatedOptions {
 /** A control plane that answered, or refused the store's Talos CA. */
 interface Plane {
   readonly held: readonly HeldSecret[];
-  /** The values that it works with and the store does not. */
+  /** The secret values that this control plane uses and the store does not. */
   readonly others: ReadonlyMap<Target, string>;
 }
 
-/** Stands for the Talos CA of a node that does not accept the store's. */
+/** A placeholder for the Talos CA of a node that rejects the store's Talos CA. */
 const UNTRUSTED = 'untrusted';
 
 /** Compares each secret of the store with the control planes, in the light of the history. */
@@ -109,7 +109,7 @@ export async function readOutdated(
   const those = (...wanted: Verdict[]): Target[] =>
     TARGETS.filter((_, index) => wanted.some((each) => each === verdicts[index]));
 
-  // Until Issuing, the new secret of a rotation is only accepted, which is no difference.
+  // Until Issuing, nodes only accept a rotation's new secret, which does not count as a difference.
   const extra = planes
     .flatMap(({ held }) => held)
     .filter(({ fingerprint }) => !inStore.some((each) => each.fingerprint === fingerprint));
@@ -128,7 +128,7 @@ export async function readOutdated(
   };
 }
 
-/** What a control plane works with, where that is neither the bundle's value nor one of a rotation in the store. */
+/** The secret values that a control plane uses and that are in neither the bundle nor a stored rotation. */
 function othersOn(
   held: readonly HeldSecret[],
   drift: readonly SecretDrift[],

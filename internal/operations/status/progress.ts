@@ -31,14 +31,16 @@ export type OperationState =
 export interface Stop {
   readonly message: string;
   readonly advice: string;
-  /** The operation that the nodes show to be past its point of no return. Only a process would record that. */
+  /**
+   * The operation that is past its point of no return according to the nodes. Its status lags until a process runs it.
+   */
   readonly pastReturn?: string | undefined;
 }
 
 export interface Standing extends Pick<Stop, 'message' | 'advice'> {
   readonly state: OperationState;
   readonly reason: string;
-  /** They take the place of `advice`, which is only the general advice for the reason. */
+  /** Specific remedies. They replace `advice`, which is only the general advice for the reason. */
   readonly remedies: readonly Remedy[];
 }
 

@@ -55,7 +55,7 @@ async function assessOnce(ports: ConfigPorts, view: ClusterView): Promise<Assess
   const isRead = (name: string): boolean => machines.some((each) => each.name === name && isKnown(each));
   const drifted = report ? repairOf(report).secrets : secrets.drift;
   const operations = await store.listOperations();
-  // A store that no control plane accepts gets no list of Nodes either.
+  // If no control plane accepts the store's credentials, the Nodes cannot be listed either.
   const answering = machines.length > 0 ? machines : (await view.observe(draftOperation(REPAIR, clock.now()))).machines;
   const order = await readOutdated(store, view.session, answering, { drift: drifted });
   const compared: Compared = {

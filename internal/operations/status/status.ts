@@ -112,9 +112,9 @@ export interface MachineStatus {
   readonly role: string;
   readonly version: string | null;
   readonly node: string;
-  /** Where its configuration stands for each target. */
+  /** The state of the node's config for each CA. */
   readonly standing: Readonly<Partial<Record<CaTarget, string>>>;
-  /** The CAs that it says it trusts. */
+  /** The CAs that the node reports as trusted. */
   readonly trusted: Readonly<Partial<Record<CaTarget, readonly string[]>>>;
   readonly problem: string | null;
 }
@@ -146,7 +146,7 @@ function machineStatus(
   };
 }
 
-/** Most messages begin with their kind; it is not said twice. */
+/** Formats an error without repeating its kind, with which most messages already begin. */
 function problemOf({ why, message }: { readonly why: string; readonly message: string }): string {
   return message.startsWith(`${why}: `) ? message : `${why}: ${message}`;
 }

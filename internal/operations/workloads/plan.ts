@@ -74,7 +74,7 @@ async function refusalOf(client: KubeClient, owner: string, now: number): Promis
   }
 }
 
-/** Adds how they would be restarted, and what would prevent or undo that, to the workloads that the policy selects. */
+/** For each workload that the policy selects, adds how it would be restarted and what would prevent or undo that. */
 async function inspect(
   client: KubeClient,
   policy: Policy,

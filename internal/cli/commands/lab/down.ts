@@ -20,7 +20,7 @@ export async function down(invocation: Invocation): Promise<ExitName> {
     return 'ok';
   }
   await askLab<LabStatus>(directory, { do: 'down' });
-  // The other process lives in real time, whatever clock ours has.
+  // The lab process runs in real time, even if this command was given a fake clock.
   const clock = createSystemClock();
   const until = clock.monotonic() + END_MS;
   while (found !== undefined && !(await isReleased(directory, found.record))) {

@@ -3,8 +3,8 @@ import { CliError } from '../../cli-error.ts';
 import { type Invocation, text } from '../../command.ts';
 
 /**
- * The directory of the lab that a command is about: the argument where it names one, `--dir`, or this directory.
- * Errors: `usage` where both are given and differ, as one of them would count for nothing.
+ * The lab's directory: the argument, else `--dir`, else the working directory. Errors: `usage` if the argument and
+ * `--dir` differ, because one of them would be ignored.
  */
 export function labDirectory(
   { options, environment }: Pick<Invocation, 'options' | 'environment'>,

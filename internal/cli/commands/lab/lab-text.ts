@@ -1,7 +1,7 @@
 import type { FaultInForce, LabStatus, MachineStatus } from '../../../lab/index.ts';
 import { textTable } from '../../text-table.ts';
 
-/** A lab for people. */
+/** Formats a lab's status as text. */
 export function statusText(status: LabStatus): string {
   const { directory, pid, endpoint, machines, etcdAlarms, faults, memoryBytes } = status;
   return [
@@ -31,13 +31,13 @@ function rowOf(machine: MachineStatus): string[] {
   ];
 }
 
-/** The port is said where it is not the usual one. */
+/** Shows the port only if it is not the default. */
 function apiServerText({ apiServer, apiServerPort }: MachineStatus): string {
   if (apiServer === undefined) return '-';
   return apiServerPort === 6443 ? apiServer : `${apiServer} on ${apiServerPort}`;
 }
 
-/** One fault in force. */
+/** Formats an active fault. */
 export function faultText({ fault, machine, since }: FaultInForce): string {
   return `${fault}${machine === undefined ? '' : ` on ${machine}`} since ${since}`;
 }

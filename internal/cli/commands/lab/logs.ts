@@ -3,7 +3,7 @@ import { flag, type Invocation } from '../../command.ts';
 import type { ExitName } from '../../exit-codes.ts';
 import { labDirectory } from './lab-of.ts';
 
-/** `ichor lab logs`: with `-o json`, one document a line, as they come. */
+/** `ichor lab logs`. With `-o json`, it streams one JSON document per line. */
 export async function logs(invocation: Invocation): Promise<ExitName> {
   const { argument: machine, options, environment, output } = invocation;
   const follow = flag(options, 'follow');

@@ -6,7 +6,10 @@ import { CliError, explainError } from '../../cli-error.ts';
 import { flag, type Invocation, text } from '../../command.ts';
 import { credentialsOf, openCluster } from '../../open-cluster.ts';
 
-/** What `--from` asks for; nothing without it. Errors: `usage` where an option is given that counts with `--from` alone. */
+/**
+ * Reads `--from`, or returns `undefined` without it. Errors: `usage` if an option that requires `--from` is given
+ * without it.
+ */
 export async function rehearsalOf(invocation: Invocation): Promise<Rehearsal | undefined> {
   const { options, environment } = invocation;
   const from = text(options, 'from');

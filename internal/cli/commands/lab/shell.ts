@@ -7,7 +7,9 @@ import type { Invocation } from '../../command.ts';
 import type { ExitName } from '../../exit-codes.ts';
 import { labDirectory } from './lab-of.ts';
 
-/** `ichor lab shell`: the person's own shell, in the lab's directory, with this `ichor`, TALOSCONFIG and KUBECONFIG. */
+/**
+ * `ichor lab shell`: opens the user's shell in the lab's directory, with `ichor`, TALOSCONFIG and KUBECONFIG set up.
+ */
 export async function shell(invocation: Invocation): Promise<ExitName> {
   const { environment, output } = invocation;
   const directory = labDirectory(invocation, invocation.argument);
@@ -32,7 +34,10 @@ export async function shell(invocation: Invocation): Promise<ExitName> {
   return 'ok';
 }
 
-/** A folder with this very `ichor` in it, which may have been started as `node dist/ichor.js`; it goes with the lab. */
+/**
+ * Creates a folder with an `ichor` launcher for the running program, which may have been started as
+ * `node dist/ichor.js`. The folder is removed with the lab.
+ */
 async function ownProgram(directory: string, program: readonly string[]): Promise<string> {
   const folder = join(directory, 'lab', 'bin');
   await makeFolder(folder);

@@ -43,13 +43,13 @@ export async function labUp(invocation: Invocation): Promise<ExitName> {
   return 'ok';
 }
 
-/** Serves until Ctrl-C, or until somebody else ends it. */
+/** Runs the lab in this process until Ctrl-C, or until another process stops it. */
 async function serveHere({ environment, output }: Invocation, options: LabOptions): Promise<ExitName> {
   let isReady = false;
-  // Whoever started us is gone before we were ready: nobody would know of this lab.
+  // Aborts if the parent process exits before the lab is ready, because the user would not know that the lab exists.
   const orphaned = new AbortController();
   process.once('disconnect', () => !isReady && orphaned.abort());
-  // Listening to it would keep this process alive after a failed start.
+  // The IPC channel would otherwise keep this process alive after a failed start.
   process.channel?.unref();
   let printed: Promise<void> | undefined;
   await runLab({
@@ -57,7 +57,7 @@ async function serveHere({ environment, output }: Invocation, options: LabOption
     signal: AbortSignal.any([environment.interrupted, orphaned.signal]),
     onReady(status, cleaned) {
       isReady = true;
-      // Whoever started us in the background is told and goes; a person reads it here.
+      // In the foreground, print the status. In the background, send it to the parent process, which then exits.
       if (process.send === undefined)
         printed = output.result(status, `${upText(status)}\n\nPress Ctrl-C to stop the lab.`);
       else process.send({ status, cleaned });
@@ -67,7 +67,7 @@ async function serveHere({ environment, output }: Invocation, options: LabOption
   return 'ok';
 }
 
-/** The options of `lab up` that its process in the background is given again. */
+/** The options of `lab up` that are passed on to the background process. */
 function forwarded({ options, environment }: Invocation, lab: LabOptions): string[] {
   const { workingDirectory } = environment;
   const values = [
@@ -119,7 +119,7 @@ function numberOf({ options }: Invocation, name: string, option: string): number
   throw new CliError('usage', `${option}: "${value}" is not a number`);
 }
 
-/** `1.12`, `v1.12`, `1.12.3` or `1.15.0-beta.1` as a whole version. */
+/** Converts `1.12`, `v1.12`, `1.12.3` or `1.15.0-beta.1` to a full version string. */
 function versionOf(given: string): string {
   const match = /^v?1\.(\d+)(?:\.(\d+(?:-[a-z]+\.\d+)?))?$/.exec(given);
   const minor = Number(match?.[1]);

@@ -47,7 +47,7 @@ function adviceFor(error: EffectRefusedError, { path }: UsualConfig): string {
   if (!(error instanceof NodesChangedError))
     return "Start from a config that was generated from this cluster's secrets.yaml, with your usual patches.";
   const advice = `The cluster's config was changed outside this rotation. If the change is to stay, make it in ${path} too.`;
-  // Taking back a CA or a key can lock nodes out or make data unreadable.
+  // Rolling back a CA or a key can lock nodes out or make data unreadable.
   const canUndo = error.targets.every((target) => JOIN_TARGETS.some((each) => each === target));
   return canUndo ? `${advice} Otherwise undo the change on the nodes, unless the old value has leaked.` : advice;
 }

@@ -46,7 +46,7 @@ function retirementOf(context: Context, name: string): Retirement | string {
   const request = { name, ...(member && { memberID: member.id }) };
   const planes = controlPlanes(context).map((plane) => plane.name);
   const wasRetired = isFulfilled(operation, request);
-  // Someone may have removed it by hand, and then only the even number shows that one is missing.
+  // If the node was removed by hand, an even number of control planes is the only sign that one is missing.
   if (isGone && !wasRetired && planes.length % 2 === 1) return `it is not a control plane (${planes.join(', ')})`;
   if (wasRetired && hasNode) return `it is no longer an etcd member; run kubectl delete node ${name}`;
   const interruptsApi = remaining === 2 && context.stage !== 'Finalizing' && rebootsControlPlanes(context);
