@@ -10,12 +10,12 @@ function aFile(path: string, text: string): Source {
   return { path, text };
 }
 
-describe('layers', () => {
-  it('every import in the tree follows the table', () => {
+describe('the layer check', () => {
+  it('finds no forbidden import in the repository', () => {
     expect(layerViolations(readSources([...PRODUCT, 'test']))).toEqual([]);
   });
 
-  it('names the file and the import when a package reaches into the engine', () => {
+  it('reports the file and the import when a package imports the engine', () => {
     const found = layerViolations([
       aFile('pkg/pki/ca.ts', "import { decide } from '../../internal/rotation/ca/decide.ts';"),
     ]);
@@ -25,7 +25,7 @@ describe('layers', () => {
     ]);
   });
 
-  it('refuses dynamic imports and re-exports as well', () => {
+  it('refuses forbidden dynamic imports and re-exports', () => {
     const found = layerViolations([
       aFile(
         'api/v1alpha1/x.ts',
@@ -36,13 +36,13 @@ describe('layers', () => {
     expect(found).toHaveLength(2);
   });
 
-  it('refuses a file in a folder that no layer names', () => {
+  it('refuses a file in a folder that belongs to no layer', () => {
     expect(layerViolations([aFile('internal/misc/x.ts', '')])).toEqual([
       'internal/misc/x.ts: belongs to no layer; add its folder to LAYERS in test/architecture/layers.ts',
     ]);
   });
 
-  it('no product code imports test helpers', () => {
+  it('finds no product code that imports test helpers', () => {
     expect(
       layerViolations([aFile('internal/store/x.ts', "import { aCluster } from '../../test/builders/cluster.ts';")]),
     ).toHaveLength(1);
@@ -68,8 +68,8 @@ describe('import cycles', () => {
   });
 });
 
-describe('the pure core', () => {
-  it('touches no clock, randomness, environment, files, network or timers', () => {
+describe('the purity check', () => {
+  it('finds no use of the clock, randomness, environment, files, network or timers in the pure core', () => {
     const core = readSources(['internal/rotation', 'api/v1alpha1']).filter(
       (source) => !source.path.endsWith('.test.ts'),
     );
@@ -84,11 +84,11 @@ describe('the pure core', () => {
     ['const d = process.env.X;', 'uses process; pass settings as parameters'],
     ['setTimeout(f, 1);', 'uses setTimeout; waiting is a value: return a wait decision with recheckAfterMs'],
     ['export async function f() {}', 'uses async; the core is synchronous'],
-  ])('refuses %s', (text, message) => {
+  ])('refuses pure code that contains %s', (text, message) => {
     expect(purityViolations([aFile('internal/rotation/x.ts', text)])).toEqual([`internal/rotation/x.ts:1: ${message}`]);
   });
 
-  it('refuses a Node module', () => {
+  it('refuses pure code that imports a Node.js module', () => {
     expect(purityViolations([aFile('internal/rotation/x.ts', "import { readFileSync } from 'node:fs';")])).toEqual([
       'internal/rotation/x.ts: imports node:fs; the pure core imports no Node module',
     ]);

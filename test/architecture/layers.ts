@@ -12,7 +12,7 @@ const USE_CASES = [
   'pkg',
 ];
 
-/** Who may import whom, by path prefix; the longest prefix that matches a file decides. */
+/** The imports that each layer may use, by path prefix. The longest prefix that matches a file applies. */
 export const LAYERS: Readonly<Record<string, readonly string[]>> = {
   api: ['api', 'zod'],
   'api/generate': ['api', 'zod', 'yaml'],
@@ -57,7 +57,7 @@ export const LAYERS: Readonly<Record<string, readonly string[]>> = {
     '@grpc/grpc-js',
     'yaml',
   ],
-  // Judges ichor from outside: it starts the program, and shares nothing with it but what anybody may use.
+  // The lane tests Ichor from outside: it starts the program, and shares only public code with it.
   'internal/lane': ['internal/lane', 'api', 'pkg'],
   'internal/cli': [
     'internal/cli',

@@ -3,10 +3,15 @@ import { importsOf, readSources, withoutComments } from './sources.ts';
 
 const FOLDER = 'test/simulation/harness/outcomes/';
 
-/** What Ichor sent, and the store. Every other file of the harness knows the scenario or its faults. */
+/**
+ * The harness files that a check may import: what Ichor sent, and the store. All others know the scenario or its
+ * faults.
+ */
 const ALLOWED = ['call-log', 'wire', 'store', 'foreign-cordon'].map((name) => `test/simulation/ports/${name}.ts`);
 
-/** The ways to learn who caused a fault. The trace (`lines`) names every happening. */
+/**
+ * Identifiers that would reveal who caused a fault. The trace (`lines`) is one, because it lists every injected event.
+ */
 const BLAME = /\b(scenario|happenings?|happened|ambush|budget|needsBudget|fired|faults|isDamaged|lines)\b/g;
 
 describe.each(readSources([FOLDER]))('the outcome check $path', (source) => {

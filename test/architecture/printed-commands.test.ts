@@ -74,7 +74,7 @@ describe('the commands in messages, help texts and the UI', () => {
     ["'Run ichor operation retire, then wait.'", 'unknown command'],
     ["'Run ichor operation resume --drain sometimes.'", 'is invalid'],
     ["commandFor(invocation, cluster, 'cluster status --approve')", 'unknown option'],
-  ])('fail the check if they are invalid, as in %s', async (text, error) => {
+  ])('fail the check if they are invalid, for example %s', async (text, error) => {
     expect((await errorsIn(text)).errors).toEqual([expect.stringContaining(error)]);
   });
 });

@@ -38,7 +38,7 @@ function walk(directory: string, found: Source[]): void {
  */
 export function importsOf(source: Source): string[] {
   const text = withoutComments(source.text);
-  // Statements stand at the start of a line; an expression `import(...)` may stand anywhere.
+  // An import statement starts a line, but an `import(...)` expression can appear anywhere.
   const pattern =
     /^\s*(?:import|export)\b[^'"`;]*?\bfrom\s*['"]([^'"]+)['"]|^\s*import\s*['"]([^'"]+)['"]|\bimport\(\s*['"]([^'"]+)['"]/gm;
   const imports: string[] = [];

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { TARGETS } from '../../api/v1alpha1/index.ts';
 import { readSources, type Source, withoutComments } from './sources.ts';
 
-/** Places outside `targets/` in which the engine asks which target it has. */
+/** Finds engine code outside `targets/` that branches on the name of a target. */
 function targetNamesOutside(sources: readonly Source[]): string[] {
   const names = TARGETS;
   return sources
@@ -17,12 +17,12 @@ function targetNamesOutside(sources: readonly Source[]): string[] {
     );
 }
 
-describe('targets are data', () => {
-  it('no engine code outside targets/ branches on the name of a target', () => {
+describe('the check for hard-coded rotation targets', () => {
+  it('finds no engine code outside targets/ that branches on the name of a target', () => {
     expect(targetNamesOutside(readSources(['internal/rotation']))).toEqual([]);
   });
 
-  it('the check detects a comparison with a target name', () => {
+  it('detects a comparison with a target name', () => {
     const found = targetNamesOutside([
       { path: 'internal/rotation/pass.ts', text: "if (target.name === 'etcd') return;" },
     ]);

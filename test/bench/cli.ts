@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { builtIchor } from '../support/built-ichor.ts';
 
-/** One number beside what it is held against. */
+/** A measured value and the reference that it is compared with. */
 export interface BenchRow {
   readonly name: string;
   readonly value: number;
@@ -13,12 +13,12 @@ export interface BenchRow {
 
 const ROUNDS = 21;
 
-/** How long `ichor version` takes from start to end, built, against a Node that does nothing. */
+/** Measures the run time of the built `ichor version`, compared with a Node.js process that does nothing. */
 export async function run(): Promise<BenchRow[]> {
   const program = await builtIchor();
   const bare: number[] = [];
   const ours: number[] = [];
-  // One after the other, so that both see the same load.
+  // The two commands alternate, so that both run under the same load.
   for (let round = 0; round < ROUNDS; round += 1) {
     bare.push(time(['--eval', '0']));
     ours.push(time([program, 'version']));

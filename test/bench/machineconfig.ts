@@ -6,9 +6,8 @@ import type { BenchRow } from './pki.ts';
 const SIZE = 33 * 1024;
 
 /**
- * One configuration of 33 KB and three documents, from bytes to bytes: read,
- * rendered for three CAs, proved and written; against bare parsing of the same
- * text with the YAML library that everybody would take.
+ * Measures how long it takes to parse a machine config (33 KB, three documents), render it for three CAs, verify it and
+ * serialize it. The reference only parses the same text with the usual YAML library.
  */
 export async function run(): Promise<BenchRow[]> {
   const before = await someMaterial('key2');
@@ -35,7 +34,7 @@ export async function run(): Promise<BenchRow[]> {
   ];
 }
 
-/** Settings of others with comments, as talosctl writes them, until the text has its size. */
+/** Pads a config to the benchmark's size with unrelated settings and comments, in the style of talosctl. */
 function padded(config: string): string {
   const lines: string[] = [];
   for (let n = 0, length = config.length; length < SIZE; n += 1) {

@@ -6,7 +6,7 @@ export interface BenchRow {
   readonly name: string;
   readonly value: number;
   readonly unit: string;
-  /** What the same machine needs for the bare minimum, in the same unit. */
+  /** The time that this host needs for the minimal equivalent work, in the same unit. */
   readonly reference: number;
   /** `value / reference`. */
   readonly ratio: number;
@@ -15,7 +15,10 @@ export interface BenchRow {
 const BUNDLES = 10;
 const CAS_A_BUNDLE = 100;
 
-/** Strict reading of bundles with both fingerprints of 1,000 CAs, against Node's bare parsing and its one fingerprint. */
+/**
+ * Measures strict parsing of bundles with both fingerprints of 1,000 CAs. The reference is Node.js's own parsing with
+ * one fingerprint.
+ */
 export async function run(): Promise<BenchRow[]> {
   const now = Date.now();
   const cas = await Promise.all(Array.from({ length: CAS_A_BUNDLE }, () => createCa('kubernetes', { now })));

@@ -3,7 +3,7 @@ import { Session } from 'node:inspector/promises';
 
 const ROOT = new URL('../../', import.meta.url).href;
 
-/** Which part of the time of `work` is the product's own, from 0 to 1, by a sampled profile. */
+/** Profiles `work`, and returns the share of its time that is spent in product code, from 0 to 1. */
 export async function measureProductShare(work: () => Promise<unknown>): Promise<number> {
   const session = new Session();
   session.connect();
@@ -18,9 +18,10 @@ export async function measureProductShare(work: () => Promise<unknown>): Promise
 }
 
 /**
- * The part of the samples whose innermost frame of engine or simulator is the engine's: packages and Node count for
- * whoever called them. What nobody called (the collector, the turning of promises) is left to the world, so it is a
- * lower bound. The first node is the root of the profile; `root` is the URL of the repository.
+ * Returns the share of samples whose innermost engine or simulator frame belongs to the engine. Time in packages and in
+ * Node.js counts for their caller. Samples with no such caller (garbage collection, promise scheduling) count for the
+ * simulator, so the result is a lower bound. The first node is the root of the profile, and `root` is the URL of the
+ * repository.
  */
 export function productShare(nodes: readonly Profiler.ProfileNode[], root: string): number {
   const byId = new Map(nodes.map((node) => [node.id, node]));

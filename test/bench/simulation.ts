@@ -7,18 +7,18 @@ import { plain, TARGET_SETS } from '../simulation/scenarios.ts';
 import type { BenchRow } from './pki.ts';
 import { measureProductShare } from './product-share.ts';
 
-/** The goal: rotations of three control planes and two workers, a second on one core. */
+/** The goal, in simulated rotations per second on one core, for three control planes and two workers. */
 const ROTATIONS_GOAL = 300;
 /** Resident memory at 1,000 clusters, MiB. */
 const MEMORY_GOAL = 1024;
 const LOOKS_EACH = 12;
 
-/** Rotations and looks a second of processor time, and what many clusters under one process cost. */
+/** Measures rotations and observations per second of CPU time, and the cost of many clusters in one process. */
 export async function run(): Promise<BenchRow[]> {
   return [...(await rotations(['talos'], 400)), ...(await rotations(TARGET_SETS.at(-1) ?? [], 40)), ...fleets()];
 }
 
-/** As many rotations come first, unmeasured: until then Node still compiles. */
+/** Measures rotations after an equal number of warm-up rotations, during which Node.js is still compiling. */
 async function rotations(targets: (typeof TARGET_SETS)[number], rounds: number): Promise<BenchRow[]> {
   const mint = await createMint(2);
   async function rotateFrom(first: number): Promise<number> {
@@ -55,7 +55,7 @@ interface Fleet {
   readonly looksASecond: number;
 }
 
-/** Each size in a process of its own, so that the memory of one does not count for the next. */
+/** Measures each fleet size in its own process, so that one size's memory does not count for the next. */
 function fleets(): BenchRow[] {
   return [10, 100, 1_000].flatMap((clusters): BenchRow[] => {
     const program = fileURLToPath(import.meta.url);
@@ -73,7 +73,7 @@ function fleets(): BenchRow[] {
   });
 }
 
-/** Looks at every cluster in turn; their CAs and configurations are the same, their states are not. */
+/** Observes every cluster in turn. The clusters share CAs and configs, but each has its own state. */
 async function fleet(clusters: number): Promise<Fleet> {
   const mint = await createMint(2);
   const all = Array.from({ length: clusters }, (_, index) =>

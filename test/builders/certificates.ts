@@ -19,7 +19,7 @@ type EcKeyGenParams = webcrypto.EcKeyGenParams;
 const P256 = { name: 'ECDSA', namedCurve: 'P-256' };
 const CA_USAGES = x509.KeyUsageFlags.digitalSignature | x509.KeyUsageFlags.keyCertSign;
 
-/** The time at which test material is made, well inside every validity: 2026-11-30T00:53:20Z. */
+/** The creation time of test certificates, well inside every validity period: 2026-11-30T00:53:20Z. */
 export const MADE_AT = 1_796_000_000_000;
 
 /** A CA in Talos's profile, made at {@link MADE_AT} unless overridden. */
@@ -32,7 +32,7 @@ export function aLeaf(ca: CertificateAndKey, overrides: Partial<LeafProfile> = {
   return issueLeaf(ca, { subject: { cn: 'somebody' }, usages: ['client'], now: MADE_AT, ...overrides });
 }
 
-/** What an unusual certificate is made of; everything but what is given is as in a CA of Talos. */
+/** Options for an unusual certificate. The defaults match a Talos CA. */
 export interface OddOptions {
   readonly subject?: string;
   readonly issuer?: string;
@@ -51,7 +51,7 @@ export interface OddOptions {
   readonly extra?: readonly x509.Extension[];
   /** The certificate's key; a new P-256 key unless given. */
   readonly keys?: CryptoKeyPair;
-  /** Whose key signs; its own unless given. */
+  /** The key pair that signs the certificate. By default it is self-signed. */
   readonly signer?: CryptoKeyPair;
   readonly signingAlgorithm?: { readonly name: string; readonly hash?: string };
 }

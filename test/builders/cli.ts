@@ -10,12 +10,12 @@ import { createSilentLogger } from '../../internal/telemetry/index.ts';
 import { bundleFixture } from './bundle.ts';
 import { createManualClock } from './manual-clock.ts';
 
-/** A folder that is there for one test. */
+/** A temporary folder for one test. */
 export interface TestFolder extends Disposable {
   readonly path: string;
 }
 
-/** An empty folder; gone at the end of the block. */
+/** Creates an empty folder, which is removed on disposal. */
 export function aFolder(): TestFolder {
   const path = mkdtempSync(join(tmpdir(), 'ichor-cli-'));
   return { path, [Symbol.dispose]: () => rmSync(path, { recursive: true, force: true }) };
@@ -28,10 +28,13 @@ export function aClusterFolder(): TestFolder {
   return folder;
 }
 
-/** What a test says of the environment of a command. */
+/** Options for the environment in which a test runs a command. */
 export interface CliOptions {
   readonly connections?: Partial<Connections> | undefined;
-  /** Answers to yes-or-no questions in their order, or what somebody does before answering; without them there is no terminal to ask at. */
+  /**
+   * Answers to yes-or-no prompts, in order. A function can act before it answers. If this is omitted, the command has
+   * no terminal.
+   */
   readonly answers?: readonly (boolean | (() => Promise<boolean>))[];
   readonly stdin?: string;
   readonly isTerminal?: boolean;
@@ -53,7 +56,7 @@ export interface CliRun {
   readonly questions: readonly string[];
 }
 
-/** An environment that keeps what is printed; nothing is connected to unless the test says how. */
+/** A CLI environment that captures output. It opens no connections unless the test provides them. */
 export function aCliEnvironment(options: CliOptions = {}) {
   const printed = { stdout: '', stderr: '' };
   const questions: string[] = [];

@@ -25,18 +25,18 @@ import { aBundleDocument } from './bundle.ts';
 export interface KubeLab extends AsyncDisposable {
   readonly lab: LabWorld;
   readonly bundle: SecretsBundle;
-  /** A member of `system:masters`, by the CA that the cluster was born with. */
+  /** A `system:masters` client certificate, signed by the cluster's original CA. */
   readonly admin: CertificateAndKey;
   machine(name: string): SimMachine;
   /** A client of the API server of a machine; closed with the lab. */
   client(name: string, as?: KubeLabClient): KubeClient;
-  /** Has every machine take a stage of a rotation up, and waits until it has. */
+  /** Applies a rotation stage to every node, and waits until it has taken effect. */
   rotate(target: CaTarget, next: CertificateAndKey, stage: RenderStage): Promise<void>;
-  /** Resolves when something is true; it is asked after every event. Rejects after ten seconds. */
+  /** Resolves when the condition is true, checking after every event. Rejects after ten seconds. */
   until(isTrue: () => boolean): Promise<void>;
 }
 
-/** Who calls, and whom he trusts. */
+/** A client's credentials and the CAs that it trusts. */
 export interface KubeLabClient {
   readonly credentials?: CertificateAndKey;
   readonly trust?: readonly Certificate[];
@@ -44,12 +44,15 @@ export interface KubeLabClient {
 
 const PATIENCE_MS = 10_000;
 
-/** Starts it: everything in a tenth of what was measured on real parts. `block` keeps labs of one process apart. */
+/**
+ * Starts the lab. Delays are a tenth of those measured on real components. `block` gives each lab in a process its own
+ * addresses.
+ */
 export async function aKubeLab(shape: {
   readonly block: number;
   readonly controlPlanes: number;
   readonly workers: number;
-  /** What takes another time than a tenth of what was measured. */
+  /** Overrides for the default delays, which are a tenth of the measured ones. */
   readonly timing?: Partial<Timing>;
 }): Promise<KubeLab> {
   const { bundle } = await aBundleDocument();
@@ -140,7 +143,7 @@ export async function aKubeLab(shape: {
   };
 }
 
-/** Two runs at a time on one host are kept apart by their processes. */
+/** The address prefix depends on the process ID, so that concurrent test runs on one host do not collide. */
 const prefixOf = (block: number): string => `127.${90 + (process.pid % 160)}.${block}`;
 
 function placementsOf(

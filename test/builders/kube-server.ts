@@ -18,12 +18,12 @@ export interface SeenRequest {
   readonly connection: number;
 }
 
-/** What the server answers: JSON with a status, or whatever the function does with the raw response. */
+/** A response: either JSON with a status code, or a function that writes the raw response. */
 export type Answer =
   | { readonly status?: number; readonly json: unknown; readonly headers?: Record<string, string> }
   | ((response: ServerResponse) => void);
 
-/** A server that speaks as an API server where the test says so, over real TLS on a loopback address. */
+/** A fake API server with responses that the test defines. It serves real TLS on a loopback address. */
 export interface KubeServer {
   /** `https://127.0.0.1:port` */
   readonly url: string;
@@ -32,13 +32,13 @@ export interface KubeServer {
   readonly seen: readonly SeenRequest[];
   /** How many TLS connections were made so far. */
   connections(): number;
-  /** How many of them are open. */
+  /** The number of open TLS connections. */
   open(): number;
-  /** How many of them continued an earlier TLS session instead of proving themselves. */
+  /** The number of connections that resumed an earlier TLS session instead of doing a full handshake. */
   resumed(): number;
   /** Serves another certificate from the next handshake on. */
   serve(certificate: CertificateAndKey): void;
-  /** Cuts every open connection, as a machine that loses its power does not: with a reset. */
+  /** Closes every open connection with a TCP reset. A node that loses power would send no reset. */
   cut(): void;
   /** A client that trusts this server alone, anonymous unless overridden. */
   client(overrides?: Partial<KubeClientOptions>): KubeClient;
@@ -48,11 +48,11 @@ export interface KubeServer {
 /** How the server is set up. */
 export interface KubeServerOptions {
   readonly answer: (request: SeenRequest) => Answer | Promise<Answer>;
-  /** Takes requests for a WebSocket. */
+  /** Handles WebSocket upgrade requests. */
   readonly upgrade?: (request: IncomingMessage, socket: Socket, head: Buffer) => void;
   /** Signs the server's certificate; a new Kubernetes CA when absent. */
   readonly ca?: CertificateAndKey;
-  /** The whole server certificate, instead of one for 127.0.0.1 by `ca`. */
+  /** The server certificate to use. By default, `ca` signs one for 127.0.0.1. */
   readonly certificate?: CertificateAndKey;
   /** Refuse clients without a certificate by this CA, in the handshake. */
   readonly onlyClientsOf?: CertificateAndKey;
@@ -60,7 +60,7 @@ export interface KubeServerOptions {
 
 /** Starts the server; dispose of it with `await using`. */
 export async function startKubeServer(options: KubeServerOptions): Promise<KubeServer> {
-  // Real time here: TLS on both sides looks at the clock of this machine.
+  // Use real time, because both sides of a TLS connection check certificates against the host's clock.
   const now = Date.now();
   const ca = options.ca ?? (await aCa('kubernetes', { now }));
   const leaf =
@@ -90,7 +90,7 @@ export async function startKubeServer(options: KubeServerOptions): Promise<KubeS
     send(response, await options.answer(one));
   };
   server.on('request', (request: IncomingMessage, response: ServerResponse) => {
-    // A test that answers with an error, or a client that goes away, is a broken connection.
+    // If the test's handler throws or the client disconnects, destroy the connection.
     serve(request, response).catch(() => response.destroy());
   });
   if (options.upgrade) server.on('upgrade', options.upgrade);
@@ -153,7 +153,7 @@ async function listen(server: Server): Promise<string> {
   return `https://127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
-/** A Kubernetes Status, as an API server refuses with. */
+/** A Kubernetes Status object, as an API server returns it with an error. */
 export function aStatus(
   code: number,
   reason: string,

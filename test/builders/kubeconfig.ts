@@ -1,6 +1,6 @@
 import { type CertificateAndKey, issueLeaf, kubernetesAdminProfile, Secret } from '../../pkg/pki/index.ts';
 
-/** What a test says of a kubeconfig. */
+/** Options for a test kubeconfig. */
 export interface KubeconfigOptions {
   readonly server?: string;
   readonly name?: string;

@@ -6,7 +6,7 @@ import { openBundle } from '../../pkg/bundle/index.ts';
 import { bundleFixture } from './bundle.ts';
 import { aSnapshot } from './snapshot.ts';
 
-/** What a cluster of a test is like now; a test changes it as a rotation would. */
+/** The current state of a fake cluster. A test changes it as a rotation would. */
 export interface LaneWorld {
   readonly machines: readonly Machine[];
   cordoned: string[];
@@ -21,23 +21,23 @@ export interface LaneWorld {
   metrics: number | undefined;
   configMaps: Map<string, string>;
   trail: AuditLine[];
-  /** Resolves when the cluster was looked at so many more times. */
+  /** Resolves after the cluster has been observed this many more times. */
   looks(times?: number): Promise<void>;
-  /** Adds one effect to the trail, before and after it was sent. */
+  /** Writes one effect to the audit trail, with an entry before and an entry after `work`. */
   effect(line: Pick<AuditLine, 'stage' | 'effect' | 'machine'>, work?: () => Promise<void> | void): Promise<void>;
 }
 
-/** What `ichor` does in a test, by its arguments; resolves with the exit code. */
+/** A script that replaces `ichor` in a test. It gets the arguments and resolves with the exit code. */
 export type Script = (args: readonly string[], world: LaneWorld, run: ScriptRun) => Promise<number>;
 
-/** The side of a scripted `ichor` that the script sees. */
+/** What a script can use of the fake `ichor` process that runs it. */
 export interface ScriptRun {
   print(line: string): void;
-  /** Rejects once it was killed. */
+  /** Rejects if the fake process has been killed. */
   alive(): Promise<void>;
 }
 
-/** Everything that a step works with, over a cluster of three control planes and a worker in memory. */
+/** Builds the context for a lane step, with an in-memory cluster of three control planes and a worker. */
 export function aLane(
   script: Script,
   overrides: Partial<LaneContext> = {},
@@ -177,7 +177,7 @@ function startScript(args: readonly string[], script: Script, world: LaneWorld):
   };
 }
 
-/** Time that passes as soon as somebody waits for it. */
+/** A clock that advances immediately whenever something sleeps. */
 function eagerClock(): LaneContext['clock'] {
   let now = Date.parse('2026-11-05T12:00:00Z');
   return {
@@ -191,7 +191,9 @@ function eagerClock(): LaneContext['clock'] {
   };
 }
 
-/** An etcd rotation as it should go: every trust file through its contents, every control plane rebooted twice. */
+/**
+ * Acts out a correct etcd CA rotation: each trust file goes through every stage, and each control plane reboots twice.
+ */
 export async function rotateEtcdWell(world: LaneWorld, run: ScriptRun): Promise<void> {
   const planes = world.machines.filter((machine) => machine.role === 'controlplane').map(({ name }) => name);
   const old = world.trust.cp1?.[0] ?? '';
@@ -216,7 +218,7 @@ export async function rotateEtcdWell(world: LaneWorld, run: ScriptRun): Promise<
   await roll('Dropping');
 }
 
-/** One control plane: cordoned, rebooted, uncordoned, each seen at least once. */
+/** Cordons, reboots and uncordons one control plane. Each state is observed at least once. */
 export async function rebootWell(world: LaneWorld, run: ScriptRun, stage: string, machine: string): Promise<void> {
   await world.effect({ stage, effect: 'cordon', machine }, () => {
     world.cordoned.push(machine);

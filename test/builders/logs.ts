@@ -83,7 +83,7 @@ export function aNodeWithLogs() {
     modified: new Map<string, number>(),
     apid: '',
     policy: 'rules:\n- level: Metadata\n',
-    /** What was asked for: file names, and `apid` with the tail. */
+    /** The logs that were requested: file names, and `apid` with the number of tail lines. */
     asked: [] as string[],
   };
   const source: LogSource = {

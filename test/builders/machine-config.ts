@@ -8,7 +8,7 @@ import {
 } from '../../pkg/pki/index.ts';
 import { aCa } from './certificates.ts';
 
-/** One generation of everything that a cluster's configurations hold. */
+/** One generation of the CAs and keys in a cluster's machine configs. */
 export interface ClusterMaterial {
   readonly talos: CertificateAndKey;
   readonly kubernetes: CertificateAndKey;
@@ -21,9 +21,8 @@ export interface ClusterMaterial {
 const made = new Map<string, Promise<ClusterMaterial>>();
 
 /**
- * Material by the name of its encryption key, a secretbox key. A name stands for
- * the same material wherever it is asked for: to make it takes longer than most
- * tests that use it.
+ * Returns test CAs and keys, with a secretbox encryption key of this name. The result is cached by name, because
+ * generating it takes longer than most tests that use it.
  */
 export function someMaterial(encryptionKeyName = 'key2'): Promise<ClusterMaterial> {
   const known = made.get(encryptionKeyName) ?? makeMaterial(encryptionKeyName);
@@ -54,27 +53,27 @@ export function changesBetween(before: ClusterMaterial, after: ClusterMaterial):
   ];
 }
 
-/** How a configuration is written; none of it changes what it says. */
+/** YAML formatting options for a machine config. */
 export interface WritingStyle {
   readonly indent: 2 | 4;
   readonly eol: '\n' | '\r\n';
   readonly hasLastNewline: boolean;
   readonly hasComments: boolean;
-  /** Around base64 and other single words. */
+  /** The quote character around base64 values and other single words. */
   readonly quote: '' | "'" | '"';
-  /** How PEM text stands in typed documents. */
+  /** The YAML style of PEM text in typed documents. */
   readonly pem: 'literal' | 'quoted';
-  /** CAs of somebody else among the accepted ones. */
+  /** Third-party CAs to add to the accepted CAs. */
   readonly foreign: readonly CertificateAndKey[];
-  /** How the list of those stands. */
+  /** The YAML style of the list of accepted CAs. */
   readonly list: 'block' | 'flow';
-  /** An empty list in brackets where nothing foreign is accepted. */
+  /** Whether to write `[]` if there are no third-party CAs to accept. */
   readonly hasEmptyLists: boolean;
   /** The typed documents come first. */
   readonly isReversed: boolean;
 }
 
-/** As talosctl writes. */
+/** The formatting that talosctl uses. */
 export const PLAIN_STYLE: WritingStyle = {
   indent: 4,
   eol: '\n',
@@ -91,13 +90,13 @@ export const PLAIN_STYLE: WritingStyle = {
 /** What a configuration is made of. */
 export interface MachineConfigOptions {
   readonly role?: 'controlplane' | 'worker';
-  /** `mixed` has the Kubernetes CA typed and the rest old. */
+  /** `mixed` puts the Kubernetes CA in a typed document and everything else in the legacy one. */
   readonly shape?: 'legacy' | 'typed' | 'mixed';
   readonly material: ClusterMaterial;
   readonly style?: Partial<WritingStyle>;
 }
 
-/** A whole machine configuration with the material in its places. */
+/** Builds a complete machine config that contains the given CAs and keys. */
 export function aMachineConfig({
   role = 'controlplane',
   shape = 'legacy',
@@ -298,14 +297,14 @@ class Writer {
   }
 }
 
-/** A typed configuration with other encryption rules, written as JSON in the place of the builder's. */
+/** Replaces the encryption rules of a typed config with these rules, written as JSON. */
 export function withEncryptionRules(config: string, rules: readonly object[]): string {
   const start = config.indexOf('config:\n', config.indexOf('kind: KubeEtcdEncryptionConfig'));
   const end = config.indexOf('---\napiVersion', start);
   return `${config.slice(0, start)}config: ${JSON.stringify({ resources: rules })}\n${config.slice(end)}`;
 }
 
-/** Base64 of text, as the old document holds PEM. */
+/** Encodes text as base64, which is how the legacy document stores PEM. */
 export function base64(text: string): string {
   return Buffer.from(text).toString('base64');
 }

@@ -12,35 +12,35 @@ import type {
 import type { Fingerprint } from '../../pkg/pki/index.ts';
 import { NEW, OLD } from './rotation-material.ts';
 
-/** Where a machine's configuration stands. */
+/** The rotation stage that a node's config has reached. */
 export type Stands = 'Before' | 'Accepting' | 'Issuing' | 'Dropping';
 
-/** What a test says of one machine; everything else is a machine with which nothing is wrong. */
+/** Options for one node. The defaults describe a healthy node. */
 export interface MachineOptions {
   readonly name?: string;
   readonly role?: 'controlplane' | 'worker';
-  /** The targets that move; the others stay at `Before`. */
+  /** The targets that are being rotated. The others stay at `Before`. */
   readonly targets?: readonly CaTarget[];
   readonly stands?: Stands;
-  /** Where single targets stand instead. */
+  /** Overrides the stage of individual targets. */
   readonly standing?: Partial<Record<CaTarget, ConfigStanding>>;
-  /** What it runs with, when that is not what its configuration says. */
+  /** The stage that the node is running, if it differs from the stage in its config. */
   readonly runs?: Stands;
   readonly pki?: Partial<PkiReading>;
   readonly talos?: Partial<TalosReading>;
-  /** It does not answer, for this reason. */
+  /** Makes the node unreachable, for this reason. */
   readonly unknown?: UnknownWhy;
   readonly boot?: string;
-  /** Its running kube-apiservers. */
+  /** The IDs of the node's running kube-apiserver containers. */
   readonly instance?: string | readonly string[] | undefined;
   readonly etcd?: Partial<EtcdReading>;
   readonly etcdUnknown?: string;
-  /** `/readyz` says this instead of ok. */
+  /** The response of `/readyz`, if it is not ok. */
   readonly apiServer?: string;
   readonly node?: Partial<NodeReading> | 'none' | 'unknown';
   readonly members?: readonly string[];
   readonly leader?: string;
-  /** What it serves on 2379 and 2380; by default what it runs with. */
+  /** What etcd serves on ports 2379 and 2380. The default follows the stage that the node is running. */
   readonly served?: MachineObservation['etcdServed'];
 }
 
@@ -49,7 +49,7 @@ export function memberId(name: string): string {
   return Buffer.from(name).toString('hex').padStart(16, '0').slice(-16);
 }
 
-/** One machine, healthy, in `boot-1`, standing before the rotation. */
+/** Builds an observation of one node. By default it is healthy, has boot ID `boot-1` and is not yet rotated. */
 export function aMachine(options: MachineOptions = {}): MachineObservation {
   const name = options.name ?? 'cp1';
   const role = options.role ?? 'controlplane';
@@ -129,7 +129,7 @@ function controlPlaneReading(name: string, options: MachineOptions): Partial<Tal
   };
 }
 
-/** By the list of targets, which is one object for a whole cluster. */
+/** A cache of PKI readings. The key is the list of targets, which all nodes of a cluster share. */
 const KNOWN_PKI = new WeakMap<readonly CaTarget[], Map<string, PkiReading>>();
 
 /** The PKI that a machine runs with at a stage. */
@@ -198,7 +198,7 @@ function served(options: MachineOptions): NonNullable<MachineObservation['etcdSe
   return { known: true, value: { client: issuer, peer: issuer } };
 }
 
-/** What a test says of the machines. */
+/** Options for the nodes of a cluster. */
 export interface ClusterOptions extends MachineOptions {
   readonly controlPlanes?: number;
   readonly workers?: number;
@@ -206,7 +206,10 @@ export interface ClusterOptions extends MachineOptions {
   readonly except?: Readonly<Record<string, MachineOptions>>;
 }
 
-/** The machines of a cluster, `cp1`, `cp2`, … and `w1`, `w2`, …; three and one by default, `cp1` leads etcd. */
+/**
+ * Builds the nodes `cp1`, `cp2`, … and `w1`, `w2`, …. The default is three control planes and one worker, with `cp1` as
+ * etcd leader.
+ */
 export function aCluster(options: ClusterOptions = {}): MachineObservation[] {
   const { controlPlanes = 3, workers = 1, except = {}, ...shared } = options;
   const planes = Array.from({ length: controlPlanes }, (_, index) => `cp${index + 1}`);

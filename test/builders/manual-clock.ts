@@ -2,7 +2,7 @@ import type { Clock } from '../../pkg/clock/index.ts';
 
 /** A clock that moves only when the test says so. */
 export interface ManualClock extends Clock {
-  /** Moves both times forward and wakes, in the order of their due times, every sleeper that is due by then. */
+  /** Advances wall and monotonic time, and wakes every sleeper that is due, in the order of their deadlines. */
   advance(ms: number): Promise<void>;
   /** Moves the wall clock alone, as a time server does; monotonic time and sleepers do not notice. */
   jump(ms: number): void;
@@ -13,8 +13,8 @@ export interface ManualClock extends Clock {
 }
 
 /**
- * Lets time pass only while the code under test sleeps, `stepMs` at a time, until its promise is settled. What it does in
- * real time in between (a call over a real socket) never runs into a deadline of the manual clock.
+ * Advances the clock by `stepMs` at a time until the promise settles, but only while the code under test sleeps. Work
+ * in real time, such as a call over a socket, therefore never hits a deadline of the manual clock.
  */
 export async function passTime<T>(clock: ManualClock, promise: Promise<T>, stepMs = 1_000): Promise<T> {
   let settled = false;

@@ -1,30 +1,35 @@
 import { dirname } from 'node:path';
 import type { StoreFileSystem } from '../../internal/store/index.ts';
 
-/** The process died: nothing that it does afterwards happens. */
+/** Simulates the death of the process. No later file operation takes effect. */
 export class ProcessDied extends Error {
   override readonly name = 'ProcessDied';
 }
 
-/** One fault: at the step with this number (counted from one), the file system answers with this code, or the process dies. */
+/** A fault to inject. At this step (counted from one), the file system fails with this code or the process dies. */
 export interface FileFault {
   readonly step: number;
   readonly kind: 'ENOSPC' | 'EROFS' | 'EIO' | 'EACCES' | 'die';
-  /** The fault stays until `mend`; else it happens once. Only steps that need room fail with a lasting ENOSPC. */
+  /**
+   * Whether the fault persists until `mend` instead of happening once. A persistent ENOSPC fails only the steps that
+   * need disk space.
+   */
   readonly lasts?: boolean;
 }
 
 interface Inode {
   bytes: Buffer;
-  /** What a power loss leaves. */
+  /** The content that survives a power loss. */
   durable: Buffer;
   mode: number;
 }
 
-/** What a power loss does to names that were not forced to the disk. Content that was not forced is lost in both. */
+/**
+ * Whether directory entries that were not synced survive a power loss. File content that was not synced is always lost.
+ */
 export type PowerLoss = 'names-lost' | 'names-kept';
 
-/** The disk of one machine: survives the process, and a power loss as far as things were forced to it. */
+/** A simulated disk. It outlives the process, and its synced data also survives a power loss. */
 export interface MemoryDisk {
   names: Map<string, Inode>;
   durableNames: Map<string, Inode>;
@@ -32,9 +37,9 @@ export interface MemoryDisk {
   durableFolders: Set<string>;
 }
 
-/** A file system in memory that counts its steps, fails at one of them, and knows what was forced to the disk. */
+/** An in-memory file system that counts its steps, can fail at one of them, and tracks what was synced to disk. */
 export interface MemoryFiles extends StoreFileSystem {
-  /** Every step that changed something or could have, in words. */
+  /** A description of every step that changed the disk or could have changed it. */
   readonly steps: readonly string[];
   /** Whether the fault happened. */
   readonly fired: boolean;
@@ -59,7 +64,7 @@ export function afterPowerLoss(disk: MemoryDisk, kind: PowerLoss): MemoryDisk {
   };
 }
 
-/** A copy that goes on by itself. */
+/** Returns an independent copy of a disk. */
 export function copyDisk(disk: MemoryDisk): MemoryDisk {
   const copies = new Map<Inode, Inode>();
   const copyOf = (inode: Inode): Inode => {
@@ -83,7 +88,7 @@ export function createMemoryFiles(disk: MemoryDisk, fault?: FileFault): MemoryFi
   let isMended = false;
   let isDead = false;
 
-  /** True when a write is to be cut short. */
+  /** Records a step, and throws if the injected fault is due. */
   function step(what: string, needsRoom: boolean): void {
     if (isDead) throw new ProcessDied('dead');
     steps.push(what);

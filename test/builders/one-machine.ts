@@ -9,28 +9,31 @@ import { aMeta, aNode } from './kube-objects.ts';
 import { aKubeconfig } from './kubeconfig.ts';
 import { aMachineConfig } from './machine-config.ts';
 
-/** A configuration that a machine was given. */
+/** A config that was applied to the node. */
 export interface AppliedConfig {
   readonly dryRun: boolean;
   readonly config: string;
 }
 
-/** A cluster of one control plane in memory, whose apid accepts and serves what its configuration says. For the Talos CA only. */
+/**
+ * An in-memory cluster of one control plane, whose apid accepts and serves the CAs in its config. It models only the
+ * Talos CA.
+ */
 export interface OneMachine {
   readonly connections: Connections;
-  /** The configuration that it runs with. */
+  /** The node's active config. */
   config(): string;
-  /** What it was given, in order. */
+  /** The configs that were applied to the node, in order. */
   readonly applied: readonly AppliedConfig[];
-  /** Its disk is put back to this configuration. */
+  /** Reverts the node's disk to this config. */
   putBack(config: string): void;
-  /** The next so many requests to its API server find nobody. */
+  /** Makes the API server unreachable for this many requests. */
   failKubernetes(times: number): void;
-  /** From now on nobody reaches these ports of it. */
+  /** Makes these ports of the node unreachable from now on. */
   closePorts(ports: readonly number[]): void;
 }
 
-/** Its address in every talosconfig of the tests. */
+/** The node's address in every test talosconfig. */
 export const ONE_ADDRESS = '10.5.0.2';
 
 /** A machine that was configured from this bundle. */
@@ -41,7 +44,7 @@ export function oneMachine(bundle: SecretsBundle, clock: Clock): OneMachine {
   let failures = 0;
   let closed: readonly number[] = [];
 
-  // Read once for each configuration: every call asks.
+  // Cache the parsed config, because every call needs it.
   let seen:
     | { readonly config: string; readonly issuing: Certificate; readonly accepted: readonly Certificate[] }
     | undefined;
@@ -102,7 +105,7 @@ export function oneMachine(bundle: SecretsBundle, clock: Clock): OneMachine {
       bootId: () => guarded('BootID', () => 'boot-of-cp1'),
       configuration: () =>
         guarded('Configuration', () => ({ config: Secret.of('machine-config', config), version: 1n })),
-      // What it runs is what it keeps.
+      // The config on disk is always the same as the active config.
       readFile: () => guarded('Read', () => Buffer.from(config)),
       services: () =>
         guarded('ServiceList', () => ['etcd', 'kubelet'].map((id) => ({ id, state: 'Running', healthy: true }))),
@@ -163,7 +166,8 @@ export function oneMachine(bundle: SecretsBundle, clock: Clock): OneMachine {
   const probeTls: Connections['probeTls'] = async ({ port, credentials, trust }) => {
     if (closed.includes(port)) return { verdict: 'unreachable', detail: 'ECONNREFUSED', chain: [], tookMs: 1 };
     if (port === 10_250) {
-      // Its kubelet was given a certificate (`rotate-server-certificates`), and asks clients for none in TLS.
+      // The kubelet has a signed serving certificate (`rotate-server-certificates`), and requests no client certificate
+      // in TLS.
       const { certificate } = await issueLeaf(bundle.kubernetes, {
         subject: { o: ['system:nodes'], cn: 'system:node:cp1' },
         usages: ['server'],
@@ -200,7 +204,7 @@ export function oneMachine(bundle: SecretsBundle, clock: Clock): OneMachine {
   };
 }
 
-/** What the API server of a small healthy cluster says. */
+/** Returns the response that the API server of a small, healthy cluster gives for this path. */
 function answer(path: string, now: number): unknown {
   if (path === '/readyz' || path === '/livez') return '[+]ping ok\ncheck passed\n';
   if (path === '/api/v1/nodes') {

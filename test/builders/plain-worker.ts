@@ -1,6 +1,6 @@
 import { base64, type ClusterMaterial } from './machine-config.ts';
 
-/** A worker's configuration in the fewest lines, without keys, so that a test can bend one of them; `lines` go to `cluster`. */
+/** A minimal worker config without keys, in which a test can alter one line. `lines` are added under `cluster`. */
 export function aPlainWorker({ talos, kubernetes }: ClusterMaterial, lines: readonly string[] = []): string {
   return [
     'machine:',

@@ -3,9 +3,8 @@ import type { TargetMaterial } from '../../internal/rotation/observation.ts';
 import type { Certificate, Fingerprint } from '../../pkg/pki/index.ts';
 
 /**
- * The fingerprints of the tests: a letter a target, `01d` for the old CA. The
- * core compares fingerprints and nothing else of a certificate, so these stand
- * for certificates that nobody ever signed, and messages stay readable.
+ * Fake fingerprints of the old CAs: one letter for the target, then `01d` for "old". The core compares certificates
+ * only by fingerprint, so no real certificates are needed, and messages stay readable.
  */
 export const OLD: Readonly<Record<CaTarget, Fingerprint>> = {
   talos: print('a01d'),
@@ -14,7 +13,7 @@ export const OLD: Readonly<Record<CaTarget, Fingerprint>> = {
   'kubernetes-aggregator': print('d01d'),
 };
 
-/** The new ones: `afaf…`, `bfbf…`, `cfcf…`, `dfdf…`. */
+/** Fake fingerprints of the new CAs: `afaf…`, `bfbf…`, `cfcf…`, `dfdf…`. */
 export const NEW: Readonly<Record<CaTarget, Fingerprint>> = {
   talos: print('afaf'),
   kubernetes: print('bfbf'),

@@ -23,7 +23,7 @@ export function ago(seconds: number): string {
   return new Date(NOW - seconds * 1000).toISOString();
 }
 
-/** What a test says of the operation. */
+/** Options for a test operation. */
 export interface OperationOptions {
   readonly stage?: CaStage;
   readonly targets?: readonly CaTarget[];
@@ -38,7 +38,7 @@ export interface OperationOptions {
   readonly status?: Partial<CaRotationStatus>;
 }
 
-/** A rotation of the given targets in the given stage; nothing marked, nothing in flight. */
+/** Builds a rotation of the given targets in the given stage, with no markers and no change in flight. */
 export function anOperation(options: OperationOptions = {}): TalosOperation {
   const { stage = 'Accepting', targets = ['talos', 'kubernetes'] } = options;
   const status: CaRotationStatus = {
@@ -101,10 +101,10 @@ export function aCondition(
   return { type, status, reason: 'Starting', message: '', lastTransitionTime: ago(secondsAgo) };
 }
 
-/** What a test says of a whole observation. */
+/** Options for a test observation, including its operation and nodes. */
 export interface ObservationOptions extends OperationOptions, Omit<ClusterOptions, 'targets'> {
   readonly now?: number;
-  /** For how long the process has looked at the operation, ms; a day when absent. */
+  /** How long the process has been observing the operation, in ms. The default is one day. */
   readonly watchedMs?: number;
   readonly store?: Partial<StoreObservation>;
   readonly kubernetes?: Partial<Observation['kubernetes']>;
@@ -115,10 +115,9 @@ export interface ObservationOptions extends OperationOptions, Omit<ClusterOption
 }
 
 /**
- * A rotation in which everything of the stage is done and proved: every machine
- * stands at it, was told in `boot-0` ten minutes ago and is in `boot-1` now with
- * another kube-apiserver; all that settles has settled. A test takes away what it
- * is about.
+ * Builds an observation in which the current stage is complete and verified. Every node got the stage's config ten
+ * minutes ago in `boot-0`, and is now in `boot-1` with a new kube-apiserver. All settle times have passed. A test
+ * overrides the part that it checks.
  */
 export function anObservation(options: ObservationOptions = {}): Observation {
   const { stage = 'Accepting', targets = ['talos', 'kubernetes'] } = options;
@@ -165,7 +164,10 @@ export function anObservation(options: ObservationOptions = {}): Observation {
   };
 }
 
-/** The record of a machine that was told a stage; by default ten minutes ago, in `boot-0`, with `container-0`. */
+/**
+ * The status entry for a stage that was applied to a node. The default is ten minutes ago, in `boot-0`, with
+ * `container-0`.
+ */
 export function wasTold(
   machine: string,
   stage: CaStage,

@@ -9,7 +9,7 @@ export async function aKeyPair(): Promise<webcrypto.CryptoKeyPair> {
   return keys as webcrypto.CryptoKeyPair;
 }
 
-/** A signing request of a worker in PEM, with an organization that it has no right to. */
+/** A worker's CSR in PEM, which requests an organization that a worker must not get. */
 export async function aSigningRequest(keys?: webcrypto.CryptoKeyPair): Promise<string> {
   const request = await Pkcs10CertificateRequestGenerator.create({
     name: 'O=os:admin, CN=worker-1',

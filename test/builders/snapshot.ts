@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 
-/** A file that ends as etcd ends a snapshot: in the SHA-256 of all before it; in two chunks. */
+/** A fake etcd snapshot in two chunks. Like a real one, it ends with the SHA-256 of the preceding bytes. */
 export async function* aSnapshot(content: string): AsyncIterable<Uint8Array> {
   const bytes = Buffer.from(content);
   yield bytes;

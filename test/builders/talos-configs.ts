@@ -54,7 +54,7 @@ export async function configsOf(
   return { controlplane: read('controlplane'), worker: read('worker') };
 }
 
-/** What a `secrets.yaml` of talosctl holds. */
+/** Reads the CAs and keys from a `secrets.yaml` that talosctl generated. */
 export function readMaterial(secretsPath: string): ClusterMaterial {
   const { certs, secrets } = parse(readFileSync(secretsPath, 'utf8')) as {
     certs: Record<'os' | 'k8s' | 'etcd' | 'k8saggregator' | 'k8sserviceaccount', { crt: string; key: string }>;

@@ -16,14 +16,14 @@ export interface TalosLab extends AsyncDisposable {
   readonly lab: LabWorld;
   readonly bundle: SecretsBundle;
   readonly admin: CertificateAndKey;
-  /** What machines and servers said. */
+  /** The log lines of the lab's nodes and servers. */
   readonly log: readonly string[];
   machine(name: string): SimMachine;
-  /** A client of a machine, an administrator's unless told otherwise; closed with the lab. */
+  /** Returns a client for a node, with admin credentials by default. It is closed with the lab. */
   client(name: string, identity?: { readonly credentials?: CertificateAndKey }): TalosMachine;
 }
 
-/** How big, and what of it takes another time than a tenth of what was measured. */
+/** The size of the lab, and overrides for its default delays (a tenth of the measured ones). */
 export interface TalosLabShape {
   readonly controlPlanes: number;
   readonly workers: number;
@@ -31,13 +31,13 @@ export interface TalosLabShape {
   readonly shape?: 'typed' | 'legacy';
 }
 
-/** Loopback addresses of this process: several runs on one host must not meet. */
+/** The loopback addresses depend on the process ID, so that concurrent test runs on one host do not collide. */
 const PREFIX = `127.${128 + ((process.pid >> 8) & 0x7f)}.${process.pid & 0xff}`;
 
 /** A tenth of what a boot was measured to take. */
 const BOOT_SECONDS = 1.3;
 
-/** Starts it; everything takes a tenth of what was measured on real parts. */
+/** Starts the lab. Delays are a tenth of those measured on real components. */
 export async function aTalosLab(shape: TalosLabShape): Promise<TalosLab> {
   const { bundle } = await aBundleDocument();
   const clock = createRealClock(createSystemClock());

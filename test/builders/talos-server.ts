@@ -18,13 +18,13 @@ import {
   VersionResponse,
 } from '../../proto/generated/talos/machine.ts';
 
-/** What one machine of a test serves; all but the version answers UNIMPLEMENTED unless given. */
+/** Options for a fake Talos API server. Every method but Version returns UNIMPLEMENTED unless the test provides it. */
 export interface TalosServerOptions {
   readonly machine?: Partial<MachineServiceServer>;
   readonly state?: Partial<StateServer>;
-  /** Whose clients it accepts; the first one signs what it serves. Default: a new Talos CA. */
+  /** The CAs whose clients the server accepts. The first also signs the server certificate. Default: a new Talos CA. */
   readonly cas?: readonly CertificateAndKey[];
-  /** Served instead of a leaf by the first CA. */
+  /** The server certificate to use instead of one that the first CA signs. */
   readonly served?: CertificateAndKey;
   /** Default true; false is a machine in maintenance mode. */
   readonly demandsClientCertificate?: boolean;
@@ -32,7 +32,7 @@ export interface TalosServerOptions {
   readonly port?: number;
 }
 
-/** A running machine of a test. */
+/** A running fake Talos API server. */
 export interface TalosServer {
   readonly address: string;
   readonly port: number;
@@ -42,7 +42,7 @@ export interface TalosServer {
   readonly received: readonly { readonly path: string; readonly metadata: Metadata }[];
   /** Serves and accepts other CAs from the next handshake on; open connections stay, as with apid. */
   swap(cas: readonly CertificateAndKey[]): Promise<void>;
-  /** Ends at once, with every connection. */
+  /** Stops the server and closes every connection immediately. */
   close(): void;
 }
 
@@ -85,7 +85,7 @@ export async function aTalosServer(options: TalosServerOptions = {}): Promise<Ta
   );
   const received: { path: string; metadata: Metadata }[] = [];
   const server = new Server({
-    // The limits under test are the client's.
+    // Disable the server's message size limits, because the tests check the client's.
     'grpc.max_send_message_length': -1,
     'grpc.max_receive_message_length': -1,
     interceptors: [recordInto(received)],
@@ -100,7 +100,8 @@ export async function aTalosServer(options: TalosServerOptions = {}): Promise<Ta
     received,
     async swap(next) {
       const leaf = await aServerLeaf(firstOf(next));
-      // Protected in the typings, and the only way to do what apid does.
+      // This method is typed as protected, but it is the only way to swap certificates on a running server, as apid
+      // does.
       (credentials as unknown as { updateSecureContextOptions(o: object): void }).updateSecureContextOptions({
         ca: bundleOf(next),
         cert: leaf.certificate.pem,

@@ -1,7 +1,7 @@
 import { type CertificateAndKey, issueLeaf, talosAdminProfile } from '../../pkg/pki/index.ts';
 import { writeTalosconfig } from '../../pkg/talos/index.ts';
 
-/** What a test says of a talosconfig. */
+/** Options for a test talosconfig. */
 export interface TalosconfigOptions {
   readonly name?: string;
   readonly endpoints?: readonly string[];

@@ -17,7 +17,7 @@ import { leak } from './leak.ts';
 
 const NEEDS = { tools: RIG_TOOLS, root: true, linux: true };
 
-describeReal('a 3+1 cluster with a virtual IP, CoreDNS, metrics-server and a hidden STATE', NEEDS, () => {
+describeReal('Ichor on a 3+1 cluster with a virtual IP, CoreDNS, metrics-server and STATE hidden', NEEDS, () => {
   const stack = new AsyncDisposableStack();
   let cluster: TalosCluster;
   let directory: OperatorDirectory;
@@ -38,7 +38,7 @@ describeReal('a 3+1 cluster with a virtual IP, CoreDNS, metrics-server and a hid
 
   afterAll(() => stack.disposeAsync());
 
-  it('serves DNS throughout a rotation of all secrets, and node metrics in every stage', async () => {
+  it('keeps DNS working throughout a rotation of all secrets, and node metrics in every stage', async () => {
     const leaked = await leak(cluster);
     const kubeconfig = join(directory.path, 'kubeconfig');
 
@@ -70,7 +70,7 @@ describeReal('a 3+1 cluster with a virtual IP, CoreDNS, metrics-server and a hid
     await leaked.expectWorthless();
   }, 3_600_000);
 
-  it('repairs a control plane that gets its config from before the rotation', async () => {
+  it('repairs a control plane after its pre-rotation config is applied again', async () => {
     const rotated = await configOfCp2();
     await using files = await folderOf({ staleConfig });
     await onCp2(`apply-config --mode no-reboot -f ${files.path}/staleConfig`);

@@ -23,8 +23,8 @@ const NEEDS = { tools: ['machined', 'talosctl', 'kubectl'], root: true, linux: t
 
 const LONG_MS = 900_000;
 
-describeReal('clients outside a 1+1 cluster', NEEDS, () => {
-  it('are named and waited for until they switch or are waived, and planted access is listed', async () => {
+describeReal('a rotation of a 1+1 cluster with external clients', NEEDS, () => {
+  it('lists the clients, waits until each switches credentials or is waived, and reports planted access', async () => {
     await using cluster = await talosCluster({ controlPlanes: 1, workers: 1, name: 'clients' });
     await using directory = await operatorDirectory(cluster);
     const home = directory.path;
@@ -52,8 +52,8 @@ describeReal('clients outside a 1+1 cluster', NEEDS, () => {
     await using clients = await startClients(cluster, await newToken());
     const { admin, talos, token, forgotten } = clients.names;
     const listed: ClientList = JSON.parse(await ichor('cluster clients -o json'));
-    // The test cluster's own talosctl and kubectl have the same names as the first two.
-    // KubePrism may send a kubelet through the load balancer, whose address is not the node's.
+    // The test cluster's own talosctl and kubectl have the same client names as `admin` and `talos`. KubePrism may send
+    // a kubelet through the load balancer, whose address is not the node's.
     const isBalanced = ({ user, address }) =>
       user.startsWith('system:node:') && address === new URL(cluster.endpoint).hostname;
     expect(new Set(listed.clients.filter((client) => !isBalanced(client)).map(({ name }) => name))).toEqual(

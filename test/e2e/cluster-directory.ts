@@ -8,15 +8,15 @@ import type { TalosCluster } from '../talos/cluster.ts';
 /** A cluster directory as an operator has it: secrets.yaml, talosconfig and kubeconfig, and nothing else. */
 export interface OperatorDirectory extends AsyncDisposable {
   readonly path: string;
-  /** Puts the credentials that it holds now into the rig's own directory, so that its talosctl and kubectl go on working. */
+  /** Copies the directory's current credentials to the test cluster, so that its talosctl and kubectl keep working. */
   handBack(): Promise<void>;
 }
 
-/** Copies the files of a rig cluster into a directory of its own. */
+/** Copies the files of a test cluster into a new directory. */
 export async function operatorDirectory(cluster: TalosCluster): Promise<OperatorDirectory> {
   const path = await mkdtemp(join(tmpdir(), 'ichor-e2e-'));
   const remove = () => rmSync(path, { recursive: true, force: true });
-  // It holds every key of the cluster: it does not outlive a program that is told to end either.
+  // The directory holds every key of the cluster, so remove it even if the process is terminated.
   const atEnd = atExit(remove);
   await chmod(path, 0o700);
   const files = {

@@ -56,7 +56,8 @@ export async function rotateWithController(
   await installChart(cluster, {
     // On the control planes, the controller has to drain and reboot its own nodes.
     nodeSelector: { 'node-role.kubernetes.io/control-plane': '' },
-    // The first kill leaves a marker with no reboot, which the next replica would wait five minutes for.
+    // The first kill leaves a reboot marker but no reboot. By default, the next replica would wait five minutes to
+    // retry.
     extraArgs: ['--reboot-retry=45s', ...extraArgs],
     extraEnv: [{ name: 'ICHOR_FAILPOINT', value: 'before-first-reboot' }],
   });
@@ -127,7 +128,7 @@ async function followUntil(
     await fromKubeconfig(readFileSync(cluster.kubeconfigFile, 'utf8'), { where: 'kubeconfig' }),
   );
   using _client = { [Symbol.dispose]: () => client.close() };
-  // API servers restart throughout, so a failed read is only repeated.
+  // API servers restart throughout the rotation, so a failed read is retried.
   const get = <T>(path: string) =>
     client.request<T>({ method: 'GET', path, doing: 'follow the operation' }).catch(() => undefined);
   let last = { line: '', at: Date.now() };

@@ -10,7 +10,7 @@ import type { TalosCluster } from '../talos/cluster.ts';
 import { toolPath } from '../tools/tools.ts';
 import { etcdHealth, TLS_REFUSAL, tryEtcdClient, tryFrontProxy } from './refusals.ts';
 
-/** What is compared between before and after a rotation. */
+/** The state before a rotation, for comparison with the state after it. */
 export interface Before {
   readonly bundle: SecretsBundle;
   readonly boots: Readonly<Record<string, number>>;
@@ -19,7 +19,7 @@ export interface Before {
   readonly kubeconfig: string;
 }
 
-/** Takes down what a cluster and its directory are like before a rotation. */
+/** Records the state of a cluster and its directory before a rotation. */
 export async function takeBefore(cluster: TalosCluster): Promise<Before> {
   const { bundle } = await openBundle(readFileSync(cluster.secretsFile), { path: 'secrets.yaml' });
   return {
@@ -35,7 +35,7 @@ export async function bundleIn(directory: string): Promise<SecretsBundle> {
   return (await openBundle(readFileSync(join(directory, 'secrets.yaml')), { path: 'secrets.yaml' })).bundle;
 }
 
-/** Nothing of the rotation is left in the directory but the operation, its trail and the new material. */
+/** Checks that a rotation left only the operation, its audit trail and the new secrets in the directory. */
 export function expectNothingLeft(directory: string): void {
   const files = readdirSync(directory);
   expect(
@@ -47,7 +47,7 @@ export function expectNothingLeft(directory: string): void {
   expect(existsSync(join(directory, 'secrets.yaml'))).toBe(true);
 }
 
-/** What never changes: the cluster's identity, and with it the key of its etcd backups. */
+/** Checks that the cluster identity, from which the etcd backup key is derived, has not changed. */
 export function expectIdentityKept(before: SecretsBundle, after: SecretsBundle): void {
   expect(after.clusterId).toBe(before.clusterId);
   expect(after.clusterSecret.equals(before.clusterSecret)).toBe(true);
@@ -58,9 +58,9 @@ export function expectIdentityKept(before: SecretsBundle, after: SecretsBundle):
 const ETCD_PORT = 2379;
 
 /**
- * Talos, Kubernetes and etcd, asked by their own tools, call the cluster healthy, and no node is cordoned.
+ * Checks with their own tools that Talos, Kubernetes and etcd are healthy, and that no node is cordoned.
  *
- * @param cluster its directory holds the credentials and the bundle that are valid now
+ * @param cluster its directory must hold the current credentials and bundle
  */
 export async function expectHealthy(cluster: TalosCluster): Promise<void> {
   await cluster.healthy();
@@ -83,7 +83,7 @@ export async function expectHealthy(cluster: TalosCluster): Promise<void> {
   expect(health.accepted, health.said).toBe(true);
 }
 
-/** `talosctl validate` accepts what every machine runs with now. */
+/** Checks that `talosctl validate` accepts the active config of every node. */
 export async function expectValidConfigurations(cluster: TalosCluster): Promise<void> {
   await using folder = await folderOf({});
   for (const machine of cluster.machines) {
@@ -99,12 +99,11 @@ export async function expectValidConfigurations(cluster: TalosCluster): Promise<
 }
 
 /**
- * Nothing of before the rotation opens anything any more: the talosconfig on every
- * machine; the kubeconfig, a client certificate for etcd and a front-proxy
- * certificate on every control plane. Each is tried by a tool that knows nothing of
- * Ichor, and one of the new CA is accepted by the same tool in the same place.
+ * Checks that the old credentials are refused: the talosconfig on every node, and the kubeconfig, an etcd client
+ * certificate and a front-proxy certificate on every control plane. Each is tried with a tool that is independent of
+ * Ichor. As a control, the same tool must succeed there with a credential from the new CA.
  *
- * @param cluster its directory holds the credentials and the bundle of after the rotation
+ * @param cluster its directory must hold the new credentials and bundle
  */
 export async function expectOldRefused(
   cluster: TalosCluster,

@@ -6,9 +6,9 @@ const ETCD_PORT = 2379;
 const DEADLINE_MS = 10_000;
 
 /**
- * Raises the alarm NOSPACE of one member, as etcd does when its database is full.
- * etcdctl can only list and disarm alarms, so etcd's own call is made: AlarmRequest
- * is `action` 1 (ACTIVATE = 1), `memberID` 2, `alarm` 3 (NOSPACE = 1) in etcd's rpc.proto.
+ * Raises the NOSPACE alarm of one member, as etcd does when its database is full. etcdctl can only list and disarm
+ * alarms, so this calls etcd directly. In etcd's rpc.proto, AlarmRequest has the fields `action` 1 (ACTIVATE = 1),
+ * `memberID` 2 and `alarm` 3 (NOSPACE = 1).
  */
 export async function raiseNoSpace(options: {
   readonly address: string;

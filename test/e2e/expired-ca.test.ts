@@ -32,7 +32,7 @@ async function expiring(text: string, target: CaTarget, inMs: number) {
   };
 }
 
-describeReal('an expired CA', { tools: RIG_TOOLS, root: true, linux: true }, () => {
+describeReal('a cluster with an expired CA', { tools: RIG_TOOLS, root: true, linux: true }, () => {
   const stack = new AsyncDisposableStack();
   let cluster: TalosCluster;
   let directory: OperatorDirectory;
@@ -72,7 +72,7 @@ describeReal('an expired CA', { tools: RIG_TOOLS, root: true, linux: true }, () 
     await terminal.run('cluster status --check');
   }
 
-  it('of Kubernetes is replaced, and the cluster is healthy again', { timeout: 1_200_000 }, async () => {
+  it('becomes healthy again once the expired Kubernetes CA is replaced', { timeout: 1_200_000 }, async () => {
     expect((await cluster.kubectl(['get', 'nodes'])).stderr).toContain('expired');
 
     await followAdvice('kubernetes');
@@ -80,7 +80,9 @@ describeReal('an expired CA', { tools: RIG_TOOLS, root: true, linux: true }, () 
     await expectRecovered();
   });
 
-  it('of etcd is replaced after a reboot has taken the cluster down', { timeout: 1_200_000 }, async () => {
+  it('gets a new etcd CA even after the expired one and a reboot have taken the cluster down', {
+    timeout: 1_200_000,
+  }, async () => {
     const { text, expired } = await expiring(await readFile(cluster.secretsFile, 'utf8'), 'etcd', 15_000);
     for (const file of [cluster.secretsFile, join(directory.path, 'secrets.yaml')]) await writeFile(file, text);
     const config = await regenerateConfiguration(cluster.directory);

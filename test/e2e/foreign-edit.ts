@@ -3,7 +3,7 @@ import { createCa, Secret } from '../../pkg/pki/index.ts';
 import { createTalosMachine, readTalosconfigFile, selectContext, type TalosMachine } from '../../pkg/talos/index.ts';
 import type { RigMachine } from '../talos/machine.ts';
 
-/** Runs `work` as the administrator whose talosconfig this is, straight at one machine. */
+/** Runs `work` with a client that uses this talosconfig and connects directly to one node. */
 export async function asAdministrator<T>(
   talosconfig: string,
   { name, address }: RigMachine,
@@ -19,9 +19,8 @@ export async function asAdministrator<T>(
 }
 
 /**
- * Puts a stranger's CA in the place of `machine.ca` and says how it was before:
- * what somebody does who applies the configuration of another cluster. On a worker
- * nothing breaks at once, because the accepted list is left alone.
+ * Replaces `machine.ca` with an unrelated CA, as if someone had applied another cluster's config, and returns the
+ * previous config. Nothing breaks immediately on a worker, because the list of accepted CAs is unchanged.
  */
 export async function putStrangersCa(client: TalosMachine): Promise<string> {
   const before = (await client.configuration('active')).config.expose();
@@ -34,7 +33,7 @@ export async function putStrangersCa(client: TalosMachine): Promise<string> {
   return before;
 }
 
-/** Applies a whole configuration as it is. */
+/** Applies a complete config without changes. */
 export async function applyText(client: TalosMachine, config: string): Promise<void> {
   await client.apply({ config: Secret.of('machine-config', config), mode: 'NO_REBOOT' });
 }

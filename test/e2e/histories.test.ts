@@ -16,7 +16,7 @@ const UNATTENDED = '--yes --follow --settle 2s';
 
 const NO_IDENTITY = 'cluster: {discovery: {enabled: false}, id: {$patch: delete}, secret: {$patch: delete}}';
 
-/** Talos requires it in a container, and talosctl generates it only for later versions. */
+/** Talos requires host DNS in a container, but talosctl generates the setting only for later versions. */
 const HOST_DNS = 'machine: {features: {hostDNS: {enabled: true, forwardKubeDNSToHost: true}}}';
 
 const AESGCM_KEY = btoa('g'.repeat(32));
@@ -50,7 +50,7 @@ async function aCluster(stack: AsyncDisposableStack, options: Partial<ClusterOpt
     return running.output();
   }
 
-  /** Gives the rig these files of the directory, as a user replaces their own copies. */
+  /** Copies these files from the directory to the test cluster, as a user would replace their own copies. */
   async function takeOver(...names: string[]): Promise<void> {
     for (const name of names) await copyFile(join(path, name), join(cluster.directory, name));
   }
@@ -82,7 +82,7 @@ function keysIn(config: string): string[] {
 }
 
 describeReal('a 1+0 cluster with older settings', { tools: RIG_TOOLS, root: true, linux: true }, () => {
-  it('from Talos 1.2, with aescbc and no identity, is imported, rotated and regenerated', async () => {
+  it('from Talos 1.2 (aescbc, no cluster identity) can be imported and rotated, and its config regenerated', async () => {
     await using stack = new AsyncDisposableStack();
     const { cluster, config, ichor, takeOver, expectToApply } = await aCluster(stack, {
       name: 'from12',
@@ -108,7 +108,7 @@ describeReal('a 1+0 cluster with older settings', { tools: RIG_TOOLS, root: true
     await expectToApply(await regenerateConfiguration(cluster.directory, [], 'controlplane', edit));
   }, 1_800_000);
 
-  it('with an aesgcm key is imported, rotated and regenerated', async () => {
+  it('and an aesgcm key can be imported and rotated, and its config regenerated', async () => {
     await using stack = new AsyncDisposableStack();
     const { cluster, path, config, ichor, takeOver, expectToApply } = await aCluster(stack, {
       name: 'aesgcm',

@@ -7,7 +7,7 @@ import { builtIchor } from '../support/built-ichor.ts';
 import { atExit } from '../support/leaving.ts';
 import { findKeyBytes, keysIn, writtenIn } from './key-scan.ts';
 
-/** `ichor` as it is shipped, built from the sources of now: what people run is what is tried here. */
+/** The `ichor` program as it is shipped, built from the current sources, so that the tests run what users run. */
 const BUILT = await builtIchor();
 
 /** Where the built `ichor` is, for programs that start it by themselves. */
@@ -19,8 +19,8 @@ export async function buildIchor(): Promise<string> {
 export interface IchorProcess {
   readonly child: ChildProcess;
   /**
-   * Resolves with the exit code; 137 after a kill -9. Rejects where what it printed, or a file that it wrote for people
-   * to read, holds bytes of a private key that was in its directory when it began or is there when it has ended.
+   * Resolves with the exit code, which is 137 after SIGKILL. Rejects if the output, or a file written for people to
+   * read, contains bytes of a private key that was in the directory at the start or at the end.
    */
   readonly ended: Promise<number>;
   /** Standard output and standard error so far. */
@@ -28,7 +28,10 @@ export interface IchorProcess {
   kill9(): void;
 }
 
-/** Where an `ichor` is at home, which is the cluster directory, and which one it is: the one that was built unless `program` names another. */
+/**
+ * The home directory of an `ichor` process, which is the cluster directory, and the program to run (by default the
+ * built one).
+ */
 export interface IchorOptions {
   readonly home: string;
   readonly program?: string | undefined;
@@ -78,7 +81,7 @@ export function readAudit(directory: string): AuditEntry[] {
   });
 }
 
-/** Waits until the audit trail has an entry after the first `seen` that fits, or the process has ended. */
+/** Waits until a matching audit entry appears after the first `seen` entries, or until the process exits. */
 export async function untilAudit(
   directory: string,
   ichor: IchorProcess,
@@ -94,7 +97,7 @@ export async function untilAudit(
   for (let size = -1; ; ) {
     const ended = over;
     const now = statSync(path, { throwIfNoEntry: false })?.size ?? 0;
-    // Asked two hundred times a second, so that it is read only when it has grown.
+    // This loop runs 200 times a second, so it reads the file only when it has grown.
     if (now !== size) {
       size = now;
       const found = readAudit(directory).slice(seen).find(fits);

@@ -27,7 +27,7 @@ import { holdApidConnection, NINE_SECRETS, tryLeakedSecrets, workingSecrets } fr
 const NEEDS = { tools: ['machined', 'talosctl', 'kubectl'], root: true, linux: true };
 const POLL = { timeout: 90_000, interval: 1_000 };
 
-// In order: each test leaves its changes in the cluster.
+// These tests run in order, and each leaves its changes in the cluster.
 describeReal('join secrets and the leak check on one control plane', NEEDS, () => {
   const connections = createConnections({});
   let cluster: TalosCluster;
@@ -57,7 +57,7 @@ describeReal('join secrets and the leak check on one control plane', NEEDS, () =
     expect(workingSecrets(await tryLeakedSecrets(cluster, other))).toEqual([]);
   });
 
-  it('probes and reads the join secrets', async () => {
+  it('probes accept only the current join tokens, and the loaded join secrets match the bundle', async () => {
     const { bundle } = document;
     const other = Secret.of('token', 'abcdef.0123456789abcdef');
     const trust = [bundle.talos.certificate, bundle.kubernetes.certificate];
@@ -96,7 +96,7 @@ describeReal('join secrets and the leak check on one control plane', NEEDS, () =
     expect(await ichor('cluster status --check')).toMatch(/^exit 0/);
   });
 
-  it('closes a held connection by restarting apid', async () => {
+  it('restarting apid closes a connection that a client holds open', async () => {
     using held = await holdApidConnection(cluster.machine('cp1'), secretsYaml);
     const before = await readApidProcess(talos);
     expect([before, await held.makesCalls()]).toEqual([expect.any(String), true]);

@@ -33,7 +33,7 @@ const KILLS: readonly Pick<AuditEntry, 'stage' | 'effect' | 'phase'>[] = [
 
 /** Rotates both keys of a running cluster. It needs the cluster's own files to be current, and leaves them so. */
 export function keyRotationSuite(cluster: () => TalosCluster): void {
-  describe('a rotation of both keys', () => {
+  describe('a rotation of the service-account key and the encryption key', () => {
     let directory: OperatorDirectory;
     let oldToken: string;
 
@@ -59,7 +59,7 @@ export function keyRotationSuite(cluster: () => TalosCluster): void {
       process.stderr.write(`key rotation: ${JSON.stringify({ requests, retried, failed, lostWrites })}\n`);
 
       expect(lostWrites).toBe(0);
-      // A single API server is away while it restarts.
+      // With only one API server, requests fail while it restarts.
       if (servers.length > 1) expect({ failed, failures }).toEqual({ failed: 0, failures: [] });
       const after = await encryptionSecretIn(secretsFile);
       expect(after).not.toBe(before);
@@ -71,7 +71,7 @@ export function keyRotationSuite(cluster: () => TalosCluster): void {
       const file = await regenerateConfiguration(cluster().directory);
       const generated = encryptionDocumentIn(await readFile(file, 'utf8'));
       for (const { address: node } of cluster().controlPlanes) {
-        // Equal rules need no restart, so the API servers that answer below run with the generated ones.
+        // Identical rules cause no restart, so the API servers queried below are in effect running the generated rules.
         const running = await cluster().talosctl(['get', 'machineconfig', 'v1alpha1', '-o', 'jsonpath={.spec}'], {
           node,
         });
@@ -88,7 +88,7 @@ export function keyRotationSuite(cluster: () => TalosCluster): void {
       expect(new Set(counts)).toEqual(new Set([SECRETS]));
     });
 
-    it('answers 401 to an old token on every API server, and accepts a new one', async () => {
+    it('makes every API server answer 401 to an old token and accept a new one', async () => {
       expect(await statusesFor(cluster(), oldToken)).toEqual(new Set([401]));
       expect(await statusesFor(cluster(), await kubectl(cluster(), 'create', 'token', 'default'))).toEqual(
         new Set([200]),

@@ -2,7 +2,10 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { openBundle, type SecretsBundle } from '../../pkg/bundle/index.ts';
 
-/** Every form in which a private key could have got out: text without line breaks, and its bytes in three spellings. */
+/**
+ * Returns the strings that would reveal a leaked private key: its text without line breaks, and its bytes in three
+ * encodings.
+ */
 function needlesOf(pem: string): string[] {
   const body = pem.replaceAll(/-----[^-]+-----|\s/g, '');
   const der = Buffer.from(body, 'base64');
@@ -27,7 +30,7 @@ function keysOfBundle(bundle: SecretsBundle): string[] {
   return [...authorities.map(({ key }) => key.expose()), bundle.serviceAccount.privateKey.expose()];
 }
 
-/** The places in `texts` that hold bytes of a key, by name; the bytes themselves are not repeated. */
+/** Returns the names of the `texts` that contain bytes of a key. The result never includes those bytes. */
 export function findKeyBytes(texts: Readonly<Record<string, string>>, keys: readonly string[]): string[] {
   return Object.entries(texts).flatMap(([name, text]) => {
     const compact = text.replaceAll(/\\n|\s/g, '');
@@ -41,18 +44,18 @@ export function findKeyBytes(texts: Readonly<Record<string, string>>, keys: read
 /** The beginning of a PEM in base64, as bundles, records, talosconfigs and kubeconfigs hold their keys. */
 const BASE64_PEM = /LS0tLS1CRUdJTi[A-Za-z0-9+/=]+/g;
 
-/** Every private key that the files of a cluster directory hold now; none of what is encrypted. */
+/** Returns every unencrypted private key in the files of a cluster directory. */
 export function keysIn(directory: string): string[] {
   const pems = filesIn(directory).flatMap(({ text }) => text.match(BASE64_PEM) ?? []);
   const keys = pems.map((pem) => Buffer.from(pem, 'base64').toString()).filter((pem) => pem.includes('PRIVATE KEY'));
   return [...new Set(keys)];
 }
 
-/** Files whose purpose is to hold keys, and temporary ones of theirs. */
+/** Matches the files that are meant to hold keys, and their temporary files. */
 const HOLDS_KEYS =
   /^(secrets|rotation|keyrotation|joinrotation|talosconfig|kubeconfig|archive|documents\/source-|lab\/[^/]+\.yaml$|\.)/;
 
-/** What is written for people to read: trail, operations, logs, reports; by name. */
+/** Reads the files that are meant for people (audit trail, operations, logs and reports), by file name. */
 export function writtenIn(directory: string): Record<string, string> {
   const written = filesIn(directory).filter(({ name }) => !HOLDS_KEYS.test(name));
   return Object.fromEntries(written.map(({ name, text }) => [name, text]));
@@ -69,7 +72,7 @@ function filesIn(directory: string): { readonly name: string; readonly text: str
     });
 }
 
-/** Nothing for a file that is gone by now: another `ichor` may be at work in the directory. */
+/** Returns `undefined` if the file has been removed, because another `ichor` may be running in the directory. */
 function textOf(path: string): string | undefined {
   try {
     return readFileSync(path, 'latin1');

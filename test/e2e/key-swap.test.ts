@@ -25,7 +25,7 @@ function podSpec(port: number, mode = 'exit') {
   };
 }
 
-/** One replica, under a budget that its crash exhausts. */
+/** A workload with one replica, and a PodDisruptionBudget that allows no more disruptions once that replica crashes. */
 function workload(kind: string, name: string, port: number) {
   const [metadata, labels] = [{ name, namespace: NAMESPACE }, { app: name }];
   const selector = { matchLabels: labels };
@@ -45,7 +45,7 @@ const OBJECTS = [
   },
   { apiVersion: 'v1', kind: 'ServiceAccount', metadata: { name: 'bare', namespace: NAMESPACE } },
   ...workload('Deployment', 'operator', 9191),
-  // Its controller never replaces a pod that is not ready, whatever the template says.
+  // The StatefulSet controller never replaces a pod that is not ready, even if the template changes.
   ...workload('StatefulSet', 'database', 9192),
   {
     apiVersion: 'v1',
@@ -55,8 +55,8 @@ const OBJECTS = [
   },
 ];
 
-describeReal('the service-account swap on Talos 1.13', { tools: RIG_TOOLS, root: true, linux: true }, () => {
-  it('replaces the pods that exit on 401, and names the one that it cannot restart', async () => {
+describeReal('the service-account key swap on Talos 1.13', { tools: RIG_TOOLS, root: true, linux: true }, () => {
+  it('replaces the pods that exit on 401, and reports the bare pod that Ichor cannot restart', async () => {
     const cluster = await talosCluster({ controlPlanes: 1, workers: 0, talos: '1.13', name: 'swap113' });
     onTestFinished(() => cluster[Symbol.asyncDispose]());
     const directory = await operatorDirectory(cluster);

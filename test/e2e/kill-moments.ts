@@ -3,12 +3,12 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { AuditEntry } from '../../internal/engine/index.ts';
 import { type IchorProcess, readAudit, startIchor, untilAudit } from './ichor-process.ts';
 
-/** A moment of a rotation that can be told from outside: an entry of the audit trail, or a file that stands in the directory. */
+/** A point in a rotation that is visible from outside: an audit entry, or the presence of a file in the directory. */
 export type Moment =
   | { readonly entry: Partial<Pick<AuditEntry, 'effect' | 'phase' | 'stage' | 'machine'>> }
   | { readonly file: RegExp };
 
-/** The moment in words. */
+/** Describes a moment for messages. */
 export function momentText(moment: Moment): string {
   if ('file' in moment) return `${moment.file.source} stands`;
   const { stage, effect, machine, phase } = moment.entry;
@@ -16,8 +16,8 @@ export function momentText(moment: Moment): string {
 }
 
 /**
- * Starts `ichor` and kills it with SIGKILL as soon as the moment has come, counted
- * from its start. Errors: where it ends before that, with the last of what it said.
+ * Starts `ichor`, and sends SIGKILL as soon as this run reaches the moment. Throws with the end of the output if
+ * `ichor` exits first.
  */
 export async function runUntilKilled(directory: string, args: readonly string[], moment: Moment): Promise<void> {
   const seen = readAudit(directory).length;
@@ -35,7 +35,7 @@ export async function runUntilKilled(directory: string, args: readonly string[],
   }
 }
 
-/** Whether an entry of the trail is what a moment describes. */
+/** Whether an audit entry has all the wanted field values. */
 export function fits(entry: AuditEntry, wanted: Partial<AuditEntry>): boolean {
   return Object.entries(wanted).every(([key, value]) => entry[key as keyof AuditEntry] === value);
 }

@@ -38,7 +38,7 @@ function frameOf(fields: readonly (string | Buffer)[]): Buffer {
 process.on('SIGHUP', () => {
   version += 1;
 });
-// It ends with the test that started it.
+// The plugin exits when the test that started it closes standard input.
 process.stdin.resume().on('end', () => process.exit());
 
 createServer((request, response) => {

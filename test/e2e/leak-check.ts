@@ -40,7 +40,7 @@ interface Bundle {
 const VERSION = '/machine.MachineService/Version';
 const ATTEMPTS = 10;
 
-/** Every trial. Only an explicit refusal counts as one: a server that gives no clear answer makes this throw. */
+/** Tries every leaked secret. Only an explicit refusal counts as refused, and an unclear response makes this throw. */
 export async function tryLeakedSecrets(cluster: TalosCluster, secretsYaml: string): Promise<LeakTrial[]> {
   const bundle: Bundle = parse(secretsYaml);
   const { certs } = bundle;
@@ -152,7 +152,7 @@ async function forgeToken(cluster: TalosCluster, base64: string): Promise<string
   return `${signed}.${sign('sha256', Buffer.from(signed), { key, dsaEncoding: 'ieee-p1363' }).toString('base64url')}`;
 }
 
-/** Nothing refuses an identity. It is worthless once no node uses either half of it. */
+/** No server checks the cluster identity, so it counts as refused once no node uses its ID or its secret. */
 async function tryIdentity(cluster: TalosCluster, { address }: RigMachine, bundle: Bundle): Promise<Answer> {
   const result = await cluster.talosctl(['get', 'discoveryconfig', '-o', 'json'], { node: address });
   const { serviceClusterID: id, serviceEncryptionKey: key } = JSON.parse(succeeded('talosctl get', result)).spec;

@@ -3,7 +3,7 @@ import { expect } from 'vitest';
 import type { TalosCluster } from '../talos/cluster.ts';
 import { holdApidConnection, NINE_SECRETS, tryLeakedSecrets, workingSecrets } from './leak-check.ts';
 
-/** Takes what a leak gives away: the bundle, of which all nine secrets must work, and a connection to the worker. */
+/** Simulates a leak: copies the bundle, checks that all nine secrets work, and opens a connection to the worker. */
 export async function leak(cluster: TalosCluster) {
   const bundle = await readFile(cluster.secretsFile, 'utf8');
   const trials = await tryLeakedSecrets(cluster, bundle);

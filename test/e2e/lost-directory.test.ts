@@ -21,8 +21,8 @@ import { followKubeconfig } from './observed-rotation.ts';
 
 const UNATTENDED = '--yes --follow --settle 5s';
 
-describeReal('a directory that is deleted in Issuing', { tools: RIG_TOOLS, root: true, linux: true }, () => {
-  it('is imported from the nodes, and the advised command leaves no earlier secret working', {
+describeReal('a cluster directory deleted in mid-rotation', { tools: RIG_TOOLS, root: true, linux: true }, () => {
+  it('can be imported again from the nodes, and no earlier secret works after the command that Ichor advises', {
     timeout: 3_000_000,
   }, async () => {
     await using stack = new AsyncDisposableStack();

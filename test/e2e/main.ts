@@ -82,7 +82,7 @@ Requests: ${traffic.requests}, failed ${traffic.failed}, retried ${traffic.retri
   return 0;
 }
 
-/** How many machines; a sentence where an option is not what it should be. */
+/** Validates the options, and returns the number of nodes or an error message. */
 function readSize() {
   if (values.controller && (values.ca !== 'all' || values.contract !== 'v1.14'))
     return '--controller cannot be combined with --ca or --contract';

@@ -18,7 +18,10 @@ export interface ObservedRotation {
   readonly audit: readonly AuditEntry[];
   /** From the start of `ichor` to its end. */
   readonly wallMs: number;
-  /** From the start of `ichor` to the end of what was asked afterwards; `wallMs` where nothing was. */
+  /**
+   * The time from the start of `ichor` to the end of the `afterwards` callback. Equals `wallMs` if there is no
+   * callback.
+   */
   readonly afterwardsMs: number;
   /** From the start of the rotation to the end of each stage. */
   readonly stages: readonly { readonly stage: string; readonly ms: number }[];
@@ -27,7 +30,7 @@ export interface ObservedRotation {
   readonly peakRssBytes: number;
 }
 
-/** What to rotate, beside which directory. */
+/** What to rotate, and which cluster directory to use. */
 export interface RotationRequest {
   readonly cluster: TalosCluster;
   readonly directory: string;
@@ -37,7 +40,7 @@ export interface RotationRequest {
   readonly args: readonly string[];
   /** When an attempt of a client counts as failed, in milliseconds; the traffic's own default unless given. */
   readonly attemptMs?: number;
-  /** A built `ichor`; its sources unless given. */
+  /** The path of the `ichor` program to run. The default is built from the current sources. */
   readonly program?: string;
   /** Runs after `ichor` ended with success, with the traffic still going on. */
   readonly afterwards?: () => Promise<void>;
@@ -46,9 +49,8 @@ export interface RotationRequest {
 }
 
 /**
- * Runs `ichor cluster rotate-ca --yes --follow` while clients that know every API
- * server read and write. The clients take over the new kubeconfig as soon as it
- * stands in the directory, as an operator's clients do at the hand-off.
+ * Runs `ichor cluster rotate-ca --yes --follow` while clients read and write through all API servers. The clients
+ * switch to the new kubeconfig as soon as it appears in the directory, as an operator's clients do at the hand-off.
  */
 export async function observeRotation(request: RotationRequest): Promise<ObservedRotation> {
   const { cluster, directory } = request;
@@ -90,7 +92,7 @@ export async function observeRotation(request: RotationRequest): Promise<Observe
   }
 }
 
-/** Lets the traffic take over whatever kubeconfig stands in a file, from then on; `clearInterval` ends it. */
+/** Switches the traffic to the kubeconfig in a file whenever that file changes. Stop it with `clearInterval`. */
 export function followKubeconfig(file: string, traffic: Traffic): NodeJS.Timeout {
   let modified = statSync(file).mtimeMs;
   return setInterval(() => {
@@ -111,7 +113,7 @@ function watchUsage({ child }: IchorProcess) {
       cpuMs = (Number(fields[11]) + Number(fields[12])) * 10;
       peakRssBytes = Math.max(peakRssBytes, Number(fields[21]) * 4096);
     } catch {
-      // It has ended; the last reading stands.
+      // The process has exited, so keep the last reading.
     }
   };
   const timer = setInterval(read, 250);
@@ -123,7 +125,7 @@ function watchUsage({ child }: IchorProcess) {
   };
 }
 
-/** When each stage was left, from the first entry of the trail on. */
+/** Returns the time at which each stage ended, measured from the first audit entry. */
 export function stageTimes(audit: readonly AuditEntry[]): { stage: string; ms: number }[] {
   const [first] = audit;
   if (first === undefined) return [];

@@ -40,7 +40,7 @@ function anUpgrade(phase) {
   return JSON.stringify({ apiVersion, kind: 'TalosUpgrade', metadata: { name: 'cluster' }, status: { phase } });
 }
 
-// In order: each test leaves its changes in the cluster.
+// These tests run in order, and each leaves its changes in the cluster.
 describeReal('ichor cluster rotate --to', { tools: RIG_TOOLS, root: true, linux: true }, () => {
   const stack = new AsyncDisposableStack();
   let cluster: TalosCluster;
@@ -88,7 +88,7 @@ describeReal('ichor cluster rotate --to', { tools: RIG_TOOLS, root: true, linux:
 
   afterAll(() => stack.disposeAsync());
 
-  it('rotates to a bundle from talosctl with a kill on the way', { timeout: 1_200_000 }, async () => {
+  it('rotates to a bundle from talosctl, despite being killed midway', { timeout: 1_200_000 }, async () => {
     const old = await readFile(cluster.secretsFile, 'utf8');
     const next = await output(toolPath('talosctl'), ['gen', 'secrets', '-o', '-']);
     await writeFile(source, next);
@@ -107,7 +107,7 @@ describeReal('ichor cluster rotate --to', { tools: RIG_TOOLS, root: true, linux:
     expect(working.filter((secret) => secret !== 'etcd-encryption')).toEqual([]);
   });
 
-  it('leaves configs that talosctl generates from that bundle with nothing to change', async () => {
+  it('leaves every node with the config that talosctl generates from the new bundle', async () => {
     await writeFile(cluster.secretsFile, await readFile(source));
     for (const { role, address: node } of cluster.machines) {
       const file = await regenerateConfiguration(cluster.directory, [], role);
@@ -116,11 +116,11 @@ describeReal('ichor cluster rotate --to', { tools: RIG_TOOLS, root: true, linux:
     }
   });
 
-  it('lets a worker join with a config from that bundle', async () => {
+  it('lets a worker join with a config from the new bundle', async () => {
     await expect(joinWorker(cluster, source)).resolves.toMatchObject({ name: 'w2' });
   });
 
-  it('waits for tuppr, then rotates to an RSA Talos CA', { timeout: 600_000 }, async () => {
+  it('waits for the tuppr upgrade controller, then rotates to an RSA Talos CA', { timeout: 600_000 }, async () => {
     await kubectl(['apply', '-f', '-'], TUPPR_CRD);
     await kubectl(['wait', '--for=condition=Established', 'crd/talosupgrades.tuppr.home-operations.com']);
     await kubectl(['apply', '-f', '-'], anUpgrade('Upgrading'));
@@ -139,14 +139,14 @@ describeReal('ichor cluster rotate --to', { tools: RIG_TOOLS, root: true, linux:
     await expectUsable();
   });
 
-  it('keeps RSA in a generated Talos CA', { timeout: 600_000 }, async () => {
+  it('generates an RSA Talos CA if the current one uses RSA', { timeout: 600_000 }, async () => {
     const { talos } = await finish(start('--only talos'));
 
     expect(talos.certificate).toMatchObject({ algorithm: 'rsa-2048', subject: 'O=talos' });
     await expectUsable();
   });
 
-  it('rotates to intermediates as the Talos, Kubernetes and etcd CAs', { timeout: 1_200_000 }, async () => {
+  it('rotates to intermediate CAs for Talos, Kubernetes and etcd', { timeout: 1_200_000 }, async () => {
     const next = await withIntermediates(await bundleIn(directory.path));
     await writeFile(source, bundleText(next));
 
@@ -154,7 +154,7 @@ describeReal('ichor cluster rotate --to', { tools: RIG_TOOLS, root: true, linux:
     await expectUsable();
   });
 
-  it('rotates away from intermediates', { timeout: 900_000 }, async () => {
+  it('rotates a cluster that currently uses intermediate CAs', { timeout: 900_000 }, async () => {
     const { talos, kubernetes } = await finish(start('--only talos,kubernetes'));
 
     expect([talos, kubernetes].map(({ certificate }) => isIntermediate(certificate))).toEqual([false, false]);

@@ -60,7 +60,7 @@ describeReal(
   'a pair of Talos clusters',
   { linux: true, root: true, tools: [...MANAGEMENT_TOOLS, 'etcdctl', 'machined'] },
   () => {
-    it("reads the Active's ciphertext on the Standby before, during and after a rotation", async () => {
+    it('lets the Standby decrypt data from the Active before, during and after a key rotation', async () => {
       await using server = await startManagementCluster();
       await using east = await talosCluster({ controlPlanes: 1, workers: 0 });
       await using west = await talosCluster({ controlPlanes: 1, workers: 0 });

@@ -6,7 +6,7 @@ import { folderOf, type PrivateFolder } from '../support/folder.ts';
 import { describeReal } from '../support/real.ts';
 import { etcdHealth, TLS_REFUSAL, tryEtcdClient, tryFrontProxy } from './refusals.ts';
 
-// What proves the end of a rotation must itself be able to tell the two apart.
+// The probes that verify a finished rotation must be able to distinguish an accepted certificate from a refused one.
 describeReal('the probe with an old client certificate, against one etcd', { tools: ['etcd', 'etcdctl'] }, () => {
   let old: CertificateAndKey;
   let present: CertificateAndKey;
@@ -65,7 +65,9 @@ interface Etcd extends AsyncDisposable {
   readonly url: string;
 }
 
-/** One member that serves a leaf of `signer` and asks its clients for one of the trusted CAs. */
+/**
+ * Starts one etcd member that serves a certificate from `signer` and requires client certificates from a trusted CA.
+ */
 async function etcdTrusting(trusted: readonly CertificateAndKey[], signer: CertificateAndKey): Promise<Etcd> {
   const leaf = await issueLeaf(signer, {
     subject: { cn: 'etcd' },
@@ -100,7 +102,7 @@ async function etcdTrusting(trusted: readonly CertificateAndKey[], signer: Certi
   };
 }
 
-/** Each look takes as long as etcdctl's own deadline where nobody answers yet. */
+/** Waits until etcd serves. While it is unreachable, each attempt lasts until etcdctl's own deadline. */
 async function untilServing(url: string, signer: CertificateAndKey): Promise<void> {
   let last = '';
   for (let look = 0; look < 10; look += 1) {

@@ -12,7 +12,7 @@ import { folderOf } from '../support/folder.ts';
 import { run } from '../support/run.ts';
 import { toolPath } from '../tools/tools.ts';
 
-/** One server, one certificate authority, and the certificate of the CA that signed what the server serves. */
+/** The server to try, the CA that signs the client certificate, and the CA that signed the server's certificate. */
 export interface ClientTrial {
   /** `https://host:port` */
   readonly server: string;
@@ -22,27 +22,24 @@ export interface ClientTrial {
   readonly serverCa: Certificate;
 }
 
-/** How a server took a client certificate, in the words of the tool that tried it. */
+/** Whether a server accepted a client certificate, with the output of the tool that tried it. */
 export interface ClientVerdict {
   readonly accepted: boolean;
   readonly said: string;
 }
 
 /**
- * What etcdctl says when a server refuses its certificate: the alert, or, where it
- * still wrote when the server had closed, a broken connection (both seen on real
- * etcd 3.7.3). The second is a refusal only beside a certificate that the same
- * server takes: whoever asks tries one.
+ * Matches etcdctl's output when a server refuses its certificate. That is a TLS alert, or a broken connection if
+ * etcdctl was still writing when the server closed (both seen on etcd 3.7.3). A broken connection shows a refusal only
+ * if the same server accepts another certificate, so callers must also try one.
  */
 export const TLS_REFUSAL = /tls: .*certificate|broken pipe|connection reset by peer/;
 
 const ETCD_ATTEMPTS = 10;
 
 /**
- * Reads a key through `etcdctl` with a client certificate of this CA. etcd of
- * TLS 1.3 refuses a client after the handshake, so only a call that was answered
- * counts as accepted. A command whose time ran out before it was answered or
- * refused has shown nothing, and is given again.
+ * Reads a key through `etcdctl` with a client certificate from this CA. With TLS 1.3, etcd refuses a client only after
+ * the handshake, so only an answered call counts as accepted. A command that times out is inconclusive and is retried.
  */
 export async function tryEtcdClient({ server, signer, serverCa }: ClientTrial): Promise<ClientVerdict> {
   return withEtcdFiles(signer, serverCa, async (flags) => {
@@ -55,7 +52,7 @@ export async function tryEtcdClient({ server, signer, serverCa }: ClientTrial): 
   });
 }
 
-/** What `etcdctl endpoint health` says of these members, with a client certificate of this CA. */
+/** Runs `etcdctl endpoint health` on these members, with a client certificate from this CA. */
 export async function etcdHealth(
   servers: readonly string[],
   { signer, serverCa }: Omit<ClientTrial, 'server'>,
@@ -84,10 +81,9 @@ async function withEtcdFiles<T>(
 }
 
 /**
- * Asks an API server for a namespace in the name of an administrator, as its own
- * aggregation layer would: with a front-proxy certificate of this CA and
- * X-Remote-* headers. The status is all that counts: 200 where the certificate is
- * believed, 401 where it is not.
+ * Requests a namespace as an administrator, the way the aggregation layer would: with a front-proxy certificate from
+ * this CA and X-Remote-* headers. Only the status matters: 200 if the API server trusts the certificate, and 401 if
+ * not.
  */
 export async function tryFrontProxy({ server, signer, serverCa }: ClientTrial): Promise<number> {
   const leaf = await issueLeaf(signer, frontProxyClientProfile({ now: Date.now() }));

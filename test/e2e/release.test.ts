@@ -26,7 +26,7 @@ describeReal('the release artefacts', { tools: RIG_TOOLS, programs: ['helm'], ro
     await mkdir(into, { recursive: true });
     await output('tar', ['--extract', '--file', join(release, file), '--directory', into]);
   };
-  /** The command from the archive, with no program on the PATH. */
+  /** Runs `ichor` from the release archive, with no program on the PATH. */
   const ichor = (line) =>
     output(join(work, NAME, 'bin/ichor'), line.split(' '), { cwd: work, env: { PATH: '/nonexistent', HOME: work } });
 
@@ -53,7 +53,7 @@ describeReal('the release artefacts', { tools: RIG_TOOLS, programs: ['helm'], ro
     const strangerConnects = async (port) => {
       const url = `https://${cluster.machines[0].address}:${port}`;
       const args = ['--noproxy', '*', '--connect-timeout', '3', '--interface', `${network}200`, url];
-      // 7 and 28: no connection was made.
+      // curl exits with code 7 or 28 if it could not connect.
       return ![7, 28].includes((await run('curl', args)).code);
     };
     const ports = [2379, 2380, 2383, 6443, 10_250, 50_000, 50_001];
@@ -91,7 +91,7 @@ describeReal('the release artefacts', { tools: RIG_TOOLS, programs: ['helm'], ro
     expect(result.operation.status.phase).toBe('Completed');
   });
 
-  it("run the controller on Talos, which rotates behind the leak guide's firewall", async () => {
+  it('run the controller on Talos, where it completes a rotation behind the firewall from the leak guide', async () => {
     const options = {
       name: 'release',
       images: [await registryWithImage()],

@@ -18,7 +18,7 @@ const SECRETS = 50;
 const PATIENTLY = { timeout: 420_000, interval: 10_000 };
 
 describeReal(
-  'a rotation after a leak that loses a control plane',
+  'a rotation after a leak, during which a control plane is lost',
   { tools: RIG_TOOLS, root: true, linux: true },
   () => {
     const stack = new AsyncDisposableStack();
@@ -77,7 +77,9 @@ describeReal(
 
     afterAll(() => stack.disposeAsync());
 
-    it('completes with a replacement and without the worker, and loses no write', { timeout: 3_000_000 }, async () => {
+    it('completes with a replacement control plane and without the worker, and loses no write', {
+      timeout: 3_000_000,
+    }, async () => {
       const kubeconfig = join(directory.path, 'kubeconfig');
       await using traffic = startTraffic({
         servers: cluster.apiServers,

@@ -47,7 +47,7 @@ describeReal('restoring a backup from before a leak', { tools: RIG_TOOLS, root: 
 
   afterAll(() => stack.disposeAsync());
 
-  it('does not list the certificates that the kubelets requested in the rotation', () => {
+  it('the access review omits the certificates that the kubelets requested during the rotation', () => {
     expect(summary).toContain('The access list did not change during the rotation.');
   });
 

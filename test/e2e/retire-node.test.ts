@@ -7,8 +7,8 @@ import { fits } from './kill-moments.ts';
 
 const NEEDS = { tools: ['machined', 'talosctl', 'kubectl', 'etcdctl'], root: true, linux: true };
 
-describeReal('a key rotation that loses a control plane for good', NEEDS, () => {
-  it('finishes on the other two once the node is retired', async () => {
+describeReal('a key rotation during which a control plane is permanently lost', NEEDS, () => {
+  it('finishes on the other two control planes once the lost node is retired', async () => {
     await using cluster = await talosCluster({ controlPlanes: 3, workers: 0, name: 'retire30' });
     await using directory = await operatorDirectory(cluster);
     await cluster.kubectl(['create', 'secret', 'generic', 'kept', '--from-literal', 'value=kept']);
@@ -28,7 +28,7 @@ describeReal('a key rotation that loses a control plane for good', NEEDS, () => 
     const early = retire();
     expect([await early.ended, early.output()]).toEqual([4, expect.stringContaining('its Talos API still answers')]);
     await cluster.machine('cp3').powerOff();
-    // It is refused until Kubernetes marks the Node as not ready.
+    // Ichor refuses to retire the node until Kubernetes marks it as not ready.
     await vi.waitFor(async () => expect(await retire().ended).toBe(0), { timeout: 300_000, interval: 10_000 });
 
     expect(await rotation.ended, rotation.output()).toBe(0);

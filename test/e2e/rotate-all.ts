@@ -23,9 +23,8 @@ import { type ObservedRotation, observeRotation } from './observed-rotation.ts';
 import { summaryOf } from './summary.ts';
 
 /**
- * The rotation of all four CAs of a cluster of three control planes and a worker,
- * with traffic and workloads. The cluster is on other CAs afterwards, and so are
- * the files in its directory.
+ * Tests a rotation of all four CAs on three control planes and a worker, with traffic and workloads. Afterwards the
+ * cluster and its directory hold the new CAs.
  */
 export function rotateAllSuite(given: () => TalosCluster): void {
   describe('a rotation of four CAs on a real 3+1 Talos cluster under traffic', () => {
@@ -143,7 +142,8 @@ export function rotateAllSuite(given: () => TalosCluster): void {
         `engine: ${rotation.cpuMs} ms CPU, ${Math.round(rotation.peakRssBytes / 1e6)} MB, wall ${Math.round(rotation.wallMs / 1000)} s`,
       );
 
-      // The benchmark holds it to 150 MB; here a busy collector may be late, and only a leak is a fault.
+      // The benchmark's limit is 150 MB. Garbage collection may lag on a busy host, so this test only catches a memory
+      // leak.
       expect(rotation.peakRssBytes).toBeLessThan(200e6);
     });
   });

@@ -21,22 +21,22 @@ import { credentialsIn } from './kubeconfig-credentials.ts';
 const NEEDS = { tools: ['machined', 'talosctl', 'kubectl', 'etcdctl'], root: true, linux: true };
 
 /**
- * Where the process is killed, one moment of each kind in the order in which the
- * rotation passes them; the other side of most of them is in `rotate-kills.test.ts`.
+ * The points at which the process is killed, one of each kind, in rotation order. For most of them,
+ * `rotate-kills.test.ts` kills the process on the other side of the same step.
  */
 const MOMENTS: readonly Moment[] = [
-  // The new keys are durable, and no machine has heard of them.
+  // The new keys are stored, but no node has them yet.
   { entry: { effect: 'write-record', phase: 'after' } },
-  // Whether the machine was told cannot be known.
+  // After this kill, Ichor cannot know whether the config was applied.
   { entry: { effect: 'apply-config', phase: 'before', stage: 'Accepting' } },
-  // Each step of a roll.
+  // Each step of a rolling reboot.
   { entry: { effect: 'cordon', phase: 'after', stage: 'Accepting' } },
   { entry: { effect: 'reboot', phase: 'after', stage: 'Accepting' } },
   { entry: { effect: 'uncordon', phase: 'before', stage: 'Accepting' } },
   { entry: { effect: 'apply-config', phase: 'after', stage: 'Issuing' } },
   { entry: { effect: 'reboot', phase: 'after', stage: 'Dropping' } },
   { entry: { effect: 'replace-bundle', phase: 'before' } },
-  // What comes next, whether the kill before fell before or after the replacement.
+  // This matches the next step, whether the previous kill came before or after the bundle was replaced.
   { entry: { phase: 'after', stage: 'Finalizing' } },
   { entry: { effect: 'complete', phase: 'before' } },
 ];
@@ -78,8 +78,8 @@ describeReal('a rotation of the etcd CA on three control planes, with the proces
 });
 
 /**
- * Lets the rotation come to its end. On a busy host the last kill may come after
- * the last step; then nothing is under way, and starting once more would be another rotation.
+ * Runs the rotation to its end. On a busy host the last kill may come after the last step. In that case nothing is left
+ * to resume, and running the command again would start a new rotation.
  */
 async function runToEnd(directory: string, args: readonly string[]): Promise<void> {
   const asked = startIchor(['operation', 'get', '--dir', directory, '-o', 'json'], { home: directory });

@@ -26,11 +26,14 @@ import { type RunningRotation, startRotation } from './running-rotation.ts';
 
 const NEEDS = { tools: ['machined', 'talosctl', 'kubectl', 'etcdctl'], root: true, linux: true };
 
-/** A fault may have to wait for a reboot, for its own effect, and for a look half a minute after it was mended. */
+/**
+ * A test may have to wait for a reboot, for its fault to take effect, and for an observation 30 s after the fault is
+ * fixed.
+ */
 const PATIENT = { timeout: 900_000 };
 
-// One rotation from the first test to the last: each waits for its own moment in it.
-describeReal('a rotation of four CAs on a 3+1 cluster, with every fault of the harness', NEEDS, () => {
+// All tests share one rotation, and each waits for the point at which it injects its fault.
+describeReal('a rotation of four CAs on a 3+1 cluster with injected faults', NEEDS, () => {
   let cluster: TalosCluster;
   let directory: OperatorDirectory;
   let before: Before;
@@ -62,7 +65,7 @@ describeReal('a rotation of four CAs on a 3+1 cluster, with every fault of the h
     await cluster?.[Symbol.asyncDispose]();
   });
 
-  /** Who the administrator is at this moment of the rotation. */
+  /** The path of the admin talosconfig, whose content changes during the rotation. */
   const talosconfig = () => join(directory.path, 'talosconfig');
 
   async function etcdMember(name: string): Promise<string> {
@@ -108,12 +111,12 @@ describeReal('a rotation of four CAs on a 3+1 cluster, with every fault of the h
   it('reboots no control plane while another has lost power', PATIENT, async () => {
     await rotation.moment({ effect: 'uncordon', phase: 'after', outcome: 'ok', stage: 'Accepting' });
     const first = rotation.touched().find(({ effect }) => effect === 'reboot')?.machine ?? '';
-    // Not one that is still to be rebooted: that boot would be the one that it needs.
+    // Power off a node that has already rebooted. For any other node, powering on would count as its required reboot.
     await cluster.machine(first).powerOff();
 
     await rotation.reason('MachineUnknown', first);
 
-    // It may have been cordoned in the same moment; what counts is that it runs.
+    // The next node may already be cordoned, but it must not have been rebooted.
     expect(rotation.touched().filter(({ effect }) => effect === 'reboot')).toHaveLength(1);
     await cluster.machine(first).powerOn();
     await rotation.moment({ effect: 'uncordon', phase: 'after', outcome: 'ok', stage: 'Accepting' });
@@ -154,7 +157,7 @@ describeReal('a rotation of four CAs on a 3+1 cluster, with every fault of the h
   });
 
   it('reports a config edit by someone else, and does not overwrite it', PATIENT, async () => {
-    // While cp3, which was told last, is being proved.
+    // At this point Ichor is verifying cp3, which got the config last.
     const touched = rotation.touched().length;
     const w1 = cluster.machine('w1');
     const text = await asAdministrator(talosconfig(), w1, putStrangersCa);
@@ -167,7 +170,8 @@ describeReal('a rotation of four CAs on a 3+1 cluster, with every fault of the h
   });
 
   it('changes no other node while one that someone else rebooted is down', PATIENT, async () => {
-    // The worker is told first, and then control planes in an order that depends on who leads kube-controller-manager.
+    // The worker gets the config first. The order of the control planes depends on which one leads
+    // kube-controller-manager.
     const dropped = { effect: 'apply-config', phase: 'after', outcome: 'ok', stage: 'Dropping' } as const;
     await rotation.moment({ ...dropped, machine: 'w1' });
     await rotation.moment(dropped);
@@ -194,7 +198,7 @@ describeReal('a rotation of four CAs on a 3+1 cluster, with every fault of the h
     expectNothingLeft(directory.path);
     const reboots = rotation.touched().filter(({ effect }) => effect === 'reboot');
     const timesOf = (name: string) => reboots.filter(({ machine }) => machine === name).length;
-    // The one that was replaced had to read the new CA once more.
+    // cp3 was wiped and replaced, so it needed one more reboot to load the new CA.
     expect({ cp1: timesOf('cp1'), cp2: timesOf('cp2'), cp3: timesOf('cp3') }).toEqual({ cp1: 2, cp2: 2, cp3: 3 });
     expect((await traffic.stop()).lostWrites).toBe(0);
     await expectHealthy(cluster);

@@ -42,7 +42,7 @@ describeReal('a rotation behind a firewall', NEEDS, () => {
     expect(cluster.machines.map((machine) => machine.boots())).toEqual([3, 3, 3]);
   }, 2_400_000);
 
-  it('verifies the keys of every API server through the one that is reachable', async () => {
+  it('verifies the keys of every API server through the only reachable control plane', async () => {
     await using cluster = await talosCluster({ controlPlanes: 3, workers: 0, name: 'wallkeys' });
     await using directory = await operatorDirectory(cluster);
     await cluster.kubectl(['create', 'secret', 'generic', 'kept', '--from-literal', 'value=kept']);

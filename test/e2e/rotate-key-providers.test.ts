@@ -13,7 +13,7 @@ import { type IchorProcess, startIchor } from './ichor-process.ts';
 const PATIENCE = { timeout: 300_000, interval: 500 };
 
 describeReal(
-  'changes of the encryption provider on a 1+0 cluster',
+  'ichor cluster rotate-key, when changing the encryption provider of a 1+0 cluster,',
   { tools: RIG_TOOLS, root: true, linux: true },
   () => {
     let cluster: TalosCluster;
@@ -55,14 +55,14 @@ describeReal(
       return plugin;
     }
 
-    it('refuses in the plan if nothing listens at an abstract socket', async () => {
+    it('refuses to start if no KMS plugin listens at the given abstract socket', async () => {
       const running = start('cluster rotate-key --yes --kms absent=unix:///@absent');
 
       expect(await running.ended).toBe(4);
       expect(running.output()).toContain('no KMS plugin listens at unix:///@absent on cp1');
     });
 
-    it('does not write with a KMS plugin that is down, and can be abandoned', async () => {
+    it('does not switch to a KMS plugin that is down, and lets the user delete the operation', async () => {
       const running = start('cluster rotate-key --yes --verbose --kms absent=unix:///absent.sock');
       await vi.waitFor(() => expect(running.output()).toContain('kms-provider'), PATIENCE);
       running.kill9();
@@ -72,7 +72,7 @@ describeReal(
       await ichor(`operation delete --yes ${/rotate-key-[\d-]+/.exec(running.output())?.[0]}`);
     });
 
-    it('moves to a KMS plugin, follows its key ID, and moves to another', async () => {
+    it('moves to a KMS plugin, handles a change of its key ID, and moves to a second plugin', async () => {
       const plugin = await startPlugin('first');
       expect(await ichor('cluster rotate-key --yes -o yaml --kms first=unix:///@first')).toContain('kmsKeyID: first-1');
 

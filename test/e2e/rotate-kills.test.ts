@@ -25,9 +25,8 @@ import { followKubeconfig } from './observed-rotation.ts';
 const NEEDS = { tools: ['machined', 'talosctl', 'kubectl', 'etcdctl'], root: true, linux: true };
 
 /**
- * Where the process is killed, in the order in which a rotation passes them: each
- * stage, each step of a roll, between the marker and the reboot, in the hand-off,
- * in the replacement of the bundle, and to the last step.
+ * The points at which the process is killed, in rotation order: in each stage, at each step of a rolling reboot,
+ * between the reboot marker and the reboot, in the hand-off, while the bundle is replaced, and up to the last step.
  */
 const MOMENTS: readonly Moment[] = [
   { entry: { effect: 'write-record', phase: 'before' } },
@@ -58,7 +57,7 @@ const MOMENTS: readonly Moment[] = [
   { entry: { effect: 'enter-stage', phase: 'after', stage: 'Dropping' } },
   { entry: { effect: 'replace-bundle', phase: 'before' } },
   { file: /^secrets\.previous-/ },
-  // What comes next, whether the kill before fell before or after the replacement.
+  // This matches the next step, whether the previous kill came before or after the bundle was replaced.
   { entry: { phase: 'after', stage: 'Finalizing' } },
   { entry: { effect: 'enter-stage', phase: 'before', stage: 'Finalizing' } },
   { entry: { effect: 'complete', phase: 'before' } },
@@ -82,7 +81,7 @@ describeReal('a rotation of four CAs on a 3+1 cluster, with the process killed r
       await runUntilKilled(directory.path, args, moment);
       console.info(`killed: ${momentText(moment)}`);
       for (const { name, new: fingerprint } of await certificatesIn(program, directory.path)) {
-        // One set of keys from the first to the last.
+        // The rotation must use the same new keys after every kill.
         expect(certificates.get(name) ?? fingerprint).toBe(fingerprint);
         certificates.set(name, fingerprint);
       }
@@ -102,7 +101,8 @@ describeReal('a rotation of four CAs on a 3+1 cluster, with the process killed r
     expectNothingLeft(directory.path);
     const boots = cluster.machines.map((machine) => machine.boots() - (before.boots[machine.name] ?? 0));
     expect(boots).toEqual([2, 2, 2, 0]);
-    // One is asked for twice: after the kill between its marker and its call nobody can know whether it was sent.
+    // One reboot is requested twice. After a kill between its marker and its call, Ichor cannot know whether it was
+    // sent.
     const asked = readAudit(directory.path).filter((entry) => entry.effect === 'reboot' && entry.phase === 'before');
     expect(asked.length).toBeLessThanOrEqual(7);
     const report = await traffic.stop();
@@ -115,7 +115,9 @@ describeReal('a rotation of four CAs on a 3+1 cluster, with the process killed r
   }, 5_400_000);
 });
 
-/** The fingerprints that the operation has frozen; none before it has looked at its record. */
+/**
+ * Returns the fingerprints in the operation's status. There are none until the operation has read its rotation record.
+ */
 async function certificatesIn(
   program: string,
   directory: string,

@@ -16,7 +16,7 @@ import { readAudit, startIchor } from './ichor-process.ts';
 
 const NEEDS = { tools: ['machined', 'talosctl', 'kubectl', 'etcdctl'], root: true, linux: true };
 
-describeReal('the default pair on a 1+1 cluster with the legacy configuration shape', NEEDS, () => {
+describeReal('a rotation of the default CAs on a 1+1 cluster with legacy single-document configs', NEEDS, () => {
   it('replaces the Talos and the Kubernetes CA, and nothing else, without a reboot', async () => {
     await using cluster = await talosCluster({ controlPlanes: 1, workers: 1, contract: 'v1.13', name: 'legacy11' });
     await using directory = await operatorDirectory(cluster);

@@ -44,7 +44,7 @@ for (const one of CASES) {
   describeReal(`every target and every pair on ${one.controlPlanes}+0, ${one.shape}`, NEEDS, () => matrixOn(one));
 }
 
-/** One cluster for all of them: a rotated cluster is the next rotation's start. */
+/** All combinations share one cluster, so each rotation starts from the result of the previous one. */
 function matrixOn({ shape, contract, targets, controlPlanes }: (typeof CASES)[number]): void {
   let cluster: TalosCluster;
   let directory: OperatorDirectory;
@@ -60,7 +60,7 @@ function matrixOn({ shape, contract, targets, controlPlanes }: (typeof CASES)[nu
   });
 
   const combinations = combinationsOf(targets).map((combination) => [combination.join(' + '), combination] as const);
-  it.each(combinations)('%s', { timeout: 2_400_000 }, async (name, combination) => {
+  it.each(combinations)('rotates %s', { timeout: 2_400_000 }, async (name, combination) => {
     const before = await takeBefore(cluster);
 
     const rotation = await observeRotation({
@@ -82,7 +82,7 @@ function matrixOn({ shape, contract, targets, controlPlanes }: (typeof CASES)[nu
     expect(boots).toEqual(cluster.machines.map(() => (combination.includes('etcd') ? 2 : 0)));
     const { requests, failed, longestStallMs, lostWrites, failures } = rotation.traffic;
     expect(lostWrites).toBe(0);
-    // A single API server is away while it restarts; of three, one always answers.
+    // A single API server is unavailable while it restarts. With three, one is always available.
     if (controlPlanes > 1) expect(failed, failures.join('\n')).toBe(0);
     await expectHealthy(cluster);
     await expectValidConfigurations(cluster);
@@ -97,18 +97,18 @@ function matrixOn({ shape, contract, targets, controlPlanes }: (typeof CASES)[nu
       longestStallMs,
     };
     rows.push(row);
-    // The table comes after hours; a run that is cut short has said this much.
+    // Print each row now, because the full table takes hours and the run may be interrupted.
     console.info(cellsOf(row).join(', '));
   });
 }
 
-/** Every one alone, then every two of them. */
+/** Returns each target alone, then every pair of targets. */
 function combinationsOf(targets: readonly CaTarget[]): CaTarget[][] {
   const pairs = targets.flatMap((first, index) => targets.slice(index + 1).map((second) => [first, second]));
   return [...targets.map((target) => [target]), ...pairs];
 }
 
-/** The rotations that ended well, as Markdown. */
+/** Formats the successful rotations as a Markdown table. */
 function tableOf(all: readonly Row[]): string {
   const head = ['cluster', 'targets', 'wall', 'reboots', 'requests', 'failed', 'longest stall'];
   return [head, head.map(() => '---'), ...all.map(cellsOf)].map((row) => `| ${row.join(' | ')} |`).join('\n');

@@ -10,7 +10,7 @@ const TOUCHING = new Set(['apply-config', 'apply-configs', 'cordon', 'drain', 'f
 
 const EXPLAIN_EVERY_MS = 1_000;
 
-/** What `ichor operation explain -o json` says, as far as tests ask. */
+/** The fields of `ichor operation explain -o json` that the tests use. */
 export interface Explained {
   readonly stage: string;
   readonly reason: Reason;
@@ -18,18 +18,18 @@ export interface Explained {
   readonly advice: string;
 }
 
-/** A rotation that goes on in a process of its own while a test does things to the cluster. */
+/** A rotation that runs in its own process while a test disturbs the cluster. */
 export interface RunningRotation {
   readonly ichor: IchorProcess;
-  /** Waits for the next entry of the trail that fits, counted from the moment that was waited for before. */
+  /** Waits for the next matching audit entry after the one that the previous call found. */
   moment(wanted: Partial<AuditEntry>): Promise<void>;
   /** Waits until `operation explain` gives this reason with this text in its message. */
   reason(reason: Reason, about: string): Promise<Explained>;
-  /** Entries of the trail about changes of machines, so far. */
+  /** Returns the audit entries so far that describe changes to nodes. */
   touched(): AuditEntry[];
 }
 
-/** Starts `ichor cluster rotate-ca --all`, built, following it to its end. */
+/** Starts `ichor cluster rotate-ca --all` from the built program, and follows the rotation to its end. */
 export function startRotation(directory: string, program: string): RunningRotation {
   const args = ['cluster', 'rotate-ca', '--dir', directory, '--all', '--yes', '--follow'];
   const ichor = startIchor([...args, '--previous-bundle', 'remove'], { home: directory, program });

@@ -42,7 +42,7 @@ export async function installChart(cluster: TalosCluster, values: object): Promi
   });
 }
 
-/** What explains a controller that is not ready. It reaches the API through kube-proxy. */
+/** Collects diagnostics for a controller that is not ready. The controller reaches the API through kube-proxy. */
 export async function describePods(cluster: TalosCluster): Promise<string> {
   const lines = [
     'get pods --all-namespaces -o wide',

@@ -16,8 +16,8 @@ import { tryLeakedSecrets, workingSecrets } from './leak-check.ts';
 const TARGETS = ['kubernetes', 'talos-token', 'bootstrap-token', 'cluster-identity'];
 const ROTATE = `cluster rotate --only ${TARGETS.join()} --yes --settle 5s`;
 
-describeReal('older copies of a directory on a 1+1 cluster', { tools: RIG_TOOLS, root: true, linux: true }, () => {
-  it('bring no old secret back, and the current directory repairs a control plane with its old config', async () => {
+describeReal('stale copies of a cluster directory (1+1 nodes)', { tools: RIG_TOOLS, root: true, linux: true }, () => {
+  it('cannot bring an old secret back, and the current directory repairs a control plane that has its old config', async () => {
     await using cluster = await talosCluster({ controlPlanes: 1, workers: 1, name: 'copies11' });
     await using directory = await operatorDirectory(cluster);
     const configOf = async (name) => String(await cluster.machine(name).readFile('/system/state/config.yaml'));

@@ -1,6 +1,6 @@
 import type { ObservedRotation } from './observed-rotation.ts';
 
-/** What happened during a rotation, for people. */
+/** Formats a human-readable summary of a rotation. */
 export function summaryOf(rotation: ObservedRotation, reboots: readonly (readonly [string, number])[]): string {
   const { traffic, stages } = rotation;
   const seconds = (ms: number) => `${(ms / 1000).toFixed(1)} s`;

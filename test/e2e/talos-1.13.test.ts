@@ -17,7 +17,7 @@ import { observeRotation } from './observed-rotation.ts';
 const SEVEN = 'talos,kubernetes,etcd,kubernetes-aggregator,talos-token,bootstrap-token,cluster-identity';
 const KUBE_PROXY = 'cluster: {proxy: {disabled: false, extraArgs: {masquerade-all: "true"}}}';
 
-describeReal('a 3+1 cluster on Talos 1.13', { tools: RIG_TOOLS, root: true, linux: true }, () => {
+describeReal('Ichor on a 3+1 cluster with Talos 1.13', { tools: RIG_TOOLS, root: true, linux: true }, () => {
   const stack = new AsyncDisposableStack();
   let cluster: TalosCluster;
   let directory: OperatorDirectory;
@@ -52,7 +52,7 @@ describeReal('a 3+1 cluster on Talos 1.13', { tools: RIG_TOOLS, root: true, linu
 
   afterAll(() => stack.disposeAsync());
 
-  it('refuses the two keys, and names the targets that it can rotate', async () => {
+  it('refuses to rotate the service-account and encryption keys, and lists the supported targets', async () => {
     const ichor = startIchor(['cluster', 'rotate', '--all', '--yes', '--dir', directory.path], {
       home: directory.path,
     });

@@ -10,8 +10,8 @@ import { workloadsSuite } from '../talos/workloads-suite.ts';
 import { keyRotationSuite } from './key-rotation-suite.ts';
 import { rotateAllSuite } from './rotate-all.ts';
 
-// Every suite that needs three control planes and a worker, on one cluster: bringing it up takes longer than
-// some of them. Each begins by asking whether the one before left the cluster healthy.
+// All suites that need three control planes and a worker share one cluster, because starting it takes longer than some
+// of them. Each suite first checks that the previous one left the cluster healthy.
 describeReal('one cluster of three control planes and a worker', { tools: RIG_TOOLS, root: true, linux: true }, () => {
   let cluster: TalosCluster;
   let turn: Lock;
@@ -30,6 +30,6 @@ describeReal('one cluster of three control planes and a worker', { tools: RIG_TO
   workloadsSuite(() => cluster);
   rotateAllSuite(() => cluster);
   keyRotationSuite(() => cluster);
-  // Last: it leaves the cluster on CAs that nobody has credentials of.
+  // This suite must run last, because no credentials exist for the CAs that it leaves on the cluster.
   threeControlPlanesConformance(() => cluster);
 });

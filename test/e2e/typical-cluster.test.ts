@@ -44,7 +44,10 @@ async function p384Bundle(): Promise<string> {
 
 const secretboxOf = (bundle: string): string => parse(bundle).secrets.secretboxencryptionsecret;
 
-/** Names the bundle's key `key1`, as talhelper does. A patch would add to the generated rules, so those go first. */
+/**
+ * Names the bundle's key `key1`, as talhelper does. A patch would append to the generated rules, so they are deleted
+ * first.
+ */
 function key1Patches(bundle: string): string[] {
   const document = { apiVersion: 'v1alpha1', kind: 'KubeEtcdEncryptionConfig' };
   const providers = [{ secretbox: { keys: [{ name: 'key1', secret: secretboxOf(bundle) }] } }];
@@ -54,7 +57,10 @@ function key1Patches(bundle: string): string[] {
   ].map((patch) => stringify(patch));
 }
 
-/** With the default strategy, which starts a new pod before it stops an old one. Only the worker takes them. */
+/**
+ * A Deployment with the default strategy, which starts a new pod before it stops an old one. Only the worker can run
+ * its pods.
+ */
 function deployment(app: string, replicas: number, container: object, pod: object = {}): object {
   const readinessProbe = { httpGet: { path: '/', port: 8080 }, periodSeconds: 1 };
   const containers = [{ name: 'web', image: 'ichor/web:1', readinessProbe, ...container }];
@@ -82,7 +88,7 @@ const MANIFESTS = [
 ];
 
 describeReal(
-  'a typical 3+1 cluster: a generator, a load balancer, signed kubelets, workloads and storage',
+  'Ichor on a typical 3+1 cluster (config generator, load balancer, signed kubelets, workloads and storage)',
   NEEDS,
   () => {
     const stack = new AsyncDisposableStack();
@@ -158,12 +164,12 @@ describeReal(
       expect(printed).toContain('No direct route to kube-apiserver on cp1, cp2, cp3');
     });
 
-    it('has no static pod status between Issuing and Dropping', async () => {
+    it('rotates although Talos reports no static pod status between the Issuing and Dropping stages', async () => {
       expect(podStatuses).toEqual({ before: [3, 3, 3], afterIssuing: [0, 0, 0] });
       await expect.poll(countPodStatuses, { timeout: 60_000, interval: 3_000 }).toEqual([3, 3, 3]);
     }, 120_000);
 
-    it('replaces each P-384 CA with another', async () => {
+    it('replaces each P-384 CA with a new P-384 CA', async () => {
       const bundle = await bundleIn(directory.path);
 
       expect(CA_TARGETS.map((target) => caOf(bundle, target).certificate.algorithm)).toEqual(
@@ -172,7 +178,7 @@ describeReal(
       await expectOldRefused(cluster, before, CA_TARGETS);
     }, 300_000);
 
-    it('announces the downtime, and replaces the pods for the CA and for the key without a rollout', async () => {
+    it('warns of downtime, and evicts pods that cannot roll out, once for the new CA and once for the new key', async () => {
       const evictions = readAudit(directory.path)
         .filter(({ phase, message }) => phase === 'before' && message.includes('so Ichor evicts'))
         .map(({ stage, message }) => `${stage} ${/Deployment\/(\w+)/.exec(message)?.[1]}`);
@@ -187,7 +193,7 @@ describeReal(
       await expect.poll(phases, { timeout: 60_000, interval: 2_000 }).toEqual(PHASES);
     }, 120_000);
 
-    it('waits for the operator to lift its budget before each reboot, and points to the hook', () => {
+    it('waits before each reboot for an operator to lift its PodDisruptionBudget, and suggests --evacuation-hook', () => {
       expect(printed).toContain(`The drain waits for an operator to lift these PodDisruptionBudgets`);
       expect(printed).toContain('--evacuation-hook');
       expect(printed).not.toMatch(/drain cannot finish|--drain never/);

@@ -10,7 +10,9 @@ import { startIchor } from './ichor-process.ts';
 import { NINE_SECRETS } from './leak-check.ts';
 
 describeReal('ichor cluster verify', { tools: RIG_TOOLS, root: true, linux: true }, () => {
-  it('passes the leak response, and tries all nine secrets on every node', { timeout: 2_400_000 }, async () => {
+  it('passes for a rotation of all secrets, and reports that none of the nine old secrets works', {
+    timeout: 2_400_000,
+  }, async () => {
     using _turn = await lockThreeControlPlanes('verifying a cluster');
     await using cluster = await talosCluster({ controlPlanes: 3, workers: 1, name: 'verify31' });
     await using directory = await operatorDirectory(cluster);

@@ -12,7 +12,7 @@ import { type OperatorDirectory, operatorDirectory } from './cluster-directory.t
 import { startIchor } from './ichor-process.ts';
 import { NINE_SECRETS, tryLeakedSecrets, workingSecrets } from './leak-check.ts';
 
-describeReal('a VM with Talos in metal mode', { tools: RIG_TOOLS, root: true, linux: true }, () => {
+describeReal('Ichor on a VM with Talos in metal mode', { tools: RIG_TOOLS, root: true, linux: true }, () => {
   const stack = new AsyncDisposableStack();
   let cluster: TalosCluster;
   let directory: OperatorDirectory;
@@ -42,7 +42,7 @@ describeReal('a VM with Talos in metal mode', { tools: RIG_TOOLS, root: true, li
 
   afterAll(() => stack.disposeAsync());
 
-  it('keeps a new Talos CA and token over a reboot from disk', async () => {
+  it('rotates the Talos CA and token, and both survive a reboot from disk', async () => {
     const leaked = await currentBundle();
     await ichor('cluster rotate --only talos,talos-token --yes --follow');
     const config = await activeConfig();
@@ -56,7 +56,7 @@ describeReal('a VM with Talos in metal mode', { tools: RIG_TOOLS, root: true, li
     expect(await workingOf(await currentBundle())).toEqual([...NINE_SECRETS]);
   }, 1_800_000);
 
-  it('refuses to start during a trial, which Talos then rolls back', async () => {
+  it('refuses to rotate while the node runs a config in try mode, which Talos then rolls back', async () => {
     const config = await activeConfig();
     await using files = await folderOf({ same: config, trial: `# trial\n${config}` });
     expect((await cluster.talosctl(['read', '/system/state/config.yaml'])).stderr).toContain('NotFound');

@@ -11,7 +11,7 @@ import { type OperatorDirectory, operatorDirectory } from './cluster-directory.t
 import { expectHealthy, expectOldRefused, takeBefore } from './end-state.ts';
 import { readAudit, startIchor, untilAudit } from './ichor-process.ts';
 
-describeReal('an unavailable worker, on nodes that hide STATE', { tools: RIG_TOOLS, root: true, linux: true }, () => {
+describeReal('Ichor with an unavailable worker (STATE hidden)', { tools: RIG_TOOLS, root: true, linux: true }, () => {
   let cluster: TalosCluster;
   let directory: OperatorDirectory;
 
@@ -65,7 +65,7 @@ describeReal('an unavailable worker, on nodes that hide STATE', { tools: RIG_TOO
     await expectOldRefused(cluster, before, ['talos']);
   }
 
-  it('refuses to rotate while it runs a trial config', async () => {
+  it('refuses to rotate while the worker runs a config in try mode', async () => {
     await cluster.machine('w1').powerOff();
     await cluster.start();
     const config = await workerConfig();
@@ -81,7 +81,7 @@ describeReal('an unavailable worker, on nodes that hide STATE', { tools: RIG_TOO
     await ichor('cluster rotate-ca --ca talos --dry-run');
   });
 
-  it('is left out on request, and comes back by the steps that Ichor prints', async () => {
+  it('skips the worker with --exclude-node, and prints steps that bring the worker back', async () => {
     const before = await takeBefore(cluster);
     const worker = cluster.machine('w1');
     await worker.powerOff();
@@ -98,7 +98,7 @@ describeReal('an unavailable worker, on nodes that hide STATE', { tools: RIG_TOO
     expect(await ichor('cluster status')).not.toContain('left out');
   }, 1_200_000);
 
-  it('is brought up to date if it joins in mid-rotation', async () => {
+  it('updates a worker that joins during the rotation', async () => {
     const config = await regenerateConfiguration(cluster.directory, [], 'worker');
     await cluster.machine('w1').powerOff();
     succeeded('delete the Node', await cluster.kubectl(['delete', 'node', 'w1']));
@@ -106,7 +106,7 @@ describeReal('an unavailable worker, on nodes that hide STATE', { tools: RIG_TOO
     await rotateWhile('', () => cluster.machine('w1').replace(config));
   });
 
-  it('is brought up to date if it returns in mid-rotation', async () => {
+  it('updates an excluded worker that returns during the rotation', async () => {
     await cluster.machine('w1').powerOff();
 
     await rotateWhile(' --exclude-node w1', () => cluster.machine('w1').powerOn());

@@ -3,17 +3,17 @@ import { excerpt, onTerminal, withOutputs } from './blocks.ts';
 
 const page = (text: string): string => `Before.\n\n<!-- output: plan -->\n\`\`\`text\n${text}\n\`\`\`\n\nAfter.\n`;
 
-it('keeps a block that differs only in fingerprints, times and layout', () => {
+it('keeps an output block in the docs if only fingerprints, times and layout differ', () => {
   const stored = page('talos  882acb8efd6c75c0, 5 min 1 s');
 
   expect(withOutputs(stored, { plan: 'talos bd8b407a2f13e8b1, 59 s' })).toBe(stored);
 });
 
-it('replaces a block whose words have changed', () => {
+it('replaces an output block in the docs if its words have changed', () => {
   expect(withOutputs(page('cp1 in sync'), { plan: 'cp1 DRIFTED' })).toBe(page('cp1 DRIFTED'));
 });
 
-it('replaces a block that has the same words but is wider than the terminal', () => {
+it('replaces an output block that has the same words but is wider than the terminal', () => {
   const plan = 'word '.repeat(20).trim();
 
   expect(withOutputs(page(plan), { plan: onTerminal(plan) })).toBe(page(onTerminal(plan)));
@@ -27,7 +27,7 @@ it('wraps an excerpt as a terminal of 80 columns does, and keeps a wider command
   );
 });
 
-it('marks omitted lines, and fails if a part is gone', () => {
+it('marks the lines that an excerpt omits, and fails if a requested part is missing from the output', () => {
   expect(excerpt('a\nb\nc\nd\ne\n', [/b/, /c/], [/d/, /e/])).toBe('...\nb\n...\nd\n...');
   expect(() => excerpt('a\n', [/b/])).toThrow('no line matches /b/');
 });

@@ -12,7 +12,7 @@ interface Generated {
   readonly png?: Uint8Array;
 }
 
-/** Follows a page on a lab. */
+/** Runs the commands of a documentation page on a lab. */
 export async function generate({ page, follow, screenshot }: Scenario): Promise<Generated> {
   await using terminal = await openTerminal(page);
   const outputs = await follow(terminal);

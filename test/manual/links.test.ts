@@ -18,7 +18,7 @@ function anchorsOf(path: string): string[] {
   );
 }
 
-it('links only to files and headings that exist', () => {
+it('the documentation links only to files and headings that exist', () => {
   const pages = globSync(['*.md', 'docs/**/*.md', 'test/talos/README.md'], { cwd: ROOT });
   const broken = pages.flatMap((page) =>
     [...proseOf(join(ROOT, page)).matchAll(/\]\((?!https?:)([^)#]*)(?:#([^)]+))?\)/g)].flatMap(

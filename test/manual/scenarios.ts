@@ -5,7 +5,7 @@ import { toolPath } from '../tools/tools.ts';
 import { excerpt, type Outputs, onTerminal } from './blocks.ts';
 import type { Terminal } from './terminal.ts';
 
-/** Follows one page on a lab, and returns the output for its blocks. */
+/** A scenario runs the commands of one documentation page on a lab, and returns the output for the page's blocks. */
 export interface Scenario {
   readonly page: string;
   /** The real components that it needs. */

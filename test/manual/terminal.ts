@@ -7,7 +7,7 @@ import { run, tail } from '../support/run.ts';
 export const ROOT = join(import.meta.dirname, '..', '..');
 
 export interface StepOptions {
-  /** Added to the command, because a lab needs it or nobody can answer a prompt. */
+  /** Arguments to add to the command, because a lab needs them or nobody can answer a prompt. */
   readonly extra?: string;
   readonly exit?: number;
 }
@@ -18,7 +18,7 @@ export interface Terminal extends AsyncDisposable {
   readonly env: Record<string, string | undefined>;
   /** Runs a command line, and returns what it prints with example paths and addresses. */
   run(command: string, options?: StepOptions): Promise<string>;
-  /** The same, for a command that the page must contain. */
+  /** Like `run`, but the documentation page must contain the command. */
   follow(command: string, options?: StepOptions): Promise<string>;
 }
 

@@ -2,37 +2,37 @@ import { withoutLostLeases } from '../conformance/talos/subject.ts';
 import type { Facts, RecordedEnd, RecordedStep, Recording, WatchedRecording } from './recording.ts';
 
 /**
- * How a replay differs from what was recorded, one sentence each; empty where it is the same. Compared are
+ * Lists the differences between a replay and a recording, one sentence each. It compares:
  *
- * - every effect by stage, kind and machine, in one order over all machines: production leaves none of it open (within a
- *   group by name, workers one first and then a few at a time, which is one effect);
+ * - every effect by stage, kind and machine, in one order over all machines: the engine's order is fixed (within a
+ *   group by name, one worker first and then batches of workers, each of which is one effect);
  * - whether kube-apiserver was stopped before the effect;
- * - what each configuration and each reboot moved on its machine;
- * - what the machine then held, served and let in;
- * - the end: bundle, boots, Nodes, configurations, facts and what Kubernetes publishes.
+ * - what each apply and each reboot changed on its node;
+ * - which CAs the node then stored, served and accepted;
+ * - the final state: bundle, boots, Nodes, configurations, facts and what Kubernetes publishes.
  *
- * A fact that the recording says it lacks is not compared; any other that could not be found out (`?`) is a difference.
- * A recording out of a trail alone has nothing of its machines: then the order is compared, and no more.
+ * Facts in the recording's `lacks` are not compared. Any other unknown fact (`?`) is a difference.
+ * A recording made only from an audit trail has no node data, so only the order of effects is compared.
  *
  * What may differ, and why:
  *
- * - times, and how often something is looked at or tried: they depend on the host;
+ * - times, and how often something is observed or retried: they depend on the host;
  * - whether and how often a control plane is drained: it depends on the pods on it, which no recording holds;
- * - whether it is asked to give up etcd's leadership: who leads is chance. Both come, where they come, after the cordon
- *   and before the reboot of their machine;
+ * - whether it is asked to give up etcd's leadership: the leader is arbitrary. Both must happen after the cordon and
+ *   before the reboot of their machine;
  * - whether the kubelet is restarted: it may have found the new static pods by then;
  * - the order of the reboots within one stage: the etcd leader goes last;
  * - how often the root CA bundle is written and which workloads restart: that depends on namespaces and pods;
  * - whether extension-apiserver-authentication is reset before the last reboots or after them;
  * - the engine's notes in its own status (`update-status`): they change nothing in the cluster;
- * - which control plane is told last in Dropping of the Kubernetes CA: the one whose kube-controller-manager leads, which is chance;
- * - how long a kubelet waits for a client certificate of the new CA (nobody signs while that leader restarts): what it shows is
- *   compared once it has one;
- * - what a worker's apid serves and accepts between two effects on that worker, where there are several control planes: it has
- *   its certificate made anew whenever a kube-apiserver leaves or comes back, and which trustd answers, told of the stage or not
- *   yet, is chance. How it is in the end is no chance;
- * - restarts of kube-controller-manager and kube-scheduler without kube-apiserver: both end when they cannot renew their Lease in
- *   time, as on a busy host.
+ * - which control plane drops the old Kubernetes CA last: it is the kube-controller-manager leader, which is arbitrary;
+ * - how long a kubelet waits for a client certificate of the new CA (nobody signs while that leader restarts): its
+ *   issuer is compared once it has one;
+ * - what a worker's apid serves and accepts between two effects on that worker, where there are several control planes:
+ *   it gets a new certificate whenever a kube-apiserver stops or returns, from any trustd, which may not have the
+ *   stage's config yet. The final state is still compared;
+ * - restarts of kube-controller-manager and kube-scheduler without kube-apiserver: both exit when they cannot renew
+ *   their Lease in time, as on a busy host.
  */
 export function differences(recorded: Recording, replayed: WatchedRecording): string[] {
   const [was, is] = [withoutChance(recorded), withoutChance(replayed)];
@@ -49,13 +49,15 @@ export function differences(recorded: Recording, replayed: WatchedRecording): st
   return found.filter((each) => !lacking.some((name) => each.includes(`: ${name}: recorded `)));
 }
 
-/** The issuer of a kubelet's client certificate, and what it is while it has none. */
+/**
+ * The name of the fact for the issuer of a kubelet's client certificate, and its value while there is no certificate.
+ */
 const [SHOWN, NONE] = ['kubelet shows', '-'];
 
-/** What the trustd of one control plane or another made of a worker's apid. */
+/** Facts about a worker's apid that depend on which control plane's trustd answered. */
 const BY_SOME_TRUSTD: readonly string[] = ['apid certificate', 'apid accepted', 'apid serves', 'apid takes'];
 
-/** A recording without the facts that are chance until the end. */
+/** Removes the facts that are nondeterministic until the rotation ends. */
 function withoutChance<T extends Pick<Recording, 'machines' | 'before' | 'steps'>>(recording: T): T {
   const planes = planesOf(recording.machines);
   if (planes.length < 2) return recording;
@@ -85,7 +87,7 @@ function clusterOf({ talosVersion, shape, machines, options }: Recording): Facts
   };
 }
 
-/** Effects that depend on what no recording holds. */
+/** Effects that depend on cluster state that recordings do not capture. */
 const BY_CHANCE: readonly string[] = ['drain', 'forfeit-leadership', 'update-status'];
 const BY_WORKLOADS: readonly string[] = ['publish-root-ca-bundle', 'restart-workload'];
 const BY_TIMING: readonly string[] = ['restart-kubelet'];
@@ -99,7 +101,7 @@ function nameOf({ stage, effect, machine }: RecordedStep): string {
   return `${effect}${machine === undefined ? '' : ` ${machine}`} in ${stage}`;
 }
 
-/** The first place where the order is another one: what follows from there is told by it. */
+/** Reports only the first difference in the order of effects, because later ones follow from it. */
 function orderDifferences(recorded: Recording, replayed: Recording): string[] {
   const names = ({ steps, machines }: Recording): string[] =>
     whoeverLeads(rollsByName(resetInFinalizing(steps.filter(isCompared))), planesOf(machines)).map(
@@ -145,7 +147,7 @@ function planesOf(machines: Recording['machines']): string[] {
   return machines.filter(({ role }) => role === 'controlplane').map(({ name }) => name);
 }
 
-/** Puts the control plane that is told last in Dropping where it would be if it did not lead; any other order stays as it is. */
+/** Undoes the move of the leading control plane to the end of Dropping. Any other order is left unchanged. */
 function whoeverLeads(steps: readonly RecordedStep[], planes: readonly string[]): readonly RecordedStep[] {
   const place = ({ machine }: RecordedStep): number => planes.indexOf(machine ?? '');
   const isTold = (step: RecordedStep): boolean =>
@@ -157,7 +159,7 @@ function whoeverLeads(steps: readonly RecordedStep[], planes: readonly string[])
   return steps.toSpliced(first, told.length, ...told.toSorted((a, b) => place(a) - place(b)));
 }
 
-/** Drains and hand-overs that are not between the cordon and the reboot of their machine. */
+/** Finds drains and etcd leadership transfers that are not between the cordon and the reboot of their node. */
 function misplaced(steps: readonly RecordedStep[], which: string): string[] {
   const found: string[] = [];
   let cordoned: string | undefined;
@@ -183,7 +185,7 @@ function effectDifferences(recorded: readonly RecordedStep[], replayed: readonly
   return recorded.flatMap((step) => {
     if (step.moved === undefined) return [];
     const index = left.findIndex((each) => each.moved !== undefined && nameOf(each) === nameOf(step));
-    // One that is missing is told by the order.
+    // A missing step is reported by the comparison of the order.
     const [same] = index < 0 ? [] : left.splice(index, 1);
     if (same === undefined) return [];
     const wasWaiting = waiting.delete(step.machine);
@@ -198,7 +200,8 @@ function effectDifferences(recorded: readonly RecordedStep[], replayed: readonly
 }
 
 function movedDifferences(where: string, recorded: readonly string[] = [], replayed: readonly string[] = []): string[] {
-  // With the API server they end for the same reason as it.
+  // If kube-apiserver restarted too, the other static pods restarted for the same reason and not because of a lost
+  // Lease.
   const before = recorded.includes('pod:kube-apiserver') ? recorded : withoutLostLeases(recorded, replayed);
   return [
     ...before.filter((name) => !replayed.includes(name)).map((name) => `${where} moved ${name}; not in the replay`),

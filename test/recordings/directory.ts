@@ -8,27 +8,33 @@ import type { WatchedMachine } from './observer.ts';
 import { startRecorder } from './recorder.ts';
 import { type Recording, writeRecording } from './recording.ts';
 
-/** Names a folder; every rotation of a real cluster that a suite, `rotate:real` or the benchmark observes is recorded there. */
+/**
+ * The environment variable that names a folder for recordings. Suites, `rotate:real` and the benchmark record real
+ * rotations there.
+ */
 const FOLDER = 'ICHOR_RECORDINGS';
 
-/** Often enough to see a machine between two effects on it; each look is some thirty small calls. */
+/**
+ * The polling interval, short enough to observe a node between two effects. Each observation makes about thirty small
+ * calls.
+ */
 const TICK_MS = 1_000;
 
-/** A recorder of the rotation that `ichor` does beside a directory. */
+/** Records the rotation that `ichor` runs on a cluster directory. */
 export interface DirectoryRecorder extends Disposable {
-  /** Writes the recording, and says where, or why there is none. */
+  /** Writes the recording. Returns a message with its path, or with the reason why there is none. */
   finish(): Promise<string>;
 }
 
 /** What is recorded. */
 export interface DirectoryRotation {
-  /** As an operator has it: secrets.yaml, talosconfig, and what `ichor` puts there. */
+  /** The cluster directory, with secrets.yaml, talosconfig and the files that `ichor` writes. */
   readonly directory: string;
   readonly machines: readonly WatchedMachine[];
   readonly cluster: Recording['provenance']['cluster'];
 }
 
-/** Records the next rotation by the files of a directory, over real sockets. */
+/** Records the next rotation, using the files of a cluster directory and real connections. */
 export async function recordDirectory(rotation: DirectoryRotation): ReturnType<typeof startRecorder> {
   const store = await openEmbeddedStore({ directory: rotation.directory });
   return startRecorder({
@@ -45,9 +51,8 @@ export async function recordDirectory(rotation: DirectoryRotation): ReturnType<t
 }
 
 /**
- * Records if the environment names a folder for it; else `undefined`. A recording
- * that fails is told and nothing else: what is recorded is a test or a measurement
- * of its own.
+ * Starts recording if the environment names a folder for recordings, and otherwise returns `undefined`. A recording
+ * failure is only reported, so that it does not fail the test or benchmark that is being recorded.
  */
 export async function recordIfAsked(rotation: DirectoryRotation): Promise<DirectoryRecorder | undefined> {
   const folder = process.env[FOLDER];

@@ -6,21 +6,23 @@ import { type CaChange, renderStage } from '../../pkg/machineconfig/index.ts';
 import type { Observer, WatchedMachine } from './observer.ts';
 import type { RecordedEnd } from './recording.ts';
 
-/** What the end of a rotation is read from. */
+/** The inputs for reading the final state of a rotation. */
 export interface EndInput {
   readonly observer: Observer;
   readonly machines: readonly WatchedMachine[];
   readonly stage: CaStage;
-  /** The bundle of before and the one of now. */
+  /** The bundle before the rotation. `newer` is the current one. */
   readonly older: SecretsBundle;
   readonly newer: SecretsBundle;
-  /** Configurations of before, by machine. */
+  /** The configs before the rotation, by node. */
   readonly configs: ReadonlyMap<string, string>;
   readonly talosVersion: string;
   readonly now: () => number;
 }
 
-/** Reads how a rotation ended, off every machine and through the first control plane that answers. */
+/**
+ * Reads the final state of a rotation from every node, and from Kubernetes through the first reachable control plane.
+ */
 export async function readEnd(input: EndInput): Promise<RecordedEnd> {
   const { observer, machines, older, newer, now } = input;
   const { roles } = observer;
@@ -63,7 +65,7 @@ export async function configurationOf(observer: Observer, machine: WatchedMachin
   return observer.session.talos(machine, async (client) => (await client.configuration('active')).config.expose());
 }
 
-/** The targets whose CA is another one. */
+/** Returns the changes for the targets whose CA differs between the two bundles. */
 function changesOf(older: SecretsBundle, newer: SecretsBundle): CaChange[] {
   return CA_TARGETS.map((target) => ({ target, old: caOf(older, target), new: caOf(newer, target) })).filter(
     (change) => change.old.certificate.fingerprint !== change.new.certificate.fingerprint,

@@ -17,13 +17,13 @@ import {
 import type { Facts } from './recording.ts';
 import type { Roles } from './roles.ts';
 
-/** What could not be found out at that moment: nobody listened, or did not answer in time. */
+/** The value of a fact that could not be read, because the server was not listening or timed out. */
 export const UNKNOWN = '?';
 
-/** Where a kubelet keeps what it shows API servers. */
+/** The file with the kubelet's client certificate and key. */
 const KUBELET_CLIENT_FILE = '/var/lib/kubelet/pki/kubelet-client-current.pem';
 
-/** What facts are found out with. */
+/** The dependencies for reading facts from a node. */
 export interface FactMeans {
   readonly connections: Connections;
   readonly issueLeaf: IssueLeaf;
@@ -31,7 +31,7 @@ export interface FactMeans {
   readonly roles: Roles;
 }
 
-/** The CAs that a machine's resources and files tell of, by role. */
+/** Reads the CAs in a node's resources and files, and labels each with its role. */
 export async function readHeld(client: TalosMachine, role: 'controlplane' | 'worker', roles: Roles): Promise<Facts> {
   const list = (target: CaTarget, certificates: readonly Certificate[] | undefined): string =>
     roles.list(
@@ -69,7 +69,7 @@ export async function readHeld(client: TalosMachine, role: 'controlplane' | 'wor
     'kube-apiserver certificate': roles.signer('kubernetes', dynamic?.spec.apiServer?.certificates[0]),
     'kube-apiserver to kubelets': roles.signer('kubernetes', dynamic?.spec.kubeletClient?.certificates[0]),
     'aggregator issuing': list('kubernetes-aggregator', root?.spec.aggregator?.certificates),
-    // Before 1.14 there is no list.
+    // Talos before 1.14 has no list of accepted aggregator CAs.
     'aggregator accepted': list(
       'kubernetes-aggregator',
       aggregator?.length ? aggregator : root?.spec.aggregator?.certificates,
@@ -82,7 +82,7 @@ export async function readHeld(client: TalosMachine, role: 'controlplane' | 'wor
   };
 }
 
-/** A key stands in that file as well; it is dropped here. */
+/** Reads the kubelet's client certificate, and discards the private key that is in the same file. */
 async function kubeletClient(client: TalosMachine): Promise<Certificate | undefined> {
   try {
     const text = (await client.readFile(KUBELET_CLIENT_FILE)).toString('utf8');
@@ -94,13 +94,13 @@ async function kubeletClient(client: TalosMachine): Promise<Certificate | undefi
   }
 }
 
-/** A TLS port: what it serves, and of which CA it takes client certificates. */
+/** A TLS port to probe for its server certificate and for the client CAs that it accepts. */
 interface Port {
   readonly name: string;
   readonly port: number;
   readonly target: CaTarget;
   readonly alpn: readonly string[];
-  /** Refuses certificates in HTTP, or asks for none. */
+  /** Whether the port checks client certificates in TLS. If not, it refuses them in HTTP or requests none. */
   readonly asks: boolean;
 }
 
@@ -113,7 +113,7 @@ const PLANE_PORTS: readonly Port[] = [
   { name: 'etcd peer port', port: 2380, target: 'etcd', alpn: [], asks: true },
 ];
 
-/** A server that refuses with 401 whom it does not know. */
+/** A server that answers 401 to clients that it cannot authenticate. */
 interface HttpServer {
   readonly name: string;
   readonly port: number;
@@ -134,7 +134,9 @@ const PLANE_SERVERS: readonly HttpServer[] = [
   },
 ];
 
-/** What processes serve and whom they let in now, over new connections: it tells what they hold in memory. */
+/**
+ * Probes over new connections which certificates the processes serve and accept. This shows which CAs they have loaded.
+ */
 export async function readShown(
   means: FactMeans,
   { address, role }: { readonly address: string; readonly role: 'controlplane' | 'worker' },
@@ -184,7 +186,7 @@ async function readServer(means: FactMeans, address: string, server: HttpServer)
     }),
   );
   const isUnknown = tried.some(({ outcome }) => outcome.kind === 'unreachable' || outcome.kind === 'failed');
-  // Who is known and has no rights gets another answer than 401.
+  // An authenticated client without permissions gets a status other than 401.
   const taken = tried.filter(({ outcome }) => outcome.kind === 'answered' && outcome.status !== 401);
   return { [`${name} takes`]: isUnknown ? UNKNOWN : taken.map(({ role }) => role).join(' ') || '-' };
 }
@@ -194,14 +196,14 @@ const TRIAL_VALIDITY_MS = 12 * 3_600_000;
 
 const leaves = new WeakMap<FactMeans, Map<string, ReturnType<IssueLeaf>>>();
 
-/** One leaf of each CA for the whole recording; it has no rights, and is kept in memory only. */
+/** Returns one client certificate per CA for the whole recording. It has no permissions and is kept only in memory. */
 function leafOf(means: FactMeans, target: CaTarget, ca: Parameters<IssueLeaf>[0]): ReturnType<IssueLeaf> {
   const mine = leaves.get(means) ?? new Map<string, ReturnType<IssueLeaf>>();
   leaves.set(means, mine);
   const known = mine.get(ca.certificate.fingerprint);
   if (known !== undefined) return known;
   const now = means.now();
-  // API servers take a front proxy by its name.
+  // API servers accept a front-proxy certificate only if it has an allowed name.
   const profile =
     target === 'kubernetes-aggregator' ? frontProxyClientProfile({ now }) : probeProfile({ now, usage: 'client' });
   const made = means.issueLeaf(ca, { ...profile, validityMs: TRIAL_VALIDITY_MS });

@@ -3,16 +3,16 @@ import { UnfinishedError } from './recorder.ts';
 import type { Recording } from './recording.ts';
 import { stepsOf } from './trail.ts';
 
-/** What a directory does not tell of its cluster. */
+/** Facts about a cluster that cannot be read from its directory. */
 export interface OfTheCluster extends Pick<Recording, 'talosVersion' | 'shape'> {
   readonly cluster: Recording['provenance']['cluster'];
 }
 
 /**
- * The recording of the last rotation beside a directory, whenever that was and whether anybody watched: the order of its
- * effects, out of the audit trail, and what it was a rotation of, out of the operation.
+ * Builds a recording of the last rotation in a cluster directory, even if no observer watched it. The order of effects
+ * comes from the audit trail, and the targets from the operation.
  *
- * @throws {UnfinishedError} where the last operation did not come to its end, or there is none
+ * @throws {UnfinishedError} if the last operation did not finish, or there is none
  */
 export async function recordingFromTrail(directory: string, known: OfTheCluster): Promise<Recording> {
   const store = await openEmbeddedStore({ directory });
@@ -32,7 +32,7 @@ export async function recordingFromTrail(directory: string, known: OfTheCluster)
     provenance: { cluster: known.cluster, date: metadata.creationTimestamp.slice(0, 10) },
     talosVersion: known.talosVersion,
     shape: known.shape,
-    // Whoever was told of the last stage; only control planes have an API server.
+    // List the nodes that the last stage was applied to. Only control planes have an API server.
     machines: status.caRotation.applied
       .map(({ machine, apiServerInstance }) => ({
         name: machine,

@@ -14,43 +14,43 @@ export interface WatchedMachine {
   readonly role: 'controlplane' | 'worker';
 }
 
-/** Through what a rotation is watched: the ports of the engine, so that real machines, a lab and a world are watched alike. */
+/** The observer uses the engine's own interfaces, so it watches real nodes, labs and simulations in the same way. */
 export interface ObserverOptions extends Pick<FactMeans, 'connections' | 'issueLeaf'> {
   readonly clock: Clock;
   readonly machines: readonly WatchedMachine[];
   readState(): Promise<ClusterState>;
   readAudit(): Promise<readonly AuditEntry[]>;
-  /** Between looks at a machine that something may be moving on, milliseconds. */
+  /** The interval between observations of a node that may be changing, in milliseconds. */
   readonly tickMs: number;
 }
 
-/** What was seen of one machine, from the first call of a look to its last; times in milliseconds since the epoch. */
+/** One observation of a node, with the times of its first and last call in milliseconds since the epoch. */
 export interface Sight {
   readonly from: number;
   readonly until: number;
-  /** What moved since the sight before. */
+  /** What changed since the previous observation. */
   readonly moved: readonly string[];
-  /** A fact that could not be read at that moment has its value of the sight before. */
+  /** A fact that could not be read keeps its value from the previous observation. */
   readonly facts: Facts;
 }
 
-/** Sees a rotation from outside, until it is told to end. */
+/** Watches a rotation from outside until `end` is called. */
 export interface Observer {
   readonly roles: Roles;
-  /** Reaches every machine with whatever identity it takes now. */
+  /** A session that connects to each node with credentials that the node currently accepts. */
   readonly session: Session;
-  /** Every sight of every machine, in their order. */
+  /** All observations of each node, in order. */
   readonly sights: ReadonlyMap<string, readonly Sight[]>;
-  /** One more look at every machine, and no other after it. Throws where one does not answer. */
+  /** Observes every node one last time and stops. Throws if a node is unreachable. */
   end(): Promise<void>;
   close(): void;
 }
 
-/** For how long after an effect, or after something moved, a machine is looked at with every tick. */
+/** How long a node is observed on every tick after an effect or a change. */
 const RESTLESS_MS = 30_000;
-/** Between looks at a machine at rest. */
+/** The interval between observations of an idle node. */
 const AT_REST_MS = 10_000;
-/** How often the last look is tried: a busy machine may let one call wait for too long. */
+/** The number of attempts at the final observation, because a call to a busy node may time out. */
 const LAST_LOOKS = 10;
 
 interface Watched {
@@ -61,7 +61,7 @@ interface Watched {
   restlessUntil: number;
 }
 
-/** Begins to watch; resolves when every machine was seen once. Throws where one does not answer then. */
+/** Starts watching, and resolves once every node has been observed. Throws if a node is unreachable at the start. */
 export async function startObserver(options: ObserverOptions): Promise<Observer> {
   const { clock, connections, issueLeaf, machines } = options;
   const roles = createRoles((await options.readState()).bundle);
@@ -99,7 +99,7 @@ export async function startObserver(options: ObserverOptions): Promise<Observer>
     sights.push({ from, until, moved: names, facts: withoutGaps({ ...held, ...shown }, sights.at(-1)?.facts) });
   }
 
-  /** Machines that effects were for since the last time. */
+  /** Reads new audit entries, and observes the nodes that they name more often for a while. */
   async function heed(): Promise<void> {
     const entries = await options.readAudit();
     for (const { machine, machines = [] } of entries.slice(heard)) {
@@ -120,7 +120,7 @@ export async function startObserver(options: ObserverOptions): Promise<Observer>
       due.map(async (each) => {
         each.lookedAt = now;
         await look(each).catch(() => {
-          // It is away, or restarts things: it is asked until it answers.
+          // The node is unreachable or restarting services, so keep polling until it answers.
           each.restlessUntil = clock.now() + RESTLESS_MS;
         });
       }),
@@ -129,7 +129,7 @@ export async function startObserver(options: ObserverOptions): Promise<Observer>
 
   async function watch(): Promise<void> {
     while (!ended.signal.aborted) {
-      // Files that are being written, and a sleep that is called off, are no end.
+      // Keep watching if a file is read while it is being written, or if a sleep is cancelled.
       await tick().catch(() => undefined);
       await clock.sleep(options.tickMs, ended.signal).catch(() => undefined);
     }
@@ -166,8 +166,8 @@ export async function startObserver(options: ObserverOptions): Promise<Observer>
 type Print = NonNullable<Watched['print']>;
 
 /**
- * With a boot everything starts anew, versions begin again, and how often controllers
- * and pods go round until the machine is at rest is chance: it is told alone.
+ * Lists what changed between two observations. A reboot is reported alone, because it restarts everything and resets
+ * resource versions, and the number of updates until the node settles is arbitrary.
  */
 function movedBetween(before: Print, after: Print): string[] {
   return before.bootId === after.bootId ? moved(before, after) : ['boot'];

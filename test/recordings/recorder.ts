@@ -6,7 +6,7 @@ import type { Recording, WatchedRecording } from './recording.ts';
 import { stepsOf } from './trail.ts';
 import { tell } from './windows.ts';
 
-/** What a rotation is recorded through, and what is said of where. */
+/** The observer's options, plus the source of operations and a description of where the recording was made. */
 export interface RecorderOptions extends ObserverOptions {
   readonly cluster: Recording['provenance']['cluster'];
   /** The operations of the cluster as they are stored now. */
@@ -15,11 +15,11 @@ export interface RecorderOptions extends ObserverOptions {
 
 /** Records the next rotation of a cluster. */
 export interface Recorder extends Disposable {
-  /** Takes the last look, at a rotation that is over, and gives the recording. */
+  /** Observes the finished rotation one last time, and returns the recording. */
   finish(): Promise<WatchedRecording>;
 }
 
-/** The rotation did not come to its end: there is nothing to compare with. */
+/** The rotation did not finish, so there is nothing to compare. */
 export class UnfinishedError extends Error {
   override readonly name = 'UnfinishedError';
 }
@@ -76,5 +76,5 @@ export async function startRecorder(options: RecorderOptions): Promise<Recorder>
   };
 }
 
-/** The targets of the operation itself; the record is gone by then. */
+/** An empty record state. The rotation record has been deleted by now, so the targets come from the operation. */
 const NOTHING = { material: undefined, bundleReplaced: false, problems: [], otherOperations: [] };

@@ -1,28 +1,28 @@
 import { z } from 'zod';
 import { CA_STAGES, CA_TARGETS } from '../../api/v1alpha1/index.ts';
 
-/** What a machine shows of its PKI, by name; the value tells of which CA it is: `old`, `new`, `old new`, `-` for none. */
+/** Facts about a node's PKI, by name. Each value names the CAs involved: `old`, `new`, `old new`, or `-` for none. */
 const Facts = z.record(z.string(), z.string());
 
-/** One effect of the engine, and what it moved on the machine that it was for. */
+/** One effect of the engine, and what it changed on its node. */
 const Step = z.strictObject({
   /** Seconds since the first effect. */
   at: z.number(),
   stage: z.enum(CA_STAGES),
   effect: z.string(),
   machine: z.string().optional(),
-  /** Of the last time that it was tried: `unknown` where the reply was lost. */
+  /** The outcome of the last attempt. It is `unknown` if the reply was lost. */
   outcome: z.enum(['ok', 'refused', 'unknown']),
-  /** How often it was tried in a row; absent where once. */
+  /** The number of consecutive attempts. It is absent if there was only one. */
   tries: z.int().optional(),
   /** kube-apiserver was stopped just before. */
   stopsFirst: z.literal(true).optional(),
   /**
-   * Resources whose version moved, static pods whose container is another one, services that were started, until the
-   * next effect of this kind on the same machine. A boot is `boot` alone: everything starts anew with it.
+   * The resources that were updated and the static pods and services that restarted, until the next effect of this kind
+   * on the same node. A reboot is recorded as just `boot`, because it restarts everything.
    */
   moved: z.array(z.string()).optional(),
-  /** Facts that are other than before the effect, when the next one on the same machine came. */
+  /** The facts that changed between this effect and the next one on the same node. */
   became: Facts.optional(),
 });
 
@@ -33,19 +33,19 @@ const End = z.strictObject({
   machines: z.record(
     z.string(),
     z.strictObject({
-      /** While the rotation went on. */
+      /** The number of times that the node booted during the rotation. */
       boots: z.int(),
       ready: z.boolean(),
       cordoned: z.boolean(),
-      /** `replaced`: byte for byte the one of before with the new material in the place of the old. */
+      /** `replaced` means that the config is byte for byte the previous one, except for the new secrets. */
       configuration: z.enum(['replaced', 'other']),
       facts: Facts,
     }),
   ),
   kubernetes: z.strictObject({
-    /** Of which CA `kube-root-ca.crt` is, over all namespaces. */
+    /** The CAs in `kube-root-ca.crt`, across all namespaces. */
     rootCa: z.string(),
-    /** `extension-apiserver-authentication`. */
+    /** The client CAs in `extension-apiserver-authentication`. */
     clientCas: z.string(),
     requestHeaderCas: z.string(),
   }),
@@ -53,33 +53,37 @@ const End = z.strictObject({
 
 /** See {@link Recording}. */
 const Recording_ = z.strictObject({
-  /** Where it comes from, for people. */
+  /** Where the recording was made, for human readers. */
   provenance: z.strictObject({ cluster: z.enum(['real', 'lab', 'simulated']), date: z.iso.date() }),
   talosVersion: z.string(),
-  /** Whether the Kubernetes material is in the documents of Talos 1.14 or in the fields of before. */
+  /** Whether the Kubernetes secrets are in the typed documents of Talos 1.14 or in the legacy fields. */
   shape: z.enum(['legacy', 'typed']),
   machines: z.array(z.strictObject({ name: z.string(), role: z.enum(['controlplane', 'worker']) })),
   options: z.strictObject({
     targets: z.array(z.enum(CA_TARGETS)),
     restartWorkloads: z.enum(['Never', 'Rolling', 'System', 'Wait']),
-    /** Absent in recordings of a release without the bundle; they are replayed with `Skip`. */
+    /** Absent in recordings from releases without the root CA bundle, which are replayed with `Skip`. */
     rootCaBundle: z.enum(['Publish', 'Skip']).optional(),
     previousBundle: z.enum(['Archive', 'Remove']),
   }),
-  /** Facts that its recorder could not find out, by name, and why: they stand as `?` in it and are not compared. */
+  /**
+   * The facts that the recorder could not read, each with the reason. They are recorded as `?` and are not compared.
+   */
   lacks: z.record(z.string(), z.string()).optional(),
-  /** Facts of every machine before the first effect. Absent, like all that is seen of machines, in one out of a trail. */
+  /**
+   * The facts of every node before the first effect. A recording made from an audit trail has no node data and omits
+   * this.
+   */
   before: z.record(z.string(), Facts).optional(),
-  /** What moved on a machine before the first effect on it; empty unless somebody else was at it. */
+  /** What changed on a node before the first effect on it. It is empty unless something else changed the node. */
   beforehand: z.record(z.string(), z.array(z.string())).optional(),
   steps: z.array(Step),
   end: End.optional(),
 });
 
 /**
- * One rotation as it was: what was done in which order, what that moved, and how
- * it ended. It holds names and roles (`old`, `new`), and neither certificates nor
- * fingerprints nor any byte of a key.
+ * A record of one rotation: its effects in order, what each changed, and the final state. It holds only names and roles
+ * (`old`, `new`), and no certificates, fingerprints or keys.
  */
 export type Recording = z.infer<typeof Recording_>;
 
@@ -89,7 +93,7 @@ export type RecordedStep = z.infer<typeof Step>;
 /** See the schema of the same name. */
 export type RecordedEnd = z.infer<typeof End>;
 
-/** One whose machines were watched. */
+/** A recording that includes observations of the nodes. */
 export type WatchedRecording = Recording & {
   readonly [Part in 'before' | 'beforehand' | 'end']: NonNullable<Recording[Part]>;
 };
@@ -97,21 +101,21 @@ export type WatchedRecording = Recording & {
 /** See the schema of the same name. */
 export type Facts = Readonly<z.infer<typeof Facts>>;
 
-/** Reads a recording. Throws where it is none, naming the file and the field. */
+/** Parses a recording. If it is invalid, the error names the file and the field. */
 export function parseRecording(text: string, where: string): Recording {
   const read = Recording_.safeParse(JSON.parse(text));
   if (read.success) return read.data;
   throw new Error(`${where} is no recording of a rotation: ${z.prettifyError(read.error)}`);
 }
 
-/** As it is kept in a file, to be read by people and as the formatter leaves it: whatever fits into a line is on one. */
+/** Serializes a recording as the formatter would: every value that fits on one line is written on one line. */
 export function writeRecording(recording: Recording): string {
   return `${layOut(Recording_.parse(recording), '', 0)}\n`;
 }
 
 const LINE_WIDTH = 120;
 
-/** `taken`: what stands on the line already, and after the value. */
+/** Formats one value. `taken` is the number of columns that other text uses on the same line. */
 function layOut(value: unknown, indent: string, taken: number): string {
   const flat = JSON.stringify(value);
   if (typeof value !== 'object' || value === null) return flat;

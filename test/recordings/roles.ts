@@ -3,18 +3,18 @@ import { signedBy } from '../../internal/engine/observe/machine.ts';
 import { caOf, type RotationRecord, type SecretsBundle } from '../../pkg/bundle/index.ts';
 import type { Certificate, CertificateAndKey, Fingerprint } from '../../pkg/pki/index.ts';
 
-/** What a CA is in a rotation. */
+/** Whether a CA is the old or the new one in a rotation. */
 export type Role = 'old' | 'new';
 
-/** Which CA is which: what stands in a recording in the place of fingerprints. */
+/** Maps CAs to the roles that a recording stores instead of fingerprints. */
 export interface Roles {
   /** The CAs of a target that are known, the old one first. */
   of(target: CaTarget): readonly (readonly [Role, CertificateAndKey])[];
-  /** A list of CAs in its order, `old new`; `-` for an empty one, `other` for a CA that nobody knows. */
+  /** Formats a list of CAs in order, such as `old new`. An empty list is `-`, and an unknown CA is `other`. */
   list(target: CaTarget, fingerprints: readonly Fingerprint[]): string;
-  /** Whose leaf this is. */
+  /** Returns the role of the CA that signed this certificate. */
   signer(target: CaTarget, leaf: Certificate | undefined): string;
-  /** Learns the new CAs; the first ones that are told stay. */
+  /** Learns the new CAs from a rotation record. A later call does not replace CAs that are already known. */
   learn(record: RotationRecord): void;
 }
 

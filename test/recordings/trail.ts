@@ -1,25 +1,24 @@
 import type { AuditEntry } from '../../internal/engine/index.ts';
 import type { RecordedStep } from './recording.ts';
 
-/** One effect as the audit trail tells it. */
+/** One effect, as recorded in the audit trail. */
 export interface TrailStep extends Omit<RecordedStep, 'moved' | 'became'> {
   /** When it was first tried, milliseconds since the epoch. */
   readonly begunAt: number;
 }
 
-/** Effects that change what a machine runs: what moves on it until the next one follows from them. */
+/** Effects that change what a node runs. All changes on the node until the next such effect are attributed to it. */
 const MOVING: readonly string[] = ['apply-config', 'apply-configs', 'reboot', 'revert-config'];
 
-/** Whether what moves on its machine is counted to this step. */
+/** Whether changes on the step's node are attributed to this step. */
 export function isMoving({ effect, machine }: Pick<TrailStep, 'effect' | 'machine'>): boolean {
   return machine !== undefined && MOVING.includes(effect);
 }
 
 /**
- * The effects of one operation in their order, from its audit trail: every real
- * rotation leaves one. Tries of the same effect in a row are one step, one for
- * several machines is a step for each. An effect without an entry after it (the
- * program died with the call in hand) is unknown.
+ * Lists the effects of one operation in order, from the audit trail that every real rotation leaves. Consecutive
+ * attempts at one effect become one step, and an effect on several nodes becomes one step per node. An effect without
+ * an `after` entry has an unknown outcome, because the process died during the call.
  */
 export function stepsOf(entries: readonly AuditEntry[], operation: string): TrailStep[] {
   const steps: Tried[] = [];
@@ -32,7 +31,7 @@ export function stepsOf(entries: readonly AuditEntry[], operation: string): Trai
       if (isSame) steps[steps.length - 1] = { ...last, outcome: entry.outcome ?? 'unknown' };
       continue;
     }
-    // The same effect once more after it was done is a step of its own, as the next round of a drain.
+    // An effect that is repeated after it succeeded, such as the next round of a drain, is a separate step.
     if (isSame && last.outcome !== 'ok') steps[steps.length - 1] = { ...last, tries: (last.tries ?? 1) + 1 };
     else steps.push(begun(entry, Date.parse(first.time)));
   }
@@ -41,7 +40,7 @@ export function stepsOf(entries: readonly AuditEntry[], operation: string): Trai
   );
 }
 
-/** A stop of kube-apiserver is the beginning of the step that follows it. */
+/** Merges each stop of kube-apiserver into the step that follows it. */
 function withStopsFolded(steps: readonly Tried[]): Tried[] {
   return steps.flatMap((step, at) => {
     const before = steps[at - 1];

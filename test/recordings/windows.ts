@@ -2,16 +2,15 @@ import type { Sight } from './observer.ts';
 import type { Facts, RecordedStep, WatchedRecording } from './recording.ts';
 import { isMoving, type TrailStep } from './trail.ts';
 
-/** What was seen of the machines, put to the effects that it followed from. */
+/** The observations of the nodes, attributed to the effects that caused them. */
 export type Told = Pick<WatchedRecording, 'before' | 'beforehand' | 'steps'>;
 
 /**
- * What moved between two sights of a machine is counted to the last effect that
- * was begun on it by then: the engine proves each on its machine before the next
- * one. Facts of an effect are those of the last sight that was over before the
- * next effect on that machine was begun.
+ * Attributes each change between two observations of a node to the last effect that had started on that node. This
+ * works because the engine verifies each effect before it starts the next. An effect's facts come from the last
+ * observation that ended before the next effect on that node.
  *
- * @throws Error where an effect has no sight of its own: nobody can tell then what followed from it
+ * @throws Error if an effect has no observation of its own, because its results are then unknown
  */
 export function tell(steps: readonly TrailStep[], sights: ReadonlyMap<string, readonly Sight[]>): Told {
   const windows = new Map<TrailStep, Pick<RecordedStep, 'moved' | 'became'>>();
@@ -47,7 +46,7 @@ export function tell(steps: readonly TrailStep[], sights: ReadonlyMap<string, re
   };
 }
 
-/** Everything that moved, each once; after a boot, the boot alone. */
+/** Lists everything that changed, without duplicates. If the node rebooted, it lists only the boot. */
 function namesOf(seen: readonly Sight[]): string[] {
   const names = new Set(seen.flatMap((sight) => sight.moved));
   return names.has('boot') ? ['boot'] : [...names].sort();

@@ -78,14 +78,14 @@ describe('the cache of artefacts', () => {
     expect(logged()).toBe('begin pins-1\nbegin pins-1\nend pins-1\n');
   });
 
-  it('builds changed pins beside the old ones, and keeps both', async () => {
+  it('builds a new artefact when the pinned versions change, and keeps the old one', async () => {
     await builder('pins-1', 0).ended;
     await builder('pins-2', 0).ended;
 
     expect(readdirSync(join(cache, 'tools/fake')).sort()).toEqual(['pins-1', 'pins-2']);
   });
 
-  it('removes artefacts of other pins that are more than a month old', async () => {
+  it('removes artefacts of other pinned versions that are more than a month old', async () => {
     const old = await builder('pins-1', 0).ended;
     const longAgo = new Date(Date.now() - 31 * 24 * 3_600_000);
     utimesSync(old, longAgo, longAgo);

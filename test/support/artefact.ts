@@ -11,13 +11,13 @@ export interface Artefact {
   readonly name: string;
   /** Changes with everything that goes into the artefact. */
   readonly key: string;
-  /** Makes the file or directory `out`. What it leaves when it fails is thrown away. */
+  /** Builds the file or directory `out`. Partial output is discarded if this fails. */
   make(out: string): Promise<void>;
 }
 
 const OLD_MS = 30 * 24 * 3_600_000;
 
-/** Where what is built is kept: `$ICHOR_CACHE`, or `ichor` in the user's cache directory. */
+/** The build cache: `$ICHOR_CACHE`, or `ichor` in the user's cache directory. */
 export function cacheDirectory(env: NodeJS.ProcessEnv = process.env): string {
   const named = env.ICHOR_CACHE;
   if (named) return named;
@@ -30,10 +30,9 @@ export function artefactPath(cache: string, artefact: Pick<Artefact, 'name' | 'k
 }
 
 /**
- * Makes the artefact unless it is there. A name in the cache is always whole:
- * work happens beside it and is renamed. One artefact is made at a time on a
- * machine; a second process waits and finds it made. What a killed run left
- * half made is removed by the next one.
+ * Builds the artefact unless it is cached. The build uses a temporary path and is then renamed, so a cached artefact is
+ * always complete. Only one build runs at a time on a host, and a second process waits for the result. The next run
+ * removes the partial output of a killed one.
  */
 export async function ensureArtefact(
   cache: string,
@@ -80,7 +79,7 @@ async function settle(path: string): Promise<void> {
   await utimes(path, now, now);
 }
 
-/** Drops what other pins made more than a month ago, so that the cache does not grow without end. */
+/** Removes builds for other keys that are more than a month old, to limit the size of the cache. */
 async function removeOld(shelf: string, key: string): Promise<void> {
   for (const name of readdirSync(shelf)) {
     if (name === key) continue;

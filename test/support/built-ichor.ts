@@ -6,7 +6,7 @@ import { output } from './run.ts';
 
 const ROOT = join(import.meta.dirname, '..', '..');
 
-/** All that goes into the program. */
+/** All inputs of the `ichor` build. */
 const SOURCES = [
   'api',
   'pkg',
@@ -19,8 +19,7 @@ const SOURCES = [
 ];
 
 /**
- * The file of the built `ichor`, as people run it: made by `build.ts` from these
- * very sources, once for each state of them.
+ * Returns the path of the built `ichor`. `build.ts` builds it from the current sources, once for each version of them.
  */
 export async function builtIchor({ withUi = false }: { readonly withUi?: boolean } = {}): Promise<string> {
   // A cache has one build lock, and this build must not wait for the Go builds.

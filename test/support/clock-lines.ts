@@ -1,7 +1,7 @@
 /** Writes one progress line; tests collect them instead. */
 export type Say = (line: string) => void;
 
-/** Says lines on standard error with the time of day, as every command of the harness does. */
+/** Prints a line to standard error with the time of day, like every command of the test harness. */
 export function sayOnStderr(line: string): void {
   process.stderr.write(`[${new Date().toTimeString().slice(0, 8)}] ${line}\n`);
 }
@@ -12,7 +12,7 @@ export function duration(ms: number): string {
   return seconds < 60 ? `${seconds} s` : `${Math.floor(seconds / 60)} min ${seconds % 60} s`;
 }
 
-/** Says `what` again every half minute with the time that has passed, until disposed. */
+/** Prints `what` with the elapsed time every 30 seconds, until disposed. */
 export function keepSaying(say: Say, what: string): Disposable {
   const begin = Date.now();
   const timer = setInterval(() => say(`${what}: ${duration(Date.now() - begin)} so far`), 30_000);

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { LONG_FILES, placeOf } from './file-order.ts';
 
 describe('the order of test files', () => {
-  it('begins with the one that takes longest', () => {
+  it('begins with the slowest file', () => {
     expect(placeOf('/home/somebody/ichor/test/e2e/three-and-one.test.ts')).toBe(0);
   });
 
@@ -13,7 +13,7 @@ describe('the order of test files', () => {
     expect(placeOf('/home/somebody/ichor/test/e2e/not-three-and-one.test.ts')).toBe(LONG_FILES.length);
   });
 
-  it.each(LONG_FILES)('lists only files that exist: %s', (name) => {
+  it.each(LONG_FILES)('lists %s, and that file exists', (name) => {
     expect(existsSync(join(import.meta.dirname, '..', '..', name))).toBe(true);
   });
 });

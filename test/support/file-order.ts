@@ -1,22 +1,21 @@
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 
 /**
- * The files that take minutes, in the order in which they start; two run at a time.
- * A cluster of three control planes that is being rotated takes more than one of two
- * processors, and one more beside it would starve both: beside the long file stands
- * what mostly waits.
+ * The test files that take minutes, in start order. Two run at a time. Rotating three control planes needs more than
+ * one of two processors, and two such clusters would starve each other. So files that mostly wait run beside the
+ * longest one.
  */
 export const LONG_FILES: readonly string[] = [
-  // One cluster and all that needs it, one after the other: about as long as everything else together.
+  // All suites that share one cluster, in sequence. This takes about as long as all other files together.
   'test/e2e/three-and-one.test.ts',
-  // One control plane, and waits in which nothing may happen.
+  // This uses one control plane, and spends time waiting to check that nothing changes.
   'test/conformance/talos/one-control-plane.test.ts',
-  // No processor time to speak of.
+  // This uses almost no CPU time.
   'test/conformance/talos/lab-three-control-planes.test.ts',
   'test/conformance/talos/lab-one-control-plane.test.ts',
   'test/conformance/talos/legacy-shape.test.ts',
   'test/e2e/rotate-legacy.test.ts',
-  // Three control planes again, so not before the first file is done: it waits for that (`lockThreeControlPlanes`).
+  // This also needs three control planes, so it waits for the first file to finish (`lockThreeControlPlanes`).
   'test/e2e/rotate-etcd-kills.test.ts',
   'test/talos/lifecycle.test.ts',
   'test/integration/talos-client-limits.test.ts',
@@ -27,7 +26,7 @@ export const LONG_FILES: readonly string[] = [
   'test/lab/rotate.test.ts',
 ];
 
-/** Where a file stands in the order: the lower, the earlier; files that are not named come after those that are. */
+/** Returns a file's position in the start order. Unlisted files come after the listed ones. */
 export function placeOf(path: string): number {
   const isNamed = (name: string) => path === name || path.endsWith(`/${name}`);
   const index = LONG_FILES.findIndex(isNamed);

@@ -1,15 +1,15 @@
 import { readdirSync, readFileSync } from 'node:fs';
 
 /**
- * Whether every thread of a process is stopped (state `T` of proc(5)): after SIGSTOP they
- * stop one after the other, and one that still runs may answer. False for one that is gone.
+ * Whether every thread of a process is stopped (state `T` in proc(5)). After SIGSTOP, threads stop one by one, and one
+ * that still runs may answer a request. Returns false if the process no longer exists.
  */
 export function isFrozen(pid: number): boolean {
   const threads = list(`/proc/${pid}/task`);
   return threads.length > 0 && threads.every((thread) => isStopped(`/proc/${pid}/task/${thread}/stat`));
 }
 
-/** A thread that ended since it was listed does nothing either. */
+/** Whether a thread is stopped. A thread that has exited since it was listed counts as stopped. */
 function isStopped(path: string): boolean {
   try {
     const stat = readFileSync(path, 'utf8');

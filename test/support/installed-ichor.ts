@@ -46,7 +46,7 @@ export async function installIchor(from: 'tarball' | 'git' = 'tarball'): Promise
     );
     source = `git+file://${clone.path}`;
   } else {
-    // The git route covers a clone without dependencies.
+    // Reuse the checkout's dependencies. The install from a git URL tests a clone that has none.
     await symlink(join(ROOT, 'node_modules'), join(clone.path, 'node_modules'));
     source = join(clone.path, (await inClone('npm', 'pack', '--silent')).trim());
   }

@@ -3,8 +3,9 @@ import { describe, expect, it } from 'vitest';
 import { unlessAborted } from './leaving.ts';
 
 /**
- * A program that makes `cluster` and then `directory`, says what becomes of them, and works for an hour; `fails` and
- * `done` end the work by themselves. `making` says when the second one is begun, and takes until it is told to end.
+ * A program that creates `cluster` and then `directory`, prints what happens to them, and works for an hour. The modes
+ * `fails` and `done` end the work without a signal. The mode `making` prints when it starts to create `directory`, and
+ * blocks there until a signal arrives.
  */
 const PROGRAM = `
 import { takingDown, unlessAborted, atExit } from ${JSON.stringify(new URL('./leaving.ts', import.meta.url).href)};
@@ -41,7 +42,7 @@ const result = await takingDown(async ({ keep, signal }) => {
 say('result: ' + result);
 `;
 
-/** Runs the program, sends it a signal whenever it says one of these lines, and answers what it printed. */
+/** Runs the program, sends it a signal when it prints one of these lines, and returns its exit code and output. */
 async function told(how: string, signals: Readonly<Record<string, NodeJS.Signals>>) {
   const child = spawn(process.execPath, ['--input-type=module', '-e', PROGRAM, '--', how], {
     stdio: ['ignore', 'pipe', 'inherit'],
@@ -56,7 +57,7 @@ async function told(how: string, signals: Readonly<Record<string, NodeJS.Signals
       child.kill(signal);
     }
   });
-  // What it should have ended by then, it has not: the test says so in what was printed.
+  // Kill a program that hangs. The test then fails on the output.
   const timer = setTimeout(() => child.kill('SIGKILL'), 15_000);
   const code = await new Promise<number | null>((resolve) => child.on('close', resolve));
   clearTimeout(timer);
@@ -109,7 +110,7 @@ describe('the cleanup of a test program', () => {
     });
   });
 
-  it('continues if a signal arrives while it is running', async () => {
+  it('continues if a signal arrives during the cleanup', async () => {
     expect(await told('done', { 'gone: directory': 'SIGINT' })).toEqual({
       code: 130,
       lines: ['gone: directory', taking('SIGINT'), 'gone: cluster', 'exit'],

@@ -3,24 +3,24 @@ import { type Say, sayOnStderr } from './clock-lines.ts';
 
 const SIGNALS = ['SIGINT', 'SIGTERM'] as const;
 
-/** One Ctrl-C comes twice under `npm run`: from the terminal, and from npm, which hands on its own. */
+/** Under `npm run`, one Ctrl-C arrives twice: once from the terminal, and once forwarded by npm. */
 const SAME_SIGNAL_MS = 1_000;
 
-/** What a program makes that must not outlive it, though the program may be told to end at any moment. */
+/** Tracks resources that must be cleaned up before the program exits, even if a signal interrupts it. */
 export interface Leaving {
-  /** Fires when the program is told to end: what is only being made is then given up. */
+  /** Aborts when the program gets SIGINT or SIGTERM, to cancel resources that are still being created. */
   readonly signal: AbortSignal;
   /**
-   * Waits until something is made, and takes it down at the end of the program. Told to end while it is made, the
-   * program waits for whoever makes it: they alone know what is there of it.
+   * Waits for a resource to be created, and disposes of it when the program ends. If a signal arrives during creation,
+   * the program waits for the creating code, because only that code knows what to clean up.
    */
   keep<T extends AsyncDisposable>(making: Promise<T>): Promise<T>;
 }
 
 /**
- * Does the work of a program and takes down what it keeps, the last first: when the work is done, when it fails, and on
- * SIGINT and SIGTERM, which end the process with 130 and 143. The work itself is not waited for then: it may be in the
- * middle of half an hour. A second signal, a second later or more, ends the process at once.
+ * Runs `work`, then disposes of the resources that it kept, in reverse order. The cleanup runs on success, on failure,
+ * and on SIGINT or SIGTERM, which exit with code 130 or 143. After a signal it does not wait for `work`, which could
+ * take half an hour. A second signal, at least a second later, exits immediately.
  */
 export async function takingDown<T>(work: (leaving: Leaving) => Promise<T>, say: Say = sayOnStderr): Promise<T> {
   const told = new AbortController();
@@ -28,7 +28,7 @@ export async function takingDown<T>(work: (leaving: Leaving) => Promise<T>, say:
   let ending: Promise<void> | undefined;
   let toldAt = 0;
   const end = (): Promise<void> => {
-    // Told to end while it ends by itself, it goes on with that.
+    // If the cleanup has already started when a signal arrives, it continues.
     ending ??= takeDown(kept);
     return ending;
   };
@@ -48,7 +48,7 @@ export async function takingDown<T>(work: (leaving: Leaving) => Promise<T>, say:
     });
   };
   const keep: Leaving['keep'] = async (making) => {
-    // Where it could not be made, nothing was left of it.
+    // A resource whose creation failed has left nothing to clean up.
     kept.push(async () => (await making.catch(() => undefined))?.[Symbol.asyncDispose]());
     const made = await making;
     told.signal.throwIfAborted();
@@ -58,7 +58,8 @@ export async function takingDown<T>(work: (leaving: Leaving) => Promise<T>, say:
   try {
     return await work({ signal: told.signal, keep });
   } catch (error) {
-    // What the work lives on is being taken away: that it fails says nothing, and the process ends right after.
+    // After a signal, the work may fail because its resources are being removed. Ignore that, since the process is
+    // about to exit.
     if (told.signal.aborted) await new Promise<never>(() => undefined);
     throw error;
   } finally {
@@ -67,14 +68,14 @@ export async function takingDown<T>(work: (leaving: Leaving) => Promise<T>, say:
   }
 }
 
-/** Everything is tried; throws the first thing that went wrong. */
+/** Runs every cleanup step, and then throws the first error, if any. */
 async function takeDown(kept: readonly (() => Promise<void>)[]): Promise<void> {
   const errors: unknown[] = [];
   for (const dispose of kept.toReversed()) await dispose().catch((error: unknown) => errors.push(error));
   if (errors.length > 0) throw errors[0];
 }
 
-/** Waits for something that only looks, until the signal fires; what is waited for then goes on, and nobody hears of it. */
+/** Waits for a read-only task until the signal aborts. The task then keeps running, and its result is ignored. */
 export async function unlessAborted<T>(waiting: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
   if (signal === undefined) return waiting;
   const { promise: aborted, reject } = Promise.withResolvers<never>();
@@ -88,7 +89,7 @@ export async function unlessAborted<T>(waiting: Promise<T>, signal: AbortSignal 
   }
 }
 
-/** Undoes something when this process ends before it is disposed of: for what `undo` alone, at once, can take away. */
+/** Runs `undo` if the process exits before the result is disposed of. `undo` must do all its work synchronously. */
 export function atExit(undo: () => void): Disposable {
   process.once('exit', undo);
   return { [Symbol.dispose]: () => process.off('exit', undo) };

@@ -1,4 +1,4 @@
-/** A suite that was stopped in the middle leaves its Talos cluster, which ends with the run. */
+/** At the end of a test run, stops any Talos cluster that an interrupted suite left running. */
 export async function teardown(): Promise<void> {
   const { recordedClusters } = await import('../talos/record.ts');
   if (recordedClusters().length === 0) return;

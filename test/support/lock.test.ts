@@ -22,7 +22,7 @@ describe('a lock', () => {
     writeFileSync(join(directory, name), JSON.stringify({ ...owner, ...changes }));
   }
 
-  it('names its owner to a second caller', () => {
+  it('reports its current owner to a second caller', () => {
     using _first = tryLock(directory, 'building etcd') as Disposable;
 
     expect(tryLock(directory, 'building etcd too')).toMatchObject({ pid: process.pid, purpose: 'building etcd' });
@@ -39,20 +39,20 @@ describe('a lock', () => {
     expect(readdirSync(directory)).toEqual(['5']);
   });
 
-  it('of a process that ended is taken over', () => {
+  it('is taken over if its owner has exited', () => {
     const ended = spawnSync(process.execPath, ['-e', '']).pid;
     ownerFile({ pid: ended, started: '1' });
 
     expect(isLock(tryLock(directory, 'next'))).toBe(true);
   });
 
-  it('of a process whose PID was reused is taken over', () => {
+  it('is taken over if another process has reused the PID of its owner', () => {
     ownerFile({ pid: process.pid, started: '1' });
 
     expect(isLock(tryLock(directory, 'next'))).toBe(true);
   });
 
-  it('from before a restart of the machine is taken over', () => {
+  it('is taken over if the host has rebooted since the lock was acquired', () => {
     ownerFile({ boot: 'another boot' });
 
     expect(isLock(tryLock(directory, 'next'))).toBe(true);
@@ -68,14 +68,14 @@ describe('a lock', () => {
     expect(isLock(tryLock(directory, 'next'))).toBe(true);
   });
 
-  it('goes to exactly one of many processes that see its owner dead', () => {
+  it('goes to exactly one of many processes that find its owner dead at the same time', () => {
     ownerFile({ pid: process.pid, started: '1' });
     const contenders = Array.from({ length: 50 }, () => tryLock(directory, 'contender'));
 
     expect(contenders.filter(isLock)).toHaveLength(1);
   });
 
-  it('reports once which owner it is waiting for', async () => {
+  it('tells a waiting caller once who the current owner is', async () => {
     const first = await lock(directory, { purpose: 'building kubelet' });
     const heard: string[] = [];
 

@@ -17,11 +17,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 /** Who holds a lock, as its file says. */
 export interface LockOwner {
   readonly pid: number;
-  /** What tells this process from a later one with the same number: boot, PID namespace, start time. */
+  /** The boot ID, PID namespace and start time distinguish this process from a later one with the same PID. */
   readonly boot: string;
   readonly namespace: string;
   readonly started: string;
-  /** What the lock is held for, for the people who wait. */
+  /** Why the lock is held. It is shown to those who wait. */
   readonly purpose: string;
   /** When it was taken, milliseconds since the epoch. */
   readonly since: number;
@@ -38,12 +38,11 @@ const HEARTBEAT_LOST_MS = 60_000;
 const FREE = 'free\n';
 
 /**
- * Takes the lock that the directory stands for, or says who holds it.
+ * Acquires the lock that this directory represents, or returns its current owner.
  *
- * The directory holds numbered files; the highest one is the lock's state. It
- * is only ever superseded by the next number, made with link(2), which one
- * process alone can win. So a lock whose owner died is taken over without the
- * race in which a slow process removes the lock of the one that was faster.
+ * The directory holds numbered files, and the highest is the lock's state. A process takes the lock by creating the
+ * next number with link(2), which only one process can do. So a dead owner's lock is taken over without the race in
+ * which a slow process removes the lock of a faster one.
  */
 export function tryLock(directory: string, purpose: string): Lock | LockOwner {
   mkdirSync(directory, { recursive: true });
@@ -53,13 +52,14 @@ export function tryLock(directory: string, purpose: string): Lock | LockOwner {
     if (owner !== undefined && isAlive(directory, last, owner)) return owner;
     const mine = last + 1;
     if (!create(directory, mine, JSON.stringify(ownerNow(purpose)))) continue;
-    // Files below the highest are removed, so a very late link may succeed: it holds only if nothing is above it.
+    // Lower-numbered files are removed, so a very late link can succeed. It holds the lock only if no higher number
+    // exists.
     if (highest(directory) === mine) return held(directory, mine);
     rmSync(join(directory, String(mine)), { force: true });
   }
 }
 
-/** Waits for the lock. `onWait` hears once of each owner that it waits for. */
+/** Waits for the lock, and calls `onWait` once for each owner that it waits for. */
 export async function lock(
   directory: string,
   options: { purpose: string; onWait?: (owner: LockOwner) => void },
@@ -75,7 +75,7 @@ export async function lock(
   }
 }
 
-/** Tells a lock that was taken from the owner who has it. */
+/** Whether `tryLock` acquired the lock instead of returning its owner. */
 export function isLock(result: Lock | LockOwner): result is Lock {
   return 'release' in result;
 }
@@ -88,7 +88,7 @@ function held(directory: string, number: number): Lock {
     try {
       utimesSync(file, now, now);
     } catch {
-      // The cache was removed under us; whoever did that owns the consequences.
+      // Someone removed the cache directory while the lock was held, so stop the heartbeat.
       clearInterval(heartbeat);
     }
   }, HEARTBEAT_MS);
@@ -129,7 +129,7 @@ function highest(directory: string): number {
   return Math.max(0, ...numbers(directory));
 }
 
-/** The owner that the file names; nobody if it was released, or replaced while we looked. */
+/** Reads the owner from a lock file. Returns `undefined` if the lock was released, or replaced during the read. */
 function readOwner(directory: string, number: number): LockOwner | undefined {
   try {
     const text = readFileSync(join(directory, String(number)), 'utf8');
@@ -140,7 +140,7 @@ function readOwner(directory: string, number: number): LockOwner | undefined {
   }
 }
 
-/** Names a process that runs, this one unless told otherwise, so that others can see whether it still does. */
+/** Identifies a running process (by default this one), so that others can check whether it is still running. */
 export function ownerNow(purpose: string, pid = process.pid): LockOwner {
   return {
     pid,
@@ -152,7 +152,9 @@ export function ownerNow(purpose: string, pid = process.pid): LockOwner {
   };
 }
 
-/** Whether the process still runs; undefined if that cannot be told, as for one of another container. */
+/**
+ * Whether the owner is still running. Returns `undefined` if that is unknown, as for a process in another container.
+ */
 export function ownerRuns(owner: LockOwner): boolean | undefined {
   const self = ownerNow('');
   if (owner.boot !== self.boot) return false;
@@ -163,7 +165,7 @@ export function ownerRuns(owner: LockOwner): boolean | undefined {
 function isAlive(directory: string, number: number, owner: LockOwner): boolean {
   const runs = ownerRuns(owner);
   if (runs !== undefined) return runs;
-  // Another container on the same machine: its process numbers mean nothing here, only its heartbeat does.
+  // The owner is in another container on this host. Its PID means nothing here, so check its heartbeat.
   const beat = statSync(join(directory, String(number)), { throwIfNoEntry: false });
   return beat !== undefined && Date.now() - beat.mtimeMs < HEARTBEAT_LOST_MS;
 }
@@ -172,7 +174,8 @@ function isAlive(directory: string, number: number, owner: LockOwner): boolean {
 function startOf(pid: number): string | undefined {
   if (process.platform === 'linux') {
     const stat = readText(`/proc/${pid}/stat`);
-    // The name in parentheses may hold anything; field 22 counts from before it, a zombie does not count as alive.
+    // The process name in parentheses can contain any character, and field 22 is counted from the start of the line. A
+    // zombie is not alive.
     const fields = stat?.slice(stat.lastIndexOf(')') + 2).split(' ');
     return fields === undefined || fields[0] === 'Z' ? undefined : fields[19];
   }

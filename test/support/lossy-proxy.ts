@@ -1,6 +1,6 @@
 import { connect as connectTcp, createServer, type Socket } from 'node:net';
 
-/** Longer than a busy host keeps a process from writing on, so that bursts can be told apart. */
+/** Longer than any pause that a busy host causes between writes, so that the proxy can distinguish bursts. */
 const DELAY_MS = 1_000;
 
 /** What the proxy does with the request, which is the third burst that the client sends. */
@@ -9,20 +9,18 @@ export type Fault = 'none' | 'lose-reply' | 'drop-request';
 /** A proxy in front of one server. */
 export interface LossyProxy {
   readonly port: number;
-  /** Holds for connections that are opened from now on. */
+  /** The fault to inject into connections that are opened from now on. */
   fault: Fault;
-  /** From now on nothing passes, and nobody is told: as when the server loses its power. */
+  /** Silently drops all traffic from now on, as if the server had lost power. */
   silence(): void;
   close(): void;
 }
 
 /**
- * A TCP proxy that loses one side of a call inside TLS, without understanding it.
- * It hands on what the server says one second late, so that what the client sends
- * comes in bursts: hello; then its certificate and HTTP/2 settings; then, when the
- * server's settings have arrived, the request. With `lose-reply` the request is
- * handed on and the connection cut before an answer can come back; with
- * `drop-request` it is cut before the request is handed on.
+ * A TCP proxy that drops the request or the reply of a TLS call without decrypting it. It delays the server's data by
+ * one second, so that the client sends three bursts: its hello, then its certificate and HTTP/2 settings, and then the
+ * request, once the server's settings have arrived. `lose-reply` forwards the request and closes the connection before
+ * the reply. `drop-request` closes it before the request is forwarded.
  */
 export async function lossyProxy(target: { readonly host: string; readonly port: number }): Promise<LossyProxy> {
   const open = new Set<Socket>();

@@ -4,10 +4,9 @@ import { writeFileSync } from 'node:fs';
 const LOWEST = 19;
 
 /**
- * Starts a program that takes the processor time that nobody else wants. It is in a
- * session of its own, because Linux divides time between sessions before it looks at
- * priorities (`autogroup`, sched(7)). Standard input stays open for as long as the
- * caller lives; standard output is the caller's to read.
+ * Starts a program at the lowest CPU priority. It gets its own session, because Linux divides CPU time between sessions
+ * before it considers priorities (`autogroup` in sched(7)). Standard input stays open while the caller lives, and the
+ * caller can read standard output.
  */
 export function startAtLowestPriority(command: readonly string[]): ChildProcess {
   const child = spawn('nice', ['-n', String(LOWEST), ...command], {
@@ -17,7 +16,7 @@ export function startAtLowestPriority(command: readonly string[]): ChildProcess 
   try {
     writeFileSync(`/proc/${child.pid}/autogroup`, String(LOWEST));
   } catch {
-    // A kernel without it has the priority alone, and so has one that could not be started: its `error` says so.
+    // Without autogroup, the nice value is enough. If the child could not start, its `error` event reports that.
   }
   return child;
 }

@@ -1,13 +1,16 @@
 import { performance } from 'node:perf_hooks';
 
-/** What something gave, and how long it took, ms. */
+/** Runs a function, and returns its result and its duration in ms. */
 export function timed<T>(run: () => T): { readonly result: T; readonly ms: number } {
   const begin = performance.now();
   const result = run();
   return { result, ms: performance.now() - begin };
 }
 
-/** One second on a machine that does nothing else, ms; measured against plain work, so that a loaded machine does not fail. */
+/**
+ * Returns the time in ms that one second of work on an idle host takes here, so that time limits scale with the host's
+ * load.
+ */
 export function oneSecond(): number {
   const { ms } = timed(() => {
     let sum = 0;

@@ -1,9 +1,8 @@
 import { type ParseArgsConfig, parseArgs } from 'node:util';
 
 /**
- * Reads the command line of a program of this repository. `--help` prints the
- * usage and ends the process with 0; what cannot be read is told in one line above
- * the usage, and ends it with 2.
+ * Parses the command line of a script in this repository. `--help` prints the usage and exits with code 0. Invalid
+ * arguments print a one-line error and the usage, and exit with code 2.
  */
 export function readOptions<const T extends ParseArgsConfig>(
   usage: string,
@@ -22,7 +21,7 @@ export function readOptions<const T extends ParseArgsConfig>(
   }
 }
 
-/** A number of machines, from a word of the command line. Throws a sentence that names the option. */
+/** Parses a node count from the command line. If it is invalid, the error names the option. */
 export function countOption(name: string, text: string, [least, most]: readonly [number, number]): number {
   const count = Number(text);
   if (/^\d+$/.test(text) && count >= least && count <= most) return count;

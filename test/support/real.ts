@@ -17,7 +17,7 @@ export interface RealNeeds {
   readonly linux?: boolean;
 }
 
-/** What is not there of what is needed, one sentence each; sorted as they are asked. */
+/** Lists the missing prerequisites, one sentence each, in the order in which they are checked. */
 export function unmetNeeds(needs: RealNeeds): string[] {
   const unmet: string[] = [];
   if (needs.linux && process.platform !== 'linux') unmet.push(`needs Linux, this is ${process.platform}`);

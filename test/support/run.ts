@@ -7,7 +7,7 @@ export interface RunResult {
   readonly stderr: string;
 }
 
-/** What a program is run with; without `timeoutMs` it has ten minutes. */
+/** Options for running a program. The default timeout is ten minutes. */
 export interface RunOptions {
   readonly cwd?: string;
   readonly env?: Readonly<Record<string, string | undefined>>;
@@ -35,7 +35,7 @@ export function run(program: string, args: readonly string[], options: RunOption
     const stderr: Buffer[] = [];
     child.stdout.on('data', (chunk: Buffer) => stdout.push(chunk));
     child.stderr.on('data', (chunk: Buffer) => stderr.push(chunk));
-    // A program that ends before it has read its input is judged by its exit code.
+    // Ignore write errors if the program exits before it reads its input. Its exit code decides the result.
     child.stdin.on('error', () => undefined);
     child.stdin.end(options.input ?? '');
     child.on('error', (cause) => {

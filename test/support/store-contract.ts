@@ -55,7 +55,7 @@ export function storeContract(open: (bundle: Uint8Array) => Promise<StorePair>):
     expect(Buffer.from(await (await other.readBundle()).write())).toEqual(BUNDLE);
   });
 
-  it('keeps the first record and refuses a second set of keys', async () => {
+  it('keeps the first rotation record and refuses a second one with other keys', async () => {
     const first = await newRecord();
     await holder.writeRecord(first);
     await holder.writeRecord(first);
@@ -64,7 +64,7 @@ export function storeContract(open: (bundle: Uint8Array) => Promise<StorePair>):
     expect(record && writeRotationRecord(record)).toBe(writeRotationRecord(first));
   });
 
-  it('changes keys only with the lock, and nothing after losing it', async () => {
+  it('refuses to write keys without the lock, and refuses writes after the lock is lost', async () => {
     const record = await newRecord();
     await expect(other.writeRecord(record)).rejects.toMatchObject({ kind: 'not-locked' });
     await holder.checkLock();
@@ -182,7 +182,7 @@ export function storeContract(open: (bundle: Uint8Array) => Promise<StorePair>):
     expect((await holder.listOperations()).map(({ metadata }) => metadata.name)).toEqual(['a', 'b']);
   });
 
-  it('updates only the version that was read', async () => {
+  it('refuses to update an operation that has changed since it was read', async () => {
     const seen = await other.createOperation({
       name: 'a',
       spec,

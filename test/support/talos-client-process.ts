@@ -1,13 +1,13 @@
 /**
- * Clients of the Talos API in a process of their own, so that their memory can be
- * measured. Told what to do by its parent, answers with what it measured.
+ * Runs Talos API clients in a separate process, so that their memory can be measured. The parent sends a command, and
+ * this process replies with its measurements.
  */
 import 'reflect-metadata';
 import { readdirSync } from 'node:fs';
 import { parseCertificate, Secret } from '../../pkg/pki/index.ts';
 import { createTalosMachine, type Identity, type TalosMachine } from '../../pkg/talos/index.ts';
 
-/** An order of the parent: connect that many machines and leave them idle, or make that many calls on one. */
+/** A command from the parent: connect to that many nodes and stay idle, or make that many calls to one node. */
 export interface ClientOrder {
   readonly address: string;
   readonly port: number;
@@ -18,7 +18,10 @@ export interface ClientOrder {
   readonly calls: number;
 }
 
-/** Memory in bytes, sockets open now. `before` is with everything loaded and one machine called. */
+/**
+ * Memory use in bytes, and the number of open sockets. `before` is measured after loading all modules and calling one
+ * node.
+ */
 export interface ClientReport {
   readonly before: { readonly resident: number; readonly heap: number; readonly sockets: number };
   readonly after: { readonly resident: number; readonly heap: number; readonly sockets: number };
@@ -50,7 +53,10 @@ async function connectMany(connect: () => TalosMachine, count: number): Promise<
   return machines;
 }
 
-/** Nearly all over the shared connection, one in a hundred over one of its own, some of them cancelled or refused. */
+/**
+ * Makes many calls, some of which are cancelled or refused. One in a hundred uses a new connection, and the rest share
+ * one.
+ */
 async function callMany(machine: TalosMachine, count: number): Promise<void> {
   for (let done = 0; done < count; done += 100) {
     const controller = new AbortController();

@@ -6,7 +6,7 @@ import { folderOf } from './folder.ts';
 import { ownerNow } from './lock.ts';
 import { makeTemporaryDirectory } from './temporary-directory.ts';
 
-describe('the temporary directory of a run', () => {
+describe('the temporary directory of a test run', () => {
   it('is the system temporary directory for the tests', () => {
     expect(basename(tmpdir())).toMatch(/^ichor-tests-/);
   });
@@ -21,7 +21,7 @@ describe('the temporary directory of a run', () => {
     expect(existsSync(directory.path)).toBe(false);
   });
 
-  it('is removed by the next run if its own run was killed, but not while that is running', async () => {
+  it('is removed by the next run if its own run was killed, but not while its own run is alive', async () => {
     await using parent = await folderOf({});
     const killed = makeTemporaryDirectory(parent.path);
     const running = makeTemporaryDirectory(parent.path);

@@ -10,14 +10,13 @@ const OWNER = 'owner.json';
 /** The temporary directory of one test run. */
 export interface TemporaryDirectory {
   readonly path: string;
-  /** Removes it; answers the names of what was still in it. */
+  /** Removes the directory, and returns the names of the entries that were still in it. */
   remove(): string[];
 }
 
 /**
- * Makes a directory in `parent` for all that the tests of this run put into the
- * temporary directory: a test that is stopped in the middle removes nothing, and
- * what it leaves holds keys. What killed runs left of theirs is removed as well.
+ * Creates a directory in `parent` for all temporary files of this test run, because an interrupted test leaves files
+ * that hold keys. Also removes the directories that killed runs left behind.
  */
 export function makeTemporaryDirectory(parent: string): TemporaryDirectory {
   for (const name of readdirSync(parent)) {
@@ -37,20 +36,20 @@ export function makeTemporaryDirectory(parent: string): TemporaryDirectory {
   };
 }
 
-/** Whether the process that made it has ended; not where that cannot be told. */
+/** Whether the process that created the directory has exited. Returns false if that is unknown. */
 function isAbandoned(path: string): boolean {
   try {
     return ownerRuns(JSON.parse(readFileSync(join(path, OWNER), 'utf8')) as LockOwner) === false;
   } catch {
-    // Its process is writing it, or is removing it.
+    // The owning process is still creating the directory, or is removing it.
     return false;
   }
 }
 
-/** Global set-up of every run; what it answers is called at the end of the run. */
+/** The global set-up of every test run. Vitest calls the returned function at the end of the run. */
 export function setup(): () => void {
   const directory = makeTemporaryDirectory(tmpdir());
-  // Worker processes take it over from here.
+  // Worker processes inherit this variable.
   process.env.TMPDIR = directory.path;
   return () => {
     const left = directory.remove();

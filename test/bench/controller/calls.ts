@@ -15,7 +15,7 @@ import { startManagementCluster } from '../../real/controller/management.ts';
 
 const { values } = parseArgs({
   options: {
-    // One resync period, so that the window holds everything that a wait repeats.
+    // One resync period, so that the measurement includes every periodic call of a waiting operation.
     seconds: { type: 'string', default: '300' },
     waits: { type: 'string', default: 'hand-off,paused,blocked' },
     'by-path': { type: 'boolean', default: false },

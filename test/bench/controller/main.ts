@@ -55,7 +55,7 @@ async function secondsUntil(isReached: () => Promise<boolean>, intervalMs = 250)
   return Math.round((performance.now() - start) / 100) / 10;
 }
 
-/** From SIGKILL of the holder until the standby's engine has acted on a changed spec. */
+/** Measures the time from a SIGKILL of the leader until the standby replica has acted on a changed spec. */
 async function takeoverSeconds(server: ManagementCluster, namespace: string, holder: Replica): Promise<number> {
   const store = openKubernetesStore(server, { namespace, name: 'c0' });
   const operations = objectsOf(server.client, TALOS_OPERATION, namespace);

@@ -5,15 +5,14 @@ import { waitFor } from '../../talos/wait.ts';
 const PATIENCE_MS = 900_000;
 
 /**
- * Waits until a cluster is healthy in the eyes of its own tools: every Node
- * Ready, `talosctl health`, and every control plane pod Ready. The same question
- * after every rotation, whoever did it.
+ * Waits until every Node is Ready, `talosctl health` passes and every control plane pod is Ready. The same check
+ * follows every rotation, by Ichor or by talosctl.
  */
 export async function untilHealthy(cluster: TalosCluster): Promise<void> {
   await waitFor(`the cluster ${cluster.name} to be healthy`, PATIENCE_MS, async () => {
     if (!(await controlPlanePodsReady(cluster))) return false;
     await cluster.healthy(60_000);
-    // talosctl health takes seconds, in which a pod may have gone again.
+    // `talosctl health` takes seconds, and a pod may have become unready in that time.
     return controlPlanePodsReady(cluster);
   });
 }
@@ -25,7 +24,7 @@ interface PodList {
   }[];
 }
 
-/** The three static pods of every control plane are there and Ready. */
+/** Whether the three static pods of every control plane exist and are Ready. */
 async function controlPlanePodsReady(cluster: TalosCluster): Promise<boolean> {
   const text = succeeded('list pods', await cluster.kubectl(['-n', 'kube-system', 'get', 'pods', '-o', 'json']));
   const { items } = JSON.parse(text) as PodList;

@@ -16,7 +16,7 @@ export interface RotationFigures {
   readonly clients: ClientFigures;
 }
 
-/** Leaves out addresses and error texts. */
+/** Extracts the figures from a traffic report, without addresses and error messages. */
 export function clientFigures(report: TrafficReport): ClientFigures {
   const { requests, failed, retried, longestStallMs, lostWrites, allDown } = report;
   return { requests, failed, retried, longestStallMs, lostWrites, allDown };

@@ -17,11 +17,10 @@ const TIMEOUT_MS = 1_200_000;
 const FOLLOW_EVERY_MS = 500;
 
 /**
- * `talosctl rotate-ca`, the plain client of Talos, on the same cluster with the
- * same traffic. It has no hand-off, so its clients are given the best that they
- * can have: a new kubeconfig is asked for twice a second, and once its CA is
- * another one, both CAs are trusted. What talosctl prints may hold keys; it is
- * kept nowhere. The cluster's `secrets.yaml` is not its bundle any more after this.
+ * Runs `talosctl rotate-ca` on the same cluster with the same traffic, for comparison. talosctl has no hand-off, so its
+ * clients get the best case: a new kubeconfig is requested twice a second, and they trust both CAs once its CA has
+ * changed. The output of talosctl may contain keys and is not stored. Afterwards the cluster's `secrets.yaml` is out of
+ * date.
  */
 export async function rotateWithTalosctl(cluster: TalosCluster, signal: AbortSignal): Promise<RotationFigures> {
   const work = await mkdtemp(join(tmpdir(), 'ichor-bench-'));
@@ -38,7 +37,7 @@ export async function rotateWithTalosctl(cluster: TalosCluster, signal: AbortSig
     await following;
     if (code !== 0) throw new Error(`talosctl rotate-ca ended with exit code ${code}`);
     await copyFile(talosconfig, cluster.talosconfigFile);
-    // Made anew: talosctl would merge into the one that is there.
+    // Remove the kubeconfig first, because talosctl would merge into an existing file.
     await rm(cluster.kubeconfigFile);
     const kubeconfig = await cluster.talosctl(['kubeconfig', '--force', cluster.kubeconfigFile]);
     succeeded('talosctl kubeconfig', kubeconfig);
@@ -89,7 +88,7 @@ async function followKubeconfig(
   }
 }
 
-/** Nothing where the machine refuses or does not answer, as it may while it changes. */
+/** Requests a kubeconfig. Returns nothing if the node refuses or is unreachable, which can happen during a rotation. */
 async function issueKubeconfig(cluster: TalosCluster, talosconfig: string): Promise<TrafficCredentials | undefined> {
   const [machine] = cluster.controlPlanes;
   if (machine === undefined) throw new Error('the cluster has no control plane');

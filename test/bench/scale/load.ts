@@ -9,7 +9,7 @@ const TOKEN = 'load-';
 /** Brings a pod to about 8 kB of JSON. */
 const ENV = Array.from({ length: 100 }, (_, index) => ({ name: `SETTING_${index}`, value: 'x'.repeat(42) }));
 
-/** What the engine asked for. */
+/** Counts of the engine's API calls. */
 export interface Counts {
   talosCalls: number;
   kubernetesCalls: number;
@@ -39,7 +39,7 @@ export function underLoad(inner: Connections, nodes: readonly string[], counts: 
     return Object.fromEntries(entries);
   }
 
-  /** The added pods come first, then the simulator's own. */
+  /** Sends a request. In a pod list, the generated pods come before the simulator's own. */
   async function request(client: KubeClient, asked: KubeRequest): Promise<unknown> {
     counts.kubernetesCalls += 1;
     const { continue: token = `${TOKEN}0`, limit, labelSelector, fieldSelector } = asked.query ?? {};

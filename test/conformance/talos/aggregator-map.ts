@@ -16,11 +16,11 @@ import { effectOf, PATIENT, until } from './subject.ts';
 import type { Subject } from './target.ts';
 
 /**
- * The ConfigMap that tells aggregated API servers whom to believe, over several
- * control planes. Leaves the cluster on a new aggregator CA.
+ * Tests the ConfigMap that lists the CAs that aggregated API servers trust, on several control planes. Leaves the
+ * cluster on a new aggregator CA.
  */
 export function aggregatorMapConformance(subject: () => Subject): void {
-  describe('extension-apiserver-authentication', PATIENT, () => {
+  describe('the extension-apiserver-authentication ConfigMap', PATIENT, () => {
     let change: Change;
     let ca: { old: CertificateAndKey; new: CertificateAndKey };
 
@@ -44,17 +44,17 @@ export function aggregatorMapConformance(subject: () => Subject): void {
       await until('both CAs are published', 120_000, async () => String(await held(api.client)) === String(both()));
     });
 
-    it('never shrinks, even when every API server has dropped the old CA', async () => {
-      // The last test of this cluster: no need to go through the stages.
+    it('keeps the old CA even after every API server has dropped that CA', async () => {
+      // This is the last suite on this cluster, so it can skip the intermediate stages.
       await Promise.all(subject().controlPlanes.map((machine) => restart(machine, 'Dropping')));
       await using api = await apiServerOf(subject().first);
 
-      // An API server writes it once a minute.
+      // Each API server writes the ConfigMap once a minute.
       await new Promise((resolve) => setTimeout(resolve, 70_000));
       expect(await held(api.client)).toEqual(both());
     });
 
-    it('is recreated with only the new CA if it is deleted after Dropping', async () => {
+    it('is recreated with only the new CA when deleted after the Dropping stage', async () => {
       await using api = await apiServerOf(subject().first);
       const map = await readAggregatorAuth(api.client);
 
@@ -68,7 +68,7 @@ export function aggregatorMapConformance(subject: () => Subject): void {
   });
 }
 
-/** A client of the API server on that machine itself, as administrator. */
+/** Returns an admin client that connects directly to this node's API server. */
 async function apiServerOf(machine: TalosMachine): Promise<AsyncDisposable & { client: KubeClient }> {
   const text = (await machine.kubeconfig()).expose();
   const client = createKubeClient(await fromKubeconfig(text, { server: `https://${machine.address}:6443` }));

@@ -12,13 +12,13 @@ import type { Subject } from './target.ts';
 const WITHOUT_REBOOT = 'Applied configuration without a reboot';
 const STAGED = 'Staged configuration to be applied after the next reboot';
 
-/** How long a tried change lasts: what is asked while it does must be answered within it, on a busy host too. */
+/** The timeout of an apply in try mode. It must be long enough for the test's checks, even on a busy host. */
 const TRY_MS = 8_000;
 
 const secret = (text: string) => Secret.of('machine-config', text);
 const current = async (machine: TalosMachine) => (await machine.configuration('active')).config.expose();
 
-/** What a machine answers to each mode, and what each mode does. */
+/** Tests the response and the effect of each apply mode. */
 export function applyConformance(subject: () => Subject): void {
   dryRunConformance(subject);
   describe('applying an unchanged config', PATIENT, () => {
@@ -63,7 +63,7 @@ export function applyConformance(subject: () => Subject): void {
     });
   });
 
-  describe('a change in try mode', PATIENT, () => {
+  describe('a config change that is applied in try mode', PATIENT, () => {
     it('is active but not persistent, and the node rolls it back by itself', async () => {
       const { first } = subject();
       const config = await current(first);
@@ -95,7 +95,7 @@ export function applyConformance(subject: () => Subject): void {
       await until('the machine is back on its configuration', 60_000, async () => (await current(first)) === config);
     });
 
-    it('makes the node accept another Talos CA only until the rollback', async () => {
+    it('can make the node accept another Talos CA, but only until the rollback', async () => {
       const { first, target } = subject();
       const tried = await accepting(first, await changeOf('talos', target.bundle));
       const accepted = async () => (await first.get(OS_ROOT))?.spec.accepted.length;
@@ -120,8 +120,8 @@ export function applyConformance(subject: () => Subject): void {
     });
   });
 
-  describe('the comments and layout of a config', PATIENT, () => {
-    it('are returned byte for byte', async () => {
+  describe('the comments and layout of an applied config', PATIENT, () => {
+    it('are unchanged, byte for byte, when the config is read back', async () => {
       const { first } = subject();
       const config = await current(first);
       const odd = `${withComment(config, 'odd   spacing, ünïcode')}\n\n# the end`;
@@ -160,7 +160,7 @@ export function applyConformance(subject: () => Subject): void {
   });
 }
 
-/** What a dry run answers in each mode and for each kind of change; moves nothing. */
+/** Tests the response to a dry run in each mode and for each kind of change. It does not change the node. */
 export function dryRunConformance(subject: () => Subject): void {
   describe('a dry run', PATIENT, () => {
     it.each<ApplyMode>(['AUTO', 'NO_REBOOT', 'STAGED', 'TRY'])(
@@ -213,7 +213,7 @@ function withComment(config: string, comment: string): string {
   return `# ${comment}\n${config}`;
 }
 
-/** The configuration with what is new accepted beside what is old. */
+/** Returns the node's config with the new secret accepted in addition to the old one. */
 export async function accepting(machine: TalosMachine, change: Change): Promise<string> {
   const config = (await machine.configuration('active')).config.expose();
   const { tag } = await machine.version();

@@ -18,12 +18,12 @@ import {
 import { failureOf, PATIENT } from './subject.ts';
 import type { Subject } from './target.ts';
 
-/** For what is true of a healthy machine, but not at every moment of a busy one. */
+/** Polling options for conditions that a healthy node may briefly fail while the host is busy. */
 const PATIENT_POLL = { timeout: 120_000, interval: 1_000 };
 
-/** Each call of the machine API, and each refusal that needs no change of the machine. */
+/** Tests each call of the machine API, and each error that can be caused without changing the node. */
 export function callsConformance(subject: () => Subject): void {
-  describe('reading from the Talos API', () => {
+  describe('on a healthy Talos node', () => {
     it('the version has a release tag and reports RBAC as enabled', async () => {
       const version = await subject().first.version();
 
@@ -100,7 +100,7 @@ export function callsConformance(subject: () => Subject): void {
       for (const { id, podId } of running) expect(id.startsWith(`${podId}:`)).toBe(true);
     });
 
-    it('each call issues a new kubeconfig that trusts the Kubernetes CA', async () => {
+    it('each Kubeconfig call issues a new kubeconfig that trusts the Kubernetes CA', async () => {
       const { first, target } = subject();
       const [one, two] = await Promise.all([first.kubeconfig(), first.kubeconfig()]);
 
@@ -180,7 +180,7 @@ export function callsConformance(subject: () => Subject): void {
       expect(statuses.every(({ spec }) => spec.startedAt !== undefined)).toBe(true);
     });
 
-    it('are undefined if they do not exist, and a watch starts with a destroyed event', async () => {
+    it('read as undefined if missing, and a watch of a missing one starts with a destroyed event', async () => {
       const { first } = subject();
 
       expect(await first.get(SERVICE, { id: 'nonesuch' })).toBeUndefined();
@@ -201,7 +201,7 @@ export function callsConformance(subject: () => Subject): void {
       expect(seen).toEqual(expect.arrayContaining(['etcd', 'kubelet', 'bootstrapped']));
     });
 
-    it('of an unknown type fail as unsupported, not as permission denied', async () => {
+    it('of an unknown type cannot be read, and the error is "unsupported" instead of "permission denied"', async () => {
       const unknown: ResourceKind<unknown> = {
         type: 'Nonesuch.talos.dev',
         namespace: 'runtime',
@@ -213,7 +213,7 @@ export function callsConformance(subject: () => Subject): void {
     });
   });
 
-  describe('Talos API errors', () => {
+  describe('errors from the Talos API', () => {
     const aConfig = Secret.of('machine-config', 'version: v1alpha1\n');
     const readers = async (roles: readonly string[], use: (machine: TalosMachine) => Promise<void>) => {
       const { first } = subject();
@@ -263,7 +263,7 @@ export function callsConformance(subject: () => Subject): void {
       },
     );
 
-    it('a service that does not exist is not found', async () => {
+    it('a call for a service that does not exist fails as not found', async () => {
       expect(await failureOf(subject().first.restartService('nonesuch'))).toMatchObject({ kind: 'not-found' });
     });
 
@@ -312,7 +312,7 @@ export function callsConformance(subject: () => Subject): void {
   });
 }
 
-/** What only a worker shows. */
+/** Tests the behaviour that is specific to workers. */
 export function workerConformance(subject: () => Subject): void {
   describe('a worker', () => {
     const worker = () => {
@@ -339,7 +339,7 @@ export function workerConformance(subject: () => Subject): void {
       expect(error).toMatchObject({ kind: 'unsupported', outcome: 'not-done' });
     });
 
-    it('has no CA key, and its only root secret is the accepted Talos CA', async () => {
+    it('has no CA key, and its root secret resources hold only the accepted Talos CA', async () => {
       const { bundle } = subject().target;
       const [os, kubernetes, etcd] = await Promise.all([
         worker().get(OS_ROOT),

@@ -21,9 +21,9 @@ const KUBELET = ['KubeletSecrets', 'service:kubelet'];
 const NAME = 'extra.example';
 
 /**
- * Fields that are no keys and move certificates all the same: the bootstrap token,
- * names in certificates, the cluster's endpoint. In either shape; leaves the machine
- * as it was, its static pods still restarting.
+ * Tests config fields that are not keys but still affect certificates: the bootstrap token, SANs and the cluster
+ * endpoint. Works with legacy and typed configs. Restores the node's config, but does not wait for its static pods to
+ * restart.
  */
 export function clusterFieldsConformance(subject: () => Subject): void {
   describe('changing cluster fields', PATIENT, () => {
@@ -32,7 +32,7 @@ export function clusterFieldsConformance(subject: () => Subject): void {
       const trust = [target.bundle.talos.certificate, target.bundle.kubernetes.certificate];
       return (await probeTls({ host: first.address, port, trust, credentials: target.credentials })).chain[0];
     };
-    /** What the API server is to serve, once it is for this name. */
+    /** Waits until the API server's certificate includes this name, and returns the certificate. */
     const apiServerLeaf = async (name: string) => {
       let leaf: Certificate | undefined;
       await until(`the certificate of the API server is for ${name}`, 600_000, async () => {

@@ -2,14 +2,14 @@ import { type Document, parseAllDocuments, stringify } from 'yaml';
 
 /** The documents of a machine configuration, to be changed in place. */
 export interface ConfigDocuments {
-  /** The old document, which every configuration has; in the legacy shape it holds everything. */
+  /** The legacy document, which every config has. In a config without typed documents it holds everything. */
   readonly main: Document;
   /** The typed document of that kind; `undefined` where there is none. */
   of(kind: string): Document | undefined;
   add(document: { readonly kind: string } & Readonly<Record<string, unknown>>): void;
 }
 
-/** The text of a configuration after changes to its documents; their comments stay. */
+/** Edits the documents of a config and returns the new text. Comments are preserved. */
 export function editDocuments(text: string, edit: (documents: ConfigDocuments) => void): string {
   const documents = parseAllDocuments(text) as Document[];
   const main = documents.find((document) => document.get('version') === 'v1alpha1');
@@ -24,7 +24,7 @@ export function editDocuments(text: string, edit: (documents: ConfigDocuments) =
   return [...texts, ...added].map((each) => each.replace(/^---\n/, '')).join('---\n');
 }
 
-/** Where a value is in the typed documents, and where in the legacy one. */
+/** The location of a value in the typed documents and in the legacy document. */
 interface Home {
   readonly kind: string;
   readonly typed: readonly string[];
@@ -41,7 +41,7 @@ const HOMES = {
   kubePrismPort: { kind: 'KubePrismConfig', typed: ['port'], legacy: ['machine', 'features', 'kubePrism', 'port'] },
 } satisfies Record<string, Home>;
 
-/** Sets a value where the configuration, whichever shape it has, holds it. */
+/** Sets a value in the typed or the legacy document, whichever holds it in this config. */
 export function setValue(documents: ConfigDocuments, name: keyof typeof HOMES, value: unknown): void {
   const { kind, typed, legacy } = HOMES[name];
   const document = documents.of(kind);

@@ -17,12 +17,11 @@ const ETCD_TRUST_FILE = '/system/secrets/etcd/ca.crt';
 const API_SERVER_TRUST_FILE = '/system/secrets/kubernetes/kube-apiserver/etcd-client-ca.crt';
 
 /**
- * The etcd CA through a bundle: both CAs in `cluster.etcd.ca`, with a reboot of
- * every control plane after the first and after the last change. Leaves the cluster
- * on a new etcd CA.
+ * Tests an etcd CA rotation that puts both CAs in `cluster.etcd.ca`. Every control plane reboots after the first and
+ * after the last change. Leaves the cluster on a new etcd CA.
  */
 export function etcdCaConformance(subject: () => Subject): void {
-  describe('the etcd CA', PATIENT, () => {
+  describe('during a rotation of the etcd CA', PATIENT, () => {
     let change: Change;
     let ca: { old: CertificateAndKey; new: CertificateAndKey };
     let asOld: CertificateAndKey;
@@ -41,7 +40,7 @@ export function etcdCaConformance(subject: () => Subject): void {
       const found = (await machine.get(ETCD_ROOT))?.spec.ca;
       return { certificates: prints(found?.certificates), key: found?.keyFingerprint };
     };
-    /** Waits until both ports serve a leaf by that CA, and says that this leaf is the one in COSI. */
+    /** Waits until both etcd ports serve a certificate from this CA, and checks that it matches the one in COSI. */
     const serves = async (machine: TalosMachine, signer: CertificateAndKey) => {
       await until(`etcd of ${machine.name} serves leaves of the CA on both ports`, 120_000, async () => {
         const leaves = (await machine.get(ETCD_CERTIFICATES))?.spec;
@@ -62,7 +61,7 @@ export function etcdCaConformance(subject: () => Subject): void {
         [ETCD_TRUST_FILE, API_SERVER_TRUST_FILE].map(async (path) => (await machine.readFile(path)).toString()),
       );
 
-    it('Accepting reissues leaves from the old CA, writes both CAs to the files and restarts nothing', async () => {
+    it('the Accepting stage reissues certificates from the old CA, writes both CAs to disk and restarts nothing', async () => {
       const both = ca.old.certificate.pem + ca.new.certificate.pem;
       for (const machine of subject().controlPlanes) {
         const effects = await effectOf(machine, PKI_KINDS, {
@@ -96,7 +95,7 @@ export function etcdCaConformance(subject: () => Subject): void {
       }
     });
 
-    it('Issuing serves the new leaf on both ports without a reboot, and etcd stays healthy', async () => {
+    it('the Issuing stage makes etcd serve a new certificate on both ports without a reboot, and stay healthy', async () => {
       for (const machine of subject().controlPlanes) {
         const effects = await effectOf(machine, PKI_KINDS, {
           act: () => bring(machine, change, 'Issuing'),
@@ -146,7 +145,7 @@ export function etcdCaConformance(subject: () => Subject): void {
   });
 }
 
-/** Reboots one after the other, each when the ones before are back and etcd is whole. */
+/** Reboots the nodes one at a time, each after the previous one is back and etcd is healthy. */
 async function roll(machines: readonly TalosMachine[]): Promise<void> {
   for (const machine of machines) {
     const before = await machine.bootId();
@@ -160,7 +159,7 @@ async function roll(machines: readonly TalosMachine[]): Promise<void> {
   }
 }
 
-/** Every etcd says, over a connection of its own, that it follows the one leader and has every member. */
+/** Checks over a new connection to each etcd member that all report the same leader and the full member list. */
 async function etcdWhole(machines: readonly TalosMachine[]): Promise<void> {
   await until('etcd is whole', 600_000, async () => {
     const statuses = await Promise.all(

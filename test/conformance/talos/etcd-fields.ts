@@ -7,17 +7,17 @@ import { seeRow } from './rows.ts';
 import { change, PATIENT, until } from './subject.ts';
 import type { Subject } from './target.ts';
 
-/** An argument of etcd that shows from outside whether the process has it. */
+/** A port for an etcd argument whose effect is visible from outside the process. */
 const METRICS_PORT = 2_381;
 const METRICS_URL = `http://0.0.0.0:${METRICS_PORT}`;
 const ETCD_SPEC = ['EtcdConfig', 'EtcdSpec'];
 
 /**
- * Other fields of etcd than its CA, up to the reboot that they take: leaves an
- * argument in the configuration, for `etcdFieldsAfterReboot`.
+ * Tests changes to etcd fields other than the CA, before the reboot that activates them. Leaves an argument in the
+ * config for `etcdFieldsAfterReboot`.
  */
 export function etcdFieldsConformance(subject: () => Subject): void {
-  describe('other fields of etcd', PATIENT, () => {
+  describe('etcd config fields other than the CA', PATIENT, () => {
     it.each([
       ['its image', ['image'], 'registry.k8s.io/etcd:3.7.2'],
       ['its advertised subnets', ['advertisedSubnets'], ['0.0.0.0/0']],
@@ -43,9 +43,9 @@ export function etcdFieldsConformance(subject: () => Subject): void {
   });
 }
 
-/** What the reboot that came after `etcdFieldsConformance` has changed. Takes the argument out of the configuration again. */
+/** Tests the effect of the reboot that follows `etcdFieldsConformance`, and removes the argument from the config. */
 export function etcdFieldsAfterReboot(subject: () => Subject): void {
-  describe('other fields of etcd, after a reboot', PATIENT, () => {
+  describe('etcd arguments that a reboot has activated', PATIENT, () => {
     it('are in effect until the next reboot, even if they are removed from the config', async () => {
       const { first } = subject();
       await until(`etcd listens on ${METRICS_PORT}`, 120_000, () => listens(first, METRICS_PORT));

@@ -7,9 +7,12 @@ import { PKI_KINDS } from './kinds.ts';
 import { atRest, failureOf, PATIENT, persistent, podsReady, until } from './subject.ts';
 import type { Subject } from './target.ts';
 
-/** Lost replies, dropped requests and repeated ones, of the calls that change a machine. Reboots the first control plane. */
+/**
+ * Tests lost replies, dropped requests and repeated requests for calls that change a node. Reboots the first control
+ * plane.
+ */
 export function faultsConformance(subject: () => Subject): void {
-  describe('a call over a bad network', PATIENT, () => {
+  describe('Talos API calls through a lossy proxy', PATIENT, () => {
     let proxy: LossyProxy;
     let distant: TalosMachine;
 
@@ -42,7 +45,7 @@ export function faultsConformance(subject: () => Subject): void {
       await podsReady(first);
     };
 
-    it('succeeds like a direct call if no fault is injected', async () => {
+    it('a call succeeds as usual if no fault is injected', async () => {
       proxy.fault = 'none';
 
       expect((await distant.version({ fresh: true })).rbac).toBe(true);
@@ -107,7 +110,7 @@ export function faultsConformance(subject: () => Subject): void {
       const one = await first.reboot('DEFAULT');
       const two = await first.reboot('DEFAULT').catch((error: unknown) => error);
 
-      // Accepted with an actor of its own, or cut off by the first one going on; never a second reboot afterwards.
+      // The second request gets its own actor ID, or the first reboot interrupts it. It never causes a second reboot.
       if (!isTalosError(two)) expect(two).not.toEqual(one);
       await until('it is back', 600_000, async () => (await first.bootId({ fresh: true })) !== before);
       const after = await first.bootId();
@@ -115,11 +118,11 @@ export function faultsConformance(subject: () => Subject): void {
         (await first.configuration('active')).config.equals(staged),
       );
       expect((await first.configuration('active')).version).toBeLessThanOrEqual(version);
-      // Not even the one that it booted from: it comes into being with the next apply.
+      // After a boot there is no persistent config resource until the next apply.
       expect(await persistent(first)).toBeUndefined();
       await podsReady(first);
       await first.apply({ config, mode: 'NO_REBOOT' });
-      // A machine goes on settling after a boot, its kubelet above all.
+      // A node, and especially its kubelet, keeps changing for a while after a boot.
       await atRest(first, PKI_KINDS, 20_000);
       expect(await first.bootId({ fresh: true })).toBe(after);
     });

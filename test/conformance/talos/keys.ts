@@ -16,12 +16,11 @@ import { change, type Footprint, footprint, moved, PATIENT, podsReady, until } f
 import type { Subject } from './target.ts';
 
 const SECRETS = '/system/secrets/kubernetes';
-/** A resource that no cluster has: whichever key is first for it, nothing is stored under it. */
+/** A resource type that no cluster has, so its encryption keys can change without affecting stored data. */
 const RULE = 'widgets.conformance.example';
 
 /**
- * Keys of typed documents: what signs and checks service-account tokens, and what
- * encrypts at rest. Leaves the cluster on the keys that it had.
+ * Tests the service-account keys and the encryption keys in typed documents. Leaves the cluster on its original keys.
  */
 export function keysConformance(subject: () => Subject): void {
   const file = async (path: string) => (await subject().first.readFile(`${SECRETS}/${path}`)).toString();
@@ -55,7 +54,7 @@ export function keysConformance(subject: () => Subject): void {
       controllerManager: parseServiceAccountKey(await file('kube-controller-manager/service-account.key')).fingerprint,
     });
 
-    it('an accepted public key is listed after that of the signing key', async () => {
+    it('an accepted public key is listed after the public half of the signing key', async () => {
       const { first, target } = subject();
       const old = target.bundle.serviceAccount.fingerprint;
       await seeRow(first, {
@@ -98,7 +97,8 @@ export function keysConformance(subject: () => Subject): void {
         (await file('kube-apiserver/service-account.pub')).endsWith(broken),
       );
       await first.apply({ config, mode: 'NO_REBOOT' });
-      // An apply is answered before the machine's controllers have followed, and until then its root secrets cannot be read.
+      // An apply returns before the node's controllers have reconciled, and the root secrets are unreadable until they
+      // have.
       await until('the file is what it was', 60_000, async () => {
         return !(await file('kube-apiserver/service-account.pub')).endsWith(broken);
       });

@@ -14,7 +14,7 @@ import {
   TRUSTD_CERTIFICATES,
 } from '../../../pkg/talos/index.ts';
 
-/** Every resource that a change of a CA or key may move. */
+/** Every resource that a change of a CA or key may update. */
 export const PKI_KINDS: Readonly<Record<string, ResourceKind<unknown>>> = {
   OSRoot: OS_ROOT,
   ApiCertificates: API_CERTIFICATES,
@@ -30,18 +30,18 @@ export const PKI_KINDS: Readonly<Record<string, ResourceKind<unknown>>> = {
   ConfigStatus: CONFIG_STATUS,
 };
 
-/** What every apply moves, whatever it changes. */
+/** The resources that every apply updates. */
 export const ALWAYS = ['MachineConfig/active', 'MachineConfig/persistent'];
 
-/** What a change of the Talos CAs or the trustd token moves. */
+/** The resources that a change of the Talos CAs or the trustd token updates. */
 export const TALOS_CHAIN = ['ApiCertificates', 'OSRoot', 'TrustdCertificates'];
 
-/** What any change of Kubernetes material moves, and what it restarts. */
+/** The resources that any change of a Kubernetes secret updates, and the components that it restarts. */
 export const KUBERNETES_CHAIN = ['KubernetesDynamicCerts', 'KubernetesRoot', 'KubernetesSecrets', 'SecretStatus'];
 export const STATIC_PODS = ['pod:kube-apiserver', 'pod:kube-controller-manager', 'pod:kube-scheduler'];
 
-/** What a change of the etcd CA moves. */
+/** The resources that a change of the etcd CA updates. */
 export const ETCD_CHAIN = ['EtcdRoot', 'EtcdSecrets', 'PKIStatus'];
 
-/** The certificate that a kubelet shows API servers, and its key. */
+/** The file with the kubelet's client certificate and key. */
 export const KUBELET_CLIENT = '/var/lib/kubelet/pki/kubelet-client-current.pem';

@@ -13,7 +13,7 @@ import { byKind, caOf, prints, type StagedChanges, signedBy } from './staging.ts
 import { PATIENT, until } from './subject.ts';
 import type { Subject } from './target.ts';
 
-/** For what follows when the pods are ready again. */
+/** How long to watch for further changes after the static pods are ready again. */
 const POD_QUIET_MS = 8_000;
 const PODS_ONLY = [...KUBERNETES_CHAIN, ...ALWAYS, ...STATIC_PODS].sort(byKind);
 const PODS_AND_KUBELET = [...KUBERNETES_CHAIN, 'KubeletSecrets', ...ALWAYS, ...STATIC_PODS, 'service:kubelet'].sort(
@@ -22,7 +22,7 @@ const PODS_AND_KUBELET = [...KUBERNETES_CHAIN, 'KubeletSecrets', ...ALWAYS, ...S
 const RESTARTING = { expected: PODS_AND_KUBELET, quietMs: POD_QUIET_MS };
 const KUBERNETES_KINDS = ['kubernetes-aggregator', 'service-account', 'etcd-encryption', 'kubernetes'] as const;
 
-/** An aggregator CA accepted before anything else; the stages of all Kubernetes material may follow. */
+/** Tests accepting only a new aggregator CA. It can run before `kubernetesStagesConformance`. */
 export function aggregatorAloneConformance(subject: () => Subject, changes: StagedChanges): void {
   describe('changing one Kubernetes secret', PATIENT, () => {
     const facts = factsOf(subject, changes);
@@ -39,7 +39,7 @@ export function aggregatorAloneConformance(subject: () => Subject, changes: Stag
   });
 }
 
-/** All Kubernetes material of one control plane through its stages, in whichever shape the configuration begins. */
+/** Takes all Kubernetes secrets of one control plane through the rotation stages, with a legacy or a typed config. */
 export function kubernetesStagesConformance(subject: () => Subject, changes: StagedChanges): void {
   describe('changing all Kubernetes secrets, stage by stage', PATIENT, () => {
     const facts = factsOf(subject, changes);
@@ -49,7 +49,7 @@ export function kubernetesStagesConformance(subject: () => Subject, changes: Sta
       kubeletClientBefore = await facts.kubeletClientFile();
     });
 
-    it('Accepting restarts the static pods and the kubelet, and every leaf stays with the old CA', async () => {
+    it('the Accepting stage restarts the static pods and the kubelet, and the old CA still signs every leaf', async () => {
       expect(await changes.effect(KUBERNETES_KINDS, 'Accepting', RESTARTING)).toEqual(PODS_AND_KUBELET);
 
       expect(await facts.otherFacts()).toEqual({
@@ -69,7 +69,7 @@ export function kubernetesStagesConformance(subject: () => Subject, changes: Sta
       expect((await facts.kubeletClientFile()).equals(kubeletClientBefore)).toBe(true);
     });
 
-    it('Issuing reissues the API server certificates, and the kubelet keeps its old client certificate', async () => {
+    it('the Issuing stage reissues the API server certificates, and the kubelet keeps its old client certificate', async () => {
       expect(await changes.effect(KUBERNETES_KINDS, 'Issuing', RESTARTING)).toEqual(PODS_AND_KUBELET);
 
       expect(await facts.otherFacts()).toEqual({
@@ -89,7 +89,7 @@ export function kubernetesStagesConformance(subject: () => Subject, changes: Sta
       expect((await facts.kubeletClientFile()).equals(kubeletClientBefore)).toBe(true);
     });
 
-    it('Dropping makes the kubelet replace its client certificate', async () => {
+    it('the Dropping stage makes the kubelet replace its client certificate', async () => {
       // The old encryption key stays: objects are still stored under it.
       const kinds = KUBERNETES_KINDS.filter((kind) => kind !== 'etcd-encryption');
       expect(await changes.effect(kinds, 'Dropping', RESTARTING)).toEqual(PODS_AND_KUBELET);
@@ -125,7 +125,7 @@ export function kubernetesStagesConformance(subject: () => Subject, changes: Sta
   });
 }
 
-/** What a control plane serves, shows, trusts and has, in the words `old` and `new`. */
+/** Returns readers for a control plane's certificates, CAs and keys, which label each as `old` or `new`. */
 function factsOf(subject: () => Subject, changes: StagedChanges) {
   const kubeletClientFile = () => subject().first.readFile(KUBELET_CLIENT);
   const root = async () => (await subject().first.get(KUBERNETES_ROOT))?.spec;
@@ -139,7 +139,7 @@ function factsOf(subject: () => Subject, changes: StagedChanges) {
     return probe.chain;
   };
 
-  /** Who signed what the API server serves and shows, and what the kubelet shows and trusts. */
+  /** Reads the issuers of the API server's and the kubelet's certificates, and the CAs that the kubelet trusts. */
   const kubernetesFacts = async () => {
     const ca = caOf(await changes.change('kubernetes'));
     const signer = (leaf: Certificate | undefined) =>

@@ -28,7 +28,7 @@ describe('a lab, one control plane', () => {
   trustdConformance(() => subject);
   clusterFieldsConformance(() => subject);
   etcdFieldsConformance(() => subject);
-  // It reboots the machine.
+  // This suite reboots the node.
   faultsConformance(() => subject);
   etcdFieldsAfterReboot(() => subject);
   pkiConformance(() => subject);

@@ -8,7 +8,10 @@ import type { TalosTarget } from './target.ts';
 /** A tenth of what a boot was measured to take. */
 const BOOT_SECONDS = 1.3;
 
-/** A lab, as the suite sees it: what its machines serve and what its files say, as with real ones. Ends with the target. */
+/**
+ * Starts a lab as a conformance target. As with real nodes, the suite sees only its APIs and files. Disposal stops the
+ * lab.
+ */
 export async function labTarget(options: {
   readonly controlPlanes: number;
   readonly workers: number;

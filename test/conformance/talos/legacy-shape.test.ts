@@ -9,8 +9,11 @@ import { realTarget } from './real-target.ts';
 import { stagedChanges } from './staging.ts';
 import { openSubject } from './subject.ts';
 
-/** Only that of which the shape could decide: what is answered, and all material that typed documents can hold. */
-describeReal('real Talos, the configuration in one document', { tools: RIG_TOOLS, root: true, linux: true }, () => {
+/**
+ * Runs only the suites that the config format could affect: apply responses, and the secrets that typed documents can
+ * hold.
+ */
+describeReal('real Talos with a legacy single-document config', { tools: RIG_TOOLS, root: true, linux: true }, () => {
   let cluster: TalosCluster;
   let subject: ReturnType<typeof openSubject>;
 

@@ -7,13 +7,13 @@ import { failureOf, PATIENT } from './subject.ts';
 import type { Subject } from './target.ts';
 
 interface Move {
-  /** Below `cluster`. */
+  /** Field names under `cluster` in the legacy document. */
   readonly fields: readonly string[];
   readonly document: (bundle: SecretsBundle, documents: ConfigDocuments) => { kind: string } & Record<string, unknown>;
   readonly moves: readonly string[];
 }
 
-/** The legacy fields that hold Kubernetes material, and the documents that say the same. */
+/** The legacy fields that hold Kubernetes secrets, and their equivalent typed documents. */
 const MOVES: Readonly<Record<string, Move>> = {
   'the Kubernetes CA': {
     fields: ['ca'],
@@ -62,7 +62,7 @@ const MOVES: Readonly<Record<string, Move>> = {
   },
 };
 
-/** Material that moves from the legacy document to a typed one and stays the same; needs a cluster in the legacy shape. */
+/** Tests moving unchanged secrets from the legacy document to a typed one. Needs a cluster with a legacy config. */
 export function movedFieldsConformance(subject: () => Subject): void {
   describe('moving fields from the legacy document to a typed one', PATIENT, () => {
     it.each(Object.entries(MOVES))('updates the expected resources: %s', async (_name, { fields, document, moves }) => {
@@ -77,7 +77,7 @@ export function movedFieldsConformance(subject: () => Subject): void {
       });
     });
 
-    it('is refused for the endpoint alone, because it is the issuer of the service-account key', async () => {
+    it('is refused if the endpoint moves without the service-account key, whose token issuer is that endpoint', async () => {
       const { first } = subject();
       const { config } = await first.configuration('active');
       const half = editDocuments(config.expose(), (documents) => {

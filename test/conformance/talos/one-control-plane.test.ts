@@ -33,7 +33,7 @@ describeReal('real Talos, one control plane', { tools: RIG_TOOLS, root: true, li
   clusterFieldsConformance(() => subject);
   keysConformance(() => subject);
   etcdFieldsConformance(() => subject);
-  // It reboots the machine.
+  // This suite reboots the node.
   faultsConformance(() => subject);
   etcdFieldsAfterReboot(() => subject);
   pkiConformance(() => subject);

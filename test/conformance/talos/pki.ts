@@ -8,8 +8,8 @@ import { talosPkiConformance } from './talos-pki.ts';
 import type { Subject } from './target.ts';
 
 /**
- * What each stage of each target does to one control plane, beginning with the
- * cluster's first material. Leaves the cluster on new material.
+ * Tests the effect of each stage of each target on one control plane. Starts from the cluster's original secrets, and
+ * leaves it on new ones.
  */
 export function pkiConformance(subject: () => Subject): void {
   const changes = stagedChanges(subject);
@@ -20,8 +20,8 @@ export function pkiConformance(subject: () => Subject): void {
 }
 
 function etcdMistakeConformance(subject: () => Subject): void {
-  describe('a mistake in the etcd CA', PATIENT, () => {
-    it('is applied without an error: a mismatched key leaves the old leaves in place', async () => {
+  describe('an etcd CA with a mismatched key', PATIENT, () => {
+    it('is applied without an error, and leaves the old leaf certificates in place', async () => {
       const { first, target } = subject();
       const { config } = await first.configuration('active');
       const good = Buffer.from(target.bundle.etcd.key.expose()).toString('base64');

@@ -6,10 +6,10 @@ import { type ConfigDocuments, editDocuments } from './documents.ts';
 import { ALWAYS, KUBERNETES_CHAIN, PKI_KINDS } from './kinds.ts';
 import { type Footprint, footprint, moved, until } from './subject.ts';
 
-/** Everything that follows from a change follows at once; so long nothing may come after it. */
+/** How long to watch for further effects of a change. All of its effects should be immediate. */
 const QUIET_MS = 2_000;
 
-/** The manifest of a static pod: what makes the kubelet start another one, and what that is started with. */
+/** A static pod's manifest, reduced to the fields that trigger a restart and the settings that the pod starts with. */
 export interface StaticPodManifest {
   readonly annotations: Readonly<Record<string, string>>;
   readonly command: readonly string[];
@@ -33,7 +33,7 @@ export const STATIC_POD: ResourceKind<StaticPodManifest> = {
   },
 };
 
-/** What else than PKI a change of a configuration may move; only whether it moves is asked. */
+/** Resources besides the PKI that a config change may update. The tests check only whether they change. */
 const ROW_KINDS: Readonly<Record<string, ResourceKind<unknown>>> = {
   ...PKI_KINDS,
   'CertSAN/api': ofVersion('CertSANs.secrets.talos.dev', 'secrets', 'api'),
@@ -50,7 +50,10 @@ function ofVersion(type: string, namespace: string, id: string): ResourceKind<un
   return { type, namespace, id, decode: () => undefined };
 }
 
-/** Any change of Kubernetes material: all three manifests are other ones, so that the kubelet starts all three anew. */
+/**
+ * The expected effect of changing any Kubernetes secret. All three manifests change, so the kubelet restarts all three
+ * pods.
+ */
 export const KUBERNETES_ROW = [
   ...KUBERNETES_CHAIN,
   'StaticPod/kube-apiserver',
@@ -58,20 +61,19 @@ export const KUBERNETES_ROW = [
   'StaticPod/kube-scheduler',
 ];
 
-/** One change of a configuration, which is taken back when it has been looked at. */
+/** A config change that a test applies, checks and reverts. */
 export interface Row {
   readonly edit: (documents: ConfigDocuments) => void;
-  /** What it moves besides the configuration itself; names of `moved`. */
+  /** What the change updates besides the config itself, named as `moved` names it. */
   readonly moves: readonly string[];
-  /** Looks at the machine while the change is there. */
+  /** Runs extra checks on the node while the change is applied. */
   readonly look?: () => Promise<void>;
 }
 
 /**
- * Applies a change, and sees that the machine answers as to every change, that
- * exactly the given resources move and services start, that taking the change back
- * moves the same ones, and what `look` sees in between. Containers of static pods
- * are not counted: rows follow each other faster than a kubelet restarts them.
+ * Applies a change, runs `look`, and reverts the change. Checks that the node gives its usual responses, and that both
+ * the change and the revert update exactly the expected resources and services. Static pod containers are ignored,
+ * because the changes follow each other faster than a kubelet restarts them.
  */
 export async function seeRow(machine: TalosMachine, row: Row): Promise<void> {
   const { config } = await machine.configuration('active');
@@ -83,14 +85,14 @@ export async function seeRow(machine: TalosMachine, row: Row): Promise<void> {
     expect(await movedBy(machine, moves, () => apply(machine, changed))).toEqual(moves);
     await row.look?.();
   } catch (error) {
-    // What comes after a failed row begins as if it had not been.
+    // Restore the config, so that a failed case does not affect the next one.
     await apply(machine, config);
     throw error;
   }
   expect(await movedBy(machine, moves, () => apply(machine, config))).toEqual(moves);
 }
 
-/** Dry runs of a change in every mode: no answer depends on what is changed. */
+/** Dry-runs a change in every mode, and checks that the responses do not depend on what is changed. */
 async function seeAnswers(machine: TalosMachine, config: Secret<'machine-config'>): Promise<void> {
   for (const mode of ['AUTO', 'NO_REBOOT', 'STAGED', 'TRY'] as const) {
     const { changes, mode: used, warnings } = await machine.apply({ config, mode, dryRun: true });
@@ -109,7 +111,10 @@ async function apply(machine: TalosMachine, config: Secret<'machine-config'>): P
   });
 }
 
-/** What an action moves of resources and services, sorted: waits for what is expected and for quiet after it. */
+/**
+ * Returns the resources and services that an action changes, sorted. Waits for the expected changes, then for a quiet
+ * period.
+ */
 async function movedBy(
   machine: TalosMachine,
   expected: readonly string[],
@@ -125,7 +130,7 @@ async function movedBy(
   let since = performance.now();
   await until(`${expected.join(', ')} move on ${machine.name}, and then nothing else`, 600_000, async () => {
     const now = await footprint(machine, ROW_KINDS);
-    // What has moved may move again, such as a certificate that is made of several things.
+    // A resource may change more than once, for example a certificate that has several inputs.
     if (between(last, now).length > 0) since = performance.now();
     last = now;
     const names = between(before, now);

@@ -31,16 +31,16 @@ export function caOf(change: Change): { old: CertificateAndKey; new: Certificate
 export const prints = (certificates: readonly Certificate[] | undefined) =>
   certificates?.map(({ fingerprint }) => fingerprint);
 
-/** `moved` sorts resources before pods before services. */
+/** Compares names in the order that `moved` uses: resources, then pods, then services. */
 export function byKind(a: string, b: string): number {
   const rank = (name: string) => (name.startsWith('pod:') ? 1 : name.startsWith('service:') ? 2 : 0);
   return rank(a) - rank(b) || (a < b ? -1 : 1);
 }
 
-/** The changes that one cluster goes through, each made when it is first asked for. */
+/** The secret changes for one cluster. Each is generated on first use. */
 export interface StagedChanges {
   change(kind: ChangeKind): Promise<Change>;
-  /** Brings the first control plane to a stage of them all at once, and says what that moved. */
+  /** Applies a stage of all the given changes to the first control plane at once, and returns what changed. */
   effect(
     kinds: readonly ChangeKind[],
     stage: RenderStage,
@@ -48,7 +48,7 @@ export interface StagedChanges {
   ): Promise<string[]>;
 }
 
-/** Changes from what the subject was made from to new material. */
+/** Builds changes from the cluster's original secrets to new ones. */
 export function stagedChanges(subject: () => Subject): StagedChanges {
   const made = new Map<ChangeKind, Promise<Change>>();
   const change = (kind: ChangeKind): Promise<Change> => {

@@ -54,9 +54,8 @@ export function openSubject(target: TalosTarget): Subject & { close(): void } {
 }
 
 /**
- * Asks again and again until the answer is not `undefined`. A machine that restarts
- * things refuses and interrupts calls, so failed calls count as "not yet"; the last
- * failure is told when the time is over.
+ * Polls until the result is not `undefined`. Failed calls are retried, because a node refuses or interrupts calls while
+ * it restarts services. On timeout, the error includes the last failure.
  */
 export async function eventually<T>(what: string, timeoutMs: number, ask: () => Promise<T | undefined>): Promise<T> {
   const end = performance.now() + timeoutMs;
@@ -78,7 +77,7 @@ export async function until(what: string, timeoutMs: number, holds: () => Promis
   await eventually(what, timeoutMs, async () => ((await holds()) ? true : undefined));
 }
 
-/** What of a machine may move when its configuration changes: versions of resources, starts of processes, certificates. */
+/** The state of a node that a config change can affect: resource versions, process starts and certificates. */
 export interface Footprint {
   readonly versions: Readonly<Record<string, bigint | undefined>>;
   /** ID of the running container of each static pod, by component. */
@@ -87,7 +86,7 @@ export interface Footprint {
   readonly services: Readonly<Record<string, number>>;
 }
 
-/** Reads the footprint of one machine; kinds that it does not have are `undefined`. */
+/** Reads the footprint of one node. Resource kinds that the node lacks are `undefined`. */
 export async function footprint(
   machine: TalosMachine,
   kinds: Readonly<Record<string, ResourceKind<unknown>>>,
@@ -97,7 +96,8 @@ export async function footprint(
   );
   const configurations = await Promise.all([machine.configuration('active'), persistent(machine)]);
   const services = (await machine.services()).map(
-    // A failed health check is told by an event in the state Running as well: only the first after another state counts.
+    // A failed health check also emits a Running event, so only the first Running event after another state counts as a
+    // start.
     ({ id, events }) => [id, events.findLast(startsRunning)?.at ?? 0] as const,
   );
   return {
@@ -142,7 +142,7 @@ export async function staticPods(machine: TalosMachine): Promise<Record<string, 
   );
 }
 
-/** Names of what differs, sorted: `versions`, then `pod:`, then `service:`. */
+/** Lists the differences between two footprints, sorted: resource versions, then `pod:`, then `service:`. */
 export function moved(before: Footprint, after: Footprint): string[] {
   const differing = (prefix: string, a: Readonly<Record<string, unknown>>, b: Readonly<Record<string, unknown>>) =>
     [...new Set([...Object.keys(a), ...Object.keys(b)])]
@@ -163,7 +163,7 @@ export async function podsReady(machine: TalosMachine, timeoutMs = 600_000): Pro
     return (
       statuses.length === 3 &&
       running.length === 3 &&
-      // The status is up to 15 s old: it must be about the containers that run now.
+      // The pod status can be 15 s old, so check that it describes the containers that are running now.
       statuses.every(({ spec }) => spec.ready && running.some((id) => spec.containerId.includes(id)))
     );
   });
@@ -187,9 +187,8 @@ export async function failureOf(promise: Promise<unknown>) {
 }
 
 /**
- * Does something to a machine and says what moved because of it. Waits until everything in
- * `expected` has moved and the machine is at rest: nothing else moved for `quietMs`,
- * and its static pods, where one restarted, are ready again.
+ * Runs an action on a node and returns what changed. Waits until everything in `expected` has changed, nothing else has
+ * changed for `quietMs`, and any restarted static pods are ready again.
  */
 export async function effectOf(
   machine: TalosMachine,
@@ -207,14 +206,14 @@ export async function effectOf(
 }
 
 /**
- * What moved, without what a busy host alone may have moved: controller manager and
- * scheduler end and are started again when they cannot renew their lease in time.
+ * Removes restarts that a busy host could have caused from a list of changes. The controller manager and the scheduler
+ * exit and restart when they cannot renew their Lease in time.
  */
 export function withoutLostLeases(names: readonly string[], expected: readonly string[]): string[] {
   return names.filter((name) => expected.includes(name) || !LEASE_HOLDERS.includes(name));
 }
 
-/** Waits until nothing of a machine has moved for a while; its footprint then. */
+/** Waits until a node has not changed for a while, and returns its footprint. */
 export async function atRest(
   machine: TalosMachine,
   kinds: Readonly<Record<string, ResourceKind<unknown>>>,

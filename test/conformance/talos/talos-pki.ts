@@ -9,9 +9,12 @@ import type { Subject } from './target.ts';
 const TALOS_ONLY = [...TALOS_CHAIN, ...ALWAYS].sort();
 const AT_ONCE = { expected: TALOS_ONLY, quietMs: 5_000 };
 
-/** The Talos CA of one control plane through its stages. Afterwards the target's own credentials are refused. */
+/**
+ * Takes the Talos CA of one control plane through the rotation stages. Afterwards the node refuses the original
+ * credentials.
+ */
 export function talosPkiConformance(subject: () => Subject, changes: StagedChanges): void {
-  describe('the Talos CA', PATIENT, () => {
+  describe('apid during a rotation of the Talos CA', PATIENT, () => {
     const admin = (ca: CertificateAndKey) => issueLeaf(ca, talosAdminProfile({ now: Date.now() }));
     const root = async () => {
       const spec = (await subject().first.get(OS_ROOT))?.spec;
@@ -25,7 +28,7 @@ export function talosPkiConformance(subject: () => Subject, changes: StagedChang
       return probeTls({ host: first.address, port: 50_000, trust, credentials });
     };
 
-    it('in Accepting admits clients of both CAs, restarts nothing and keeps the connection', async () => {
+    it('admits clients of both CAs in the Accepting stage, with no restart and no dropped connection', async () => {
       const ca = caOf(await changes.change('talos'));
       expect(await enter(await admin(ca.new))).toMatchObject({
         verdict: 'untrusted-client',
@@ -42,11 +45,11 @@ export function talosPkiConformance(subject: () => Subject, changes: StagedChang
       expect((await enter(await admin(ca.old))).verdict).toBe('accepted');
     });
 
-    it('in Issuing is served by the running apid, restarts nothing and keeps the connection', async () => {
+    it('serves a certificate from the new CA in the Issuing stage, with no restart and no dropped connection', async () => {
       const { first } = subject();
       const ca = caOf(await changes.change('talos'));
 
-      // Over one connection, which began under the old certificate.
+      // These calls share one connection, which was opened with the old certificate.
       expect(await changes.effect(['talos'], 'Issuing', AT_ONCE)).toEqual(TALOS_ONLY);
 
       expect(await root()).toEqual({
@@ -57,7 +60,7 @@ export function talosPkiConformance(subject: () => Subject, changes: StagedChang
         signedBy((await enter(await admin(ca.new))).chain[0], ca.new),
       );
       expect(signedBy((await apid())?.client?.certificates[0], ca.new)).toBe(true);
-      // We trust the old one alone: our open connection works, a new one is refused by us.
+      // This client trusts only the old CA, so its open connection works but it rejects the server on a new one.
       expect(await failureOf(first.version({ fresh: true }))).toMatchObject({
         kind: 'untrusted-server',
         outcome: 'not-done',
@@ -67,7 +70,7 @@ export function talosPkiConformance(subject: () => Subject, changes: StagedChang
       expect((await first.version()).rbac).toBe(true);
     });
 
-    it('after Dropping refuses old clients on their next connection, which a probe confirms', async () => {
+    it('refuses old clients on their next connection after the Dropping stage, as a probe confirms', async () => {
       const { first } = subject();
       const ca = caOf(await changes.change('talos'));
 

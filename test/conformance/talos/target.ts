@@ -9,20 +9,17 @@ export interface TargetMachine {
   readonly role: 'controlplane' | 'worker';
 }
 
-/**
- * A healthy cluster whose machines speak the Talos API. The suite knows nothing
- * else about it: whether it is real or simulated shows in nothing that it asks.
- */
+/** A healthy cluster whose nodes serve the Talos API. The suite cannot tell whether it is real or simulated. */
 export interface TalosTarget {
   /** Control planes first. */
   readonly machines: readonly TargetMachine[];
-  /** The material that the cluster was made from. */
+  /** The secrets that the cluster was created with. */
   readonly bundle: SecretsBundle;
   /** An administrator's client certificate by the Talos CA of `bundle`. */
   readonly credentials: CertificateAndKey;
 }
 
-/** The things of a target that suites work with, made once it is there. */
+/** The clients and data that the suites use, created once the target is running. */
 export interface Subject {
   readonly target: TalosTarget;
   /** A client of that machine, with trust and credentials of the target; closed when the suite ends. */

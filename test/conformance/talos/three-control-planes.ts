@@ -8,8 +8,8 @@ import { openSubject } from './subject.ts';
 import { workerPkiConformance } from './worker-pki.ts';
 
 /**
- * What takes several control planes or a worker to see, on real machines. Leaves
- * the cluster on CAs that the files in its directory do not name: nothing can use it afterwards.
+ * Runs the suites that need several real control planes or a worker. Afterwards the cluster is unusable, because its
+ * directory does not hold the new CAs.
  */
 export function threeControlPlanesConformance(given: () => TalosCluster): void {
   describe('real Talos, three control planes and a worker', () => {

@@ -6,15 +6,15 @@ import { type CertificateResponse, SecurityServiceClient } from '../../../proto/
 
 const TRUSTD_PORT = 50_001;
 
-/** What trustd gives to a machine that asks: its leaf, and the CAs whose clients it is to take. */
+/** The response of trustd: the node's certificate, and the CAs whose clients the node must accept. */
 export interface TrustdAnswer {
   readonly leaf: Certificate;
   readonly accepted: readonly Certificate[];
 }
 
 /**
- * Asks the trustd of a control plane for a leaf, as a worker's machined does, over a
- * connection of its own that shows no certificate. Rejects with the gRPC error.
+ * Requests a certificate from a control plane's trustd, as a worker's machined does, over a new connection without a
+ * client certificate. Rejects with the gRPC error.
  */
 export async function askTrustd(options: {
   readonly host: string;
@@ -23,7 +23,7 @@ export async function askTrustd(options: {
 }): Promise<TrustdAnswer> {
   const csr = await aRequest();
   const trust = Buffer.from(options.trust.map(({ pem }) => pem).join(''));
-  // A name instead of the address, for which Node would print a warning; names are for `probeTls` to check.
+  // Use a server name, because Node.js prints a warning for an IP address. `probeTls` checks the names in certificates.
   const channel = credentials.createSsl(trust, null, null, { checkServerIdentity: () => undefined });
   const client = new SecurityServiceClient(`${options.host}:${TRUSTD_PORT}`, channel, {
     'grpc.ssl_target_name_override': 'trustd',
@@ -45,7 +45,7 @@ export async function askTrustd(options: {
   }
 }
 
-/** A signing request as a worker makes it, with an organization that it has no right to. */
+/** Builds a worker's CSR, which requests an organization that a worker must not get. */
 async function aRequest(): Promise<Buffer> {
   const keys = await webcrypto.subtle.generateKey('Ed25519', true, ['sign', 'verify']);
   const request = await Pkcs10CertificateRequestGenerator.create({

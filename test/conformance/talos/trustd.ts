@@ -8,7 +8,7 @@ import { PATIENT } from './subject.ts';
 import type { Subject } from './target.ts';
 import { askTrustd } from './trustd-client.ts';
 
-/** Who may have a leaf of the Talos CA, and what another token moves. Leaves the machine as it was. */
+/** Tests who can get a certificate from the Talos CA, and the effects of a new token. Restores the node afterwards. */
 export function trustdConformance(subject: () => Subject): void {
   describe('trustd', PATIENT, () => {
     const ask = (token: string) => {

@@ -9,7 +9,7 @@ import type { Subject } from './target.ts';
 
 const KUBELET_ONLY = ['KubeletSecrets', ...ALWAYS, 'service:kubelet'];
 
-/** What a worker does when CAs change, and from whom it takes what. Leaves old CAs accepted beside new ones. */
+/** Tests how a worker reacts to CA changes, and where it gets its trusted CAs. Leaves both old and new CAs accepted. */
 export function workerPkiConformance(subject: () => Subject): void {
   const worker = (): TalosMachine => {
     const [found] = subject().workers;
@@ -73,11 +73,11 @@ export function workerPkiConformance(subject: () => Subject): void {
       expect(await accepted()).toEqual(prints([ca.old.certificate]));
     });
 
-    it('trusts the new CA once the control planes do and it requests a new certificate', async () => {
+    it('trusts the new CA after the control planes accept that CA and the worker requests a new certificate', async () => {
       const ca = caOf(change);
       for (const machine of subject().controlPlanes) await bring(machine, change, 'Accepting');
       const { config } = await worker().configuration('active');
-      // Only another input makes it ask before half a day has passed.
+      // The worker requests a certificate only every half day, unless an input of the request changes.
       await bring(worker(), change, 'Issuing');
       await until('apid of the worker accepts both', 120_000, async () => {
         const list = (await accepted()) ?? [];
