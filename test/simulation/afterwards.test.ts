@@ -8,7 +8,7 @@ import { createFaultPlan } from './ports/index.ts';
 import { plain } from './scenarios.ts';
 import { failuresOf } from './verdict.ts';
 
-/** What `ichor cluster status` says of drift in the world that a run has left. */
+/** The drift that `ichor cluster status` reports for the cluster after a run. */
 async function driftIn({ world, store }: RunResult): Promise<string[]> {
   const draft = store.create('draft', { caRotation: { targets: [...CA_TARGETS] } });
   return driftOf(await createOnlooker(world, store, createFaultPlan(world, []))(draft)).map(({ line }) => line);
@@ -31,7 +31,7 @@ describe('a node that returns to an old config after a rotation', () => {
     ['kubernetes', 'w1'],
     ['etcd', 'cp1'],
     ['kubernetes-aggregator', 'cp2'],
-  ] as const)('of %s stops the next operation, and both it and the status name %s', async (target, machine) => {
+  ] as const)('is reported as drift and blocks the next operation (target %s, node %s)', async (target, machine) => {
     const scenario = aRotation([target], [{ at: 1_000, what: 'restore', machine }]);
 
     const result = await simulate(scenario);

@@ -7,10 +7,10 @@ import { rotation } from './rotation-scenarios.ts';
 import { brisk } from './scenarios.ts';
 import { NEXT_TALOS } from './version-scenarios.ts';
 
-// Short runs on small clusters, in which every fault is aimed just after a step. Mostly the process dies there, and
-// finds the cluster changed when it returns. They cost a fraction of a run with faults at random times.
+// Short runs on small clusters, in which every fault is injected just after a step. Usually the process dies there, and
+// the cluster has changed when it restarts. These runs are much cheaper than runs with faults at random times.
 
-/** Longer than the checks' blind time, and longer than Ichor waits before it repeats a request. */
+/** How long Ichor is down: longer than the checks' grace time, and longer than Ichor waits to repeat a request. */
 const ABSENCES_MS = [30_000, 330_000];
 
 function strike(random: Random, after: Ambush['after'], steps: number, happenings: readonly Happening[]): Ambush {
@@ -25,7 +25,7 @@ function revertOf(random: Random, machine: string): Happening {
   return { at: 0, what: 'revert', machine, steps: random.pick([1, 2, 9, 9]), writes: random.chance(0.5) };
 }
 
-/** A control plane fails while Ichor restarts etcd on one after the other. */
+/** A control plane fails while Ichor restarts etcd on each control plane in turn. */
 export function aimedAtRestarts(seed: number): Scenario {
   const random = createRandom(seed, 'aimed/restarts');
   const other = random.pick<Target[]>([[], [], [], ['talos-token'], ['kubernetes']]);
@@ -61,7 +61,7 @@ export function aimedAtRestarts(seed: number): Scenario {
   };
 }
 
-/** An abort, of the operation or of one that took its place, and often a second fault during the rollback. */
+/** The operation, or one that replaced it, is aborted. Often a second fault occurs during the rollback. */
 export function aimedAtAborts(seed: number): Scenario {
   const random = createRandom(seed, 'aimed/aborts');
   const other = random.pick<Target>(['talos', 'kubernetes', 'etcd-encryption', 'service-account']);
@@ -87,7 +87,7 @@ export function aimedAtAborts(seed: number): Scenario {
   };
 }
 
-/** Something brings an old key back after Ichor has seen it go. */
+/** An old key returns to the cluster after Ichor has verified its removal. */
 export function aimedAtKeys(seed: number): Scenario {
   const random = createRandom(seed, 'aimed/keys');
   const isRevert = random.chance(0.3);
@@ -105,7 +105,7 @@ export function aimedAtKeys(seed: number): Scenario {
   return { ...base, seed, awayMs: random.pick(ABSENCES_MS), operator: 'ordinary', ambush };
 }
 
-/** A node appears, moves or goes back during the response to a leak. */
+/** A node joins, changes its address or name, or returns to an old config during the response to a leak. */
 export function aimedAtLeaks(seed: number): Scenario {
   const random = createRandom(seed, 'aimed/leaks');
   const other = random.pick<Target[]>([[], [], ['talos'], ['kubernetes']]);

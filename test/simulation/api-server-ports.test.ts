@@ -7,7 +7,7 @@ import { createFaultPlan, createProcess, createSimConnections } from './ports/in
 import { plain } from './scenarios.ts';
 import { failuresOf } from './verdict.ts';
 
-/** Each control plane has its own, the last one the usual. */
+/** Each control plane has a different API server port. The last one uses the default. */
 const PORTS = [7443, 443];
 
 describe('API servers on other ports than 6443', () => {
@@ -18,13 +18,13 @@ describe('API servers on other ports than 6443', () => {
   };
 
   it.each<[string, Scenario]>([
-    ['in the typed shape', all],
+    ['with typed configs', all],
     [
-      'in the legacy shape',
+      'with legacy configs',
       { ...all, targets: ['talos', 'kubernetes', 'etcd'], shape: 'legacy', talosVersion: '1.13.2' },
     ],
     ['of a single control plane', { ...all, controlPlanes: 1 }],
-  ])('keep serving through a whole rotation %s', async (_what, scenario) => {
+  ])('keep serving throughout a rotation %s', async (_what, scenario) => {
     const result = await simulate(scenario);
 
     expect(failuresOf(scenario, result)).toEqual([]);
@@ -34,7 +34,7 @@ describe('API servers on other ports than 6443', () => {
     );
   });
 
-  it('are probed with old credentials on their own port, and Hold blocks if that port is closed', async () => {
+  it('are probed on their own port, which blocks the rotation if closed under unreachableEndpoints: Hold', async () => {
     const result = await simulate({
       ...all,
       targets: ['kubernetes'],
@@ -47,7 +47,7 @@ describe('API servers on other ports than 6443', () => {
     expect(status?.message).toContain('kube-apiserver of cp1 (10.5.0.1:7443)');
   });
 
-  it('are checked for reachability on their own port by the plan', async () => {
+  it('are contacted on their own port when the plan checks reachability', async () => {
     const scenario = { ...all, closedPorts: [7443, 6443] };
     const world = createWorld({ ...scenario, mint: simulate.mint() });
     const connections = createSimConnections(world, createProcess('plan'), createFaultPlan(world, []));

@@ -11,7 +11,7 @@ describe('an operation that is force-removed and recreated from its record', () 
   it('resumes from the state of the nodes with the same keys, in any stage', async () => {
     const { took, calls } = await simulate(base);
     const moments = Array.from({ length: 16 }, (_, index) => Math.floor((took * (index + 1)) / 17));
-    // Finalizing takes no virtual time, so a crash keeps the operation there for the last moment.
+    // Finalizing takes no virtual time, so the test uses a crash to stop the operation in that stage.
     const crash = { at: calls.indexOf('store bundle'), outcome: 'crash-after' } as const;
     moments.push(took + 500);
 
@@ -21,7 +21,7 @@ describe('an operation that is force-removed and recreated from its record', () 
       const scenario = { ...base, faults: at > took ? [crash] : [], happenings: [{ at, what: 'begin-anew' as const }] };
       const result = await simulate(scenario);
       const failures = failuresOf(scenario, result);
-      // One record for the whole of it: no third CA was made.
+      // The record is written only once, which shows that no third CA was generated.
       const records = result.calls.filter((call) => call === 'store record').length;
       if (failures.length > 0 || records !== 1) failed.push({ at, records, failures });
       const entered = result.store.audit.flatMap(
@@ -34,7 +34,7 @@ describe('an operation that is force-removed and recreated from its record', () 
     expect([...resumedIn]).toEqual(['Accepting', 'Issuing', 'Dropping', 'Finalizing']);
   });
 
-  it('rolls nothing back and keeps the record if it is deleted before it resumes', async () => {
+  it('rolls nothing back and keeps the record if the new operation is deleted before resuming', async () => {
     const { took } = await simulate(base);
 
     for (const share of [0.1, 0.4, 0.6, 0.8, 0.95]) {

@@ -20,7 +20,7 @@ describe('a rotation in unusual circumstances', () => {
     { foreignRecordMs: 10_000 },
     { happenings: [{ at: 5_000, what: 'swap-record', forMs: 30_000 }] },
     { happenings: [{ at: 5_000, what: 'add-name', machine: 'cp1' }] },
-  ])('completes with %j', async (more) => {
+  ])('completes when the scenario has %j', async (more) => {
     const { end, violations } = await rotate(more);
 
     expect({ end, violations }).toEqual({ end: 'done', violations: [] });
@@ -33,7 +33,7 @@ describe('a rotation in unusual circumstances', () => {
     [{ skew: { machine: 'cp1', aheadMs: -3_600_000 } }, 'expired certificate'],
     [{ targets: ['etcd'], etcdBundle: 'twice' }, 'expected what secrets.yaml holds'],
     [{ recordLimitBytes: 512 }, 'file too large'],
-  ])('does not start with %j, and says why', async (more, why) => {
+  ])('refuses to start, and gives the reason, when the scenario has %j', async (more, why) => {
     const { end, violations, operation, store } = await rotate(more);
 
     expect({ end, violations, record: store.record }).toEqual({ end: 'blocked', violations: [], record: undefined });

@@ -10,13 +10,13 @@ import { brisk } from './scenarios.ts';
 /** The runs whose calls are covered. `abort` covers only the calls of the rollback. */
 export type Subject = 'ca' | 'keys' | 'combined' | 'abort';
 
-/** Which of the plans one process takes. */
+/** The share of the fault plans that one process runs. */
 export interface Shard {
   readonly index: number;
   readonly of: number;
 }
 
-/** One run of a cover. Its scenario has the faults that fired, and repeats it. */
+/** One run of `coverClasses`. Its scenario lists the faults that fired, and reproduces the run. */
 export interface Covered {
   readonly scenario: Scenario;
   readonly result: RunResult;
@@ -29,8 +29,8 @@ const CALLS_BETWEEN_FAULTS = 30;
 const FAULTS_END_MS = 14_400_000;
 
 /**
- * Gives every class of call of a fault-free run every outcome once. Each run takes the outcomes that are still open, as
- * it meets their classes. Throws if a class no longer occurs.
+ * Injects every outcome once into every class of call that a fault-free run makes. Each run injects the remaining
+ * outcomes as it reaches calls of their classes. Throws if a class no longer occurs.
  */
 export async function* coverClasses(
   { subject, topology }: { readonly subject: Subject; readonly topology: string },
@@ -54,7 +54,7 @@ async function scenarioOf(subject: Subject, topology: string, mint: Mint): Promi
   if (subject === 'keys') return keyRotation(topology);
   const combined = rotation(topology, TARGETS, { compromised: true });
   if (subject === 'combined') return combined;
-  // The latest abort has the most to undo.
+  // Abort as late as possible, because that rollback has the most to undo.
   const { world } = await run(combined, { mint, checkers: [] });
   const at = world.lines.find(({ what }) => what.startsWith('AwaitingCredentials'))?.at ?? 0;
   return { ...combined, happenings: [{ at: at - 3_000, what: 'delete' }] };

@@ -6,7 +6,7 @@ import { createFaultPlan, createProcess, createSimConnections, OUTCOMES } from '
 import { plain } from './scenarios.ts';
 import { failuresOf } from './verdict.ts';
 
-/** Talos's own advice for a firewall: etcd, trustd and kubelets are for the cluster alone. */
+/** The ports that Talos's firewall advice closes to hosts outside the cluster: etcd, the kubelet and trustd. */
 const FIREWALL = [2379, 2380, 10_250, 50_001];
 
 describe('a firewall that allows only the Talos and Kubernetes APIs', () => {
@@ -16,7 +16,7 @@ describe('a firewall that allows only the Talos and Kubernetes APIs', () => {
     closedPorts: FIREWALL,
   };
 
-  it('is reported before the start, port by port', async () => {
+  it('is reported before a rotation starts, with each closed port listed', async () => {
     const world = createWorld({ ...everything, mint: simulate.mint() });
     const connections = createSimConnections(world, createProcess('plan'), createFaultPlan(world, []));
     const machines = world.machines().map((machine) => ({ ...machine, apiServerPort: machine.view.apiServerPort }));
@@ -34,7 +34,7 @@ describe('a firewall that allows only the Talos and Kubernetes APIs', () => {
     expect(open).toEqual([]);
   });
 
-  it('blocks in Finalizing, after nine reboots, if the user demands direct checks', async () => {
+  it('blocks a rotation in Finalizing, after nine reboots, if the user requires direct checks', async () => {
     const result = await simulate({ ...everything, spec: { unreachableEndpoints: 'Hold' } });
     const { status } = result.operation ?? {};
 
@@ -45,7 +45,7 @@ describe('a firewall that allows only the Talos and Kubernetes APIs', () => {
   });
 
   it.each([undefined, 'Report'] as const)(
-    'completes with six reboots and names the indirect checks (%s)',
+    'lets a rotation finish with six reboots and list what was verified indirectly (unreachableEndpoints: %s)',
     async (choice) => {
       const scenario = { ...everything, firewalled: ['w1'], spec: choice ? { unreachableEndpoints: choice } : {} };
       const result = await simulate(scenario);
@@ -61,7 +61,7 @@ describe('a firewall that allows only the Talos and Kubernetes APIs', () => {
   );
 
   it.each([1, 2, 3, 4, 5, 6])(
-    'keeps every invariant with a proxied worker and failing calls, seed %i',
+    'causes no invariant violation in a rotation with a proxied worker and failing calls (seed %i)',
     async (seed) => {
       const scenario = { ...everything, seed, firewalled: ['w1'], faultRate: 0.05, outcomes: OUTCOMES };
 

@@ -3,7 +3,7 @@ import { describe, expect, inject, it, vi } from 'vitest';
 import type { Score } from './enumerate.ts';
 import type { EnumerationEnd } from './enumeration-beside.ts';
 
-/** Longer than the enumeration may take, ms. */
+/** The test's timeout, which is longer than the enumeration's own time limit. */
 const PATIENCE_MS = 7_500_000;
 
 describe('the complete fault enumeration', () => {

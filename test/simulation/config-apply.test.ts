@@ -28,7 +28,7 @@ describe('config apply after a stale config was applied', () => {
     [['cp2', 'w1'], 'before'],
     [['cp1', 'cp2', 'cp3', 'w1'], 'after'],
   ] as const)(
-    'restores the join secrets of %j with a CA, and revokes the stale token (kill: %s)',
+    'restores a CA and the join secrets on %j, and revokes the stale token (killed at each call: %s)',
     async (nodes, kill) => {
       const cluster = new RepairWorld(mint);
       await cluster.rotate(['talos']);
@@ -75,7 +75,7 @@ describe('config apply after a stale config was applied', () => {
     expect(cluster.configs()).toEqual(configs);
   });
 
-  it('refuses when the bundle is the stale copy', async () => {
+  it('refuses to run if the bundle is outdated rather than the nodes', async () => {
     const cluster = new RepairWorld(mint);
     await cluster.rotate(['kubernetes']);
     cluster.store.document = mint.bundle();
@@ -97,7 +97,7 @@ describe('config apply after an abandoned rotation', () => {
   });
 
   it.each([undefined, 'before', 'after'] as const)(
-    'reboots each etcd member once and keeps quorum (kill: %s)',
+    'reboots each etcd member once and keeps quorum (killed at each call: %s)',
     async (kill) => {
       const cluster = new RepairWorld(mint);
       await cluster.abandon(['talos', 'etcd']);
@@ -115,8 +115,8 @@ describe('config apply after an abandoned rotation', () => {
 const cordoned = async (cluster: RepairWorld) =>
   (await cluster.kube((client) => listNodes(client))).filter((node) => node.unschedulable).map(({ name }) => name);
 
-describe('a repair as an operation', () => {
-  it('calls the evacuation hook around a reboot, and does nothing while it is paused', async () => {
+describe('a repair operation', () => {
+  it('calls the evacuation hook around a reboot, and does nothing while paused', async () => {
     const cluster = new RepairWorld(mint);
     await cluster.leaveRecord({ abandoned: [], rebootRequired: [await cluster.bootId('cp2')], sent: {} });
     const boots = cluster.boots();
@@ -135,7 +135,7 @@ describe('a repair as an operation', () => {
     expect(cluster.hookCalls).toEqual(['evacuate cp2', 'readmit cp2']);
   });
 
-  it('uncordons the node when it is aborted, and leaves the reboot to the next repair', async () => {
+  it('uncordons the node on an abort, and leaves the reboot to the next repair', async () => {
     const cluster = new RepairWorld(mint);
     await cluster.leaveRecord({ abandoned: [], rebootRequired: [await cluster.bootId('cp2')], sent: {} });
     const boots = cluster.boots();
@@ -154,12 +154,12 @@ describe('a repair as an operation', () => {
   });
 });
 
-describe('a config-apply.yaml that 049db94 left in mid-repair', () => {
+describe('an unfinished repair that release 049db94 recorded in config-apply.yaml', () => {
   it.each([
     ['before the reboot', {}, false, 1],
     ['after requesting the reboot', { sentAt: 1 }, false, 1],
     ['before the reboot, resumed with --skip-reboots', {}, true, 0],
-  ])('is finished if it stopped %s', async (_name, sent, skipReboots, reboots) => {
+  ])('is resumed and completed if it had stopped %s', async (_name, sent, skipReboots, reboots) => {
     const cluster = new RepairWorld(mint);
     const [boots, bootId] = [cluster.boots(), await cluster.bootId('cp2')];
     await cluster.kube((client) => cordonNode(client, { node: 'cp2', owner: 'config-apply' }));
@@ -173,7 +173,7 @@ describe('a config-apply.yaml that 049db94 left in mid-repair', () => {
     expect(await cordoned(cluster)).toEqual([]);
   });
 
-  it('is finished if it stopped after an apply to a node whose etcd started with the retired CA', async () => {
+  it('is completed if it had stopped after an apply to a node whose etcd started with the retired CA', async () => {
     const cluster = new RepairWorld(mint);
     await cluster.rotate(['etcd']);
     await cluster.applyStale(['cp2'], { reboot: true, thenRestore: true });

@@ -7,26 +7,26 @@ import { failuresOf } from './verdict.ts';
 
 const MINUTE_MS = 60_000;
 
-/** A rotation of the etcd CA, with short ways; its reboots need an odd number of control planes. */
+/** A rotation of the etcd CA with short delays. Its reboots need an odd number of control planes. */
 function aRotation(topology: string, happenings: readonly Happening[], seed = 1): Scenario {
   return { ...plain(topology, ['etcd'], seed), timing: BRISK, happenings };
 }
 
-/** Whether some look ended so, as the trace tells it. */
+/** Whether the trace shows a reconcile that was blocked with this reason. */
 function sawBlocked({ world }: RunResult, reason: string): boolean {
   return world.lines.some(({ what }) => what.includes(`: blocked ${reason}`));
 }
 
-/** Reboots of ours while the number of control planes was even, by the trace. */
+/** Counts Ichor's reboots in the trace while the number of control planes was even. */
 function rebootsBetween({ world }: RunResult, from: string, until: string): number {
   const index = (text: string): number => world.lines.findIndex(({ what }) => what.includes(text));
   return world.lines.slice(index(from), index(until)).filter(({ what }) => /^call \d+ Reboot /.test(what)).length;
 }
 
-describe('a control plane that leaves in mid-rotation', () => {
+describe('a rotation during which a control plane leaves', () => {
   const simulate = simulations();
 
-  it('gracefully stops all reboots while two are left, until there are three again', async () => {
+  it('reboots no node after a graceful departure leaves two control planes, until there are three again', async () => {
     const scenario = aRotation('3+0', [
       { at: 10_000, what: 'leave', machine: 'cp1', how: 'reset', forMs: 10_000 },
       { at: 5 * MINUTE_MS, what: 'join', name: 'joined-cp', role: 'controlplane' },
@@ -41,7 +41,7 @@ describe('a control plane that leaves in mid-rotation', () => {
     expect(result.world.etcd.members.map(({ name }) => name)).toEqual(['cp2', 'cp3', 'joined-cp']);
   });
 
-  it('without a replacement blocks the rotation, which reports the even count', async () => {
+  it('is blocked, and reports the even number of control planes, if no replacement joins', async () => {
     const scenario = {
       ...aRotation('3+0', [{ at: 10_000, what: 'leave', machine: 'cp2', how: 'reset', forMs: 10_000 }]),
       operator: 'none',
@@ -57,7 +57,7 @@ describe('a control plane that leaves in mid-rotation', () => {
     });
   });
 
-  it('abruptly blocks the rotation until its etcd member is removed', async () => {
+  it('is blocked after an abrupt departure until the etcd member of that node is removed', async () => {
     const scenario = aRotation('3+0', [
       { at: 1_000, what: 'leave', machine: 'cp3', how: 'lost', forMs: 5 * MINUTE_MS },
       { at: 7 * MINUTE_MS, what: 'join', name: 'joined-cp', role: 'controlplane' },
@@ -71,7 +71,7 @@ describe('a control plane that leaves in mid-rotation', () => {
     expect(rebootsBetween(result, 'cp3 down', 'joined-cp votes in etcd')).toBe(0);
   });
 
-  it('from five makes the rotation wait at four, and continue when a second one leaves', async () => {
+  it('waits while four of five control planes remain, and continues when a second one leaves', async () => {
     const scenario = aRotation('5+0', [
       { at: 10_000, what: 'leave', machine: 'cp1', how: 'reset', forMs: 5_000 },
       { at: 5 * MINUTE_MS, what: 'leave', machine: 'cp4', how: 'lost', forMs: 5_000 },
@@ -87,7 +87,7 @@ describe('a control plane that leaves in mid-rotation', () => {
   });
 
   it.each(['born', 'last'] as const)(
-    'can be followed by all others, each reinstalled with its %s config',
+    'completes if every control plane is replaced in turn, each with its "%s" config',
     async (which) => {
       const replace = (machine: string, minutes: number): Happening => ({
         at: minutes * MINUTE_MS,
@@ -114,7 +114,7 @@ describe('a control plane that is replaced while Ichor reboots another', () => {
   const simulate = simulations();
 
   it('gets the config although it is unhealthy, without a deadlock with the pending reboot', async () => {
-    // It boots with its first configuration when nobody trusts the old CA any more.
+    // The replacement boots with its original config after the other nodes have stopped trusting the old CA.
     const replaced: Happening = { at: 73_000, what: 'replace', machine: 'cp3', with: 'born', forMs: 6_000 };
     const scenario = { ...aRotation('3+1', [replaced], 205), settings: { aggregatorSettleMs: 20_000 } };
 

@@ -8,35 +8,35 @@ import { enumeration, type Part, partsOf, SELECTION, shareOf } from './enumerati
 import { checkersFor, type RunResult, run, type Scenario } from './harness/index.ts';
 import { failuresOf } from './verdict.ts';
 
-/** What came of an enumeration, or of one process's share of it. */
+/** The result of an enumeration, or of one shard of it. */
 export interface Score {
   plans: number;
-  /** Faults that happened; a plan whose faults did not all happen fails. */
+  /** The number of faults that fired. A plan fails unless all of its faults fire. */
   fired: number;
   looks: number;
   /** Scenarios that failed, and how. */
   failures: string[];
   processorMs: number;
-  /** Whether the time was over before the plans were. */
+  /** Whether time ran out before all plans had run. */
   isCut: boolean;
-  /** Whether a part that may end early did. */
+  /** Whether an optional part ended early. */
   endedEarly: boolean;
 }
 
-/** What is gone through. */
+/** Which plans to run, and for how long. */
 export interface EnumerateOptions {
   readonly parts: readonly Part[];
   readonly seed: number;
-  /** Until when plans are begun, in seconds from now. */
+  /** No plan starts later than this many seconds from now. */
   readonly seconds: number;
-  /** Until when plans of parts that may end early are begun; absent: as of all others. */
+  /** The same limit for the parts that may end early. Defaults to `seconds`. */
   readonly secondsForTheRest?: number;
 }
 
-/** Goes through one shard's plans in this process. */
+/** Runs one shard's plans in this process. */
 export async function enumerateShard(options: EnumerateOptions, shard: Shard): Promise<Score> {
   const { parts, seed, seconds, secondsForTheRest } = options;
-  // Every machine that is away is an error with a stack that nobody reads here.
+  // Every call to an unreachable node creates an error, and nobody reads its stack trace here.
   Error.stackTraceLimit = 0;
   const begunAt = performance.now();
   const isAfter = (end: number): boolean => performance.now() > begunAt + end * 1_000;
@@ -65,7 +65,7 @@ export async function enumerateShard(options: EnumerateOptions, shard: Shard): P
   return score;
 }
 
-/** A cover chooses its faults during a run, so it has run already. */
+/** `coverClasses` chooses its faults during a run, so its scenarios have already run when it yields them. */
 async function* runsOf(
   part: Part,
   options: Parameters<typeof enumeration>[1],
@@ -80,7 +80,7 @@ async function* runsOf(
     yield { scenario, attempt: () => run(scenario, { mint: options.mint, checkers: checkersFor(scenario) }) };
 }
 
-/** Goes through all of it, one process for each processor. */
+/** Runs the whole enumeration, with one process for each processor. */
 export async function enumerateAll(options: EnumerateOptions, processes = availableParallelism()): Promise<Score> {
   const shards = Array.from({ length: processes }, (_, index) => ({ index, of: processes }));
   const scores = await Promise.all(shards.map((shard) => inProcess(options, shard)));
@@ -104,7 +104,7 @@ function inProcess(options: EnumerateOptions, shard: Shard): Promise<Score> {
   const child = spawn(
     process.execPath,
     [fileURLToPath(import.meta.url), '--shard', JSON.stringify(shard), '--options', JSON.stringify(options)],
-    // Open for as long as this process lives: a shard ends with the one who asked for it.
+    // The shard's standard input closes when this process exits, which makes the shard exit too.
     { stdio: ['pipe', 'pipe', 'inherit'] },
   );
   let output = '';
@@ -123,13 +123,13 @@ if (process.argv[1] === fileURLToPath(import.meta.url)) {
     options: {
       seed: { type: 'string', default: '1' },
       seconds: { type: 'string', default: '3600' },
-      /** The same for the parts that may end early. */
+      /** The time limit for the parts that may end early. */
       'seconds-for-the-rest': { type: 'string' },
-      /** Every single fault instead of the selection. The options that choose among those parts imply it. */
+      /** Runs every single fault instead of the default selection. Options that filter the parts imply this one. */
       complete: { type: 'boolean', default: false },
-      /** All of these topologies instead of the complete enumeration, as in `1+1,5+0`. */
+      /** Runs every plan for these topologies, such as `1+1,5+0`, instead of the complete enumeration. */
       topology: { type: 'string' },
-      /** Of these topologies: the `usual` sets of targets, the `other` ones, or `every` one. */
+      /** The target sets to run for those topologies: `usual`, `other` or `every`. */
       'target-sets': { type: 'string', default: 'usual' },
       /** Only the parts of these kinds, as in `keys,reverts` or `classes:abort`. */
       of: { type: 'string' },
@@ -138,7 +138,7 @@ if (process.argv[1] === fileURLToPath(import.meta.url)) {
       processes: { type: 'string', default: String(availableParallelism()) },
       shard: { type: 'string' },
       options: { type: 'string' },
-      /** Ends when standard input does, that is with whoever started it in the background. */
+      /** Exits when standard input closes, so that a background run ends with its parent. */
       'while-open': { type: 'boolean', default: false },
     },
   });

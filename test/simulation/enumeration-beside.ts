@@ -7,26 +7,25 @@ import { startAtLowestPriority } from '../support/lowest-priority.ts';
 
 declare module 'vitest' {
   interface ProvidedContext {
-    /** Where the end of the enumeration is written. */
+    /** The file that receives the result of the enumeration. */
     readonly enumerationEnd: string;
   }
 }
 
 /** How the enumeration ended. */
 export interface EnumerationEnd {
-  /** 0 where nothing was broken. */
+  /** The exit code, which is 0 if no check failed. */
   readonly code: number | null;
   /** What `enumerate.ts` printed: a line for each failure, then the numbers. */
   readonly output: string;
 }
 
-/** Past this no plan is begun any more, and the enumeration fails as cut short, s. */
+/** After this many seconds no further plan starts, and the enumeration fails as cut short. */
 const WITHIN_S = 7_200;
 
 /**
- * Global set-up of the `enumeration` project: begins the enumeration with the
- * run and at the lowest priority, because real clusters leave processors idle while they
- * boot. The test, which comes last, waits for the end.
+ * Global setup of the `enumeration` project. It starts the enumeration at the lowest priority when the test run starts,
+ * because real clusters leave processors idle while they boot. The last test waits for the result.
  */
 export function setup(project: TestProject): () => void {
   const directory = mkdtempSync(join(tmpdir(), 'ichor-enumeration-'));
@@ -51,7 +50,7 @@ export function setup(project: TestProject): () => void {
   child.on('close', end);
   project.provide('enumerationEnd', path);
   return () => {
-    // Its shards end with it: each has its standard input from the one above.
+    // Closing standard input ends the enumeration. Its shards then exit, because their standard input closes too.
     child.stdin?.destroy();
     rmSync(directory, { recursive: true, force: true });
   };

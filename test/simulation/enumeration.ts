@@ -15,7 +15,7 @@ import type { Fault } from './ports/index.ts';
 import { rotation } from './rotation-scenarios.ts';
 import { OTHER_TARGET_SETS, plain, TARGET_SETS } from './scenarios.ts';
 
-/** A part of everything that can be enumerated. */
+/** One group of fault plans in an enumeration. */
 export interface Part {
   readonly topology: string;
   /** Share of the plans that is run, drawn by the seed; 1 is all of them. */
@@ -32,7 +32,7 @@ export interface Part {
   readonly of: 'classes' | 'calls' | 'reboots' | 'keys' | 'combined' | 'reverts' | 'aborts';
   readonly subject?: Subject;
   readonly targets?: readonly (readonly CaTarget[])[];
-  /** Whether the rest of it may be left out where a computer has no time for it. */
+  /** Whether the remaining plans of this part may be skipped when time runs out. */
   readonly mayEndEarly?: true;
 }
 
@@ -64,7 +64,7 @@ export const COMPLETE: readonly Part[] = [
   { topology: '3+2', share: 0.5, of: 'calls', mayEndEarly: true },
 ];
 
-/** All of every topology of the catalogue, of which a release goes through a part: hours of processor time. */
+/** Every plan for every topology. This takes hours of processor time, so a release runs only some of it. */
 const EVERYTHING: readonly Part[] = [
   ...['1+0', '1+1', '3+0', '3+2', '5+0'].map((topology): Part => ({ topology, share: 1, of: 'calls' })),
   ...['3+0', '3+2', '5+0'].map((topology): Part => ({ topology, share: 1, of: 'reboots', targets: [['etcd']] })),
@@ -74,14 +74,14 @@ const EVERYTHING: readonly Part[] = [
   { topology: '3+2', share: 1, of: 'aborts' },
 ];
 
-/** Sets of targets by what they are called on the command line: those of a release, those that it leaves out, or both. */
+/** The values of `--target-sets`: the sets that a release runs, the sets that it omits, or both. */
 const SETS: Readonly<Record<string, readonly (readonly CaTarget[])[]>> = {
   usual: TARGET_SETS,
   other: OTHER_TARGET_SETS,
   every: [...TARGET_SETS, ...OTHER_TARGET_SETS],
 };
 
-/** What is gone through for these topologies, as in `1+1,5+0`; without any, what a release asks for. */
+/** The parts to run for these topologies, such as `1+1,5+0`. Defaults to the parts that a release requires. */
 export function partsOf(topologies: string | undefined, sets = 'usual'): readonly Part[] {
   const targets = SETS[sets];
   if (targets === undefined)
@@ -98,15 +98,15 @@ export function partsOf(topologies: string | undefined, sets = 'usual'): readonl
   });
 }
 
-/** What every change goes through: the same plans, a share of each part. */
+/** The same parts, each reduced to a share of its plans. */
 export function shareOf(parts: readonly Part[], share: number): readonly Part[] {
   return parts.map((part) => ({ ...part, share: part.share * share }));
 }
 
-/** Settles as short as the checkers can follow: an enumeration asks what comes before what, not how long it takes. */
+/** The shortest settle times that the checkers support. An enumeration tests the order of events, not durations. */
 const SHORT = { timing: BRISK, settings: { aggregatorSettleMs: 20_000, authenticationWatchMs: 20_000 } };
 
-/** The plans of these parts in their order: those of one shard; the same for the same seed. */
+/** Yields one shard's plans for these parts, in order. The same seed gives the same plans. */
 export async function* enumeration(
   parts: readonly Part[],
   options: { readonly mint: Mint; readonly seed: number; readonly shard: Shard },
@@ -148,7 +148,7 @@ function momentsUntil(endMs: number, everyMs: number): number[] {
   return Array.from({ length: endMs / everyMs }, (_, index) => (index + 1) * everyMs);
 }
 
-/** On the first and on the last control plane of three; 9 steps back is the config from before the rotation. */
+/** Reverts on the first and last of three control planes. Going back 9 steps restores the pre-rotation config. */
 function revertsDuring(tookMs: number): Happening[] {
   const kinds = ['cp1', 'cp3'].flatMap((machine) =>
     [1, 2, 9].flatMap((steps) => [false, true].map((writes) => ({ what: 'revert', machine, steps, writes }) as const)),

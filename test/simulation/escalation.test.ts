@@ -15,25 +15,33 @@ describe('--compromised during an ordinary rotation', () => {
   it.each([
     ['rotate-ca --ca talos,etcd', 1, 'Ichor aborts it'],
     ['rotate --only kubernetes,service-account,talos-token', 3, 'Ichor finishes it'],
-  ])('ends %s after %i applies, and replaces its old and its new secrets', async (line, applies, said) => {
-    const cluster = await aCaCluster(1, { workers: 1 });
-    await stopAfterApplies(cluster, `cluster ${line}`, applies);
-    const leaked = heldBy(cluster);
+  ])(
+    'ends the run of "%s" that stopped after %i applies, and replaces both its old and its new secrets',
+    async (line, applies, said) => {
+      const cluster = await aCaCluster(1, { workers: 1 });
+      await stopAfterApplies(cluster, `cluster ${line}`, applies);
+      const leaked = heldBy(cluster);
 
-    const run = await cluster.run(`cluster rotate --compromised ${UNATTENDED}`);
+      const run = await cluster.run(`cluster rotate --compromised ${UNATTENDED}`);
 
-    expect(run.code, run.stdout.slice(-2_000) + run.stderr).toBe(0);
-    expect(run.stdout.replaceAll(/\s+/g, ' ')).toContain(said);
-    expect(heldBy(cluster).filter((each) => leaked.includes(each))).toEqual([]);
-    for (const fingerprint of leaked) expect(cluster.read('documents/leaked-secrets.yaml')).toContain(fingerprint);
-    exited(await cluster.run('cluster status --check --expiry-days 0'));
-  });
+      expect(run.code, run.stdout.slice(-2_000) + run.stderr).toBe(0);
+      expect(run.stdout.replaceAll(/\s+/g, ' ')).toContain(said);
+      expect(heldBy(cluster).filter((each) => leaked.includes(each))).toEqual([]);
+      for (const fingerprint of leaked) expect(cluster.read('documents/leaked-secrets.yaml')).toContain(fingerprint);
+      exited(await cluster.run('cluster status --check --expiry-days 0'));
+    },
+  );
 
   it.each([
     ['is a dry run', '--all --dry-run', 'ok', 'Ichor aborts it'],
     ['names an unknown node', '--all --exclude-node w9 --yes', 'refused', 'no such Node'],
-    ['has the source of the running one', '--to next.yaml --only talos --yes', 'refused', 'leaked bundle'],
-  ])('aborts and lists nothing if the request %s', async (_what, flags, exit, said) => {
+    [
+      'uses the same --to bundle as the running rotation',
+      '--to next.yaml --only talos --yes',
+      'refused',
+      'leaked bundle',
+    ],
+  ])('neither aborts the rotation nor records a leak if the request %s', async (_what, flags, exit, said) => {
     const cluster = await aCaCluster(1);
     writeFileSync(
       join(cluster.path, 'next.yaml'),
@@ -51,7 +59,7 @@ describe('--compromised during an ordinary rotation', () => {
     expect(existsSync(join(cluster.path, 'documents/leaked-secrets.yaml'))).toBe(false);
   });
 
-  it('does without an excluded worker in the abort too, and resumes both operations', async () => {
+  it('skips an excluded worker during the abort too, and resumes after an interruption', async () => {
     const cluster = await aCaCluster(1, { workers: 1 });
     await stopAfterApplies(cluster, 'cluster rotate --only talos,talos-token', 1);
     powerOff(cluster.world, cluster.world.find('w1'), undefined);

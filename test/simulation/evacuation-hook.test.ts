@@ -5,12 +5,12 @@ import { OUTCOMES } from './ports/index.ts';
 import { plain, shortened, swarm } from './scenarios.ts';
 import { failuresOf } from './verdict.ts';
 
-/** How many worlds with faults are gone through. */
+/** The number of runs with random faults. */
 const SWARM = 30;
 
 const SPEC = { evacuationHook: '/opt/storage' };
 
-/** The order of what was done around the reboots of a machine, as the audit trail has it. */
+/** The effects around the reboots of a node, in the order of the audit trail. */
 function around({ store }: RunResult, machine: string): string[] {
   const wanted = ['evacuate', 'cordon', 'drain', 'reboot', 'readmit', 'uncordon'];
   return store.audit
@@ -28,7 +28,7 @@ describe('an evacuation hook', () => {
 
     expect(failuresOf(scenario, result)).toEqual([]);
     const once = ['evacuate', 'cordon', 'drain', 'reboot', 'readmit', 'uncordon'];
-    // cp1 leads at first, so it ends one roll and begins the next, with no pods left to drain.
+    // cp1 is the first etcd leader, so it reboots last in one round and first in the next, with no pods left to drain.
     expect(around(result, 'cp1')).toEqual([...once, ...once.filter((effect) => effect !== 'drain')]);
     for (const machine of ['cp2', 'cp3']) expect(around(result, machine)).toEqual([...once, ...once]);
   });
@@ -56,13 +56,13 @@ describe('an evacuation hook', () => {
     expect(failed).toEqual([]);
   });
 
-  it('is called to readmit the node whenever the rotation is aborted', async () => {
+  it('is called to readmit the node, at whichever moment the rotation is aborted', async () => {
     const base = shortened({ ...plain('3+0', ['etcd']), spec: SPEC });
     const { took } = await simulate(base);
     const failed: unknown[] = [];
     let readmitted = 0;
     for (let index = 0; index < 16; index += 1) {
-      // Over the roll of Accepting and a little beyond it.
+      // The abort times span the reboots of Accepting and a short time after them.
       const at = Math.floor((took * index) / 32);
       const scenario = { ...base, happenings: [{ at, what: 'delete' as const }] };
       const result = await simulate(scenario);
@@ -76,7 +76,7 @@ describe('an evacuation hook', () => {
     expect(readmitted).toBeGreaterThan(2);
   });
 
-  it('keeps its invariants under random faults and outside interference', async () => {
+  it('is used without an invariant violation under random faults and outside interference', async () => {
     const failed: unknown[] = [];
     let reboots = 0;
     for (let seed = 1; seed <= SWARM; seed += 1) {

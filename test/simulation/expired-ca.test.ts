@@ -37,7 +37,7 @@ describe('an expired Kubernetes CA', () => {
     expect(read('secrets.yaml')).toBe(before);
   });
 
-  it.each([1, 3])('is replaced with %i control planes and a worker', async (count) => {
+  it.each([1, 3])('is replaced on a cluster of %i control planes and a worker', async (count) => {
     const cluster = await anExpiredCluster(['kubernetes'], count);
 
     await cluster.finish('cluster rotate --only kubernetes');
@@ -58,24 +58,27 @@ describe('an expired Kubernetes CA', () => {
   });
 });
 
-it.each([[['etcd']], [['kubernetes', 'etcd']]])('replaces an expired %j once the user reboots', async (targets) => {
-  const cluster = await anExpiredCluster(targets, 3);
-  const { world } = cluster;
+it.each([[['etcd']], [['kubernetes', 'etcd']]])(
+  'the expired CAs %j are replaced after the user reboots the control planes as advised',
+  async (targets) => {
+    const cluster = await anExpiredCluster(targets, 3);
+    const { world } = cluster;
 
-  const said = await cluster.blocked(`cluster rotate --only ${targets.join()}`);
-  expect(said).toContain('talosctl reboot --wait=false --nodes 10.5.0.1,10.5.0.2,10.5.0.3');
-  for (const plane of world.planes()) beginReboot(world, plane);
-  await cluster.sleep(120_000);
-  await cluster.ok('config apply --yes');
+    const said = await cluster.blocked(`cluster rotate --only ${targets.join()}`);
+    expect(said).toContain('talosctl reboot --wait=false --nodes 10.5.0.1,10.5.0.2,10.5.0.3');
+    for (const plane of world.planes()) beginReboot(world, plane);
+    await cluster.sleep(120_000);
+    await cluster.ok('config apply --yes');
 
-  await cluster.expectRotated(['cp1', 'cp2', 'cp3', 'w1']);
-});
+    await cluster.expectRotated(['cp1', 'cp2', 'cp3', 'w1']);
+  },
+);
 
 describe('a Kubernetes CA that expires during a rotation of other secrets', () => {
   it.each([
     ['AwaitingCredentials', 'talos'],
     ['Dropping', 'talos,service-account,bootstrap-token'],
-  ])('is replaced in %s, and the rotation of %s then finishes', async (stage, only) => {
+  ])('is replaced while that rotation is stopped in %s, and the rotation of %s then finishes', async (stage, only) => {
     const madeAt = (target) => (target === 'kubernetes' ? WORLD_START + 3_600_000 - LIFETIME_MS : undefined);
     const cluster = await aTroubledCluster(1, 1, { mint: await createMint(1, { madeAt }) });
     await cluster.stopIn(stage, `cluster rotate --only ${only}`);
@@ -92,7 +95,7 @@ describe('a Kubernetes CA that expires during a rotation of other secrets', () =
   });
 });
 
-it('says that it cannot replace an expired Talos CA', async () => {
+it('cluster rotate reports that Ichor cannot replace an expired Talos CA', async () => {
   const { ichor } = await anExpiredCluster(['talos'], 1);
 
   const run = await ichor('cluster rotate --only talos --yes');

@@ -5,7 +5,7 @@ import { type Fault, OUTCOMES } from './ports/index.ts';
 import { plain, shortened, swarm } from './scenarios.ts';
 import { failuresOf } from './verdict.ts';
 
-/** Every so many of the plans: the whole enumeration is `npm run enumerate`. */
+/** A sample of the plans, one in `every`. `npm run enumerate` runs them all. */
 function some<T>(plans: readonly T[], every: number): T[] {
   return plans.filter((_, index) => index % every === 0);
 }
@@ -18,21 +18,24 @@ describe('fault injection at every call', () => {
     ['1+0', 'etcd', 23],
     ['3+1', 'talos', 29],
     ['3+0', 'etcd', 119],
-  ] as const)('on %s with target %s violates no invariant (one plan in %s)', async (topology, target, every) => {
-    const base = plain(topology, [target]);
-    const { calls } = await simulate(base);
-    const plans: Fault[][] = some([...singleFaults(calls), ...recoveryFaults(calls)], every);
+  ] as const)(
+    'violates no invariant on topology %s with target %s (sampling one fault plan in %s)',
+    async (topology, target, every) => {
+      const base = plain(topology, [target]);
+      const { calls } = await simulate(base);
+      const plans: Fault[][] = some([...singleFaults(calls), ...recoveryFaults(calls)], every);
 
-    const failed: unknown[] = [];
-    for (const faults of plans) {
-      const scenario = { ...base, faults };
-      const failures = failuresOf(scenario, await simulate(scenario));
-      if (failures.length > 0) failed.push({ faults, failures });
-    }
+      const failed: unknown[] = [];
+      for (const faults of plans) {
+        const scenario = { ...base, faults };
+        const failures = failuresOf(scenario, await simulate(scenario));
+        if (failures.length > 0) failed.push({ faults, failures });
+      }
 
-    expect(plans.length).toBeGreaterThan(10);
-    expect(failed).toEqual([]);
-  });
+      expect(plans.length).toBeGreaterThan(10);
+      expect(failed).toEqual([]);
+    },
+  );
 
   it('plans every applicable outcome for store calls and node calls', () => {
     const plans = singleFaults(['store status', 'Reboot cp1']);
@@ -46,13 +49,13 @@ describe('fault injection at every call', () => {
       'taken-over',
       'conflict',
     ]);
-    // Nobody else writes to a machine under the name of the operation: a conflict is the store's.
+    // Only a write to the store can conflict, so a call to a node has no `conflict` outcome.
     expect(plans.filter(([fault]) => fault?.at === 1).map(([fault]) => fault?.outcome)).toEqual(
       OUTCOMES.filter((outcome) => outcome !== 'ok' && outcome !== 'conflict'),
     );
   });
 
-  it('fails a plan whose fault never happens', async () => {
+  it('reports a run as failed if its planned fault never fires', async () => {
     const scenario = { ...plain('1+0', ['talos']), faults: [{ at: 9_999, outcome: 'lost' as const }] };
 
     expect(failuresOf(scenario, await simulate(scenario))).toEqual(['the planned fault call 9999 lost never happened']);
@@ -70,7 +73,7 @@ describe('a process that crashes and is restarted after half an hour', () => {
     expect(failuresOf(scenario, await simulate(scenario))).toEqual([]);
   });
 
-  it('locks no kubelet out, whichever apply came last', async () => {
+  it('locks no kubelet out, whichever apply preceded the crash', async () => {
     const base = plain('3+2', ['talos', 'kubernetes']);
     const { calls } = await simulate(base);
     const applies = calls.flatMap((call, at) => (call.startsWith('ApplyConfiguration') ? [at] : []));

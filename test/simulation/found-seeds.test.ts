@@ -8,7 +8,10 @@ import { rotation } from './rotation-scenarios.ts';
 import { brisk, plain } from './scenarios.ts';
 import { failuresOf } from './verdict.ts';
 
-/** Runs of the swarm that failed once, shrunk, and how each must end; written out, because what a seed draws changes. */
+/**
+ * Shrunk scenarios that once failed in the random search, with their expected results. They are written out because the
+ * scenario that a seed generates changes with the code.
+ */
 const FOUND: readonly (readonly [string, string, Scenario])[] = [
   [
     'the only control plane is reverted after the last verification, and then cannot be read',
@@ -55,7 +58,7 @@ const FOUND: readonly (readonly [string, string, Scenario])[] = [
     }),
   ],
   [
-    'a control plane with its first disk leads an etcd that refuses another one, and a person does as advised',
+    'a control plane restored from its original disk leads etcd and rejects a member, and the user follows the advice',
     'done',
     {
       ...plain('3+0', ['etcd'], 5_695),
@@ -67,7 +70,7 @@ const FOUND: readonly (readonly [string, string, Scenario])[] = [
     },
   ],
   [
-    'an etcd that started with its first disk keeps a replaced control plane from joining',
+    'an etcd member restored from its original disk keeps a replaced control plane from joining',
     'done',
     brisk('5+0', ['etcd'], {
       seed: 15_790,
@@ -148,7 +151,7 @@ const FOUND: readonly (readonly [string, string, Scenario])[] = [
     },
   ],
   [
-    'a worker joins during a slow look',
+    'a worker joins during a slow observation of the cluster',
     'done',
     brisk('3+1', ['talos'], {
       seed: 3_803,
@@ -159,12 +162,12 @@ const FOUND: readonly (readonly [string, string, Scenario])[] = [
     }),
   ],
   [
-    'a control plane is reset a second after we asked another one to reboot',
+    'a control plane is reset a second after Ichor asked another one to reboot',
     'done',
     { ...plain('3+2', ['etcd'], 7_686), happenings: [{ at: 7_542, what: 'leave', machine: 'cp2', forMs: 39_779 }] },
   ],
   [
-    'one of three control planes is reset and another one gets its first disk back',
+    'one of three control planes is reset and another is restored from its original disk',
     'done',
     {
       ...plain('3+0', ['etcd', 'kubernetes-aggregator'], 7_733),
@@ -197,7 +200,7 @@ const FOUND: readonly (readonly [string, string, Scenario])[] = [
     },
   ],
   [
-    'a budget holds the drain of the only node that is left, and the operation stays blocked between tries',
+    'a disruption budget blocks the drain of the only remaining node, also between retries',
     'done',
     {
       ...rotation('1+1'),
@@ -206,7 +209,7 @@ const FOUND: readonly (readonly [string, string, Scenario])[] = [
     },
   ],
   [
-    'a control plane with its first config arrives after the others have removed the leaked keys',
+    'a control plane joins with its original config after the others have removed the leaked keys',
     'done',
     {
       ...rotation('3+1', TARGETS, { compromised: true }),
@@ -224,7 +227,7 @@ const FOUND: readonly (readonly [string, string, Scenario])[] = [
     },
   ],
   [
-    'an abort applies a config between a late stop and the next container in the previous pod',
+    'an abort applies a config after a delayed API server stop, before the container restarts in its old pod',
     'gone',
     {
       ...rotation('3+2', TARGETS),
@@ -243,7 +246,7 @@ const FOUND: readonly (readonly [string, string, Scenario])[] = [
     },
   ],
   [
-    'an abort of keys begins while the kubelet of a rebooted control plane starts its static pods',
+    'a key rotation is aborted while the kubelet of a rebooted control plane starts its static pods',
     'gone',
     {
       ...rotation('3+0', [...CA_TARGETS, ...KEY_TARGETS], { compromised: true, restartWorkloads: 'Rolling' }),
@@ -398,7 +401,7 @@ const FOUND: readonly (readonly [string, string, Scenario])[] = [
 describe('regressions from the random fault search', () => {
   const { mint } = simulations();
 
-  it.each(FOUND)('%s: %s', async (_story, end, scenario) => {
+  it.each(FOUND)('when %s, the run ends as "%s"', async (_story, end, scenario) => {
     const result = await run(scenario, { mint: mint(), checkers: checkersFor(scenario) });
 
     expect(failuresOf(scenario, result)).toEqual([]);

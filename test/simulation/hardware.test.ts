@@ -48,8 +48,8 @@ function when(world: World, condition: () => boolean, act: () => void): void {
   else world.clock.schedule(200, () => when(world, condition, act));
 }
 
-describe('nodes that hide STATE', () => {
-  it('rotate every CA, through their own applies and reboots', async () => {
+describe('nodes whose STATE partition cannot be read through the Talos API', () => {
+  it('complete a rotation of all four CAs, including its applies and reboots', async () => {
     const scenario = { ...TALOS, targets: ['talos', 'kubernetes', 'etcd', 'kubernetes-aggregator'] } as const;
     const result = await onMetal(scenario, { timeServers: { 'ntp.down': false, 'ntp.up': true } });
 
@@ -57,7 +57,7 @@ describe('nodes that hide STATE', () => {
     expect(result.reboots).toBe(2);
   });
 
-  it('do not make a trial config permanent, and need one apply after it', async () => {
+  it('keep a rotation from starting during a trial config, until the user applies a config again', async () => {
     let seen: unknown;
     const result = await onMetal(TALOS, {}, ({ world, store, node }) => {
       const w1 = node('w1');
@@ -74,31 +74,34 @@ describe('nodes that hide STATE', () => {
     expect(result.world.find('w1')?.persistent).not.toContain(TRIAL);
   });
 
-  it.each(['goes on', 'is aborted'])('do not persist a trial begun after a reboot as the rotation %s', async (how) => {
-    const result = await onMetal(
-      { ...TALOS, happenings: how === 'is aborted' ? [{ what: 'delete', at: 1.5 * MINUTE }] : [] },
-      {},
-      ({ world, node }) => {
-        const w1 = node('w1');
-        const { bootId } = w1;
-        when(
-          world,
-          () => w1.config !== w1.born,
-          () => beginReboot(world, w1),
-        );
-        when(
-          world,
-          () => w1.bootId !== bootId,
-          () => tryConfiguration(world, w1, TRIAL + w1.config, 3 * MINUTE),
-        );
-      },
-      4 * MINUTE,
-    );
-    const w1 = result.world.find('w1');
+  it.each(['goes on', 'is aborted'])(
+    'never have a trial config made permanent if the trial starts after a reboot and the rotation %s',
+    async (how) => {
+      const result = await onMetal(
+        { ...TALOS, happenings: how === 'is aborted' ? [{ what: 'delete', at: 1.5 * MINUTE }] : [] },
+        {},
+        ({ world, node }) => {
+          const w1 = node('w1');
+          const { bootId } = w1;
+          when(
+            world,
+            () => w1.config !== w1.born,
+            () => beginReboot(world, w1),
+          );
+          when(
+            world,
+            () => w1.bootId !== bootId,
+            () => tryConfiguration(world, w1, TRIAL + w1.config, 3 * MINUTE),
+          );
+        },
+        4 * MINUTE,
+      );
+      const w1 = result.world.find('w1');
 
-    expect(result.message).toContain('w1 may be running a trial config');
-    expect([w1?.config, w1?.persistent].join()).not.toContain(TRIAL);
-  });
+      expect(result.message).toContain('w1 may be running a trial config');
+      expect([w1?.config, w1?.persistent].join()).not.toContain(TRIAL);
+    },
+  );
 
   it('are not changed while STATE has failed', async () => {
     const fail = ({ node }: Cluster) => Object.assign(node('w1').hardware, { stateError: 'input/output error' });
@@ -109,11 +112,11 @@ describe('nodes that hide STATE', () => {
   });
 });
 
-describe('a reboot', () => {
+describe('a rotation that reboots nodes', () => {
   it.each([
     [{ stagedVersion: '1.15.0' }, 'UpgradeStaged', 'installer:v1.15.0'],
     [{ timeServers: { 'ntp.down': false } }, 'TimeServerUnreachable', 'ntp.down: i/o timeout'],
-  ])('is ruled out before the start by %j, which stops no other rotation', async (hardware, reason, text) => {
+  ])('does not start on a node with %j, although a rotation without reboots does', async (hardware, reason, text) => {
     const result = await onMetal(ETCD, hardware, undefined, MINUTE);
 
     expect(result).toMatchObject({
@@ -143,14 +146,14 @@ describe('a reboot', () => {
     expect(result.reasons).toContain('TimeServerUnreachable');
   });
 
-  it('goes through the firmware on request', async () => {
+  it('reboots through the firmware if the user requests that', async () => {
     const result = await onMetal({ ...ETCD, spec: { rebootMode: 'PowerCycle' } }, { hangsAfterKexec: true });
 
     expect(result).toMatchObject({ end: 'done', reboots: 2 });
     expect((await onMetal(ETCD, { hangsAfterKexec: true }, undefined, 2 * MINUTE)).reason).toBe('RebootingEtcd');
   });
 
-  it('may take ten minutes, followed by a wrong clock, without blocking the rotation', async () => {
+  it('is not blocked by a node that takes ten minutes to reboot and returns with a wrong clock', async () => {
     const phases = new Set<unknown>();
     const scenario: Scenario = { ...ETCD, timing: { ...BRISK, boot: [10 * MINUTE, 10 * MINUTE] } };
     const result = await onMetal(scenario, {}, ({ world, store, node }) => {

@@ -26,7 +26,7 @@ const KEY_SPECS: readonly KeyRotationSpec[] = [
   { targets: ['etcd-encryption'], keyName: 'next', retainKeys: 1 },
 ];
 
-/** The happenings of the CA swarm are drawn for a rotation of this length. */
+/** The events of the CA swarm are generated for a rotation of this duration. */
 const SWARM_MS = 600_000;
 
 /** The swarm's happenings, spread over a rotation of another length. */

@@ -10,7 +10,7 @@ import { rotation } from './rotation-scenarios.ts';
 import { brisk } from './scenarios.ts';
 import { failuresOf } from './verdict.ts';
 
-/** A run that fails a check, and is expected to. When the product passes it, move it to `found-seeds.test.ts`. */
+/** A run that is expected to fail a check. Once the product passes it, move it to `found-seeds.test.ts`. */
 interface KnownLimit {
   readonly name: string;
   readonly fails: RegExp;
@@ -18,7 +18,7 @@ interface KnownLimit {
   readonly aim?: Aim;
 }
 
-/** Gives the first `count` calls whose name matches this outcome. */
+/** Injects `outcome` into the first `count` calls whose name matches `pattern`. */
 function first(count: number, pattern: RegExp, outcome: Outcome): Aim {
   let left = count;
   return ({ call }) => (pattern.test(call) && left-- > 0 ? outcome : undefined);
@@ -28,7 +28,7 @@ const ENCRYPTION = keyRotation('1+0', { targets: ['etcd-encryption'] });
 
 const KNOWN_LIMITS: readonly KnownLimit[] = [
   {
-    name: 'a node is set back while the process is frozen in its last write',
+    name: 'a node is reverted to an old config while Ichor is frozen in its last write',
     fails: /^O3 .* cp1 (cannot read|still accepts)/,
     scenario: {
       ...ENCRYPTION,
@@ -40,7 +40,7 @@ const KNOWN_LIMITS: readonly KnownLimit[] = [
     aim: first(1, /^store evidence/, 'pause'),
   },
   {
-    name: 'a node is set back after Done, just before the previous bundle is removed',
+    name: 'a node is reverted to an old config after Done, just before the previous bundle is removed',
     fails: /^O1 .* removed from the store/,
     scenario: {
       seed: 9400005,
@@ -69,7 +69,7 @@ const KNOWN_LIMITS: readonly KnownLimit[] = [
     },
   },
   {
-    name: 'a node hears neither request to reboot',
+    name: 'both the first and the repeated reboot request to a node are lost',
     fails: /^L1 .* reboot cp1 \(RebootOverdue\)/,
     scenario: brisk('1+0', ['etcd'], { operator: 'ordinary' }),
     aim: first(9, /^Reboot/, 'dropped'),
@@ -96,7 +96,7 @@ const KNOWN_LIMITS: readonly KnownLimit[] = [
   },
 ];
 
-describe('a known limit', () => {
+describe('a known limit, which is expected to fail a check', () => {
   const { mint } = simulations();
 
   it.each(KNOWN_LIMITS)('$name', async ({ fails, scenario, aim }) => {

@@ -18,8 +18,8 @@ import { aManagedCluster, apiOf, aWorld, heldIn } from './sample/managed-cluster
 const TO = { to: { secretRef: { name: 'own-1' } } };
 const ENCRYPTION = 'etcd-encryption';
 
-describe('a leak during another operation', () => {
-  it('aborts nothing while its response is refused, and lists the source as leaked on an abort', async () => {
+describe('a leak response that is requested during another operation', () => {
+  it('aborts nothing if refused, and records the source bundle as leaked when the user aborts', async () => {
     const cluster = await aManagedCluster();
     await cluster.rotate('planned', { targets: ['talos'], ...TO });
     await cluster.until('planned', 'AwaitingCredentials');
@@ -54,7 +54,7 @@ describe('a leak during another operation', () => {
   });
 });
 
-it('aborts the operation that the local server is running, and then starts the response', async () => {
+it('aborts the operation that the local server is running, and then starts', async () => {
   const world = await aWorld();
   const witness = createWitness(world);
   using folder = aFolder();
@@ -88,7 +88,7 @@ it('aborts the operation that the local server is running, and then starts the r
   await witness.time.during(Promise.resolve(fleet[Symbol.asyncDispose]()));
 });
 
-it('leaves the encryption key of a pair to its RotationPolicy', async () => {
+it('leaves the shared encryption key of an Active/Standby pair to the RotationPolicy', async () => {
   const cluster = await aManagedCluster();
   const deterministic = { rootSecretRef: { name: 'root' }, replicationGroupID: '3f0c1d6a9b7e4852a1c4e07d5b92f638' };
   await cluster.policy({ etcdEncryption: { interval: '168h', deterministic } });

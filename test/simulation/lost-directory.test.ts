@@ -5,7 +5,7 @@ import { expectRecovery, importAfterLoss, stopAfterApplies, UNATTENDED } from '.
 
 const LEAK = 'cluster rotate --all --compromised';
 
-describe('a directory that is lost in a rotation of all nine secrets on 3+1', () => {
+describe('a rotation of all nine secrets whose cluster directory is lost', () => {
   it.each([
     ['Accepting, after one control plane', 1],
     ['Accepting, after a control plane and the worker', 2],
@@ -18,7 +18,7 @@ describe('a directory that is lost in a rotation of all nine secrets on 3+1', ()
     ['Dropping, during the reboots', 13, 40_000],
     ['Finalizing, while the key gets its final name', 14],
     ['Finalizing, while the temporary name is removed', 17],
-  ])('is recovered from %s', async (where, applies, laterMs = 0) => {
+  ])('is recovered by an import if the loss occurs in %s', async (where, applies, laterMs = 0) => {
     const cluster = await aCaCluster(3, { workers: 1 });
     await stopAfterApplies(cluster, LEAK, applies, laterMs);
     const { status } = JSON.parse(exited(await cluster.run('operation get -o json')));
@@ -39,7 +39,7 @@ describe('a directory that is lost in a rotation of all nine secrets on 3+1', ()
     await expectRecovery(cluster, await importAfterLoss(cluster, first.path));
   });
 
-  it('can abort the second attempt, and try again', async () => {
+  it('can be aborted in the imported directory, and then run again', async () => {
     const cluster = await aCaCluster(3, { workers: 1 });
     await stopAfterApplies(cluster, LEAK, 5);
     const imported = await importAfterLoss(cluster);
@@ -51,12 +51,12 @@ describe('a directory that is lost in a rotation of all nine secrets on 3+1', ()
   });
 });
 
-describe('an older copy of the directory on 3+1', () => {
+describe('a copy of the cluster directory from earlier in a rotation', () => {
   it.each([
-    ['one control plane issues', 5],
+    ['one control plane already issues from the new CAs', 5],
     ['one control plane has dropped the old CAs', 10],
-    ['two control planes have dropped them', 11],
-  ])('cannot abort, and finishes the rotation, when %s', async (_where, applies) => {
+    ['two control planes have dropped the old CAs', 11],
+  ])('cannot abort the rotation but can finish it, when %s', async (_where, applies) => {
     const cluster = await aCaCluster(3, { workers: 1 });
     await stopAfterApplies(cluster, LEAK, 1);
     const copy = cluster.copy();

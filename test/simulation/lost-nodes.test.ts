@@ -6,7 +6,7 @@ const ALL = 'cluster rotate --all --compromised';
 describe.each(['Accepting', 'AwaitingCredentials', 'Issuing', 'Rewriting', 'Dropping', 'Finalizing'])(
   'a control plane that is lost in %s of a rotation of all nine secrets',
   (stage) => {
-    it('is retired, and the other two finish', async () => {
+    it('can be retired, and the rotation finishes on the other two', async () => {
       const cluster = await aTroubledCluster(3, 1);
       await cluster.loseIn(stage, 'cp2', ALL);
 
@@ -16,7 +16,7 @@ describe.each(['Accepting', 'AwaitingCredentials', 'Issuing', 'Rewriting', 'Drop
       await cluster.expectRotated(['cp1', 'cp3', 'w1']);
     });
 
-    it.each(['cp2', 'cp4'])('is replaced by %s', async (name) => {
+    it.each(['cp2', 'cp4'])('can be replaced by a new node named %s', async (name) => {
       const cluster = await aTroubledCluster(3, 1);
       const lost = await cluster.loseIn(stage, 'cp2', ALL);
 
@@ -35,7 +35,7 @@ it.each([
   'cluster rotate-ca --ca etcd,kubernetes',
   'cluster rotate-key --all --restart-workloads --old-tokens invalidate',
   'cluster rotate --only talos-token,bootstrap-token,cluster-identity',
-])('%s accepts a replacement that joins without a retirement', async (command) => {
+])('"%s" accepts the replacement of a lost control plane that was not retired first', async (command) => {
   const cluster = await aTroubledCluster(3, 1);
   const lost = await cluster.loseIn('Accepting', 'cp3', command);
 
@@ -45,7 +45,7 @@ it.each([
   await cluster.expectRotated(['cp1', 'cp2', 'cp3', 'w1']);
 });
 
-it('lets an operation be aborted after a retirement', async () => {
+it('an operation can be aborted after a lost control plane is retired', async () => {
   const cluster = await aTroubledCluster(3, 1);
   await cluster.loseIn('Accepting', 'cp1', ALL);
 
@@ -56,7 +56,7 @@ it('lets an operation be aborted after a retirement', async () => {
   expect(await cluster.ok('cluster status')).toContain('no operation is in progress');
 });
 
-it('finishes with four of five control planes', async () => {
+it('a rotation finishes on four control planes after the fifth is lost', async () => {
   const cluster = await aTroubledCluster(5, 0);
   const command = 'cluster rotate-ca --ca etcd';
   await cluster.loseIn('Issuing', 'cp5', command);

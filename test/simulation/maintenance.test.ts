@@ -4,7 +4,7 @@ import { simulations } from './one-world.ts';
 import { brisk, swarm } from './scenarios.ts';
 import { failuresOf } from './verdict.ts';
 
-describe('a rotation beside other work on the cluster', () => {
+describe('a rotation during cluster maintenance', () => {
   const simulate = simulations();
 
   async function survived(scenario: Scenario): Promise<RunResult> {

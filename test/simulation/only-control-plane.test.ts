@@ -54,10 +54,10 @@ async function aBackedUpCluster() {
   };
 }
 
-describe('the only control plane is destroyed', () => {
+describe('after the only control plane is destroyed', () => {
   // Rewriting takes no simulated time, so a rotation cannot be stopped in it.
   it.each(['Accepting', 'AwaitingCredentials', 'Issuing'])(
-    'in %s: the rotation finishes on the restored backup',
+    'a rotation that was in %s finishes on the restored etcd backup',
     async (stage) => {
       const cluster = await aBackedUpCluster();
       await cluster.stopIn(stage, ALL);
@@ -70,20 +70,23 @@ describe('the only control plane is destroyed', () => {
     },
   );
 
-  it.each(['Dropping', 'Finalizing'])('in %s: the backup is encrypted again first', async (stage) => {
-    const cluster = await aBackedUpCluster();
-    await cluster.stopIn(stage, ALL);
-    cluster.destroy();
+  it.each(['Dropping', 'Finalizing'])(
+    'a rotation that was in %s is blocked until the restored etcd backup is re-encrypted',
+    async (stage) => {
+      const cluster = await aBackedUpCluster();
+      await cluster.stopIn(stage, ALL);
+      cluster.destroy();
 
-    await cluster.restore(cluster.backup);
-    expect(await cluster.blocked(ALL)).toContain('ichor etcd reencrypt');
-    await cluster.ok('etcd reencrypt');
-    await cluster.finish(ALL);
+      await cluster.restore(cluster.backup);
+      expect(await cluster.blocked(ALL)).toContain('ichor etcd reencrypt');
+      await cluster.ok('etcd reencrypt');
+      await cluster.finish(ALL);
 
-    await cluster.expectClean();
-  });
+      await cluster.expectClean();
+    },
+  );
 
-  it('after an import in mid-rotation: the worker stays connected, and the advised rotation finishes', async () => {
+  it('a directory imported in mid-rotation can restore it and finish, with the worker still connected', async () => {
     const cluster = await aBackedUpCluster();
     const command = 'cluster rotate --only kubernetes,etcd,etcd-encryption';
     await cluster.stopIn('Rewriting', command);
@@ -99,7 +102,7 @@ describe('the only control plane is destroyed', () => {
     await cluster.ok('cluster status --check --dir imported');
   });
 
-  it('and the config of another cluster is refused for its replacement', async () => {
+  it('operation join-config refuses to build the replacement from the config of another cluster', async () => {
     const cluster = await aBackedUpCluster();
     await cluster.stopIn('Accepting', 'cluster rotate --only talos-token');
     cluster.destroy();

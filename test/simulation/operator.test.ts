@@ -15,7 +15,7 @@ const short = (topology: string, targets: Scenario['targets'], more: Partial<Sce
 describe('a blocked rotation that needs manual action', () => {
   const simulate = simulations();
 
-  /** Says what a person did; the rest of the run has to be as good as any. */
+  /** Runs the scenario, expects every check to pass, and returns the remedies that the operator followed. */
   async function helped(scenario: Scenario): Promise<string | undefined> {
     const result = await simulate(scenario);
 
@@ -24,7 +24,7 @@ describe('a blocked rotation that needs manual action', () => {
     return result.helped;
   }
 
-  it('continues after a reboot of a control plane that was replaced two stages behind', async () => {
+  it('continues after the user reboots a replacement control plane whose config was two stages behind', async () => {
     const base = short('3+0', ['etcd']);
     const { world } = await simulate(base);
     const [, issuing] = world.lines.filter(({ what }) => /^call \d+ ApplyConfiguration cp1$/.test(what));

@@ -3,10 +3,10 @@ import { resolve } from 'node:path';
 import { build, type Plugin } from 'esbuild';
 import type { Mutant } from './mutants/mutant.ts';
 
-/** What is changed, and how. */
+/** A named set of edits to the source. */
 export type Patch = Pick<Mutant, 'name' | 'edits'>;
 
-/** Bundles a program of this repository with a patch in it, for Node. Throws where the patch does not fit any more. */
+/** Bundles a program of this repository for Node.js, with a patch applied. Throws if the patch no longer applies. */
 export async function buildPatched(patch: Patch, entry: string, outfile: string): Promise<void> {
   await build({
     entryPoints: [entry],
@@ -24,7 +24,7 @@ export async function buildPatched(patch: Patch, entry: string, outfile: string)
   });
 }
 
-/** A file with the faults in it; one that does not fit any more is an error. */
+/** Returns a file's text with the edits applied. Throws if an edit no longer applies. */
 export function mutated({ name, edits }: Patch, path: string): string {
   let contents = readFileSync(path, 'utf8');
   for (const { file, find, replace } of edits) {

@@ -56,7 +56,7 @@ describe('a recorded rotation', () => {
     expect(text).not.toMatch(/[A-Za-z0-9+/]{32}/);
   });
 
-  it('is compared on every fact except those that it declares missing', async () => {
+  it('is compared with a replay on every fact, except the facts that the recording lists as missing', async () => {
     const whole = await recorded('1+0', ['talos']);
     const facts = { ...whole.before.cp1, 'etcd takes': '?' };
     const found = { ...whole, before: { cp1: facts } };
@@ -65,7 +65,7 @@ describe('a recorded rotation', () => {
     expect(differences({ ...found, lacks: { 'etcd takes': 'nobody listened' } }, whole)).toEqual([]);
   });
 
-  it('yields the scenario that produced it', async () => {
+  it('can be converted back into the scenario that produced it', async () => {
     const scenario = { ...plain('3+1', ['talos']), talosVersion: '1.13.2', shape: 'legacy' as const };
     const { recording } = await record(scenario, simulate.mint());
 

@@ -5,10 +5,10 @@ import type { Recording, WatchedRecording } from '../recordings/recording.ts';
 import { checkersFor, type RunOptions, type RunResult, run, type Scenario } from './harness/index.ts';
 import { createFaultPlan, createProcess, createSimConnections, type SimStore } from './ports/index.ts';
 
-/** Virtual time, and looks that take none: often enough to come between any two effects on one machine. */
+/** The recorder's polling interval in virtual time. It is short enough to poll between any two effects on a node. */
 const TICK_MS = 250;
 
-/** The run in the world that a recording asks for. */
+/** The simulated scenario that corresponds to a recording. */
 export function scenarioOf({ machines, options, talosVersion, shape }: Recording, seed: number): Scenario {
   const count = (role: string): number => machines.filter((machine) => machine.role === role).length;
   return {
@@ -27,10 +27,10 @@ export function scenarioOf({ machines, options, talosVersion, shape }: Recording
   };
 }
 
-/** How the same rotation in the world differs from a recording, one sentence each; empty where it does not. */
+/** Replays a recorded rotation in the simulator. Returns one sentence for each difference from the recording. */
 export async function replay(recording: Recording, seed: number, mint?: Mint): Promise<string[]> {
   try {
-    // The recording alone is the judge.
+    // No checkers run, because the replay is compared only with the recording.
     const replayed = await record(scenarioOf(recording, seed), mint ?? (await createMint(2)), []);
     return differences(recording, replayed.recording);
   } catch (error) {
@@ -40,8 +40,8 @@ export async function replay(recording: Recording, seed: number, mint?: Mint): P
 }
 
 /**
- * A rotation in the world with production's engine, recorded by the very recorder that watches real machines.
- * Throws `UnfinishedError` where it does not come to its end.
+ * Runs a simulated rotation with the real engine, and records it with the recorder that is used for real nodes. Throws
+ * `UnfinishedError` if the rotation does not finish.
  */
 export async function record(
   scenario: Scenario,
@@ -54,7 +54,7 @@ export async function record(
     checkers,
     beside: async (world, store) => {
       recorder = await startRecorder(optionsOf(world, store));
-      // The first effect comes after the first look, and not at the same moment.
+      // Wait one tick, so that the recorder's first observation comes before the first effect.
       await world.clock.sleep(TICK_MS);
     },
   });
@@ -63,7 +63,7 @@ export async function record(
   return { recording: await result.world.clock.run(recording.finish()), result };
 }
 
-/** A process beside the engine's, without faults, which only reads. */
+/** The recorder runs as a separate, read-only process without faults. */
 function optionsOf(world: World<Mint>, store: SimStore): RecorderOptions {
   const { clock, mint } = world;
   const observer = createProcess('observer');

@@ -9,7 +9,7 @@ describe('config apply after a restore', () => {
     ['a patch that writes with the old key', ['cluster rotate-key'], { withPatch: false }],
     ['another provider and more resources', ['cluster rotate-key --provider aesgcm --resources configmaps'], {}],
     ['a retained key', ['cluster rotate-key --key-name a', 'cluster rotate-key --retain-keys 1'], {}],
-  ])('returns to the current encryption with %s', async (_name, commands, options) => {
+  ])('brings back the current etcd encryption settings on a cluster with %s', async (_name, commands, options) => {
     const cluster = await restoredAfter(commands, options);
 
     exited(await cluster.ichor('config apply --yes'));
@@ -26,7 +26,7 @@ describe('config apply after a restore', () => {
     expect(await cluster.kube(readRootCaPolicy)).toBe('absent');
   });
 
-  it('resumes after it lost an apply, and does not count as a rotation of the key', async () => {
+  it('resumes after a lost apply call, and is not recorded as a key rotation', async () => {
     const cluster = await restoredAfter(['cluster rotate-key'], { controlPlanes: 3 });
     await cluster.sleep(3 * 3_600_000);
     await cluster.interrupted('config apply --yes', (node) => node === 'cp2');

@@ -7,7 +7,7 @@ import { createCluster } from './journeys/cluster.ts';
 import { createTerminal } from './journeys/terminal.ts';
 import { createWitness } from './journeys/witness.ts';
 
-it('lets the CLI finish a repair that the controller cannot, because a node is on a retired Talos CA', async () => {
+it('the CLI can finish a repair that blocks the controller because a node is on a retired Talos CA', async () => {
   using home = aFolder();
   const world = await createCluster(1, { controlPlanes: 1, workers: 0, version: '1.14.1', shape: 'typed' });
   const witness = createWitness(world);

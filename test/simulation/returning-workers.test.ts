@@ -31,23 +31,28 @@ describe('an excluded worker that returns', () => {
   it.each([
     [0, 'kubernetes,bootstrap-token'],
     [2, 'kubernetes'],
-  ])('is repaired as advised if it dropped out of a leak response after %i configs', async (applies, targets) => {
-    const cluster = await aTroubledCluster(1, 2);
-    const { world, ok, sleep } = cluster;
-    const command = `cluster rotate --only ${targets} --compromised`;
-    const configs = new Set();
-    const isDue = () => configs.add(world.find('w1').config).size > applies;
-    await cluster.until(`${command} --yes --follow --settle 1s`, isDue);
-    setCutOff(world, world.find('w1'), true);
-    expect(await cluster.finish(`${command} --exclude-node w1`)).toContain('run ichor config apply --approve-node w1');
-    setCutOff(world, world.find('w1'), false);
-    await sleep(60_000);
-    expect(await ok('cluster status')).toMatch(/w1 .*NotReady/);
+  ])(
+    'is repaired as advised if it went offline after %i config applies of a leak response',
+    async (applies, targets) => {
+      const cluster = await aTroubledCluster(1, 2);
+      const { world, ok, sleep } = cluster;
+      const command = `cluster rotate --only ${targets} --compromised`;
+      const configs = new Set();
+      const isDue = () => configs.add(world.find('w1').config).size > applies;
+      await cluster.until(`${command} --yes --follow --settle 1s`, isDue);
+      setCutOff(world, world.find('w1'), true);
+      expect(await cluster.finish(`${command} --exclude-node w1`)).toContain(
+        'run ichor config apply --approve-node w1',
+      );
+      setCutOff(world, world.find('w1'), false);
+      await sleep(60_000);
+      expect(await ok('cluster status')).toMatch(/w1 .*NotReady/);
 
-    await ok('config apply --approve-node w1 --yes');
+      await ok('config apply --approve-node w1 --yes');
 
-    await cluster.expectRotated(['cp1', 'w1', 'w2']);
-  });
+      await cluster.expectRotated(['cp1', 'w1', 'w2']);
+    },
+  );
 
   it('is repaired with the archived CA after missing two Talos CA rotations without a reboot', async () => {
     const cluster = await aTroubledCluster(1, 2);

@@ -15,7 +15,7 @@ import { keyHappeningsOf, TOKEN_WAIT, timed, withFixedPlanes } from './key-scena
 import { plain, shortened, swarm } from './scenarios.ts';
 import { ambushOf } from './swarm-ambush.ts';
 
-/** Each track with each other one, and the join secrets alone. All nine come most often. */
+/** Every pair of tracks, and the join secrets alone. The set of all nine secrets is the most frequent. */
 const TARGET_SETS: readonly (readonly Target[])[] = [
   TARGETS,
   TARGETS,

@@ -10,7 +10,7 @@ import { viewFaultsOf } from './swarm-views.ts';
 /** Control planes and workers. */
 export const TOPOLOGIES = ['1+0', '1+1', '3+0', '3+1', '3+2', '5+0'] as const;
 
-/** Every set of targets that is worth a run of its own: each alone, pairs that meet, all. */
+/** The target sets that get their own runs: each CA alone, pairs that interact, and all CAs. */
 export const TARGET_SETS: readonly (readonly CaTarget[])[] = [
   ['talos'],
   ['kubernetes'],
@@ -21,7 +21,7 @@ export const TARGET_SETS: readonly (readonly CaTarget[])[] = [
   ['talos', 'kubernetes', 'etcd', 'kubernetes-aggregator'],
 ];
 
-/** The sets that are left: their members meet in the set of all above, too. */
+/** The remaining target sets. The set of all CAs also covers the interactions between their members. */
 export const OTHER_TARGET_SETS: readonly (readonly CaTarget[])[] = [
   ['talos', 'etcd'],
   ['talos', 'kubernetes-aggregator'],
@@ -41,7 +41,7 @@ export function plain(topology: string, targets: readonly CaTarget[], seed = 1):
 
 const HOUR_MS = 3_600_000;
 
-/** Anything, drawn from a seed: a mix of faults that is different for every run (swarm testing), and what people do meanwhile. */
+/** A random scenario for a seed, with a different mix of faults in every run (swarm testing) and with user actions. */
 export function swarm(seed: number): Scenario {
   const random = createRandom(seed, 'swarm');
   const base = plain(random.pick(TOPOLOGIES), random.pick(TARGET_SETS), seed);
@@ -60,7 +60,9 @@ export function swarm(seed: number): Scenario {
   });
 }
 
-/** The same with short ways: what happens comes sooner, as the rotation is over so much sooner. A fifth of the looks. */
+/**
+ * The same scenario with short delays, and with its events moved earlier to match. It needs a fifth of the reconciles.
+ */
 export function shortened(scenario: Scenario): Scenario {
   const sooner = (scenario.happenings ?? []).map((each) => ({ ...each, at: Math.round(each.at / SOONER) }));
   return {
@@ -73,7 +75,7 @@ export function shortened(scenario: Scenario): Scenario {
 
 const SOONER = 3;
 
-/** Now and then a machine goes back to its first disk when all is done, or only reboots; out of a stream of its own. */
+/** Sometimes restores a node's original disk, or only reboots it, after the rotation. Uses its own random stream. */
 function goingBack(seed: number, { controlPlanes, workers }: Scenario): Pick<Scenario, 'afterwards'> {
   const random = createRandom(seed, 'swarm/afterwards');
   if (!random.chance(0.15)) return {};
@@ -83,9 +85,9 @@ function goingBack(seed: number, { controlPlanes, workers }: Scenario): Pick<Sce
 }
 
 /**
- * Control planes that leave, join and are replaced, out of a stream of their own: a
- * seed has the other happenings that it always had. There are three at least and
- * never fewer than two, so that no cluster is destroyed by what people do to it.
+ * Events in which control planes leave, join or are replaced. They use their own random stream, so a seed's other
+ * events do not change. The cluster starts with at least three control planes and always keeps two, so these events
+ * never destroy it.
  */
 function changesOfControlPlanes(seed: number, { controlPlanes }: Scenario): Happening[] {
   const random = createRandom(seed, 'swarm/control-planes');
@@ -137,10 +139,11 @@ function happeningsOf(random: Random, base: Scenario): Happening[] {
       () => ({ at, what: 'delete' }),
       () => ({ at, what: 'learner', forMs }),
       () => ({ at, what: 'state-full', machine, forMs }),
-      // One machine of one has no other to say what its etcd should hold.
+      // A single control plane is never restored from an old disk, because no other member has its etcd data.
       ...(planes.length === 1 ? [] : [(): Happening => ({ at, what: 'restore', machine: random.pick(planes) })]),
       () => ({ at, what: 'damage', to: random.pick(['gone', 'cut']), forMs }),
-      // The last machine that pods could move to does not leave: their budget would hold the drain for ever, and rightly.
+      // The last node that pods could move to never leaves, because their disruption budget would block the drain for
+      // ever.
       ...(workers.length === 0 || all.length === 2
         ? []
         : [

@@ -34,27 +34,30 @@ if (process.argv.slice(2).some((each) => /^(--journey|(--type=)?(controller-)?jo
   process.exit();
 }
 
-/** Searches for a run that breaks a property; `kill-mutants.ts` shows that it would find one. See `docs/development/fault-search.md`. */
+/**
+ * Searches for a run that violates an invariant. `kill-mutants.ts` tests that the search finds planted bugs. See
+ * `docs/development/fault-search.md`.
+ */
 const { values } = parseArgs({
   options: {
     seed: { type: 'string', default: '1' },
     seconds: { type: 'string', default: '30' },
     /** Ends after this many runs, if the time is not over first. */
     runs: { type: 'string', default: 'Infinity' },
-    /** One run, as a failed one printed it. */
+    /** Runs one scenario, given in the form that a failed run prints. */
     scenario: { type: 'string' },
-    /** A file with a list of them. */
+    /** A file with a list of scenarios to run. */
     scenarios: { type: 'string' },
     shrink: { type: 'string', default: 'yes' },
     /** Every call and outcome of one topology and target set, as in `3+0:etcd,talos`. */
     enumerate: { type: 'string' },
     /** The types that random scenarios are drawn for. */
     type: { type: 'string', default: Object.keys(SWARMS).join() },
-    /** The swarm in a brisk world, whose rotations take a fifth of the looks. */
+    /** Uses short delays, so that each rotation takes a fifth of the reconciles. */
     short: { type: 'boolean', default: false },
     /** Every topology and target set without a fault. */
     free: { type: 'boolean', default: false },
-    /** Only every so many plans of an enumeration. */
+    /** Runs only one in this many plans of an enumeration. */
     every: { type: 'string', default: '1' },
     /** Checks only the invariant with this label, so that no other one ends the run first. */
     invariant: { type: 'string' },
@@ -97,7 +100,10 @@ async function* scenarios(stock: Mint): AsyncGenerator<Scenario> {
   } else yield* randomScenarios();
 }
 
-/** The type that has had the least work runs its next seed. Work is counted in looks, so the order is the same on any host. */
+/**
+ * The type that has done the least work runs its next seed. Work is counted in reconciles, so the order is the same on
+ * any host.
+ */
 function* randomScenarios(): Generator<Scenario> {
   const swarms = values.type.split(',').map((type) => {
     const draw = SWARMS[type];

@@ -4,7 +4,10 @@ import { failuresOf } from './verdict.ts';
 /** Runs a scenario. */
 export type Runner = (scenario: Scenario) => Promise<RunResult>;
 
-/** A smaller scenario that fails in the same way: drawn faults are named first, then whatever is not needed is left out. */
+/**
+ * Finds a smaller scenario that fails in the same way. It lists the random faults explicitly, then removes whatever the
+ * failure does not need.
+ */
 export async function shrink(
   scenario: Scenario,
   result: RunResult,

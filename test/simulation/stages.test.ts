@@ -27,7 +27,7 @@ describe('a rotation of four CAs', () => {
     return { ...result, at };
   }
 
-  it('applies to control planes first, except that workers drop the Kubernetes CA first', () => {
+  it('updates the control planes first, except that workers drop the Kubernetes CA first', () => {
     const order = (stage) =>
       audit.filter((entry) => entry.stage === stage && isApply(entry)).map(({ machine }) => machine);
     const usual = ['cp1', 'cp2', 'cp3', 'w1', 'w2'];
@@ -40,7 +40,7 @@ describe('a rotation of four CAs', () => {
       { what: 'power-loss', machine: 'cp2', forMs: 30_000 },
       { what: 'join', name: 'w7' },
       { what: 'leave', machine: 'w2' },
-    ])('completes after a $what', async (happening) => {
+    ])('completes after a $what event on a node', async (happening) => {
       expect((await withEvent(stage, happening)).end).toBe('done');
     });
 
@@ -53,7 +53,7 @@ describe('a rotation of four CAs', () => {
       expect(elapsed(sent.at(-1))).toBeGreaterThan(at + 600_000);
     });
 
-    it(`${stage === 'Accepting' ? 'rolls back' : 'completes'} when it is deleted`, async () => {
+    it(`${stage === 'Accepting' ? 'rolls back' : 'completes'} when the operation is deleted`, async () => {
       const { store, operation } = await withEvent(stage, { what: 'delete' });
 
       expect(operation).toBeUndefined();

@@ -1,7 +1,7 @@
 import type { RunResult, Scenario } from './harness/index.ts';
 import { failuresOf, textOf } from './verdict.ts';
 
-/** A failed run as a person reads it: what it was, what went wrong, how it came to that, and how to see it again. */
+/** Formats a failed run: its scenario, the failure, the events that led to it, and how to reproduce it. */
 export function storyOf(scenario: Scenario, result: RunResult, options: { readonly lines?: number } = {}): string {
   const { world } = result;
   const faults = result.fired.map((fault) => `${textOf(fault)} (${result.calls[fault.at]})`);

@@ -2,7 +2,7 @@ import { createRandom } from '../../internal/simulator/index.ts';
 import type { Ambush } from './harness/ambush.ts';
 import type { Happening, Scenario } from './harness/index.ts';
 
-/** From a pod that is rescheduled to a laptop that is opened after lunch. */
+/** How long Ichor stays down after a crash: from a pod's rescheduling to a laptop's hour of sleep. */
 const ABSENCES_MS = [30_000, 330_000, 600_000, 3_600_000];
 
 /** For half of the seeds, a fault just after one of Ichor's steps. For a third, a long absence after each crash. */

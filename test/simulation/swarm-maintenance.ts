@@ -6,10 +6,13 @@ const LATEST = '1.14.1';
 /** One of every minor version of Talos that Ichor supports, oldest first. */
 const TALOS_VERSIONS: readonly string[] = ['1.9.0', '1.10.0', '1.11.0', '1.12.0', '1.13.2', LATEST];
 
-/** Who brings back a configuration of before a key rotation loses the Secrets by their own hand. */
+/**
+ * Events that can restore a config from before a manual key rotation. The Secrets would be lost through no fault of
+ * Ichor's.
+ */
 const SETS_BACK: readonly Happening['what'][] = ['restore', 'replace', 'join', 'state-full'];
 
-/** A scenario of the swarm on any version of Talos, now and then with maintenance beside it; out of a stream of its own. */
+/** Gives a swarm scenario a random Talos version, and sometimes adds maintenance work. Uses its own random stream. */
 export function withMaintenance(scenario: Scenario): Scenario {
   const { seed, shape, controlPlanes, workers, happenings = [], afterwards = [] } = scenario;
   const random = createRandom(seed, 'swarm/maintenance');
@@ -19,10 +22,10 @@ export function withMaintenance(scenario: Scenario): Scenario {
   const forMs = random.between(5_000, 120_000);
   const number = random.between(1, controlPlanes + workers);
   const machine = number <= controlPlanes ? `cp${number}` : `w${number - controlPlanes}`;
-  // The latest is installed over itself, as for another set of extensions.
+  // A node on the latest version is upgraded to the same version, as when its extensions change.
   const to = TALOS_VERSIONS[TALOS_VERSIONS.indexOf(talosVersion) + 1] ?? LATEST;
   const upgrade: Happening = { at, what: 'upgrade', machine, to };
-  // Afterwards every change of a configuration counts as going back.
+  // The checks after a rotation would mistake a manual key rotation for a reverted config.
   const mayRotateKey =
     shape !== 'legacy' && afterwards.length === 0 && !happenings.some(({ what }) => SETS_BACK.includes(what));
   const slow: Happening = mayRotateKey ? { at: Math.round(at / 2), what: 'rotate-key' } : upgrade;

@@ -2,11 +2,11 @@ import { createRandom } from '../../internal/simulator/index.ts';
 import type { Scenario } from './harness/index.ts';
 import { KUBE_VIEWS, TALOS_VIEWS, type ViewFault } from './ports/index.ts';
 
-/** One kind of reading alone is what shows an unknown that is taken for an answer; the empty name is all of them. */
+/** The reads to fail. Failing only one kind shows whether Ichor mistakes a failure for an answer. '' matches all. */
 const TALOS_CALLS = ['', '', '', 'bootId', 'active', 'persistent', 'services', 'containers', 'get', 'list', 'etcd'];
 const KUBE_CALLS = ['', '', '', '', 'nodes', 'leases', 'pods', 'configmaps', 'readyz', 'apps'];
 
-/** Stale and broken views for half of all seeds, out of a stream of their own: a seed has the happenings that it always had. */
+/** Adds view faults for half of all seeds. They use their own random stream, so a seed's other events do not change. */
 export function viewFaultsOf({ seed, controlPlanes, workers, targets }: Scenario): ViewFault[] {
   const random = createRandom(seed, 'swarm/views');
   // The Talos CA alone is replaced in half a minute.

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { aCaCluster } from './sample/ca-cluster.ts';
 
-// After the module above, which replaces parts of Ichor.
+// Imported dynamically, so that the module above has already replaced parts of Ichor.
 const { TARGETS } = await import('../../api/v1alpha1/index.ts');
 const { secretsInBundle, secretsInConfig } = await import('../../internal/engine/leaks/held.ts');
 const { shapeFor } = await import('../../internal/simulator/configuration.ts');
@@ -25,7 +25,7 @@ async function anInstalledCluster(talosVersion) {
   return cluster;
 }
 
-/** The targets of which some node still holds the first value. */
+/** The targets for which some node still has the original secret. */
 function unrotated({ world }) {
   const first = secretsInBundle(world.bundle).map(({ fingerprint }) => fingerprint);
   const held = world.machines().flatMap(({ name, config }) => secretsInConfig(config, name));
@@ -33,7 +33,7 @@ function unrotated({ world }) {
 }
 
 describe.each(VERSIONS)('Talos %s', (version) => {
-  it('completes every target that the version table claims for it', async () => {
+  it('completes a rotation of every target that the version table lists as supported', async () => {
     const cluster = await anInstalledCluster(version);
 
     if (talosHas(version, 'kubernetesDocuments')) {
@@ -50,7 +50,7 @@ describe.each(VERSIONS)('Talos %s', (version) => {
 });
 
 describe('a leak on Talos 1.13', () => {
-  it('is closed by a rotation of the other secrets, an upgrade, and then the keys', async () => {
+  it('is resolved by rotating all secrets but the two keys, upgrading Talos, and then rotating the keys', async () => {
     const cluster = await anInstalledCluster('1.13.9');
     const check = () => cluster.run('cluster status --check --expiry-days 0');
     const refusal = await cluster.run(`cluster rotate --all --compromised ${UNATTENDED}`);
@@ -80,8 +80,8 @@ describe('a leak on Talos 1.13', () => {
   });
 });
 
-describe('talos-token on Talos 1.13', () => {
-  it('names the deadline of a worker whose drain is blocked after the only control plane has changed', async () => {
+describe('a rotation of talos-token on Talos 1.13', () => {
+  it('reports the deadline for a worker whose drain is blocked once the control plane has the new token', async () => {
     const cluster = await aCaCluster(1, { workers: 1, talosVersion: '1.13.9', shape: 'legacy' });
     const { clock, kubernetes } = cluster.world;
     const [cp1] = cluster.world.machines();

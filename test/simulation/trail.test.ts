@@ -79,7 +79,7 @@ describe('an observed change of a node', () => {
     facts,
   });
 
-  it('is attributed to the preceding effect, and a reboot gets only the boot and its results', () => {
+  it('is attributed to the preceding effect, and to a reboot only if it results from the new boot', () => {
     const sights = [
       sight(0, [], { apid: 'old' }),
       sight(11, ['OSRoot'], { apid: 'old' }),
@@ -145,20 +145,23 @@ describe('two recordings', () => {
 
   it.each<[string, RecordedStep[]]>([
     ['how often a control plane is drained', [apply, of('cordon', 'cp1'), of('drain', 'cp1'), of('reboot', 'cp1')]],
-    ['whether it led etcd', [apply, of('cordon', 'cp1'), of('forfeit-leadership', 'cp1'), of('reboot', 'cp1')]],
+    [
+      'whether a control plane was the etcd leader',
+      [apply, of('cordon', 'cp1'), of('forfeit-leadership', 'cp1'), of('reboot', 'cp1')],
+    ],
     ['timing', [{ ...apply, at: 7 }, of('cordon', 'cp1'), of('reboot', 'cp1')]],
     [
-      'tries that were refused',
+      'attempts that were refused',
       [of('reboot', 'cp1', { outcome: 'refused' }), apply, of('cordon', 'cp1'), of('reboot', 'cp1')],
     ],
     ['a lost lease', [{ ...apply, moved: ['OSRoot', 'pod:kube-scheduler'] }, of('cordon', 'cp1'), of('reboot', 'cp1')]],
-  ])('may differ in %s', (_, steps) => {
+  ])('still match if they differ in %s', (_, steps) => {
     expect(differences(recording(...steps), recording(apply, of('cordon', 'cp1'), of('reboot', 'cp1')))).toEqual([]);
   });
 
   it.each<[string, RecordedStep[], string]>([
     [
-      'the order',
+      'the order of effects',
       [of('cordon', 'cp1'), apply],
       'first: recorded cordon cp1 in Accepting, replayed apply-config cp1 in Accepting',
     ],
@@ -187,11 +190,11 @@ describe('two recordings', () => {
       [{ ...apply, became: {} }, of('cordon', 'cp1')],
       'after apply-config cp1 in Accepting: apid takes: recorded as before, replayed old new',
     ],
-  ])('may not differ in %s', (_, steps, difference) => {
+  ])('do not match if they differ in %s', (_, steps, difference) => {
     expect(differences(recording(...steps), recording(apply, of('cordon', 'cp1')))).toContain(difference);
   });
 
-  describe('of three control planes and a worker', () => {
+  describe('two recordings of a cluster with three control planes and a worker', () => {
     const drop = (machine: string, became = {}): RecordedStep =>
       of('apply-config', machine, { stage: 'Dropping', moved: ['OSRoot'], became });
     const wide = (...steps: RecordedStep[]): WatchedRecording => ({
@@ -223,13 +226,13 @@ describe('two recordings', () => {
           of('reboot', 'cp1', { moved: ['boot'], became: { 'kubelet shows': 'new' } }),
         ],
       ],
-    ])('may differ in %s', (_, one, other) => {
+    ])('still match if they differ in %s', (_, one, other) => {
       expect(differences(wide(...one), wide(...other))).toEqual([]);
     });
 
     it.each<[string, RecordedStep[], RecordedStep[], string]>([
       [
-        'the order of the others in Dropping',
+        'the order of the nodes other than the last in Dropping',
         inOrder('cp3', 'cp1', 'cp2'),
         inOrder('cp1', 'cp2', 'cp3'),
         'first: recorded apply-config cp3 in Dropping, replayed apply-config cp1 in Dropping',
@@ -252,12 +255,12 @@ describe('two recordings', () => {
         [drop('cp1', { 'kubelet shows': 'new' })],
         'after apply-config cp1 in Dropping: kubelet shows: recorded old, replayed new',
       ],
-    ])('may not differ in %s', (_, one, other, difference) => {
+    ])('do not match if they differ in %s', (_, one, other, difference) => {
       expect(differences(wide(...one), wide(...other))).toContain(difference);
     });
   });
 
-  it('may not differ in their final state', () => {
+  it('do not match if their final states differ', () => {
     const one = recording(apply);
     const machine = one.end.machines.cp1;
     if (machine === undefined) throw new Error('the recording has a machine');

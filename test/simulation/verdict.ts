@@ -23,14 +23,14 @@ export function failuresOf(scenario: Scenario, result: RunResult): string[] {
   return failures;
 }
 
-/** Faults that were planned for certain and met no call, in words. */
+/** Describes the faults that had to fire but affected no call. */
 function unfired({ faults = [], happenings = [] }: Scenario, { fired, firedViews }: RunResult): string[] {
   const calls = faults.filter((fault) => !fired.some((each) => each.at === fault.at));
   const views = happenings.filter(isViewFault).filter((each) => each.share === undefined && !firedViews.has(each));
   return [...calls.map(textOf), ...views.map(({ what, is }) => `${what} ${is}`)];
 }
 
-/** A fault in a few words. */
+/** A short description of a fault. */
 export function textOf({ at, outcome, delayMs }: Fault): string {
   return `call ${at} ${outcome}${delayMs === undefined ? '' : ` after ${delayMs} ms`}`;
 }

@@ -15,15 +15,15 @@ describe('a rotation whose reads fail for two minutes', () => {
   const when = { at: 10_000, forMs: 120_000 };
   const under = (fault: Happening): Scenario => brisk('3+1', ['talos', 'etcd'], { happenings: [fault] });
 
-  it.each(TALOS_VIEWS)('violates no invariant if Talos reads are %s', async (is) => {
+  it.each(TALOS_VIEWS)('violates no invariant if Talos reads get the fault "%s"', async (is) => {
     expect(await failures(under({ what: 'talos-view', is, ...when }))).toEqual([]);
   });
 
-  it.each(KUBE_VIEWS)('violates no invariant if Kubernetes requests are %s', async (is) => {
+  it.each(KUBE_VIEWS)('violates no invariant if Kubernetes requests get the fault "%s"', async (is) => {
     expect(await failures(under({ what: 'kube-view', is, ...when }))).toEqual([]);
   });
 
-  it('is reported as a failed plan if the fault hits no call', async () => {
+  it('fails the test run if the injected fault matches none of the calls that Ichor makes', async () => {
     expect(await failures(under({ what: 'kube-view', is: 'hung', call: 'secrets', ...when }))).toEqual([
       'the planned fault kube-view hung never happened',
     ]);
@@ -49,12 +49,15 @@ describe('a webhook that reverts the patches of Ichor', () => {
       'restart-workload',
       brisk('1+1', ['kubernetes'], { spec: { restartWorkloads: 'Rolling' }, happenings: [{ ...mutated, at: 0 }] }),
     ],
-  ])('is named in the audit trail for %s, which is retried until it takes effect', async (effect, scenario) => {
-    const result = await simulate(scenario);
+  ])(
+    'is reported in the audit entry of the %s effect, which Ichor retries until the patch persists',
+    async (effect, scenario) => {
+      const result = await simulate(scenario);
 
-    expect(failuresOf(scenario, result)).toEqual([]);
-    expect(result.store.audit.find(({ message }) => message.includes('admission webhook'))?.effect).toBe(effect);
-  });
+      expect(failuresOf(scenario, result)).toEqual([]);
+      expect(result.store.audit.find(({ message }) => message.includes('admission webhook'))?.effect).toBe(effect);
+    },
+  );
 });
 
 describe('a failed read is not treated as an answer', () => {
@@ -70,7 +73,7 @@ describe('a failed read is not treated as an answer', () => {
   it.each<[string, Happening]>([
     ['discovery', { what: 'talos-view', is: 'interrupted', call: 'list', at: 0, forMs: 120_000 }],
     ['a machine without a Node', { what: 'talos-view', is: 'refused', of: 'w2', at: 0, forMs: 120_000 }],
-    ['a machine that answered a moment ago', { what: 'power-loss', machine: 'w2', at: 10_000, forMs: 120_000 }],
+    ['a machine that has just become unreachable', { what: 'power-loss', machine: 'w2', at: 10_000, forMs: 120_000 }],
   ])('when reading %s', async (_what, happening) => {
     const result = await simulate(
       brisk('3+2', ['talos'], { standalone: ['w2'], happenings: [happening], expect: 'blocked' }),

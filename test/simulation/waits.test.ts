@@ -5,7 +5,7 @@ import { createFleetCluster, type FleetCluster } from './ports/index.ts';
 
 const NOTHING = { kind: 'done', reason: 'Completed', message: '' } as const;
 
-/** Looks once, and says who was read, when, and what it led to. */
+/** Reconciles once, and returns the nodes that were read, the time and the decision. */
 async function look(cluster: FleetCluster) {
   for (const calls of cluster.reads.values()) calls.clear();
   const at = cluster.now();
@@ -35,12 +35,12 @@ describe('a rotation', () => {
     expect(alone.length).toBeGreaterThan(100);
     expect(alone.filter(({ read: [name = ''], decision }) => !decision.message.includes(name))).toEqual([]);
     for (const [index, { read }] of looks.entries()) {
-      // Whom the decision before has left to be looked at, or whom the look before looked at alone, too.
+      // A reconcile reads a single node only if the previous decision was waiting for that node.
       if (read.length === 1) expect(watchedFor(looks[index - 1]?.decision ?? NOTHING)).toEqual(read);
     }
     let whole = 0;
     for (const { at, read, decision } of looks) {
-      // A machine that reboots answers nobody.
+      // A rebooting node does not answer, so a read of several nodes counts as a read of all.
       if (read.length > 1) whole = at;
       else expect(at - whole).toBeLessThan(decision.reason === 'AwaitingCredentials' ? 90_000 : 5_000);
     }

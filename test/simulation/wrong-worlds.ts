@@ -1,7 +1,7 @@
 import { edit } from './mutants/mutant.ts';
 import type { Patch } from './patched.ts';
 
-/** A world, or an order of the engine, that is not the real one, and the difference that a recording must show. */
+/** A deliberate error in the simulator or in the engine's order, and the difference that a replay must then report. */
 export interface WrongWorld extends Patch {
   readonly shows: RegExp;
 }
@@ -9,7 +9,10 @@ export interface WrongWorld extends Patch {
 const TRANSITIONS = 'internal/simulator/transitions.ts';
 const KUBERNETES = 'internal/simulator/kubernetes.ts';
 
-/** For a recording of all four CAs on one control plane and a worker. The engine itself gets stuck in some of them; it ends well in the others. */
+/**
+ * The errors for a recording of all four CAs on one control plane and a worker. With some of them the engine gets
+ * stuck, and with the others it finishes.
+ */
 export const WRONG_WORLDS: readonly WrongWorld[] = [
   {
     name: 'API servers do not restart when the Kubernetes CA changes',
@@ -90,7 +93,8 @@ export const WRONG_WORLDS: readonly WrongWorld[] = [
         'map.requestheader = union(map.requestheader, requestheader);',
         'map.requestheader = [...requestheader];',
       ),
-      // Often enough to have forgotten before the map is asked for; what is right stays right with it.
+      // Publish often, so that the CA is gone before Ichor reads the ConfigMap. This alone does not affect a correct
+      // run.
       edit('internal/simulator/ticks.ts', 'PUBLISH_TICK_MS = 60_000', 'PUBLISH_TICK_MS = 4_000'),
     ],
     shows: /recorded reset-authentication in Finalizing, replayed/,

@@ -15,27 +15,25 @@ import type { SimStore } from '../ports/store.ts';
 import { schedule } from './happenings.ts';
 import type { Scenario, Violation } from './run.ts';
 
-/** A run that is done. */
+/** A run that has finished. */
 export interface Finished {
   readonly world: World<Mint>;
   readonly store: SimStore;
   readonly scenario: Scenario;
   readonly faults: FaultPlan;
-  /** Name of the operation that is over. */
+  /** The name of the finished operation. */
   readonly operation: string;
 }
 
-/** Until a machine that came back is what it is going to be. */
+/** How long a node that has returned needs to reach a steady state. */
 const SETTLE_MS = 120_000;
-/** For so long the next operation is looked at; it may have to wait for Nodes first. */
+/** How long the next operation is observed. It may have to wait for Nodes first. */
 const PATIENCE_MS = 180_000;
 const LOOK_MS = 15_000;
 
 /**
- * L9: nobody watches a cluster between two operations, so a machine that goes back
- * to older material then is found by the next operation, at the latest: it refuses
- * to begin, and names that machine. On a cluster in which nobody went back it
- * begins.
+ * L9: if a node returns to older secrets between two operations, the next operation refuses to start and reports that
+ * node. Nothing watches the cluster in between. If no node was reverted, the next operation starts.
  */
 export async function afterwards(finished: Finished): Promise<Violation | undefined> {
   const { world, store, scenario, operation } = finished;
@@ -46,11 +44,11 @@ export async function afterwards(finished: Finished): Promise<Violation | undefi
   const from = clock.monotonic();
   schedule(world, store, operation, happenings);
   await clock.run(clock.sleep(overMs + SETTLE_MS));
-  // With an even number of control planes nothing begins, whoever went back.
+  // With an even number of control planes no operation starts, whether or not a node was reverted.
   if (world.planes().length % 2 === 0) return undefined;
   const before = wentBack(finished);
   const said = await beginNext(finished);
-  // Somebody may have left meanwhile.
+  // A node may have left the cluster in the meantime.
   const back = before.filter((machine) => said !== undefined || world.machines().includes(machine));
   if (world.planes().length % 2 === 0) return undefined;
   world.trace(
@@ -65,15 +63,15 @@ function judge(back: readonly SimMachine[], said: string | undefined): string | 
   if (said === undefined)
     return back.length === 0 ? undefined : `another operation began although ${names[0]} went back`;
   if (back.length === 0) return `another operation did not begin although nobody went back: ${said}`;
-  // Where no API server lists the Nodes, an address is all that is known of a machine.
+  // If no API server lists the Nodes, Ichor knows a node only by its address.
   const isNamed = back.some(({ name, address }) => said.includes(name) || said.includes(address));
-  // Only the first node that cannot be read is named, and that may be another one.
+  // Ichor reports only the first node that it cannot read, which may not be the reverted one.
   return isNamed || /^Machine(Unknown|Untrusted): /.test(said)
     ? undefined
     : `nobody named ${names.join(' or ')}: ${said}`;
 }
 
-/** Machines that carry anything but what the bundle renders. */
+/** The nodes whose config differs from the one that the bundle renders. */
 function wentBack({ world, store, scenario }: Finished): SimMachine[] {
   const { bundle } = store.document;
   return world.machines().filter(({ name, role, config, born }) => {
@@ -87,12 +85,12 @@ function wentBack({ world, store, scenario }: Finished): SimMachine[] {
       apiServerPort,
       virtualIp: scenario.virtualIp,
     });
-    // One that joined has the host name of another one, and an edit of a person's is not ours.
+    // Ignore nodes that joined, which have another node's hostname, and comments that a user added.
     return !name.startsWith('joined') && config.replace('# somebody was here\n', '') !== wanted;
   });
 }
 
-/** Why the next operation does not begin; undefined where it would write its record. It is looked at, and nothing is done. */
+/** Why the next operation does not start, or undefined if it would write its record. This changes nothing. */
 async function beginNext({ world, store, scenario, faults }: Finished): Promise<string | undefined> {
   const { clock } = world;
   const operation = store.create('next', { caRotation: { targets: [...scenario.targets] } });
@@ -106,7 +104,7 @@ async function beginNext({ world, store, scenario, faults }: Finished): Promise<
   }
 }
 
-/** Somebody who looks at a cluster as the engine would for this operation, and does nothing. */
+/** Creates a read-only observer that sees the cluster as the engine would for this operation. */
 export function createOnlooker(
   world: World<Mint>,
   store: SimStore,

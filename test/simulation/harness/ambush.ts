@@ -5,16 +5,16 @@ import type { Happening } from './happenings.ts';
 /** The steps after which Ichor relies on something that it has just done or seen. */
 export const AMBUSH_POINTS = ['stop', 'marker', 'apply', 'verification', 'last-verification', 'bundle'] as const;
 
-/** Faults that are aimed just after a step, where random times would rarely fall. */
+/** Faults that are injected just after a step, a moment that random timing would rarely hit. */
 export interface Ambush {
   readonly after: (typeof AMBUSH_POINTS)[number];
-  /** How many such steps pass first. */
+  /** The number of matching steps to skip first. */
   readonly skip: number;
   /** Whether the process dies before its next call. */
   readonly kills: boolean;
-  /** Their times count from the step. */
+  /** The events to inject. Their times are relative to the step. */
   readonly happenings: readonly Happening[];
-  /** A second one, whose steps count from this one. */
+  /** A second ambush, which starts to count steps after this one. */
   readonly next?: Ambush;
 }
 
@@ -26,7 +26,7 @@ export function aimAt(ambush: Ambush, store: SimStore, spring: (happenings: read
   const { document } = store;
   let previous = '';
   let calls = 0;
-  /** A value that is new at each step of the kind. */
+  /** Returns a value that changes each time a step of this kind occurs. */
   function step(): unknown {
     const [{ status } = { status: undefined }] = store.operations.values();
     if (after === 'marker') return status?.caRotation.etcdRebootBootID;

@@ -3,13 +3,14 @@ import type { Happening } from './happenings.ts';
 import type { Checker, Moment } from './run.ts';
 
 /**
- * The fault budget: one node is down at a time, and nothing is set back, left behind or gone for good. Within it, Ichor
- * must keep the cluster available and finish alone. Once a run has exceeded it, the checks of availability and of deadlines stop.
+ * The fault budget allows one node to be down at a time, and nothing to be reverted, left behind or lost permanently.
+ * Within it, Ichor must keep the cluster available and finish without help. Once a run has exceeded it, the checks of
+ * availability and of deadlines stop.
  */
 export interface Budget {
   /** Why the run is over the budget, or `undefined`. */
   readonly exceeded: string | undefined;
-  /** What has happened so far, with the times at which it did. */
+  /** The events that have occurred so far, with their actual times. */
   readonly happened: readonly Happening[];
   note(happening: Happening): void;
   update(moment: Pick<Moment, 'world' | 'latest'>): void;
@@ -30,7 +31,7 @@ const PERMANENT: readonly Happening['what'][] = [
 /** A fault that lasts longer does not heal within the run. */
 const HEALS_WITHIN_MS = 3_600_000;
 
-/** What takes a node down, and how long after its end that node may still be down. */
+/** The events that take a node down, and how long the node may stay down after each ends. */
 const OUTAGE_MS: Partial<Record<Happening['what'], number>> = {
   reboot: 60_000,
   'power-loss': 60_000,
@@ -41,7 +42,7 @@ const OUTAGE_MS: Partial<Record<Happening['what'], number>> = {
   'rotate-key': Number.POSITIVE_INFINITY,
 };
 
-/** When a happening is over. */
+/** The time at which an event ends. */
 export function endOf(happening: Happening): number {
   return happening.at + ('forMs' in happening ? (happening.forMs ?? 0) : 0);
 }
@@ -52,7 +53,7 @@ export function isDown(world: World, machine: SimMachine): boolean {
   return !isUp || isCutOff || (plane !== undefined && !(plane.etcd.isRunning && isListening(world, machine)));
 }
 
-/** A budget that nothing has been charged to. */
+/** Creates an unused fault budget. */
 export function createBudget(): Budget {
   const happened: Happening[] = [];
   let exceeded: string | undefined;
@@ -75,7 +76,7 @@ export function createBudget(): Budget {
       if (uid !== latest.metadata.uid) exceeded = 'the operation is replaced';
       if (latest.spec.excludeNodes?.length) exceeded = 'a node is left behind';
       if (world.machines().some(({ isUp, isStateFull }) => isStateFull && !isUp)) exceeded = 'a boot loses a config';
-      // If Ichor took the second node down, the rule for disruptive calls has judged that.
+      // If Ichor took the second node down, the check of disruptive calls has already covered that.
       const isOutage = world.clock.monotonic() <= outageUntil;
       if (isOutage && world.machines().filter((each) => isDown(world, each)).length > 1)
         exceeded = 'two nodes are down';

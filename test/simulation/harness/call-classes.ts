@@ -2,13 +2,13 @@ import type { OperationStatus } from '../../../api/v1alpha1/index.ts';
 import type { Fault, FaultPlan, Outcome } from '../ports/faults.ts';
 import type { SimStore } from '../ports/store.ts';
 
-/** A mutating call, without what tells it apart from the other calls that the same code makes in the same stage. */
+/** A class of mutating calls: all those that the same code makes in the same stage. */
 export interface CallClass {
   readonly stage: string;
   readonly isAborting: boolean;
-  /** As the fault plan names it. */
+  /** The name of the call in the fault plan. */
   readonly call: string;
-  /** The same without the name of its object. A status write also has its reason and the fields that it changes. */
+  /** The call's name without its object. For a status write, it includes the reason and the changed fields. */
   readonly name: string;
 }
 
@@ -16,8 +16,8 @@ export interface CallClass {
 export type Aim = (call: CallClass) => Outcome | undefined;
 
 /**
- * Asks `aim` before every call, and adds its faults to `planned`, which the plan reads. So the faults that fired make an
- * ordinary scenario that repeats the run.
+ * Consults `aim` before every call, and adds its faults to `planned`, which the fault plan reads. The faults that fired
+ * therefore form an ordinary scenario that reproduces the run.
  */
 export function aimFaults(store: SimStore, faults: FaultPlan, planned: Fault[], aim: Aim): void {
   let statusWrite = '';
@@ -50,7 +50,7 @@ function withoutObjectName(call: string): string {
   return call.replace(/\/namespaces\/[^/]+\//, '/namespaces/*/').replace(/(\/\*\/[^/]+)\/[^/]+/, '$1/*');
 }
 
-/** No decision depends on these. */
+/** Status fields that only report progress. No decision depends on them. */
 const REPORTS: readonly string[] = ['nodes', 'history', 'lastProgressAt'];
 
 function changedFields(before: OperationStatus, after: OperationStatus): string[] {

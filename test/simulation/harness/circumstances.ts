@@ -12,31 +12,31 @@ import type { Scenario } from './run.ts';
 
 /** What is unusual about a cluster before its rotation begins. */
 export interface Circumstances {
-  /** When the world begins, in ISO 8601; its CAs are nine years old then. */
+  /** The start time of the simulation, in ISO 8601. The cluster's CAs are nine years old at that time. */
   readonly date?: string;
-  /** An old CA ends so long after the start; below 0 where it has ended. */
+  /** An old CA expires `inMs` after the start. A negative value means that it has already expired. */
   readonly expiry?: { readonly target: 'talos' | 'kubernetes-aggregator'; readonly inMs: number };
-  /** The clock of one machine is ahead; below 0 where it is behind. */
+  /** One node's clock is ahead by `aheadMs`, or behind if that is negative. */
   readonly skew?: { readonly machine: string; readonly aheadMs: number };
   readonly keySource?: KeySourceFault;
-  /** How the etcd CA is written in the configurations; for runs that rotate it. */
+  /** How the etcd CA's PEM text is formatted in the configs. Only for runs that rotate that CA. */
   readonly etcdBundle?: BundleText;
-  /** The record of another cluster lies in the store, until a person removes it after so long. */
+  /** The store contains another cluster's rotation record, until a user removes it after this time. */
   readonly foreignRecordMs?: number;
-  /** The store refuses a record of more bytes. */
+  /** The store rejects a record that is larger than this. */
   readonly recordLimitBytes?: number;
   /**
-   * Generations of the targets' CAs that the cluster is rotated through first, from its birth on. The run itself goes
-   * from 0 to 1, so with `[1]` it goes back to the CAs of the birth.
+   * The CA generations that the cluster is rotated through before the run, starting from its creation. The run itself
+   * rotates from generation 0 to 1, so with `[1]` it returns to the cluster's original CAs.
    */
   readonly earlier?: readonly number[];
 }
 
 const YEAR_MS = 365 * 86_400_000;
-/** Old, new, and two of strangers. */
+/** The old CAs, the new CAs, and two generations of unrelated ones. */
 const GENERATIONS = 4;
 
-/** The stock that a scenario needs: the usual one unless it asks for other dates or more CAs. */
+/** The mint (pre-generated secrets) for a scenario: the usual one, unless it needs other dates or more CAs. */
 export async function mintFor(scenario: Scenario, usual: Mint): Promise<Mint> {
   const { date, expiry, earlier, targets, foreignRecordMs, happenings = [] } = scenario;
   const isSwapped = happenings.some(({ what }) => what === 'swap-record');
@@ -48,7 +48,7 @@ export async function mintFor(scenario: Scenario, usual: Mint): Promise<Mint> {
   return mint;
 }
 
-/** Forgotten together with the usual stock. */
+/** A cache of derived mints, which is released together with the usual mint. */
 const mints = new WeakMap<Mint, Map<string, Mint>>();
 
 function createUnusualMint({ date, expiry, earlier = [], targets }: Scenario): Promise<Mint> {
@@ -61,7 +61,7 @@ function createUnusualMint({ date, expiry, earlier = [], targets }: Scenario): P
   });
 }
 
-/** Brings a new world and its store into the circumstances of a scenario. */
+/** Applies a scenario's circumstances to a new simulated cluster and its store. */
 export async function prepare(world: World<Mint>, store: SimStore, scenario: Scenario): Promise<void> {
   const { earlier = [], skew, etcdBundle, foreignRecordMs, recordLimitBytes } = scenario;
   for (const generation of [...earlier, 0].slice(1)) await rotateTo(world, store, scenario, generation);
@@ -71,7 +71,7 @@ export async function prepare(world: World<Mint>, store: SimStore, scenario: Sce
   if (recordLimitBytes !== undefined) store.recordLimitBytes = recordLimitBytes;
 }
 
-/** An earlier rotation that takes longer is left as it is, and the run that follows fails on it. */
+/** The time limit for an earlier rotation. If that is still unfinished, the run that follows fails. */
 const PATIENCE_MS = 1_800_000;
 
 async function rotateTo(world: World<Mint>, store: SimStore, scenario: Scenario, generation: number): Promise<void> {

@@ -15,20 +15,20 @@ import type { RunResult, Scenario } from './run.ts';
 import type { Watch } from './watch.ts';
 
 export const NAME = 'rotate';
-/** A person starts the program again this long after it died. */
+/** How long after a crash the user restarts Ichor. */
 const RESTART_MS = 1_500;
 export const LIVENESS_MS = 3_600_000;
-/** Ten times what a long rotation takes: whoever looks more often goes round in circles. */
+/** Ten times the reconciles of a long rotation. A run that needs more is in a loop. */
 const MAX_LOOKS = 6_000;
 export const AFTERMATH_MS = 60_000;
-/** Nothing was done for so long after the last disturbance: it does not go on by itself any more. */
+/** If Ichor does nothing for this long after the last fault, it is assumed not to continue without help. */
 const QUIET_MS = 1_500_000;
 /** After a remedy, the operator gives a block this long to clear. */
 const REMEDY_MS = 420_000;
-/** Whoever is awake looks at least twice in that time; a program that is frozen does not stand still, it is not there. */
+/** A running process reconciles at least twice in this time. A longer gap counts as a freeze, not as being stuck. */
 const FROZEN_MS = 60_000;
 
-/** An operator who is named does not wait for the end of something that outlasts the run. */
+/** If the scenario names an operator, that operator does not wait for a fault that outlasts the run. */
 function lastHappening({ happenings = [], operator }: Scenario): number {
   const until = (each: Happening): number => each.at + ('forMs' in each ? (each.forMs ?? 0) : 0);
   return Math.max(0, ...happenings.map((each) => (operator && until(each) > LIVENESS_MS ? each.at : until(each))));
@@ -45,7 +45,7 @@ interface Following {
   readonly livenessMs: number;
 }
 
-/** Starts the program, and again whenever it dies, until the operation is over or time is. */
+/** Starts Ichor, and restarts it whenever it dies, until the operation ends or time runs out. */
 export async function follow(input: Following): Promise<Pick<RunResult, 'end' | 'looks' | 'restarts' | 'helped'>> {
   const { world, store } = input;
   let looks = 0;
@@ -90,7 +90,7 @@ export async function follow(input: Following): Promise<Pick<RunResult, 'end' | 
         );
       }),
     );
-    // One that was overtaken lives on and finds out for itself.
+    // A process that lost its lock keeps running, and must detect the loss itself.
     if (!process.isSuperseded) process.die();
     if (input.watch.violations.length > 0) return { end: 'broken', looks, restarts, helped: helped() };
     if (ended !== 'died') {
@@ -149,7 +149,7 @@ export async function oneProcess(
       return onLook(reconciled);
     },
   });
-  // A store that fails ends the program, as it ends the command line.
+  // A store failure ends the process, as it does in the CLI.
   const ended = running.then(
     (end) => (end === 'detached' ? 'stopped' : end),
     (error: unknown) => {
@@ -157,12 +157,12 @@ export async function oneProcess(
       return 'died' as const;
     },
   );
-  // A program that does not look any more would otherwise run for ever.
+  // Without this timeout, a process that has stopped reconciling would run for ever.
   const isOver = clock.sleep(overMs).then(() => 'stopped' as const);
   return Promise.race([ended, process.died.then(() => 'died' as const), isOver]);
 }
 
-/** Only what is the same everywhere: fingerprints and messages differ from process to process. */
+/** Traces only reproducible facts, because fingerprints and messages differ between processes. */
 function createTeller(world: World): (reconciled: Reconciled) => void {
   let last = '';
   return ({ decision, operation }) => {

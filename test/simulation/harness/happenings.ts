@@ -17,31 +17,31 @@ export type Happening = { readonly at: number } & (
   | { readonly what: 'reboot'; readonly machine: string }
   | { readonly what: 'power-loss'; readonly machine: string; readonly forMs: number }
   | { readonly what: 'cut-off'; readonly machine: string; readonly forMs: number }
-  /** etcd of one control plane crashes and stays away, everything else on it runs. */
+  /** etcd crashes on one control plane and stays down. The node's other services keep running. */
   | { readonly what: 'etcd-stop'; readonly machine: string; readonly forMs: number }
-  /** Somebody adds a comment, or takes it away again. */
+  /** Someone adds a comment to the node's config, or removes it again. */
   | { readonly what: 'edit'; readonly machine: string }
   /** Somebody adds a name to `machine.certSANs`. */
   | { readonly what: 'add-name'; readonly machine: string }
-  /** Somebody puts a well-formed record of other CAs in the place of ours, for so long. */
+  /** Someone replaces the rotation record with a well-formed record of other CAs, for `forMs`. */
   | { readonly what: 'swap-record'; readonly forMs: number }
   /** Every connection of etcd breaks once. */
   | { readonly what: 'cut-etcd' }
-  /** Nothing happens to the cluster: the clients of `views/` ask for these. */
+  /** The cluster is unaffected. The clients in `views/` inject these faults. */
   | ViewFault
   | { readonly what: 'leader' }
   | { readonly what: 'clock'; readonly byMs: number }
-  /** etcd raises an alarm: NOSPACE unless said. */
+  /** etcd raises an alarm, NOSPACE by default. */
   | { readonly what: 'alarm'; readonly forMs: number; readonly alarm?: string }
   | { readonly what: 'pause'; readonly forMs: number }
-  /** A machine joins with the configuration that another one of its role has now; a worker unless said. */
+  /** A node joins with the current config of another node of its role. It is a worker by default. */
   | { readonly what: 'join'; readonly name: string; readonly role?: SimMachine['role'] }
   /**
-   * A machine goes for good: reset in order unless it is `lost`. Its Node, and a member of etcd that it left, stay for
-   * so long, until a person tidies up.
+   * A node leaves permanently, with a graceful reset unless it is `lost`. Its Node, and any etcd member that it left
+   * behind, remain until a user removes them after `forMs`.
    */
   | { readonly what: 'leave'; readonly machine: string; readonly how?: Departure; readonly forMs?: number }
-  /** A machine is lost; so long after it an empty one boots in its place, with its first configuration or its last. */
+  /** A node is lost. After a delay an empty machine boots in its place, with the original or the latest config. */
   | { readonly what: 'replace'; readonly machine: string; readonly with: 'born' | 'last'; readonly forMs: number }
   /** A machine is destroyed. Its Node and its etcd member stay, and nobody tidies up. */
   | { readonly what: 'lose'; readonly machine: string }
@@ -50,28 +50,30 @@ export type Happening = { readonly at: number } & (
   | Maintenance
   | KeyHappening
   | { readonly what: 'delete' }
-  /** Somebody removes the operation by force, its record stays, and begins another one under the same name. */
+  /** Someone force-removes the operation, keeps its record, and starts another operation with the same name. */
   | { readonly what: 'begin-anew' }
-  /** A member that does not vote yet. */
+  /** etcd gets a learner, which is a member that does not vote yet. */
   | { readonly what: 'learner'; readonly forMs: number }
-  /** STATE of a machine takes nothing: what is applied runs, and is not kept. */
+  /** A node's STATE partition is full: an applied config takes effect, but is not saved. */
   | { readonly what: 'state-full'; readonly machine: string; readonly forMs: number }
   /** A machine loses power and comes back with the disk that it had at the beginning. */
   | { readonly what: 'restore'; readonly machine: string }
-  /** Somebody asks for other targets in mid-rotation. */
+  /** Someone changes the operation's targets in mid-rotation. */
   | { readonly what: 'respec'; readonly targets: readonly CaTarget[] }
   /** Another operation of the same cluster is under way. */
   | { readonly what: 'other-operation' }
   /** Somebody acknowledges with the token of an earlier hand-off. */
   | { readonly what: 'acknowledge'; readonly token: string }
-  /** Somebody removes the record, cuts it short, puts another operation's in its place, or another bundle beside it; for so long. */
+  /**
+   * For `forMs`, someone removes or truncates the record, replaces it with another operation's, or replaces the bundle.
+   */
   | { readonly what: 'damage'; readonly to: 'gone' | 'cut' | 'foreign' | 'bundle'; readonly forMs: number }
 );
 
-/** What puts older material back: once the rotation is done, that is the question of `afterwards.ts`. */
+/** The events that bring back older secrets. After the rotation is done, `afterwards.ts` covers them instead. */
 const SETS_BACK: readonly Happening['what'][] = ['restore', 'replace', 'join', 'revert'];
 
-/** Plans them. */
+/** Schedules the events on the simulated clock. */
 export function schedule(
   world: World<Mint>,
   store: SimStore,
@@ -94,7 +96,7 @@ export function schedule(
 
 function isDone(store: SimStore, operation: string): boolean {
   const stage = store.operations.get(operation)?.status.stage;
-  // One that was deleted too late goes with its last effect.
+  // An operation that was deleted too late to abort is removed with its last effect.
   return stage === undefined ? store.audit.at(-1)?.effect === 'complete' : stage === 'Done';
 }
 
@@ -193,7 +195,7 @@ function crashEtcd(world: World, machine: SimMachine, forMs: number): void {
   if (plane === undefined || !plane.etcd.isRunning) return;
   stopEtcd(world, machine);
   world.clock.schedule(forMs, () => {
-    // A boot in between has started it already.
+    // The node may have rebooted in the meantime, which has already started etcd.
     if (world.find(name)?.boot === boot) startEtcd(world, machine);
   });
 }

@@ -6,25 +6,25 @@ import { upgrade } from '../ports/upgrade.ts';
 import type { Happening } from './happenings.ts';
 import { rotateStorageKey } from './manual-key-rotation.ts';
 
-/** The work on a cluster that goes on beside a rotation, and its delays. */
+/** Maintenance work and delays that occur on a cluster during a rotation. */
 export type Maintenance =
   | { readonly what: 'upgrade'; readonly machine: string; readonly to: string }
   /** An upgrade is staged for the next boot, and withdrawn later. */
   | { readonly what: 'stage-upgrade'; readonly machine: string; readonly forMs: number }
-  /** A person rotates the key of encryption at rest; typed configurations only. */
+  /** A user rotates the etcd encryption key by hand. Only for typed configs. */
   | { readonly what: 'rotate-key' }
-  /** A person keeps a Node cordoned; where we have cordoned it, they remove our annotation. */
+  /** A user keeps a Node cordoned. If Ichor has already cordoned it, the user removes Ichor's annotation. */
   | { readonly what: 'cordon'; readonly node: string; readonly forMs: number }
-  /** A Node is deleted and created under its name between two looks: another UID, no cordon, no annotations. */
+  /** A Node is deleted and recreated between two reconciles, with a new UID and without its cordon or annotations. */
   | { readonly what: 'recreate-node'; readonly node: string }
-  /** Requests of kubelets for certificates wait for approval. */
+  /** The kubelets' certificate signing requests wait for approval. */
   | { readonly what: 'approval-pending'; readonly forMs: number }
-  /** Nodes keep the status that they have, while Leases and pods go on. */
+  /** Node statuses stop updating, while Leases and pods keep working. */
   | { readonly what: 'node-status-lag'; readonly forMs: number }
   /** The marker of a reboot is stored as an older Ichor wrote it: without `etcdRebootSince`. */
   | { readonly what: 'older-status'; readonly forMs: number };
 
-/** Does it, where the happening is one of {@link Maintenance}. */
+/** Performs the happening if it is a {@link Maintenance}. */
 export function maintain(world: World, store: SimStore, operation: string, happening: Happening): void {
   const now = world.clock.monotonic();
   function on(name: string, act: (machine: SimMachine) => void): void {

@@ -7,14 +7,14 @@ import type { World } from '../../../internal/simulator/world.ts';
 const NEW_KEY: StorageKey = { provider: 'secretbox', name: 'key3', secret: Buffer.alloc(32, 4).toString('base64') };
 const LOOK_MS = 3_000;
 /**
- * ApplyConfiguration has no compare-and-set: a call of ours that lands late takes an edit back. A step counts when it has
- * stood for longer than any call lives.
+ * ApplyConfiguration has no compare-and-set, so a late apply by Ichor can undo a user's edit. A step therefore counts
+ * only after it has lasted longer than any call can.
  */
 const SOAK_MS = 60_000;
 
 /**
- * A person rotates the key of encryption at rest in typed configurations, one control plane at a time: everybody reads
- * the new key, everybody writes with it, every Secret is written again, the old key goes.
+ * Simulates a user who rotates the etcd encryption key in typed configs, one control plane at a time: add the new key
+ * for reading, switch writes to it, rewrite every Secret, and remove the old key.
  */
 export function rotateStorageKey(world: World): void {
   const steps = stepsOf(world);
@@ -33,7 +33,7 @@ export function rotateStorageKey(world: World): void {
   look();
 }
 
-/** A configuration without what {@link rotateStorageKey} did to it; any other change of its keys stays. */
+/** Undoes the changes of {@link rotateStorageKey} in a config. Any other change to its keys is kept. */
 export function withoutKeyRotation(world: World, config: string): string {
   if (!config.includes(NEW_KEY.secret)) return config;
   const theirs = stepsOf(world).find((keys) => textOf(keys) === textOf(storageKeysOf(config)));
@@ -55,7 +55,7 @@ function stepsOf(world: World): (readonly StorageKey[])[] {
   return [[old, NEW_KEY], [NEW_KEY, old], [NEW_KEY]];
 }
 
-/** Tells the next control plane if all are at rest; whether every one runs with these keys. */
+/** Applies the keys to the next control plane if all are stable. Returns whether all run with these keys. */
 function spread(world: World, keys: readonly StorageKey[]): boolean {
   const planes = world.planes();
   const next = planes.find(({ config }) => textOf(storageKeysOf(config)) !== textOf(keys));

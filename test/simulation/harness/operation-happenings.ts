@@ -5,7 +5,7 @@ import { swapRecord } from '../ports/foreign-records.ts';
 import type { SimStore } from '../ports/store.ts';
 import type { Happening } from './happenings.ts';
 
-/** What people do to the operation and to what the store holds, and not to a machine. */
+/** Performs the events that affect the operation or the store, rather than a node. */
 export function happenToOperation(world: World<Mint>, store: SimStore, operation: string, happening: Happening): void {
   switch (happening.what) {
     case 'pause':
@@ -61,7 +61,7 @@ function setPaused(store: SimStore, operation: string, paused: boolean): void {
 }
 
 function damage(world: World<Mint>, store: SimStore, { to, forMs }: Extract<Happening, { what: 'damage' }>): void {
-  // Whoever mends it would put back what the one before has damaged.
+  // If the record is damaged twice, the second repair would restore the damage of the first.
   if (store.isDamaged) return;
   const { record, document } = store;
   if (to === 'bundle') {
@@ -89,7 +89,7 @@ function damage(world: World<Mint>, store: SimStore, { to, forMs }: Extract<Happ
   else if (to === 'cut') store.record = record.slice(0, record.length / 2);
   else store.record = record.replace(/uid-[a-z0-9-]+/, 'uid-of-another');
   world.clock.schedule(forMs, () => {
-    // What was put in its place meanwhile is not touched.
+    // Keep any record that was written in the meantime.
     if (isOpen(store) && (to !== 'gone' || store.record === undefined)) store.record = record;
     store.isDamaged = false;
   });

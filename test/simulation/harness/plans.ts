@@ -1,11 +1,13 @@
 import { type Fault, outcomesOf } from '../ports/faults.ts';
 
-/** Every single fault over the calls of a run without any. */
+/** One plan for each possible fault at each call of a fault-free run. */
 export function singleFaults(calls: readonly string[]): Fault[][] {
   return calls.flatMap((call, at) => outcomesOf(call).map((outcome) => [{ at, outcome }]));
 }
 
-/** Crashes during the recovery from a crash: the first call after it, before and after; and a crash right after silence. */
+/**
+ * Plans that crash during recovery: before or after the first call that follows a crash, or after an unanswered call.
+ */
 export function recoveryFaults(calls: readonly string[]): Fault[][] {
   // After a crash at the very end there is nothing left to recover.
   return calls.slice(0, -2).flatMap((call, at): Fault[][] => {
@@ -24,7 +26,7 @@ export function recoveryFaults(calls: readonly string[]): Fault[][] {
   });
 }
 
-/** Two faults at two of the given calls, for the calls of a roll. */
+/** Plans with two faults at two of the selected calls, for testing a rolling reboot. */
 export function pairsOfFaults(calls: readonly string[], isMeant: (call: string) => boolean): Fault[][] {
   const meant = [...calls.entries()].filter(([, call]) => isMeant(call));
   return meant.flatMap(([first, call], index) =>

@@ -17,7 +17,7 @@ import { watchKeys } from './key-happenings.ts';
 import type { Check, Scene } from './outcomes/scene.ts';
 import { createWatch } from './watch.ts';
 
-/** One run: everything that it depends on. */
+/** All inputs of one simulated run. */
 export interface Scenario extends Circumstances {
   readonly seed: number;
   readonly controlPlanes: number;
@@ -36,32 +36,35 @@ export interface Scenario extends Circumstances {
   readonly outcomes?: readonly Outcome[];
   readonly happenings?: readonly Happening[];
   readonly ambush?: Ambush;
-  /** What happens once the rotation is done; `at` counts from then. The next operation is begun after it. */
+  /**
+   * Events that occur after the rotation is done, with `at` counted from then. The next operation starts after them.
+   */
   readonly afterwards?: readonly Happening[];
   readonly settings?: Partial<Settings>;
   readonly timing?: Partial<Timing>;
-  /** Ports of every machine that our program cannot reach, as behind a firewall. */
+  /** Ports that Ichor cannot reach on any node, as behind a firewall. */
   readonly closedPorts?: readonly number[];
   /** Workers that only the other nodes can reach. */
   readonly firewalled?: readonly string[];
   /** Machines whose kubelets do not register (`skipNodeRegistration`). */
   readonly standalone?: readonly string[];
-  /** Where the API servers of the control planes listen, in their order; 6443 where none is given. */
+  /** The API server port of each control plane, in order. Defaults to 6443. */
   readonly apiServerPorts?: readonly number[];
-  /** How it is to end, where that is not done: refused with a reason, and nothing sent to any machine. */
+  /** Set if the run is expected not to finish: Ichor must refuse with a reason, and send nothing to any node. */
   readonly expect?: 'blocked';
   /**
-   * Who follows the advice of a blocked operation. One who is named here acts after 7 minutes. Otherwise
-   * an ordinary one acts after 25, when nothing can pass by itself any more, if the run has faults and no `expect`.
+   * The simulated operator who follows the advice of a blocked operation. If set, the operator acts after 7 minutes.
+   * Otherwise, in a run with faults and without `expect`, an ordinary operator acts after 25 minutes, when no block can
+   * still clear by itself.
    */
   readonly operator?: 'none' | 'ordinary' | 'frugal';
   /** When faults stop; after 30 minutes unless given. */
   readonly faultsEndMs?: number;
-  /** How long our program stays away after it died; 1.5 s unless given. */
+  /** How long Ichor stays down after a crash. Defaults to 1.5 s. */
   readonly awayMs?: number;
 }
 
-/** A property of the world that was broken, and when. */
+/** An invariant that was violated, and when. */
 export interface Violation {
   readonly property: string;
   readonly at: number;
@@ -71,7 +74,7 @@ export interface Violation {
 /** What a check within the fault budget may read. */
 export interface Moment extends Scene {
   readonly scenario: Scenario;
-  /** As it is stored now; undefined when it is gone. */
+  /** The operation as currently stored, or undefined if it has been removed. */
   readonly operation: TalosOperation | undefined;
   readonly faults: FaultPlan;
   readonly budget: Budget;
@@ -85,7 +88,7 @@ export interface Checker extends Check<Moment> {
 
 /** How a run ended. */
 export interface RunResult {
-  /** `broken`: a property was, and the run ended there. */
+  /** `broken` means that an invariant was violated, which ended the run. */
   readonly end: 'done' | 'gone' | 'blocked' | 'stuck' | 'broken';
   readonly operation: TalosOperation | undefined;
   readonly violations: readonly Violation[];
@@ -106,17 +109,17 @@ export interface RunResult {
   readonly store: SimStore;
 }
 
-/** How a run is made beyond its scenario. */
+/** The settings of a run that are not part of its scenario. */
 export interface RunOptions {
   readonly mint: Mint;
   readonly checkers: readonly (() => Checker)[];
   /** Virtual time after which faults stop. */
   readonly safetyMs?: number;
-  /** Virtual time that a run may take from then on before it counts as stuck. */
+  /** How much virtual time a run may take after the faults stop before it counts as stuck. */
   readonly livenessMs?: number;
   /** Chooses faults by the class of a call, besides those of the scenario. */
   readonly aim?: Aim;
-  /** Somebody who looks at the world besides: the operation is created when the promise resolves. */
+  /** Starts an additional observer of the cluster. The operation is created when the promise resolves. */
   readonly beside?: (world: World<Mint>, store: SimStore) => Promise<void>;
 }
 
@@ -152,7 +155,7 @@ export async function run(scenario: Scenario, options: RunOptions): Promise<RunR
   watchKeys(world, store.operations.get(NAME));
   let seen = 0;
   world.clock.onEvent = () => {
-    // Every change of the world that matters leaves a line.
+    // Every relevant change adds a line to the trace, so nothing has changed if there is no new line.
     if (world.lines.length === seen) return;
     watchKeys(world, store.operations.get(NAME));
     watch.look();
@@ -166,7 +169,7 @@ export async function run(scenario: Scenario, options: RunOptions): Promise<RunR
   const views = createViewFaults(world, (scenario.happenings ?? []).filter(isViewFault));
   const following = { world, store, scenario, faults, views, watch, ...limits };
   const story = await follow(following);
-  // Somebody starts the program once more on what is done: it has nothing left to do.
+  // Start Ichor once more on the completed operation. It must have nothing left to do.
   if (story.end === 'done') {
     faults.stop();
     const callsAtDone = faults.calls.length;
@@ -174,7 +177,7 @@ export async function run(scenario: Scenario, options: RunOptions): Promise<RunR
     faults.log.afterDone = faults.calls.slice(callsAtDone);
   }
   const endedAt = world.clock.monotonic();
-  // Whatever was still under way lands now, on a cluster that nobody looks after any more.
+  // Let the calls that are still in flight take effect, now that Ichor has stopped.
   await world.clock.run(world.clock.sleep(AFTERMATH_MS));
   if (story.end !== 'broken') watch.finish();
   world.clock.onEvent = () => undefined;

@@ -1,13 +1,13 @@
 import type { Checker, Moment, Violation } from './run.ts';
 
-/** Asks the checkers, and collects the first violation of each. */
+/** Runs the checkers, and collects the first violation of each. */
 export interface Watch {
   readonly violations: Violation[];
   look(): void;
   finish(): void;
 }
 
-/** Checkers are asked at least this often, whether or not anything has happened. */
+/** The checkers run at least this often, even if nothing has happened. */
 const UNASKED_MS = 2_000;
 
 /** Watches the named operation, which must exist. */

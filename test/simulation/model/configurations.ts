@@ -1,7 +1,7 @@
 import { RULES, type Rules, type Shape } from './rules.ts';
 import { ENDLESS, type Left } from './state.ts';
 
-/** One exploration: of which cluster, and with which faults. */
+/** The cluster and the faults for one exploration of the model. */
 export interface Exploration {
   readonly name: string;
   readonly shape: Shape;
@@ -17,15 +17,15 @@ const ETCD: Shape = {
   disturbedAtOnce: 1,
 };
 
-/** The shape of a rotation of etcd alone with something changed. */
+/** The shape of a rotation of only the etcd CA, with the given overrides. */
 export function shapeOf(change: Partial<Shape> = {}): Shape {
   return { ...ETCD, ...change };
 }
 
-/** Any number of lost, late, dropped and refused calls, and of machines that others disturb. */
+/** Any number of lost, late, dropped and refused calls, and of external disruptions to nodes. */
 export const ANY: Left = { calls: ENDLESS, foreign: ENDLESS, restores: 0 };
 
-/** A few seconds: what every change goes through. */
+/** The explorations that the ordinary tests run. They take a few seconds. */
 export const SMALL: readonly Exploration[] = [
   {
     name: 'one control plane, any number of faults of every kind, one old disk',
@@ -45,7 +45,7 @@ export const SMALL: readonly Exploration[] = [
   },
 ];
 
-/** What is gone through before anything is released. */
+/** The explorations to run before a release. */
 export const FULL: readonly Exploration[] = [
   ...SMALL,
   {
@@ -65,7 +65,7 @@ export const FULL: readonly Exploration[] = [
   },
 ];
 
-/** The protocol as it is, or without some of its rules. */
+/** All rules of the protocol except the named ones. */
 export function rulesWithout(...names: readonly (keyof Rules)[]): Rules {
   return { ...RULES, ...Object.fromEntries(names.map((name) => [name, false])) };
 }

@@ -16,7 +16,7 @@ beforeAll(async () => {
   mint = await createMint(2);
 });
 
-/** A run that is asked nothing but whether the model allows it. */
+/** Runs a scenario with only one check: that the model allows the run. */
 function follow(scenario: Scenario): Promise<RunResult> {
   return run(scenario, { mint, checkers: [followedBy(scenario)] });
 }
@@ -41,7 +41,7 @@ describe('the engine conforms to the protocol model', () => {
     ['3+2', 'etcd,kubernetes-aggregator'],
     ['3+2', 'talos,kubernetes,etcd,kubernetes-aggregator'],
     ['5+0', 'talos,etcd'],
-  ])('on %s with the targets %s and no faults', async (topology, targets) => {
+  ])('on topology %s with the targets %s and no faults', async (topology, targets) => {
     const result = await follow(plain(topology, targets.split(',') as Scenario['targets']));
 
     expect(result.violations).toEqual([]);
@@ -51,7 +51,7 @@ describe('the engine conforms to the protocol model', () => {
   it.each([
     ['1+0', 7],
     ['3+0', 61],
-  ])('on %s with every call outcome and crash (one plan in %s)', async (topology, every) => {
+  ])('on topology %s with failed calls and crashes (sampling one fault plan in %s)', async (topology, every) => {
     const base = plain(topology, ['etcd']);
     const { calls } = await follow(base);
     const plans: Fault[][] = [...singleFaults(calls), ...recoveryFaults(calls)].filter((_, at) => at % every === 0);
@@ -79,7 +79,7 @@ describe('the engine conforms to the protocol model', () => {
   });
 });
 
-/** Something happens to one control plane, and calls fail now and then; drawn from a seed. */
+/** A scenario generated from a seed, in which one control plane is disrupted and calls fail occasionally. */
 function disturbed(seed: number): Scenario {
   const random = createRandom(seed, 'conformance');
   const base = plain(random.pick(['1+0', '3+0', '3+1']), random.pick([['etcd'], ['talos', 'etcd']] as const), seed);
@@ -106,7 +106,7 @@ describe('the protocol model, given a planted bug,', () => {
   });
   afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-  it.each(FOLLOWED)('rejects the run: $mutant.name', async ({ mutant, scenarios }) => {
+  it.each(FOLLOWED)('rejects a run in which $mutant.name', async ({ mutant, scenarios }) => {
     const program = join(folder, 'followed.mjs');
     const file = join(folder, 'scenarios.json');
     await buildPatched(mutant, 'test/simulation/model/followed.ts', program);
@@ -125,7 +125,7 @@ describe('the protocol model, given a planted bug,', () => {
   });
 });
 
-/** What the program that follows runs says; it ends with 1 where it refuses one. */
+/** The output of the conformance program, which exits with code 1 if the model rejects a run. */
 function said(program: string, file: string): string {
   try {
     return execFileSync(process.execPath, [program, file], { encoding: 'utf8', stdio: ['ignore', 'pipe', 'pipe'] });

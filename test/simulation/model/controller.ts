@@ -16,19 +16,18 @@ import {
   TOLD,
 } from './state.ts';
 
-/** What the program may decide on this picture of the cluster; more than one where it depends on what the model leaves out. */
+/** A decision that Ichor may take in a state. A state has several if the choice depends on something not modelled. */
 export interface Decision {
   readonly doing: State['doing'];
   readonly target: number;
-  /** It comes of a probe that failed. */
+  /** Whether the decision results from a failed probe. */
   readonly isFault?: boolean;
 }
 
 /**
- * The questions in the order of `decide`: is it over, can a call still land, does
- * a machine reboot for us, then the steps of the stage. Whatever waits for time to
- * pass (five minutes before a reboot is asked for again, a settle) may happen at
- * any moment here.
+ * The possible decisions, in the order of the product's `decide`: whether the operation is over, whether a call is in
+ * flight, whether Ichor is rebooting a node, and then the steps of the stage. Timers, such as the five minutes before a
+ * reboot is retried or a settle time, may expire at any moment in the model.
  */
 export function decisions(state: State, model: Model): readonly Decision[] {
   if (state.stage === STAGE.Done) return state.released ? [] : [decide(DOING.complete)];
@@ -42,7 +41,9 @@ function decide(doing: State['doing'], target: number = NOBODY): Decision {
   return { doing, target };
 }
 
-/** Its deadline is past, so that nothing of it is under way, or it was sent to another boot; and the machine answers. */
+/**
+ * Whether the node is reachable and its last call can no longer land: the deadline has passed, or the node rebooted.
+ */
 function isQuiet(state: State, index: number, { rules }: Model): boolean {
   const machine = machineAt(state, index);
   if (!rules.quiescence) return true;
@@ -75,13 +76,16 @@ function ofStage(state: State, model: Model): readonly Decision[] {
   return afterIssuing(state, model);
 }
 
-/** Whoever was told is proved; then the first that is behind is told, or any where the order goes by who signs for kubelets. */
+/**
+ * Waits until the updated nodes are verified, then updates the first node that is behind. If the order depends on which
+ * node signs kubelet certificates, any node may be next.
+ */
 function pass(state: State, { rules, shape }: Model): readonly Decision[] | undefined {
   if (!state.machines.every(isKnown)) return [];
   const behind = (machine: Machine): number => stagesBehind(state, machine);
   const isUnproved = state.machines.some((machine) => behind(machine) <= 0 && !isProved(machine));
   if (isUnproved && rules.proofBetweenMachines) return rules.stageProved ? [] : undefined;
-  // One that was left two stages behind cannot be well before it is told: it comes first, and the others have to be.
+  // A node that is two stages behind is unhealthy until it is updated, so it goes first. The others must be healthy.
   const left = state.machines.findIndex((machine) => behind(machine) > 1);
   const all = state.machines.flatMap((machine, at) => (behind(machine) > 0 ? [at] : []));
   if (all.length === 0) return undefined;
@@ -92,8 +96,8 @@ function pass(state: State, { rules, shape }: Model): readonly Decision[] | unde
 }
 
 /**
- * A machine that serves a leaf of the new CA need not reboot here. Where no probe
- * comes through, it does; a probe may fail although everything is well.
+ * A node that serves a certificate from the new CA needs no reboot in Issuing. If the probe fails, the node is
+ * rebooted. A probe may fail even on a healthy cluster.
  */
 function afterIssuing(state: State, model: Model): readonly Decision[] {
   const proved = roll(state, model, (index) => !runsEtcd(machineAt(state, index))) ?? leave(state, model);
@@ -102,7 +106,7 @@ function afterIssuing(state: State, model: Model): readonly Decision[] {
   return [...proved, ...failed.map((decision) => ({ ...decision, isFault: true }))];
 }
 
-/** One machine at a time of those that are in the boot in which they were told. */
+/** Reboots, one at a time, the nodes that have not rebooted since they received the config. */
 function roll(state: State, model: Model, isMeant: (index: number) => boolean): readonly Decision[] | undefined {
   const { rules } = model;
   const config = configOf(state.stage);
@@ -113,7 +117,7 @@ function roll(state: State, model: Model, isMeant: (index: number) => boolean): 
   const waiting = among.filter((index) => needsReboot(state, index, model));
   const isHeld = state.draining !== NOBODY && !waiting.includes(state.draining);
   if (isHeld && rules.release) return [decide(DOING.release, state.draining)];
-  // The first is passed over if it leads etcd, which is not in the model.
+  // The first node is skipped if it is the etcd leader. Leadership is not modelled, so both choices are possible.
   const next = waiting.includes(state.draining) ? [state.draining] : waiting.slice(0, 2);
   if (next.length === 0) return undefined;
   const isFree = !rules.gateBeforeReboot || (isWhole(state) && isLoaded(state, { isBehindAsked: true }));
@@ -126,18 +130,18 @@ function needsReboot(state: State, index: number, { rules }: Model): boolean {
   return machine.told === TOLD.here && !isNewEtcd;
 }
 
-/** Cordon, name it, empty it, ask it to hand over where it leads, reboot. */
+/** Cordons the node, records it in the status, drains it, transfers etcd leadership if needed, and reboots it. */
 function prepare(state: State, index: number, { rules }: Model): readonly Decision[] {
   const { cordon } = machineAt(state, index);
   if (rules.cordon && cordon === CORDON.open) return [decide(DOING.cordon, index)];
   if (state.draining !== index) return [decide(DOING.choose, index)];
   if (rules.cordon && rules.drain && cordon !== CORDON.drained) return [decide(DOING.drain, index)];
-  // Who leads etcd is not in the model: it may be this one or not.
+  // etcd leadership is not modelled, so this node may or may not be the leader.
   const handsOver = state.forfeited === index ? [] : [decide(DOING.forfeit, index)];
   return [...handsOver, decide(DOING.reboot, index)];
 }
 
-/** The stage that follows each, in their order. */
+/** The successor of each stage, in stage order. */
 const NEXT = [
   STAGE.Accepting,
   STAGE.Issuing,
@@ -157,7 +161,7 @@ function leave(state: State, { rules }: Model): readonly Decision[] {
   if (rules.stageProved && !isWhole(state)) return [];
   const leftover = state.machines.findIndex(({ cordon }) => cordon !== CORDON.open);
   if (state.stage === STAGE.Finalizing && leftover >= 0 && rules.uncordon) return [decide(DOING.leftover, leftover)];
-  // A reboot and the stages after it take longer than a cordon may be late.
+  // A late cordon has always landed by the end, because a reboot and the later stages take longer than its delay.
   const isOver = state.stage !== STAGE.Finalizing || state.machines.every(({ late }) => late !== LATE.cordon);
   return isOver ? [decide(DOING.enter)] : [];
 }

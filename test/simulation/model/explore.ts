@@ -13,16 +13,16 @@ import { worldSteps } from './world.ts';
 export interface Explored {
   readonly states: number;
   readonly steps: number;
-  /** Longest of the shortest ways to a state. */
+  /** The greatest distance of any state from the initial state. */
   readonly depth: number;
-  /** States in which the rotation is over and let go. */
+  /** The number of states in which the rotation has finished and been released. */
   readonly done: number;
-  /** States in which it waits for a person to look at a machine whose disk was put back. */
+  /** The number of states in which the rotation waits for a user to fix a node that was restored from an old disk. */
   readonly blocked: number;
   readonly violation: Violation | undefined;
 }
 
-/** A property that can be broken, and a shortest way to it from the initial state. */
+/** An invariant that can be violated, and a shortest path to the violation from the initial state. */
 export interface Violation {
   readonly property: string;
   readonly path: readonly Taken[];
@@ -40,9 +40,8 @@ export function stepsOf(state: State, model: Model): Step[] {
 }
 
 /**
- * Goes through every state that can be reached, breadth first, and asks every
- * invariant. Then asks of each whether the end can still be reached from it once
- * faults stop, backwards over the steps that are no faults.
+ * Visits every reachable state breadth first, and checks every invariant. It then checks that each state can still
+ * reach the end once faults stop, by searching backwards over the steps that are not faults.
  */
 export function explore(model: Model, left: Left): Explored {
   const found = createFound(model, left);
@@ -89,9 +88,8 @@ export function explore(model: Model, left: Left): Explored {
 }
 
 /**
- * Nothing happens by itself any more, and what is in the way has a name: the etcd
- * of a machine whose disk was put back, which the others refuse until somebody
- * starts it again.
+ * Whether the rotation is blocked for a known cause that needs a user: a node was restored from an old disk, and the
+ * other members reject its etcd until someone restarts it.
  */
 function isForAPerson({ doing, machines }: State): boolean {
   return doing === DOING.nothing && machines.some((each) => each.restored && isRefused(each, machines));
@@ -105,9 +103,9 @@ function isRefused(machine: Machine, machines: readonly Machine[]): boolean {
 interface Found {
   size(): number;
   state(number: number): State;
-  /** The number of a state, which is added where it is new. */
+  /** Returns the number of a state, and adds the state if it is new. */
   number(state: State, parent: number): { readonly number: number; readonly isNew: boolean };
-  /** A shortest way to a state. */
+  /** A shortest path from the initial state to this one. */
   path(number: number): Taken[];
 }
 

@@ -9,10 +9,9 @@ import type { Step } from './step.ts';
 import { describe } from './story.ts';
 
 /**
- * Follows a run of production's own program in the world with the model: every
- * effect that the audit names and every change that is seen must be steps that the
- * model allows, in this order. What cannot be seen (a call that is under way, how
- * far the program is) is kept as the set of states that it may be.
+ * Checks a simulated run of the real engine against the model. Every audited effect and every observed change must be a
+ * step that the model allows, in that order. Hidden state, such as a call in flight or the engine's progress, is
+ * tracked as a set of possible model states.
  */
 export function followedBy(scenario: Scenario): () => Checker {
   return () => createFollower(scenario);
@@ -98,9 +97,8 @@ function effectsSince({ world, store }: Moment, audited: number): Effect[] {
 }
 
 /**
- * Which faults there can have been: others disturb the machines that something
- * happens to, the program dies and its calls fail once a fault has fired; where
- * machines are disturbed, calls fail by themselves.
+ * Returns a filter for the faults that the run can have had. Only nodes with an event can be disrupted. Ichor can crash
+ * once a fault has fired. Calls can fail once a fault has fired, or if any node is disrupted.
  */
 function faultsOf({ world, faults, scenario }: Moment): (step: Step) => boolean {
   const disturbed = new Set((scenario.happenings ?? []).flatMap((each) => ('machine' in each ? [each.machine] : [])));
@@ -117,13 +115,13 @@ interface Next {
   readonly mayFail: (step: Step) => boolean;
 }
 
-/** A look, its mark, its effect and its last write, and what happened before it. */
+/** The longest path to search: a reconcile, its marker, its effect, its last write, and the events before it. */
 const LONGEST = 12;
 
-/** How many steps beyond the shortest way are gone, for what cannot be seen. */
+/** How many steps to search beyond the shortest path, to allow for steps that cannot be observed. */
 const BEYOND = 2;
 
-/** The states in which the model may be when this is seen; none where it allows no way there. */
+/** The model states that are consistent with this observation. Empty if the model allows no path to it. */
 function follow(next: Next, from: readonly State[]): readonly State[] {
   const known = new Set<string>();
   const found: State[] = [];
@@ -143,7 +141,7 @@ function follow(next: Next, from: readonly State[]): readonly State[] {
 
 interface At {
   readonly state: State;
-  /** How many of the effects have been taken. */
+  /** How many of the audited effects have been matched. */
   readonly done: number;
 }
 
@@ -157,7 +155,9 @@ function isFresh(known: Set<string>, { state, done }: At): boolean {
   return true;
 }
 
-/** An uncordon of a Node that is schedulable already takes our note off it and nothing else; the model has no notes on Nodes. */
+/**
+ * Uncordoning a schedulable Node only removes Ichor's annotation. The model has no annotations, so skip that effect.
+ */
 function pastNote({ effects }: Next, { state, done }: At): At[] {
   const next = effects[done];
   const isNoteAlone = next?.effect === 'uncordon' && state.machines[next.machine]?.cordon === CORDON.open;
@@ -175,7 +175,7 @@ function onwards({ model, seen, effects, mayFail }: Next, { state, done }: At): 
     const isOfWorld = step.act === undefined;
     const now = state.machines[step.machine];
     const wanted = seen.machines[step.machine];
-    // A machine that is as it is seen has not moved, but for what cannot be seen.
+    // A node that already matches the observation takes no further steps, except unobservable ones.
     const isThere =
       now !== undefined && wanted !== undefined && isSame(now, wanted) && now.call === 0 && now.late === 0;
     return isOfWorld && isThere ? [] : [{ state: step.to, done }];

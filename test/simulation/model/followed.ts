@@ -3,7 +3,7 @@ import { createMint } from '../../../internal/simulator/index.ts';
 import { run, type Scenario } from '../harness/index.ts';
 import { followedBy } from './follow.ts';
 
-/** Follows the runs in a file with the model; says what it does not allow, and ends with 1 then. */
+/** Checks the runs in a file against the model. If the model rejects one, prints why and exits with code 1. */
 const [file = ''] = process.argv.slice(2);
 const scenarios = JSON.parse(readFileSync(file, 'utf8')) as Scenario[];
 const mint = await createMint(2);

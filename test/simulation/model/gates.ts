@@ -1,26 +1,26 @@
 import { configOf, type Machine, PHASE, POOL, type State } from './state.ts';
 
-/** Whether the Talos API of a machine answers. */
+/** Whether a node's Talos API is reachable. */
 export function isKnown({ phase }: Machine): boolean {
   return phase !== PHASE.down;
 }
 
-/** Whether everything on it runs, as far as anybody can tell: one that is about to go down looks well. */
+/** Whether a node appears healthy. A node that is about to go down still does. */
 export function looksWell({ phase }: Machine): boolean {
   return phase === PHASE.serving || phase === PHASE.due || phase === PHASE.stopping;
 }
 
-/** Whether its etcd takes connections. */
+/** Whether a node's etcd accepts connections. */
 export function runsEtcd({ pool }: Machine): boolean {
   return pool !== POOL.none;
 }
 
-/** Whether new connections between two members come about in both directions. */
+/** Whether two etcd members can open new connections to each other in both directions. */
 export function shakeHands(a: Machine, b: Machine): boolean {
   return trusts(a.pool, leafOf(b)) && trusts(b.pool, leafOf(a));
 }
 
-/** Who signed the leaf that etcd and the API server's etcd client show: read anew at every handshake. */
+/** The CA that signed the certificates of etcd and of the API server's etcd client. Each handshake reloads them. */
 export function leafOf({ took }: Machine): 'old' | 'new' {
   return took >= 2 ? 'new' : 'old';
 }
@@ -30,7 +30,7 @@ export function trusts(pool: Machine['pool'], leaf: 'old' | 'new'): boolean {
   return pool === POOL.both || pool === (leaf === 'old' ? POOL.old : POOL.new);
 }
 
-/** The gate of every change: each machine answers and is well, and the members of etcd understand each other. */
+/** The gate before every change: each node is reachable and healthy, and the etcd members can connect to each other. */
 export function isWhole({ machines }: State, leftOut?: (machine: Machine) => boolean): boolean {
   if (!machines.every(isKnown)) return false;
   const asked = leftOut === undefined ? machines : machines.filter((machine) => !leftOut(machine));
@@ -40,8 +40,8 @@ export function isWhole({ machines }: State, leftOut?: (machine: Machine) => boo
 }
 
 /**
- * Whether every machine's certificates are those of the stage; of one that went
- * back to an earlier stage that is not asked: it gets them with the next pass.
+ * Whether every node has loaded the certificates of the current stage. A node that returned to an earlier stage is
+ * exempt unless `isBehindAsked` is set, because the next pass updates it.
  */
 export function isLoaded(state: State, options: { readonly isBehindAsked: boolean }): boolean {
   const wanted = configOf(state.stage);
@@ -53,7 +53,7 @@ export function stagesBehind(state: State, { config }: Machine): number {
   return configOf(state.stage) - config;
 }
 
-/** Whether it runs with what it was told, all of it. */
+/** Whether a node runs entirely with the config that was applied to it. */
 export function isProved({ config, took, phase }: Machine): boolean {
   return config === took && (phase === PHASE.serving || phase === PHASE.stopping);
 }

@@ -16,17 +16,17 @@ import {
 } from './state.ts';
 import type { Step } from './step.ts';
 
-/** What is wrong with a state, or undefined; the numbers are those of the properties that a run is held to. */
+/** The invariant that a state violates, or undefined. The labels are those of the checks on simulated runs. */
 export function brokenIn(state: State): string | undefined {
   return oneAway(state) ?? trustOverlap(state) ?? keysStored(state) ?? callsNoted(state);
 }
 
-/** What is wrong with a step, or undefined: what must be so when something is decided, sent or lands. */
+/** The invariant that a step violates, or undefined. These apply when Ichor decides, sends a call, or a call lands. */
 export function brokenBy(from: State, step: Step): string | undefined {
   return decidedWell(from, step.to) ?? rebootedWell(from, step.to) ?? neverBack(from, step);
 }
 
-/** S3, S11: at most one machine is away because of us, and where nobody else disturbs any, the others keep quorum. */
+/** S3, S11: Ichor takes at most one node down, and the others keep quorum unless someone else disrupts them. */
 function oneAway({ machines, marker }: State): string | undefined {
   const away = machines.filter(({ phase, byUs }) => byUs && phase !== PHASE.serving && phase !== PHASE.due);
   if (away.length > 1) return `S3 quorum: ${away.length} machines are away because of us`;
@@ -44,7 +44,7 @@ function quorumOf(members: number): number {
   return Math.floor(members / 2) + 1;
 }
 
-/** S1, S5: whoever has to verify something would, over a new connection, at this instant. */
+/** S1, S5: in this state, each party that must verify a certificate would accept it on a new connection. */
 function trustOverlap({ machines }: State): string | undefined {
   const sound = machines.filter(({ restored }) => !restored);
   const members = sound.filter(runsEtcd);
@@ -62,19 +62,19 @@ function trustOverlap({ machines }: State): string | undefined {
   return undefined;
 }
 
-/** S4: no machine is told of a CA whose key is stored nowhere. */
+/** S4: no node receives a CA whose key is not stored. */
 function keysStored({ machines, stored, replaced }: State): string | undefined {
   const isTold = machines.some(({ config, call }) => config > 0 || (call > 0 && call < REBOOT));
   return isTold && !stored && !replaced ? 'S4 keys: a machine trusts a CA whose key is stored nowhere' : undefined;
 }
 
-/** S12: whoever takes over knows of every call that may still land. */
+/** S12: every call that may still land is recorded, so that a process that takes over knows about it. */
 function callsNoted({ machines }: State): string | undefined {
   const unknown = machines.some(({ call, note }) => call !== 0 && note === NOTE.none);
   return unknown ? 'S12 quiescence: a call is under way that nobody has a note of' : undefined;
 }
 
-/** What must be so when the program decides; it is asked of the world, not of what the program asked. */
+/** The conditions for each decision. They are checked against the true state, not against what Ichor observed. */
 function decidedWell(from: State, { doing, target, step }: State): string | undefined {
   if (from.doing !== DOING.nothing || step !== STEP.decided) return undefined;
   switch (doing) {
@@ -91,7 +91,9 @@ function decidedWell(from: State, { doing, target, step }: State): string | unde
   }
 }
 
-/** S3: only what the others keep quorum without is rebooted; a machine that somebody is about to take down looks well. */
+/**
+ * S3: a node is rebooted only if the others keep quorum without it. A node that is about to go down counts as healthy.
+ */
 function othersServe({ machines }: State, target: number): string | undefined {
   const others = machines.filter((_, at) => at !== target);
   const serving = others.filter(
@@ -107,14 +109,16 @@ function prepared({ cordon }: Machine): string | undefined {
   return cordon === CORDON.drained ? undefined : 'S11 one gate: a machine is rebooted while pods run on it';
 }
 
-/** S11: the marker goes from a machine that serves again, or that has to be told anew; nothing of ours is under way to it. */
+/**
+ * S11: the marker is removed only if its node is serving again or needs a new config, and no call to it is in flight.
+ */
 function backAgain({ stage }: State, machine: Machine): string | undefined {
   if (machine.call !== 0) return 'S11 one gate: the marker goes while a call is under way';
   if (machine.config < configOf(stage)) return undefined;
   return looksWell(machine) ? undefined : 'S11 one gate: the marker goes before the machine serves';
 }
 
-/** S9, S10: a stage is left only where every machine runs with what it brings. */
+/** S9, S10: a stage ends only when every node runs with that stage's config. */
 function reached({ stage, machines }: State): string | undefined {
   const wanted = configOf(stage);
   const behind = machines.some(({ config, took }) => config < wanted || took < wanted);
@@ -123,7 +127,7 @@ function reached({ stage, machines }: State): string | undefined {
   return isUnread ? 'S9 evidence: a stage is left before every process has read whom to trust' : undefined;
 }
 
-/** S24: done means done. */
+/** S24: when Ichor reports Done, no node is rebooting, is cordoned or trusts the old CA. */
 function finished({ machines, marker, draining }: State): string | undefined {
   if (marker !== NOBODY || draining !== NOBODY) return 'S24 truthful: done, and a machine is still being rebooted';
   if (machines.some(({ cordon }) => cordon !== CORDON.open))
@@ -133,7 +137,7 @@ function finished({ machines, marker, draining }: State): string | undefined {
   return isLeft ? 'S24 truthful: done, and the old CA is still trusted somewhere' : undefined;
 }
 
-/** S11: a reboot of ours takes a machine down only out of the boot that the marker names. */
+/** S11: a reboot by Ichor ends only the boot that the marker names. */
 function rebootedWell(from: State, to: State): string | undefined {
   const rebooted = to.machines.findIndex(
     ({ phase, byUs }, index) => phase === PHASE.stopping && byUs && machineAt(from, index).phase !== PHASE.stopping,
@@ -142,7 +146,7 @@ function rebootedWell(from: State, to: State): string | undefined {
   return 'S11 one gate: a reboot lands without its marker';
 }
 
-/** S8: no configuration of ours is older than the one before; only an old disk is. */
+/** S8: Ichor never applies a config that is older than the node's current one. Only a disk restore goes back. */
 function neverBack(from: State, { to }: Step): string | undefined {
   for (const [index, { config, restored }] of to.machines.entries()) {
     if (config < machineAt(from, index).config && !restored)

@@ -4,12 +4,12 @@ import { explore } from './explore.ts';
 import { RULES, type Rules } from './rules.ts';
 import { storyOf } from './story.ts';
 
-/** Goes through every state of the protocol; see `docs/development/model.md`. */
+/** Explores every state of the protocol. See `docs/development/model.md`. */
 const { values } = parseArgs({
   options: {
     /** Only the explorations of the ordinary tests. */
     small: { type: 'boolean', default: false },
-    /** Leaves rules out, as in `cordon,drain`, and tells what then goes wrong. */
+    /** Omits rules, such as `cordon,drain`, and prints the resulting violation. */
     without: { type: 'string', default: '' },
   },
 });

@@ -37,7 +37,7 @@ interface Case {
   readonly shape?: Partial<Shape>;
 }
 
-/** Every rule, left out where nothing else covers for it. */
+/** One case for each rule, which omits the rule in a situation where no other rule compensates. */
 const CASES: readonly Case[] = [
   { without: ['keysStoredFirst'], left: NONE, property: 'S4 keys: a machine trusts a CA whose key is stored nowhere' },
   {
@@ -109,7 +109,7 @@ const CASES: readonly Case[] = [
 ];
 
 describe('the protocol without one of its rules', () => {
-  it.each(CASES)('violates an invariant without $without', ({ without, left, property, shape = {} }) => {
+  it.each(CASES)('violates an invariant if the rule $without is omitted', ({ without, left, property, shape = {} }) => {
     const { violation } = explore({ shape: shapeOf(shape), rules: rulesWithout(...without) }, left);
 
     expect(violation?.property).toBe(property);
@@ -158,7 +158,7 @@ describe('a state of the model', () => {
     expect(explore(model, left).states).toBe(known.size);
   });
 
-  it.each([0, 3, 4])('packs node %s of five without affecting the others', (place) => {
+  it.each([0, 3, 4])('is packed so that the fields of node %s of five do not affect the other nodes', (place) => {
     const state = initialState(5, left);
     const machines = state.machines.map((machine, at) =>
       at === place ? { ...machine, restored: true, note: 4, call: 4 } : machine,

@@ -1,6 +1,6 @@
 import type { Machine, State } from './state.ts';
 
-/** How many 32-bit words a state with so many control planes takes. */
+/** The number of 32-bit words in a packed state with this many control planes. */
 export function wordsOf(controlPlanes: number): number {
   return 1 + controlPlanes;
 }

@@ -11,7 +11,7 @@ export interface Followed {
 
 const SLOW = { ...plain('3+0', ['etcd']), timing: { ...BRISK, shutdown: [420_000, 420_000] as const } };
 
-/** What the exploration found in the product, put back into it. */
+/** Bugs that the exploration once found in the product, planted again. */
 const FOUND: readonly Followed[] = [
   {
     mutant: {
@@ -20,7 +20,7 @@ const FOUND: readonly Followed[] = [
         edit('internal/engine/perform.ts', 'mark?.etcdRebooting !== undefined', 'mark?.etcdRestartedAt !== undefined'),
       ],
     },
-    // The second reboot of cp2 is asked for while it takes seven minutes to go down.
+    // Ichor repeats the request for cp2's second reboot while the node takes seven minutes to shut down.
     scenarios: [{ ...SLOW, faults: [{ at: 27, outcome: 'refused' }] }],
   },
   {
@@ -38,7 +38,7 @@ const FOUND: readonly Followed[] = [
   },
 ];
 
-/** Every one of them. */
+/** Every planted bug that the model must reject. */
 export const FOLLOWED: readonly Followed[] = [
   {
     mutant: {
@@ -63,5 +63,5 @@ export const FOLLOWED: readonly Followed[] = [
   ...FOUND,
 ];
 
-/** The run in which a repetition of a reboot is refused while the machine goes down. */
+/** The run in which a repeated reboot request is refused while the node shuts down. */
 export const REFUSED_REPETITION: Scenario = FOUND[0]?.scenarios[0] ?? SLOW;

@@ -20,7 +20,7 @@ import {
 } from './state.ts';
 import { lessCalls, type Step } from './step.ts';
 
-/** Effects as the audit of the product names them; the others are writes of the status alone. */
+/** The names of effects in the product's audit trail. Actions that are not listed only write the status. */
 const EFFECTS: Readonly<Partial<Record<State['doing'], string>>> = {
   [DOING.apply]: 'apply-config',
   [DOING.cordon]: 'cordon',
@@ -37,7 +37,7 @@ const EFFECTS: Readonly<Partial<Record<State['doing'], string>>> = {
   [DOING.complete]: 'complete',
 };
 
-/** What our program may do next, and what may go wrong while it does: looks, marks, acts, writes what came of it. */
+/** Ichor's possible next steps, including their failures: observe, write a marker, act, and record the result. */
 export function programSteps(state: State, model: Model): Step[] {
   if (state.doing === DOING.nothing) return looks(state, model);
   const dies = outcome(state, 'dies', { ...state, ...IDLE }, true);
@@ -52,7 +52,8 @@ function looks(state: State, model: Model): Step[] {
     .filter(({ isFault }) => isFault !== true || state.calls > 0)
     .map(({ doing, target, isFault = false }) => {
       const decided = { act: nameOf(doing), what: isFault ? 'decided, because a probe failed' : 'decided' };
-      // Evictions change nothing by themselves: pods go when they go, and are asked again.
+      // An eviction changes no state here: the pods leave in a separate step, and Ichor repeats the eviction until
+      // then.
       if (doing === DOING.drain) return { ...decided, machine: target, isFault, effect: EFFECTS[doing], to: state };
       const to: State = { ...state, doing, target, step: STEP.decided, sameBoot: target !== NOBODY };
       return { ...decided, machine: target, isFault, to: isFault ? lessCalls(to) : to };
@@ -142,15 +143,14 @@ function sent(state: State, to: State, how?: string): Step {
 }
 
 /**
- * A call to a machine with its outcomes. Lost is also a program that dies right
- * after it, dropped one that dies right before, late one that is overtaken with
- * the call in hand: it may still land, until its deadline.
+ * The outcomes of a call to a node. `lost` also covers a crash just after the call, and `dropped` a crash just before
+ * it. `late` also covers a takeover with the call in flight, which may land until its deadline.
  */
 function call(state: State, { rules }: Model, what: number): Step[] {
   const { target } = state;
   const { phase } = machineAt(state, target);
   const refused: State = { ...state, step: STEP.refused };
-  // A machine that is going down takes no configuration.
+  // A node that is shutting down accepts no config.
   const isDeaf = phase === PHASE.down || (phase === PHASE.stopping && what !== REBOOT);
   if (isDeaf || (rules.bootCheckedAtCall && !state.sameBoot)) {
     return [{ ...sent(state, refused, 'it is refused'), isFault: false }];
@@ -166,7 +166,7 @@ function call(state: State, { rules }: Model, what: number): Step[] {
   ];
 }
 
-/** A request to Kubernetes; whatever becomes of it, the next look finds out. */
+/** The outcomes of a request to Kubernetes. The next reconcile observes which one occurred. */
 function request(state: State, what: Machine['late']): Step[] {
   const { target } = state;
   const done = requested(state, target, what);
@@ -179,7 +179,7 @@ function request(state: State, what: Machine['late']): Step[] {
   ];
 }
 
-/** A change of the record or the bundle: begun, and then there or not. */
+/** The outcomes of a write to the record or the bundle, which either succeeds completely or changes nothing. */
 function stored(state: State, change: Partial<State>): Step[] {
   if (state.step === STEP.decided) return [sent(state, { ...state, step: STEP.marked })];
   const idle: State = { ...state, ...IDLE };
@@ -187,7 +187,7 @@ function stored(state: State, change: Partial<State>): Step[] {
   return [outcome(state, 'stored', { ...done, ...change }), outcome(state, 'not stored', idle, true)];
 }
 
-/** What is written after the effect, of which nothing is known if the program dies before. */
+/** The status write that follows an effect. It is lost if Ichor crashes first. */
 function after(state: State, model: Model): State {
   const { target, doing, step } = state;
   const idle: State = { ...state, ...IDLE };
@@ -199,7 +199,7 @@ function after(state: State, model: Model): State {
     case DOING.reboot:
     case DOING.retry: {
       const unnoted = withMachine(idle, target, { note: NOTE.none });
-      // A refused repetition says nothing of the request before it, which may have been heard.
+      // If a repeated reboot request is refused, the node may still have accepted the earlier one.
       const isOver = doing === DOING.reboot || !model.rules.repetitionKeepsMarker;
       if (step === STEP.refused) return isOver ? { ...unnoted, ...gone } : unnoted;
       return model.rules.markerFirst ? unnoted : { ...unnoted, marker: target, markerHere: state.sameBoot };
@@ -217,7 +217,7 @@ function after(state: State, model: Model): State {
   }
 }
 
-/** The records of an earlier configuration say nothing of this one. */
+/** Enters a stage, and clears the per-node records, which apply only to the previous config. */
 function entered(state: State, stage: State['stage']): State {
   if (configOf(stage) === configOf(state.stage)) return { ...state, stage };
   return { ...state, stage, machines: state.machines.map((machine) => ({ ...machine, told: TOLD.not })) };

@@ -1,55 +1,55 @@
 /**
- * The rules of the protocol that can be left out, each to show what it is for:
- * without any one of them the exploration finds a state that must not be.
+ * The rules of the protocol. Each can be omitted to show why it is needed: without it, the exploration finds a
+ * violation.
  */
 export interface Rules {
-  /** The new keys are stored before any machine is told. */
+  /** The new keys are stored before any node receives them. */
   readonly keysStoredFirst: boolean;
-  /** A machine is told only while the cluster is whole, and the one before is proved. */
+  /** A node is updated only while the cluster is healthy and the previous node is verified. */
   readonly proofBetweenMachines: boolean;
-  /** A stage is left only when every machine is proved. */
+  /** A stage ends only when every node is verified. */
   readonly stageProved: boolean;
-  /** Control planes are rebooted after every one of them was told to accept. */
+  /** The control planes are rebooted after all of them have received the config of Accepting. */
   readonly rollAfterAccepting: boolean;
-  /** Control planes are rebooted after every one of them was told to drop. */
+  /** The control planes are rebooted after all of them have received the config of Dropping. */
   readonly rollAfterDropping: boolean;
-  /** Only another boot proves that a machine has read its certificates; a new etcd alone does not. */
+  /** Only a reboot shows that a node has loaded its certificates. A restart of etcd alone does not. */
   readonly bootIsEvidence: boolean;
   /** A machine is cordoned before its reboot. */
   readonly cordon: boolean;
-  /** It is empty before its reboot. */
+  /** A node is drained before its reboot. */
   readonly drain: boolean;
-  /** The cluster is whole before a reboot is asked for. */
+  /** The cluster is healthy before Ichor requests a reboot. */
   readonly gateBeforeReboot: boolean;
-  /** The cluster is whole before a reboot is asked for again. */
+  /** The cluster is healthy before Ichor repeats a reboot request. */
   readonly gateBeforeRetry: boolean;
   /** The marker is written before the reboot is sent. */
   readonly markerFirst: boolean;
-  /** A call is noted before it is sent. */
+  /** A call is recorded in the status before it is sent. */
   readonly noteFirst: boolean;
-  /** The boot is read again right before a call is sent. */
+  /** The boot ID is read again just before a call is sent. */
   readonly bootCheckedAtCall: boolean;
-  /** While the marker names a machine nothing else is done. */
+  /** While the reboot marker names a node, Ichor does nothing else. */
   readonly oneAtATime: boolean;
   /** After a lost reply nothing is sent until the call can no longer land. */
   readonly quiescence: boolean;
-  /** The marker goes when the cluster is whole again, not when the machine answers. */
+  /** The reboot marker is removed when the cluster is healthy again, not as soon as the node is reachable. */
   readonly gateAfterReboot: boolean;
-  /** The marker goes from a machine that came back on an older configuration, so that it is told again. */
+  /** If a node returns with an older config, its reboot marker is removed so that the node is updated again. */
   readonly rearm: boolean;
-  /** While a machine reboots, no certificates are waited for that only the pass after it brings. */
+  /** During a reboot, Ichor does not wait for certificates that only the following pass delivers. */
   readonly passNotWaitedFor: boolean;
-  /** A reboot that did not happen is asked for again. */
+  /** Ichor repeats a reboot request that had no effect. */
   readonly retry: boolean;
-  /** A refused repetition leaves the marker: the request before it may have been heard. */
+  /** If a repeated reboot request is refused, the marker stays, because the node may have accepted the first one. */
   readonly repetitionKeepsMarker: boolean;
   /** A machine is uncordoned when it is back. */
   readonly uncordon: boolean;
-  /** What was being drained and need not reboot any more is let go. */
+  /** A node that was being drained is uncordoned if it no longer needs a reboot. */
   readonly release: boolean;
 }
 
-/** The protocol as it is. */
+/** The actual protocol, with every rule enabled. */
 export const RULES: Rules = {
   keysStoredFirst: true,
   proofBetweenMachines: true,
@@ -78,15 +78,15 @@ export const RULES: Rules = {
 /** Which cluster and which rotation is explored. */
 export interface Shape {
   readonly controlPlanes: number;
-  /** Whether people have to take new credentials: there is a stage for it. */
+  /** Whether the rotation has a hand-off stage, in which users switch to new credentials. */
   readonly handOff: boolean;
-  /** Whether Talos restarts kube-apiserver for a new configuration, as for the Kubernetes CA beside that of etcd. */
+  /** Whether a new config restarts kube-apiserver, as when the Kubernetes CA is rotated together with the etcd CA. */
   readonly restartsPods: boolean;
-  /** Whether the probe of the leaf that etcd serves can fail, so that machines are rebooted after Issuing as well. */
+  /** Whether the probe of etcd's serving certificate can fail, which causes reboots in Issuing too. */
   readonly probeFails: boolean;
-  /** Whether the one that signs for kubelets is told last in Dropping. Who that is, is not in the model: any may be. */
+  /** Whether the node that signs kubelet certificates is updated last in Dropping. In the model, any node may be it. */
   readonly signerLast: boolean;
-  /** How many machines others disturb at a time. */
+  /** How many nodes can be disrupted by external faults at the same time. */
   readonly disturbedAtOnce: number;
 }
 

@@ -7,7 +7,9 @@ import type { Certificate, Fingerprint } from '../../../pkg/pki/index.ts';
 import type { Moment } from '../harness/index.ts';
 import { CORDON, configOf, type Machine, NOBODY, NOTE, PHASE, POOL, STAGE, type Status, TOLD } from './state.ts';
 
-/** What can be seen of a machine of the world in the terms of the model; what is under way, and who is to blame, cannot. */
+/**
+ * The observable part of a simulated node, in the model's terms. Calls in flight and the cause of an outage are hidden.
+ */
 export type SeenMachine = Pick<Machine, 'config' | 'took' | 'pool' | 'apiPool' | 'phase' | 'told' | 'cordon' | 'note'>;
 
 /** A simulated world and its store in the terms of the model. */
@@ -15,7 +17,7 @@ export interface Seen extends Status {
   readonly machines: readonly SeenMachine[];
 }
 
-/** Looks at a world; undefined once the operation is gone. */
+/** Observes the simulated cluster. Returns undefined once the operation has been removed. */
 export function see(moment: Moment): Seen | undefined {
   const { world, store, operation } = moment;
   if (operation === undefined) return undefined;
@@ -54,7 +56,7 @@ interface Pair {
 
 function seeProcesses(moment: Moment, machine: SimMachine, pair: Pair): Omit<SeenMachine, 'cordon' | 'told' | 'note'> {
   const phase = phaseOf(moment, machine);
-  // The next boot begins with what is stored.
+  // A node that is down will boot with its persistent config.
   const stored = machine.isUp ? machine.config : machine.persistent;
   const config = stageOf(materialOf(viewOf(stored, machine.name), minorOf(machine)).etcd, pair);
   const hasEtcd = runsEtcd(phase);
@@ -107,7 +109,7 @@ function apiPoolOf(machine: SimMachine): readonly Fingerprint[] {
   return poolsBeforeStop.get(machine) ?? pool;
 }
 
-/** The stage that a configuration of etcd's CA stands at: who signs, and who else is in the bundle. */
+/** The stage that a node's etcd CA config belongs to, judged by the issuing CA and the other CAs that it accepts. */
 function stageOf(etcd: EtcdMaterial | undefined, pair: Pair): number {
   const pool = poolOf(printsOf(etcd?.bundle ?? []), pair);
   if (pool === POOL.old) return 0;

@@ -1,7 +1,6 @@
 /**
- * One state of the protocol: what is stored, what our program is doing, and what
- * every control plane is like. Values are small numbers with names, because a
- * state is packed into a few 32-bit words and there are millions of them.
+ * One state of the protocol: the store, Ichor's current action, and the state of every control plane. Values are small
+ * named numbers, because there are millions of states and each is packed into a few 32-bit words.
  */
 export interface State extends Status, Process, Left {
   readonly machines: readonly Machine[];
@@ -12,11 +11,11 @@ export interface Status {
   readonly stage: Value<typeof STAGE>;
   /** Whether the new certificate authorities and their keys are in the rotation record. */
   readonly stored: boolean;
-  /** Whether the bundle holds the new ones. */
+  /** Whether the bundle holds the new CAs. */
   readonly replaced: boolean;
-  /** Whether the operation is let go: nothing is left to be done for it. */
+  /** Whether the operation has been released, with no work left. */
   readonly released: boolean;
-  /** The machine that is being rebooted, or {@link NOBODY}, and whether it is still in the boot that it should leave. */
+  /** The node that is being rebooted, or {@link NOBODY}, and whether it is still in the boot that the marker names. */
   readonly marker: number;
   readonly markerHere: boolean;
   /** The machine that is being drained, and the one that was asked to hand over the leadership of etcd. */
@@ -24,12 +23,12 @@ export interface Status {
   readonly forfeited: number;
 }
 
-/** Our program between a look and the last write that follows from it; a crash loses all of this. */
+/** Ichor's in-memory state from an observation until the last write that results from it. A crash loses this state. */
 export interface Process {
   readonly doing: Value<typeof DOING>;
   readonly step: Value<typeof STEP>;
   readonly target: number;
-  /** Whether the target is still in the boot in which it was looked at. */
+  /** Whether the target node has not rebooted since it was observed. */
   readonly sameBoot: boolean;
 }
 
@@ -40,31 +39,31 @@ export interface Left {
   readonly restores: number;
 }
 
-/** One control plane. Stages of configurations are places in {@link CONFIGURATIONS}. */
+/** One control plane. A config is represented by its index in {@link CONFIGURATIONS}. */
 export interface Machine {
-  /** The configuration that it stores, and the one that its controllers have made certificates of. */
+  /** The node's stored config, and the config from which its controllers have generated certificates. */
   readonly config: number;
   readonly took: number;
-  /** Whom its etcd and its kube-apiserver trust: read at their start, and never again. */
+  /** The CAs that the node's etcd and kube-apiserver trust. Each reads them only at startup. */
   readonly pool: Value<typeof POOL>;
   readonly apiPool: Value<typeof POOL>;
   readonly phase: Value<typeof PHASE>;
-  /** Whether it is away because of us. */
+  /** Whether Ichor took the node down. */
   readonly byUs: boolean;
-  /** The record of the boot in which it was told of this stage. */
+  /** Ichor's record of the boot in which the node received this stage's config. */
   readonly told: Value<typeof TOLD>;
   readonly cordon: Value<typeof CORDON>;
-  /** The note in the status that a call to it may be under way. */
+  /** The status entry that records a call to the node that may be in flight. */
   readonly note: Value<typeof NOTE>;
-  /** A call that is under way although nobody waits for it any more: 0 none, 1 to 3 an apply of that stage, 4 a reboot. */
+  /** A call in flight that Ichor no longer waits for: 0 is none, 1 to 3 an apply of that stage, and 4 a reboot. */
   readonly call: number;
-  /** The same of a request to Kubernetes. */
+  /** A request to Kubernetes that is in flight and that Ichor no longer waits for. */
   readonly late: Value<typeof LATE>;
-  /** An older disk of it was put back, and it has not served since. */
+  /** Whether the node was restored from an older disk and has not served since. */
   readonly restored: boolean;
 }
 
-/** The values of an object of names. */
+/** The union of the values of an object of named constants. */
 export type Value<T> = T[keyof T];
 
 /** Stages of configurations, in their order. */
@@ -81,22 +80,22 @@ export const STAGE = {
   Done: 6,
 } as const;
 
-/** What the program does; one thing at a time. */
+/** Ichor's actions. It performs one at a time. */
 export const DOING = {
   nothing: 0,
   apply: 1,
   cordon: 2,
-  /** Only the status names the machine: it is cordoned already. */
+  /** Only records the node in the status, because it is already cordoned. */
   choose: 3,
   forfeit: 4,
   reboot: 5,
-  /** Asks again for a reboot that did not happen. */
+  /** Repeats a reboot request that had no effect. */
   retry: 6,
-  /** Lets pods back onto a machine that has rebooted, and takes the marker away. */
+  /** Uncordons a node that has rebooted, and removes the marker. */
   back: 7,
-  /** Lets go of a machine that was being drained and need not reboot any more. */
+  /** Uncordons a node that was being drained and no longer needs a reboot. */
   release: 8,
-  /** Uncordons what is left over at the end. */
+  /** Uncordons any node that is still cordoned at the end. */
   leftover: 9,
   enter: 10,
   record: 11,
@@ -104,13 +103,13 @@ export const DOING = {
   complete: 13,
   /** Forgets a call that can no longer land. */
   forget: 14,
-  /** Notes the boot of a machine that stands at the stage without a record of it. */
+  /** Records the boot of a node that has the stage's config but no record of receiving it. */
   remember: 15,
-  /** Asks pods to go; decided on and done in one, so that no state holds it. */
+  /** Evicts pods. The decision and the effect are one step, so no state has this action. */
   drain: 16,
 } as const;
 
-/** How far it is: decided on a picture of the cluster, marked durably, sent with a reply, or sent and refused. */
+/** The progress of an action: decided, recorded in the store, sent and answered, or sent and refused. */
 export const STEP = { decided: 0, marked: 1, replied: 2, refused: 3 } as const;
 
 /** Certificate authorities that a process trusts; `none` while it does not run. */
@@ -119,25 +118,25 @@ export const POOL = { none: 0, old: 1, both: 2, new: 3 } as const;
 /** What runs on a machine. */
 export const PHASE = {
   serving: 0,
-  /** Everything, but its static pods are about to restart. */
+  /** All services run, but the static pods are about to restart. */
   due: 1,
-  /** etcd alone. */
+  /** etcd runs, but the static pods are down. */
   podsDown: 2,
-  /** Everything but etcd. */
+  /** All services run except etcd. */
   etcdDown: 3,
-  /** Everything, until its reboot takes it down. */
+  /** All services still run, but the node is about to go down for a reboot. */
   stopping: 4,
   down: 5,
-  /** Talos and nothing else. */
+  /** Only Talos runs. */
   booting: 6,
   /** The static pods have started and are not ready. */
   starting: 7,
 } as const;
 
-/** Not told of this stage; told in the boot that it is in; told, and in another boot since. */
+/** Whether a node has received this stage's config: not yet, in its current boot, or in an earlier boot. */
 export const TOLD = { not: 0, here: 1, before: 2 } as const;
 
-/** Pods may come; no new ones; none are left. */
+/** A Node is schedulable, cordoned, or cordoned and drained. */
 export const CORDON = { open: 0, cordoned: 1, drained: 2 } as const;
 
 /** What was sent, and whether the machine is still in the boot that it was sent to. */
@@ -149,10 +148,10 @@ export const LATE = { none: 0, cordon: 1, uncordon: 2 } as const;
 /** {@link Machine.call} for a reboot. */
 export const REBOOT = 4;
 
-/** No machine: {@link Status.marker} and the like. */
+/** Means "no node" in {@link Status.marker} and similar fields. */
 export const NOBODY = 7;
 
-/** Faults without end: {@link Left}. */
+/** Means an unlimited number of faults in {@link Left}. */
 export const ENDLESS = 3;
 
 /** A healthy cluster before the rotation. */
@@ -186,7 +185,7 @@ export function initialState(controlPlanes: number, left: Left): State {
   };
 }
 
-/** A program that is about to look. */
+/** Ichor's state just before a reconcile. */
 export const IDLE: Process = { doing: DOING.nothing, step: STEP.decided, target: NOBODY, sameBoot: false };
 
 /** The state with one machine changed. */
@@ -196,7 +195,7 @@ export function withMachine(state: State, index: number, change: Partial<Machine
   return { ...state, machines };
 }
 
-/** The machine at an index that is known to be one. */
+/** The node at an index that must be valid. */
 export function machineAt({ machines }: State, index: number): Machine {
   const machine = machines[index];
   if (machine === undefined) throw new Error(`the model has no machine ${index}`);

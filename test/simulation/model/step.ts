@@ -2,25 +2,25 @@ import { ENDLESS, type State } from './state.ts';
 
 /** One step of the protocol. */
 export interface Step {
-  /** What our program is about, by its name in `DOING`; absent where somebody or something else moves. */
+  /** Ichor's action, by its name in `DOING`. Absent if the step is not Ichor's. */
   readonly act?: string;
-  /** In words: of the program, how far it is with that; of a machine, what happens to it. */
+  /** A description of the step: the progress of Ichor's action, or what happens to a node. */
   readonly what: string;
-  /** Whom it concerns, or {@link NOBODY}. */
+  /** The node that the step affects, or {@link NOBODY}. */
   readonly machine: number;
-  /** Whether it is one that stops once faults stop. */
+  /** Whether the step is a fault, and so cannot occur once faults stop. */
   readonly isFault: boolean;
-  /** The effect that it is in the audit of the product; the others leave no entry there. */
+  /** The step's effect in the product's audit trail. Absent if the step leaves no entry. */
   readonly effect?: string | undefined;
   readonly to: State;
 }
 
-/** One fault of a call less, where they are counted. */
+/** Uses up one call fault, unless they are unlimited. */
 export function lessCalls(state: State): State {
   return state.calls === ENDLESS ? state : { ...state, calls: state.calls - 1 };
 }
 
-/** One disturbance by others less, where they are counted. */
+/** Uses up one external disruption, unless they are unlimited. */
 export function lessForeign(state: State): State {
   return state.foreign === ENDLESS ? state : { ...state, foreign: state.foreign - 1 };
 }

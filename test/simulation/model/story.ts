@@ -1,7 +1,7 @@
 import type { Taken, Violation } from './explore.ts';
 import { CONFIGURATIONS, CORDON, type Machine, NOBODY, NOTE, PHASE, POOL, REBOOT, STAGE, type State } from './state.ts';
 
-/** A broken property as a person reads it: what, and the way to it, a line for everything that one party does in a row. */
+/** Formats a violation and the path to it. Consecutive steps by the same actor share a line. */
 export function storyOf({ property, path }: Violation): string {
   const lines = path.reduce<readonly Line[]>(told, []);
   const last = path.at(-1)?.step.to;
@@ -14,7 +14,7 @@ export function storyOf({ property, path }: Violation): string {
 
 interface Line {
   readonly text: string;
-  /** Whose line it is, as long as it goes on. */
+  /** The actor whose consecutive steps this line lists. */
   readonly who: string;
   readonly isFault: boolean;
 }
@@ -29,7 +29,7 @@ function told(lines: readonly Line[], { step }: Taken): readonly Line[] {
   return [...lines, { who, text: act === undefined ? `${name.trim()} ${what}` : `${who}: ${what}`, isFault }];
 }
 
-/** A state in a few lines. */
+/** Describes a state in a few lines of text. */
 export function describe(state: State): string[] {
   const { stage, marker, draining, machines, stored, replaced } = state;
   const keys = `${stored ? ', new keys in the record' : ''}${replaced ? ', new keys in the bundle' : ''}`;

@@ -1,26 +1,26 @@
-/** States by their words: an open hash table over one array, with the state that each was found from. */
+/** An open-addressing hash table of packed states in one array. It also stores the parent of each state. */
 export interface StateTable {
-  /** The number of a state, or -1 where it is not there. */
+  /** Returns the number of a state, or -1 if it is not in the table. */
   find(key: Uint32Array): number;
-  /** Adds a state that is not there, and gives its number. */
+  /** Adds a new state, and returns its number. */
   add(key: Uint32Array, parent: number): number;
-  /** The state that it was first reached from; -1 for the first. */
+  /** The state from which this one was first reached, or -1 for the initial state. */
   parent(state: number): number;
   size(): number;
-  /** All states, one after the other; another array once the table has grown. */
+  /** All packed states in order. The array is replaced when the table grows. */
   words(): Uint32Array;
 }
 
-/** A table for states of so many words. */
+/** Creates a table for states of `width` words. */
 export function createStateTable(width: number): StateTable {
   let capacity = 1 << 16;
   let words = new Uint32Array(capacity * width);
   let parents = new Int32Array(capacity);
-  /** Twice as many places as states: number of the state + 1, 0 where nothing is. */
+  /** There are twice as many slots as states. Each holds a state's number plus 1, or 0 if it is empty. */
   let places = new Uint32Array(capacity * 2);
   let size = 0;
 
-  /** The place of a key, or the free one where it belongs. */
+  /** The slot that holds a key, or the empty slot where it belongs. */
   function placeOf(key: Uint32Array, offset: number): number {
     const mask = places.length - 1;
     let place = hashOf(key, offset) & mask;

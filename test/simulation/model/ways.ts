@@ -1,11 +1,11 @@
-/** Steps between states, kept to be walked backwards. */
+/** The edges between states, stored for a backward search. */
 export interface Ways {
   add(from: number, to: number): void;
-  /** The first of so many states from which none of the ends is reached, or undefined. */
+  /** The first state that cannot reach any of `ends`, or undefined if all can. */
   unreached(ends: readonly number[], states: number): number | undefined;
 }
 
-/** No steps yet. */
+/** Creates an empty set of edges. */
 export function createWays(): Ways {
   let from = new Uint32Array(1 << 16);
   let to = new Uint32Array(1 << 16);
@@ -28,7 +28,7 @@ export function createWays(): Ways {
   };
 }
 
-/** The states from which steps lead into each state: those of state n are `sources[begins[n]]` to before `begins[n + 1]`. */
+/** The predecessors of each state. Those of state n are in `sources`, from `begins[n]` up to `begins[n + 1]`. */
 interface Into {
   readonly begins: Uint32Array;
   readonly sources: Uint32Array;

@@ -20,7 +20,7 @@ import { lessForeign, type Step } from './step.ts';
 
 type Happening = readonly [what: string, to: State];
 
-/** What happens by itself, and what others do. */
+/** The steps that are not Ichor's: the cluster's own behaviour, and external faults. */
 export function worldSteps(state: State, { shape }: Model): Step[] {
   const steps: Step[] = [];
   for (let machine = 0; machine < state.machines.length; machine += 1) {
@@ -34,7 +34,7 @@ export function worldSteps(state: State, { shape }: Model): Step[] {
   return steps;
 }
 
-/** Talos, etcd and the kubelet of one machine. */
+/** The possible steps of Talos, etcd and the kubelet on one node. */
 function ofTalos(state: State, index: number, shape: Shape): Happening[] {
   const { phase, took, config, cordon } = machineAt(state, index);
   const happenings: Happening[] = [];
@@ -51,7 +51,7 @@ function ofTalos(state: State, index: number, shape: Shape): Happening[] {
   return next === undefined ? happenings : [...happenings, next];
 }
 
-/** The way of a machine back to where everything on it runs. */
+/** The next step in a node's recovery to a healthy state. */
 function onwards(state: State, index: number): Happening | undefined {
   const { phase, took, byUs } = machineAt(state, index);
   switch (phase) {
@@ -74,12 +74,12 @@ function onwards(state: State, index: number): Happening | undefined {
   }
 }
 
-/** Everything on it runs again. */
+/** The state in which all services on the node run again. */
 function served(state: State, index: number, read: Partial<Machine>): State {
   return mended(withMachine(state, index, { ...read, phase: PHASE.serving, byUs: false }), index);
 }
 
-/** An older disk does no harm any more once the machine was told of the stage and runs with all of it. */
+/** Clears `restored` once the node has received the stage's config and runs entirely with it. */
 function mended(state: State, index: number): State {
   const { restored, config, took, pool, apiPool } = machineAt(state, index);
   const isLike = [pool, apiPool].every((each) => each === poolOf(config)) && took === config;
@@ -87,14 +87,14 @@ function mended(state: State, index: number): State {
   return withMachine(state, index, { restored: false });
 }
 
-/** Nothing runs; calls to this boot are gone with their connections, and the next one begins with what is stored. */
+/** Takes a node down. Calls in flight are lost with their connections, and the next boot uses the stored config. */
 function down(state: State, index: number, change: Partial<Machine>): State {
   const { config } = { ...machineAt(state, index), ...change };
   const off = { phase: PHASE.down, call: 0, pool: POOL.none, apiPool: POOL.none, took: config };
   return withMachine(state, index, { ...change, ...off });
 }
 
-/** Another boot: whatever was noted was noted in the one before. */
+/** Starts a new boot, so all existing records about the node now refer to an earlier boot. */
 function booted(state: State, index: number): State {
   const { told, note } = machineAt(state, index);
   const to = withMachine(state, index, {
@@ -107,7 +107,7 @@ function booted(state: State, index: number): State {
   return { ...to, markerHere: to.markerHere && !isMarked, sameBoot: to.sameBoot && !isTarget };
 }
 
-/** Calls that are under way land or do not; a machine that is going down takes none. */
+/** A call in flight either lands or is lost. A node that is shutting down accepts none. */
 function ofCalls(state: State, index: number): Happening[] {
   const { call, late, phase } = machineAt(state, index);
   const happenings: Happening[] = [];
@@ -125,14 +125,14 @@ function ofCalls(state: State, index: number): Happening[] {
   return happenings;
 }
 
-/** Somebody unplugs or reboots a machine, its etcd crashes, its disk is put back. */
+/** External faults: a node loses power or is rebooted, its etcd crashes, or it is restored from an old disk. */
 function ofOthers(state: State, index: number, { disturbedAtOnce }: Shape): Happening[] {
   const { phase, byUs, config } = machineAt(state, index);
   if (state.foreign === 0 || phase === PHASE.down || state.machines.filter(isDisturbed).length >= disturbedAtOnce) {
     return [];
   }
   const less = lessForeign(state);
-  // What we began and they end is ours until the machine is down.
+  // If a node loses power while it shuts down for Ichor, the outage still counts as Ichor's.
   const off: Happening[] = [['loses power', down(less, index, { byUs: byUs && phase === PHASE.stopping })]];
   if (phase !== PHASE.stopping) {
     const gone = { phase: PHASE.stopping, byUs: false, pool: POOL.none, apiPool: POOL.none };
@@ -148,7 +148,7 @@ function ofOthers(state: State, index: number, { disturbedAtOnce }: Shape): Happ
   return off;
 }
 
-/** Whether somebody else has a machine away, or it has not recovered from that. */
+/** Whether a node is down because of an external fault, or has not yet recovered from one. */
 function isDisturbed({ phase, byUs, restored }: Machine): boolean {
   return restored || (!byUs && phase !== PHASE.serving && phase !== PHASE.due);
 }

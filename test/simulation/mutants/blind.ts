@@ -1,6 +1,6 @@
 import { edit, type Mutant } from './mutant.ts';
 
-/** Bugs that were chosen from the product's code alone, without a look at the checks or the scenarios. */
+/** Bugs that were chosen from the product's code alone, without reading the checks or the scenarios. */
 export const BLIND_MUTANTS: readonly Mutant[] = [
   {
     name: 'an abort discards the new join secrets while only some nodes have them',

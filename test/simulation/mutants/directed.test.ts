@@ -10,7 +10,7 @@ import { brisk } from '../scenarios.ts';
 import { replay } from './hunt.ts';
 import { edit } from './mutant.ts';
 
-/** A bug, a run that meets it, and the check that must notice. */
+/** A planted bug, a run that triggers it, and the check that must detect it. */
 interface Directed extends Patch {
   readonly run: Scenario | Journey;
   readonly fails: RegExp;
@@ -136,8 +136,8 @@ const DIRECTED: readonly Directed[] = [
   },
 ];
 
-describe('a directed bug', () => {
-  it.each(DIRECTED.map((bug) => [bug.name, bug] as const))('fails its check: %s', (_, bug) => {
+describe('a planted bug, in a scenario that is written to trigger it,', () => {
+  it.each(DIRECTED.map((bug) => [bug.name, bug] as const))('is detected by the expected check: %s', (_, bug) => {
     expect(replay(bug.run, { name: bug.name, edits: bug.edits })).toMatch(bug.fails);
     expect(replay(bug.run)).toBeUndefined();
   });

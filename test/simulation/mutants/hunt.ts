@@ -15,7 +15,7 @@ const AGAIN = /npm run search -- (--scenario|--journey) '(.*)'$/;
 export interface Catch {
   readonly failure: string;
   readonly seed: number;
-  /** Processor time of the search until then, with its start. */
+  /** The processor time that the search used until then, including its startup. */
   readonly seconds: number;
 }
 
@@ -66,7 +66,7 @@ function processorSeconds(pid: number | undefined): number | undefined {
     const parts = execFileSync('ps', ['-o', 'time=', '-p', String(pid)], { encoding: 'utf8' }).split(':');
     return Math.ceil(parts.reduce((total, part) => total * 60 + Number(part), 0));
   } catch {
-    // It has reached its limit meanwhile.
+    // The search has reached its time limit and exited in the meantime.
     return undefined;
   }
 }

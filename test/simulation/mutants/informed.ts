@@ -2,7 +2,7 @@ import { edit, type Mutant } from './mutant.ts';
 
 const REBOOTING = 'internal/rotation/reboot/rebooting.ts';
 
-/** Bugs that were chosen with the checks in view. */
+/** Bugs that were chosen with knowledge of the checks. */
 export const INFORMED_MUTANTS: readonly Mutant[] = [
   {
     name: 'on Talos 1.15, the apply that restarts etcd skips its gates',

@@ -10,7 +10,7 @@ export interface Mutant {
   readonly name: string;
   /** The random search runs the engine under faults. The journeys run the commands, or the controller. */
   readonly huntedBy: 'search' | 'journeys' | 'controller-journeys';
-  /** What a user can lose by it, if that is one of these. */
+  /** What the bug can make a user lose, if it is one of these. */
   readonly loses?: 'quorum' | 'data' | 'a secret';
   readonly edits: readonly Edit[];
 }

@@ -9,7 +9,7 @@ describe('planted bugs', () => {
     for (const { file } of mutant.edits) expect(mutated(mutant, file)).not.toBe(readFileSync(file, 'utf8'));
   });
 
-  it('are caught by a run that passes without them', async () => {
+  it('are caught by a run that fails with the bug and passes on the unchanged product', async () => {
     const mutant = MUTANTS.find(({ name }) => name.startsWith('leaked fingerprints'));
 
     expect((await hunt(mutant, 1, 300))?.failure).toContain('is not listed');

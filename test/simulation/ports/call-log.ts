@@ -13,7 +13,7 @@ export interface Request {
   readonly intended: string;
   /** The CAs that Ichor accepts from the peer. */
   readonly trust: readonly Certificate[];
-  /** For an apply. */
+  /** The config that is sent, if the call is an apply. */
   readonly config?: string;
   readonly isStaged?: boolean;
   /** The ID of the etcd member to remove. */
@@ -26,7 +26,7 @@ export interface Reboot {
   readonly bootId: string;
 }
 
-/** A leaf that the product had made. */
+/** A leaf certificate that was issued for Ichor. */
 export interface Issued {
   readonly subject: string;
   readonly usages: readonly string[];
@@ -39,19 +39,19 @@ export interface Read {
   bootId: string;
 }
 
-/** What the processes of a run asked for and sent, beyond the calls that change something. */
+/** What Ichor's processes requested and sent during a run, in addition to the mutating calls. */
 export interface CallLog {
-  /** When each machine was last read over its own API, by the call, and in which boot. */
+  /** When, and in which boot, each node last answered each read call on its own API. */
   readonly reads: Map<string, Map<string, Read>>;
-  /** Requests to API servers: method and path, names left out. */
+  /** The method and path of each request to an API server, without object names. */
   readonly requests: Set<string>;
   readonly reboots: Reboot[];
   readonly issued: Issued[];
   /** Addresses of API servers that were asked again before their Retry-After was over. */
   readonly askedTooSoon: string[];
-  /** Since when the readings may have been made on which each stage was entered; virtual milliseconds. */
+  /** For each stage, the earliest virtual time of the reads on which Ichor based the decision to enter it. */
   readonly entered: Map<OperationStage, number>;
-  /** The calls that were made while a new process looked at the completed operation. */
+  /** The calls that a new process made when it reconciled the completed operation. */
   afterDone: readonly string[];
   /** Called for everything that a process sends. */
   onSend?: (transmission: Transmission) => void;
@@ -59,11 +59,11 @@ export interface CallLog {
   onRequest?: (request: Request) => void;
   /** Wraps each write to the store. */
   onWrite?: <T>(write: () => T) => T;
-  /** The reads of one machine, to be noted in. */
+  /** Returns the mutable map of one node's reads. */
   readsOf(machine: string): Map<string, Read>;
 }
 
-/** An empty one. */
+/** Creates an empty call log. */
 export function createCallLog(): CallLog {
   const reads: CallLog['reads'] = new Map();
   return {

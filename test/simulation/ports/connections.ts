@@ -13,7 +13,7 @@ import { createSimKube } from './kube-client.ts';
 import { createSimTalos } from './talos-client.ts';
 import { tapped } from './wire.ts';
 
-/** The connections of one process of ours into a simulated world. */
+/** Creates the connections from one Ichor process to the simulated cluster. */
 export function createSimConnections(world: World<Mint>, process: SimProcess, faults: FaultPlan): Connections {
   const connections: Connections = {
     talos: ({ trust, credentials, ...route }) =>
@@ -27,7 +27,7 @@ export function createSimConnections(world: World<Mint>, process: SimProcess, fa
   return tapped(connections, faults.log);
 }
 
-/** etcd's client port, behind the same handshake as a probe. */
+/** Connects to etcd's client port, with the same TLS handshake as a probe. */
 function connectEtcd(
   world: World<Mint>,
   { process, faults }: { readonly process: SimProcess; readonly faults: FaultPlan },
@@ -59,10 +59,10 @@ function connectEtcd(
   };
 }
 
-/** What listens on a port: who signed what it serves, and which client certificates it takes. */
+/** A TLS listener: the issuer of its serving certificate, and the client CAs that it accepts. */
 interface Endpoint {
   readonly issuer: string;
-  /** Undefined where it asks for none. */
+  /** Undefined if the listener requests no client certificate. */
   readonly accepts: readonly string[] | undefined;
 }
 
@@ -137,7 +137,9 @@ function probeHttps(world: World<Mint>, probe: HttpsProbe): HttpsOutcome {
   return { kind: 'answered', status: authenticates(machine, probe, issuer) ? 200 : 401 };
 }
 
-/** As a user by the client CA, or as a front proxy by the aggregator's. */
+/**
+ * Whether the API server authenticates the probe, as a user by the client CA or as a front proxy by the aggregator CA.
+ */
 function authenticates(machine: SimMachine, probe: HttpsProbe, issuer: string | undefined): boolean {
   const { kubernetes, aggregator } = machine.taken;
   const isProxy = probe.headers?.['X-Remote-User'] !== undefined;

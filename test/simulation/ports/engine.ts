@@ -14,20 +14,20 @@ import type { SimStore } from './store.ts';
 import { withViews } from './views/connections.ts';
 import type { ViewFaults } from './views/view-faults.ts';
 
-/** What an engine in a simulated world is made of. */
+/** The dependencies of an engine in a simulated cluster. */
 export interface SimEngineOptions {
   readonly world: World<Mint>;
   readonly store: SimStore;
   readonly faults: FaultPlan;
   readonly process: SimProcess;
-  /** None unless given. */
+  /** The faults to inject into responses. There are none by default. */
   readonly views?: ViewFaults;
-  /** Generation 1 of the mint unless given. */
+  /** The source of new CAs. Defaults to generation 1 of the mint. */
   readonly newCa?: KeySource;
   readonly settings?: Partial<Settings> | undefined;
 }
 
-/** The engine of the product over a simulated world: only what it reaches, and where its CAs come from, is another. */
+/** Creates the product's engine for a simulated cluster. Only its connections and its source of CAs are replaced. */
 export function createSimEngine({ world, store, faults, process, views, settings, newCa }: SimEngineOptions): Engine {
   const { clock, mint } = world;
   const stock = stockOf(mint);
@@ -55,10 +55,10 @@ export function createSimEngine({ world, store, faults, process, views, settings
   });
 }
 
-/** People take a while to take the credentials that they are offered. */
+/** How long the simulated user takes to switch to the new credentials. */
 const HANDOFF_MS = 8_000;
 
-/** The operator acknowledges the hand-off, once for every time that it is asked for. */
+/** Simulates the operator, who acknowledges each hand-off once. */
 export function acknowledge(world: World, store: SimStore, operation: TalosOperation): void {
   if (operation.status.stage !== 'AwaitingCredentials') return;
   const token = handoffToken(operation.status.caRotation);

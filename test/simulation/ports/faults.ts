@@ -19,8 +19,10 @@ export const OUTCOMES = [
 ] as const;
 
 /**
- * See {@link OUTCOMES}. `pause`: the process is frozen for ten minutes with the call in hand. `taken-over`: another
- * one takes the store's lock while this one lives and its call is under way. `conflict`: somebody else writes first.
+ * See {@link OUTCOMES}.
+ * - `pause`: the process freezes for ten minutes in the middle of the call.
+ * - `taken-over`: another process takes the store's lock while this one is alive and its call is in flight.
+ * - `conflict`: someone else writes first.
  */
 export type Outcome = (typeof OUTCOMES)[number];
 
@@ -28,7 +30,7 @@ export type Outcome = (typeof OUTCOMES)[number];
 export interface Fault {
   readonly at: number;
   readonly outcome: Outcome;
-  /** For late and twice: when it lands (again); drawn where it is absent. */
+  /** For `late` and `twice`, the delay until the call lands, or lands again. Random if absent. */
   readonly delayMs?: number;
 }
 
@@ -39,35 +41,35 @@ export interface Call<T> {
   /** It changes nothing, so it needs no lock. */
   readonly isDryRun?: boolean;
   readonly deadlineMs: number;
-  /** Does it; throws what the other side answers. */
+  /** Performs the call, and throws any error that the server returns. */
   readonly perform: () => T;
-  /** Whether a call that is still under way may land now: its connection is gone with the boot. */
+  /** Whether a call in flight can still land. It cannot after a reboot, which closes its connection. */
   readonly canLand: () => boolean;
-  /** Certainly not done. */
+  /** The error for a call that certainly had no effect. */
   readonly refusal: () => Error;
-  /** Nobody knows. */
+  /** The error for a call whose outcome is unknown. */
   readonly silence: () => Error;
-  /** What somebody else does right before, so that this one conflicts with it. */
+  /** Makes a competing write just before this call, so that the call conflicts. */
   readonly rival?: () => void;
-  /** What a process is told that does not hold the lock any more; only writes of the store ask. */
+  /** The error for a process that has lost the lock. Only writes to the store check the lock. */
   readonly fenced?: () => Error;
 }
 
-/** A process of ours: what it can still do ends with it. */
+/** A simulated Ichor process. It can make no more calls after it dies. */
 export interface SimProcess {
   readonly name: string;
   isDead: boolean;
-  /** Another process holds the lock of the store now; this one lives and does not know. */
+  /** Whether another process has taken the store's lock. This one is still running and has not noticed. */
   isSuperseded: boolean;
-  /** When it read the operation last, which every look begins with; virtual milliseconds. */
+  /** When the process last read the operation, which starts every reconcile, in virtual milliseconds. */
   lookBeganAt: number;
-  /** Resolves when it dies or is superseded: the next one may start. */
+  /** Resolves when the process dies or loses its lock, so that the next one may start. */
   readonly died: Promise<void>;
   die(): void;
   supersede(): void;
 }
 
-/** A process that runs. */
+/** Creates a running process. */
 export function createProcess(name: string): SimProcess {
   const { promise, resolve } = Promise.withResolvers<void>();
   const process: SimProcess = {
@@ -88,12 +90,12 @@ export function createProcess(name: string): SimProcess {
   return process;
 }
 
-/** Never settles: what a dead process waits for. */
+/** Returns a promise that never settles, to suspend a dead process. */
 export function never(): Promise<never> {
   return new Promise(() => undefined);
 }
 
-/** One look of the engine. */
+/** One reconcile of the engine. */
 export interface Look {
   readonly at: number;
   readonly process: string;
@@ -109,20 +111,20 @@ export interface FaultPlan {
   readonly fired: readonly Fault[];
   /** Calls that a process made although another one had its lock. */
   readonly trespasses: readonly string[];
-  /** Every look of every process, and what it led to. */
+  /** Every reconcile of every process, with its result. */
   readonly looks: Look[];
   /** What processes asked for and sent, for the checkers. */
   readonly log: CallLog;
-  /** Which outcomes a call of this name can have. */
+  /** Makes a mutating call, and injects the fault that is planned for it, if any. */
   make<T>(process: SimProcess, call: Call<T>): Promise<T>;
   /** Ends all faults: what follows is the liveness phase. */
   stop(): void;
 }
 
 /**
- * An effect of several calls to Kubernetes (evictions, a cordon that conflicts) is
- * not asked between them whether the lock is still there; it is over within the
- * time of one call. Machines get nothing at all any more.
+ * Whether a call is forbidden this long after the process lost its lock. An effect with several Kubernetes calls, such
+ * as evictions or a cordon that conflicts, does not check the lock between them, and ends within one call's deadline.
+ * No further call may go to a node.
  */
 function isTrespass(call: string, sinceMs: number): boolean {
   // The applies for a batch of workers are sent at the same instant.
@@ -134,10 +136,10 @@ const EFFECT_MS = 30_000;
 /** How long a frozen process stays frozen. */
 const PAUSE_MS = 600_000;
 
-/** After the deadline, how long the product says that a call may still land: the margin of quiescence. */
+/** How long after its deadline a call may still land, according to the product's safety margin. */
 const LANDING_MARGIN_MS = 9_000;
 
-/** A plan over a world. `surprise` draws faults for calls that the plan says nothing of. */
+/** Creates the fault plan for a run. `surprise` chooses random faults for calls that have no planned fault. */
 export function createFaultPlan(
   world: World,
   faults: readonly Fault[],
@@ -168,7 +170,7 @@ export function createFaultPlan(
       try {
         call.perform();
       } catch {
-        // Refused by the other side, which nobody hears.
+        // The server refused the late call, and no caller is left to receive the error.
       }
     });
   }
@@ -218,7 +220,7 @@ export function createFaultPlan(
         process.die();
         return never();
       case 'pause':
-        // What has no deadline is done after it; everything else has run out of time by then.
+        // After the freeze, a call without a deadline still runs. Every other call has timed out.
         await world.clock.sleep(PAUSE_MS);
         if (call.fenced !== undefined) return call.perform();
         throw call.silence();
@@ -262,7 +264,9 @@ export function createFaultPlan(
   };
 }
 
-/** A local store is not reached over a network: it refuses, the process dies around a write, or it is not the only one. */
+/**
+ * A local store has no network faults. It can refuse a write, the process can die around one, or writers can compete.
+ */
 export const STORE_OUTCOMES: readonly Outcome[] = [
   'refused',
   'lost',
@@ -276,6 +280,6 @@ export const STORE_OUTCOMES: readonly Outcome[] = [
 /** What can go wrong at a call of this name. */
 export function outcomesOf(call: string): readonly Outcome[] {
   if (!call.startsWith('store ')) return OUTCOMES.filter((outcome) => outcome !== 'ok' && outcome !== 'conflict');
-  // Everything but the operation has one writer.
+  // Only the operation has a second writer, so only a status write can conflict.
   return STORE_OUTCOMES.filter((outcome) => outcome !== 'conflict' || call === 'store status');
 }

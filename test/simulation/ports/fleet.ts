@@ -7,13 +7,13 @@ import { acknowledge, createSimEngine } from './engine.ts';
 import { createFaultPlan, createProcess } from './faults.ts';
 import { createSimStore } from './store.ts';
 
-/** One cluster of many under one process, looked at step by step. */
+/** One of many clusters that a single process manages. The test runs its reconciles one at a time. */
 export interface FleetCluster {
-  /** Looks once, and lets the time pass until the next look is due. `undefined` when the rotation is over. */
+  /** Reconciles once, and advances the clock to the next reconcile. Returns `undefined` when the rotation is over. */
   step(): Promise<Reconciled | undefined>;
   /** Virtual milliseconds. */
   now(): number;
-  /** When each machine was last read over its own API, by the call. */
+  /** When each node last answered each read call on its own API. */
   readonly reads: CallLog['reads'];
 }
 

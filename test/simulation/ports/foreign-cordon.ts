@@ -2,7 +2,7 @@ import type { SimMachine } from '../../../internal/simulator/machine.ts';
 import type { World } from '../../../internal/simulator/world.ts';
 import { CORDONED_BY } from '../../../pkg/kube/index.ts';
 
-/** Somebody else cordons a Node; of a cordon of ours they remove the annotation, and it is theirs. Returns how they undo it. */
+/** Someone else cordons a Node, or takes over Ichor's cordon by removing its annotation. Returns an undo function. */
 export function cordonByOthers(world: World, { name, node }: SimMachine): () => void {
   if (node === undefined || node.isCordonForeign) return () => undefined;
   node.annotations = Object.fromEntries(Object.entries(node.annotations).filter(([key]) => key !== CORDONED_BY));
@@ -16,7 +16,7 @@ export function cordonByOthers(world: World, { name, node }: SimMachine): () => 
   return () => set(false);
 }
 
-/** Whether its Node is cordoned, and nobody but us is to undo that. */
+/** Whether the Node has a cordon that only Ichor is responsible for removing. */
 export function isCordonedByUs({ node }: SimMachine): boolean {
   return node?.unschedulable === true && !node.isCordonForeign;
 }

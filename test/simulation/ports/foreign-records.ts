@@ -3,14 +3,14 @@ import type { World } from '../../../internal/simulator/world.ts';
 import { parseRotationRecord, type RotationRecord, writeRotationRecord } from '../../../pkg/bundle/index.ts';
 import type { SimStore } from './store.ts';
 
-/** Somebody exchanges the new Talos CA in the record for another sound one, and mends the checksum. */
+/** Someone replaces the new Talos CA in the record with another valid one, and updates the checksum. */
 export function swapRecord(world: World<Mint>, store: SimStore, forMs: number): void {
   if (store.record === undefined || store.isDamaged) return;
   const ours = parseRotationRecord(store.record, 'rotation.yaml', store.document.bundle);
   putRecord(world, store, { ...ours, targets: { ...ours.targets, talos: world.mint.ca('talos', STRANGER) } }, forMs);
 }
 
-/** The record of somebody else's rotation of another cluster lies where ours is to be written. */
+/** Puts another cluster's rotation record in the place where Ichor will write its own. */
 export function plantRecord(world: World<Mint>, store: SimStore, forMs: number): void {
   const targets = { talos: world.mint.ca('talos', STRANGER) };
   const replaces = { talos: world.mint.ca('talos', STRANGER + 1).certificate.fingerprint };

@@ -2,7 +2,7 @@ import type { SimMachine } from '../../../internal/simulator/machine.ts';
 import { storeConfiguration } from '../../../internal/simulator/transitions.ts';
 import type { World } from '../../../internal/simulator/world.ts';
 
-/** Ways to write one certificate that Go reads as that certificate. */
+/** Formats of a PEM certificate that Go parses as the same certificate. */
 export const BUNDLE_TEXTS = ['twice', 'crlf', 'no-final-newline', 'trailing-text'] as const;
 
 /** One of {@link BUNDLE_TEXTS}. */
@@ -15,7 +15,7 @@ const WRITERS: Readonly<Record<BundleText, (pem: string) => string>> = {
   'trailing-text': (pem) => `${pem}copied from the vault\n`,
 };
 
-/** Somebody writes `cluster.etcd.ca.crt` of every control plane in another way. */
+/** Someone reformats `cluster.etcd.ca.crt` on every control plane. */
 export function rewriteEtcdBundle(world: World, text: BundleText): void {
   for (const machine of world.planes()) {
     const config = machine.config.replace(/(?<=etcd:\s+ca:\s+crt: )\S+/, (crt) => btoa(WRITERS[text](atob(crt))));
@@ -26,7 +26,7 @@ export function rewriteEtcdBundle(world: World, text: BundleText): void {
 const NO_NAMES = 'certSANs: []';
 const ONE_NAME = 'certSANs: [vip.simulated]';
 
-/** Somebody adds a name for the certificates of a machine that is up. */
+/** Someone adds a certificate SAN to the config of a running node. */
 export function addName(world: World, machine: SimMachine): void {
   if (machine.isUp) storeConfiguration(world, machine, machine.config.replace(NO_NAMES, ONE_NAME), { staged: false });
 }

@@ -4,14 +4,14 @@ import { specOf } from '../../../internal/simulator/resources.ts';
 import type { World } from '../../../internal/simulator/world.ts';
 import { type Resource, STATIC_POD_STATUS } from '../../../pkg/talos/index.ts';
 
-/** Which resource is asked for. */
+/** Identifies the requested Talos resource. */
 export interface ResourceAsked {
   readonly type: string;
   readonly namespace: string;
   readonly id: string;
 }
 
-/** Everything that the resources of a machine are made of; what changes in place changes its revision. */
+/** Everything that a node's resources are derived from. A change in place increments the node's revision. */
 type Facts = Pick<SimMachine, 'bootId' | 'revision' | 'taken' | 'api' | 'view'> & { readonly leaf: string | undefined };
 
 interface Kept {
@@ -20,8 +20,8 @@ interface Kept {
 }
 
 /**
- * A resource as the API hands it out, made anew only when what the machine makes it
- * of is another than last time: between two changes it is read a hundred times.
+ * Returns a resource as the Talos API would. It is cached until its inputs change, because it is read about a hundred
+ * times between two changes.
  */
 export function resourceOf(world: World, machine: SimMachine, asked: ResourceAsked): Resource<unknown> | undefined {
   if (asked.type in HARDWARE_RESOURCES || asked.type === STATIC_POD_STATUS.type)

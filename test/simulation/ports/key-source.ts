@@ -6,7 +6,7 @@ import { type CertificateAndKey, createCa, readX509 } from '../../../pkg/pki/ind
 /** Where an engine gets its new CAs. */
 export type KeySource = (target: CaTarget) => Promise<CertificateAndKey>;
 
-/** What can be wrong with a new CA; `same` is that of the old one. */
+/** The possible defects of a new CA. `same` means the same as in the old CA. */
 export const KEY_FLAWS = ['fails', 'wrong-key', 'same-ca', 'same-identifier', 'same-serial', 'short-serial'] as const;
 
 /** One of {@link KEY_FLAWS}. */
@@ -16,7 +16,7 @@ export type KeyFlaw = (typeof KEY_FLAWS)[number];
 export interface KeySourceFault {
   readonly target: CaTarget;
   readonly flaw: KeyFlaw;
-  /** From the start of the world; for ever unless given. */
+  /** How long the fault lasts from the start of the simulation. It is permanent by default. */
   readonly forMs?: number;
 }
 
@@ -31,7 +31,7 @@ export function keySourceOf(world: World<Mint>, fault: KeySourceFault | undefine
   };
 }
 
-/** `createCa` draws so many random bytes for the serial number, and more for the key identifier. */
+/** `createCa` requests this many random bytes for the serial number, and more for the key identifier. */
 const SERIAL_BYTES = 16;
 
 async function flawed(mint: Mint, { target, flaw }: KeySourceFault): Promise<CertificateAndKey> {

@@ -33,7 +33,7 @@ export function keyToolsOf(world: World<Mint>): KeyTools {
   };
 }
 
-/** Renders a change of a config once. */
+/** Renders a config change, and caches the result. */
 export function rendered(config: string, change: string, render: () => string): string {
   const known = renderingsOf(config);
   const text = known.get(change) ?? render();

@@ -25,21 +25,21 @@ export interface SimKubeOptions {
   readonly options: KubeClientOptions;
 }
 
-/** Leads to any API server that listens, also if their port is closed to this host. */
+/** An address that reaches any listening API server, even if the server's own port is closed to this host. */
 export const LOAD_BALANCER = '10.5.0.251';
 
-/** The deadline of a request that names none, as in `pkg/kube`. */
+/** The default deadline of a request, as in `pkg/kube`. */
 export const KUBE_DEADLINE_MS = 30_000;
 
 /** A client of the API server on one simulated control plane. */
 export function createSimKube({ world, process, faults, options }: SimKubeOptions): KubeClient {
   const { server } = options;
   const { hostname: address, port: written } = new URL(server);
-  // A URL leaves the port of its scheme out.
+  // A URL omits the port if it is the scheme's default.
   const port = Number(written || 443);
-  /** What this client has read; the log keeps each once. */
+  /** The reads that this client has already logged. The log keeps each only once. */
   const asked = new Set<string>();
-  // Nodes and endpoints of the world have addresses: a name is one that a machine has handed out.
+  // Simulated nodes and endpoints have IP addresses, so a hostname must have come from a node's response.
   if (isIP(address) === 0) faults.log.requests.add(`CONNECT ${address}`);
 
   function fail(request: KubeRequest, kind: KubeErrorKind, found: string): KubeError {
@@ -65,7 +65,7 @@ export function createSimKube({ world, process, faults, options }: SimKubeOption
     return machine;
   }
 
-  /** A bootstrap token may only ask who it is. This changes nothing, so it meets no fault. */
+  /** A bootstrap token may only request its own identity. This is a read, so no fault is injected. */
   async function reviewSelf(request: KubeRequest, token: string): Promise<unknown> {
     const user = bootstrapUser(world, connect(request), token);
     if (user === undefined) throw errorOf(server, request, failure(401, 'Unauthorized', 'Unauthorized'));
@@ -79,12 +79,12 @@ export function createSimKube({ world, process, faults, options }: SimKubeOption
     return { status: { userInfo: { username: 'admin', groups: ['system:masters'] } } };
   }
 
-  /** The machine whose API server takes us for somebody. */
+  /** Returns the node whose API server authenticates this client. */
   function enter(request: KubeRequest): SimMachine {
     const machine = connect(request);
     const { credentials } = options;
     const issuer = credentials.kind === 'certificate' ? world.mint.issuerOf(credentials.certificate) : undefined;
-    // Whether a certificate is taken is asked anew at every request.
+    // The API server verifies the client certificate again on every request.
     if (!(machine.taken.kubernetes?.accepted ?? []).some((ca) => ca.fingerprint === issuer)) {
       throw fail(request, 'unauthorized', 'Unauthorized');
     }
@@ -127,7 +127,7 @@ export function createSimKube({ world, process, faults, options }: SimKubeOption
         asked.add(request.path);
         faults.log.requests.add(`GET ${request.path}`);
       }
-      // As in the Talos client: it is answered at once, and a promise is made of the answer alone.
+      // As in the Talos client, the answer is computed synchronously and only then wrapped in a promise.
       try {
         return Promise.resolve(perform(request) as T);
       } catch (error) {
@@ -170,7 +170,7 @@ function errorOf(server: string, { doing }: KubeRequest, { status, body }: ApiRe
     message: string;
     details?: { name?: string; causes?: readonly StatusCause[] };
   };
-  // As over the wire: a 404 that names no object is about a path that is not served.
+  // As with the real client, a 404 that names no object means that the path is not served.
   const isUnserved = status === 404 && details?.name === undefined;
   return withoutStack(
     () =>

@@ -3,8 +3,8 @@ import type { Mint } from '../../../internal/simulator/mint.ts';
 import { Secret, writeCertificates } from '../../../pkg/pki/index.ts';
 
 /**
- * The kubeconfig that a control plane issues: trusts what it accepts, shows a leaf of what it signs with. The same for
- * the same material, which the machines of many worlds have.
+ * The kubeconfig that a control plane issues. It trusts the node's accepted CAs, and has a client certificate from the
+ * issuing CA. It is cached by CA material, which many simulated clusters share.
  */
 export function issueKubeconfig(mint: Mint, ca: CaMaterial, server: string): Secret<'kubeconfig'> {
   const known = issued.get(ca) ?? new Map<string, Secret<'kubeconfig'>>();

@@ -16,7 +16,7 @@ import { fromKubeconfig, type KubeClientOptions } from '../../../pkg/kube/index.
 import { type Change, readApiServerPort, renderStage } from '../../../pkg/machineconfig/index.ts';
 import { Secret } from '../../../pkg/pki/index.ts';
 
-/** What every world over one mint shares: the same configurations come up in all of them. */
+/** Caches that all simulated clusters with the same mint share, because they use the same configs. */
 export interface Stock {
   readonly configs: ConfigReader;
   readonly render: NonNullable<EngineOptions['render']>;
@@ -25,7 +25,7 @@ export interface Stock {
   readonly documents: Documents;
 }
 
-/** The store's documents: each is read, and brought into its next form, once. */
+/** Caches of the store's documents, so that each is parsed and transformed only once. */
 export interface Documents {
   record(text: string, bundle: SecretsBundle): RotationRecord;
   replaced(document: BundleDocument, replacements: Replacements): BundleDocument;
@@ -33,7 +33,7 @@ export interface Documents {
 
 type Replacements = Parameters<BundleDocument['replace']>[0];
 
-/** The forms in which a machine hands out its configuration; each text is brought into them once. */
+/** Caches of the encodings in which a node returns its config, so that each config is encoded only once. */
 export interface Texts {
   secret(config: string): Secret<'machine-config'>;
   bytes(config: string): Buffer;
@@ -42,7 +42,7 @@ export interface Texts {
 
 const stocks = new WeakMap<Mint, Stock>();
 
-/** The stock of a mint. */
+/** Returns the shared caches for a mint. */
 export function stockOf(mint: Mint): Stock {
   const kept = stocks.get(mint);
   if (kept !== undefined) return kept;
@@ -59,10 +59,10 @@ export function stockOf(mint: Mint): Stock {
   return stock;
 }
 
-/** So many rendered configurations are kept, then all are forgotten. */
+/** The cache of rendered configs is cleared when it reaches this size. */
 const KEPT = 4_000;
 
-/** Renders as the product does, each combination once. */
+/** Wraps the product's renderer in a cache. */
 function createRenderer(): Stock['render'] {
   const rendered = new Map<string, Map<string, string>>();
   return (config, changes, stage, options) => {
@@ -77,7 +77,7 @@ function createRenderer(): Stock['render'] {
   };
 }
 
-/** Reads as the product does, each text once. */
+/** Wraps the product's parsers in a cache. */
 function createReaders(): Readers {
   const read = new Map<string, Map<string, Promise<KubeClientOptions>>>();
   const ports = new Map<string, number>();
@@ -119,7 +119,7 @@ function createTexts(): Texts {
   };
 }
 
-/** Bytes that are not decoded again by whoever wants the text that they were made of. */
+/** Encodes a config as bytes that keep their source text, so that a reader need not decode them. */
 function bytesOf(config: string): Buffer {
   const bytes = Buffer.from(config);
   const decode = bytes.toString.bind(bytes);

@@ -2,23 +2,23 @@ import type { EvacuationHook, HookCall } from '../../../internal/engine/index.ts
 import type { World } from '../../../internal/simulator/world.ts';
 import type { FaultPlan, SimProcess } from './faults.ts';
 
-/** What becomes of the storage of one machine: it goes, is away, comes back. */
+/** The state of one node's storage: moving away, evacuated, or moving back. */
 export interface SimEvacuation {
   readonly state: 'going' | 'away' | 'coming';
   /** Virtual milliseconds. */
   readonly since: number;
 }
 
-/** Machines whose storage is not where it belongs, by name; it outlives every process. */
+/** The nodes whose storage is evacuated or moving, by name. This state survives a restart of Ichor. */
 export type SimStorage = Map<string, SimEvacuation>;
 
-/** How long storage takes, either way; longer than the pause between two questions. */
+/** How long storage takes to move in either direction. This is longer than the interval between two hook calls. */
 const MOVING_MS = 12_000;
 
-/** As long as a call of a real hook may take. */
+/** The longest time that a call of a real hook may take. */
 const CALL_MS = 30_000;
 
-/** The evacuation hook as one process asks it. What it starts is killed with it, so that nothing of a call lands later. */
+/** The evacuation hook for one Ichor process. Hook calls are killed with the process, so none takes effect later. */
 export function createSimHook(
   world: World,
   storage: SimStorage,

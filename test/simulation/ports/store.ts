@@ -26,13 +26,13 @@ import { LOAD_BALANCER } from './kube-client.ts';
 import { type Documents, stockOf } from './stock.ts';
 import type { SimStorage } from './storage.ts';
 
-/** What is durable of one cluster: it outlives every process. */
+/** The durable state of one cluster, which survives a restart of Ichor. */
 export interface SimStore {
   document: BundleDocument;
   previous: SecretsBundle | undefined;
-  /** The record as text, exactly as it would stand in `rotation.yaml`. */
+  /** The rotation record, exactly as it would be written to `rotation.yaml`. */
   record: string | undefined;
-  /** A record of more bytes is refused. */
+  /** The store rejects a record that is larger than this. */
   recordLimitBytes: number;
   /** The secret documents, by name. */
   readonly texts: Map<string, string>;
@@ -46,11 +46,11 @@ export interface SimStore {
   open(process: SimProcess, faults: FaultPlan): EngineStore;
   /** A new operation, as the CLI creates it. */
   create(name: string, spec: Partial<OperationSpec>): TalosOperation;
-  /** A change by a person. */
+  /** Changes an operation as a user would. */
   edit(name: string, change: (operation: TalosOperation) => TalosOperation): void;
 }
 
-/** A store over the bundle that a world was born with. */
+/** Creates a store that contains the simulated cluster's original bundle. */
 export function createSimStore(world: World<Mint>): SimStore {
   let version = 0;
   const { documents } = stockOf(world.mint);
@@ -62,7 +62,7 @@ export function createSimStore(world: World<Mint>): SimStore {
     return stored;
   }
 
-  /** The same value until something is written: what the product derives from it, it derives once. */
+  /** The state keeps its identity until the next write, so that the product can cache what it derives from it. */
   let state: ClusterState = { bundle: world.mint.bundle().bundle, previous: undefined, record: undefined };
   function readState(): ClusterState {
     const { bundle } = store.document;
@@ -210,7 +210,7 @@ function openStore(
       }),
     appendAudit: (entry) =>
       read(() => {
-        // Written under the lock, before every effect: this is what fences a process that was overtaken.
+        // The audit entry is written under the lock before every effect, which stops a process that has lost the lock.
         if (process.isSuperseded) throw new Error('audit: the lock of the store was taken over by another program');
         store.audit.push(entry);
       }),

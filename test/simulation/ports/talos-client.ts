@@ -66,7 +66,7 @@ export interface TalosClientOptions {
 /** Where Talos keeps the persistent configuration, on its STATE partition. */
 const CONFIGURATION_FILE = '/system/state/config.yaml';
 
-/** Where a kubelet keeps what it shows API servers; the simulated one has no key in it, as nobody would use it. */
+/** The file with the kubelet's client certificate. The simulated file omits the key, which nothing would use. */
 const KUBELET_CLIENT_FILE = '/var/lib/kubelet/pki/kubelet-client-current.pem';
 
 const ETCD_LEAF_FILE = /^\/system\/secrets\/etcd\/(server|peer)\.crt$/;
@@ -98,7 +98,7 @@ export function createSimTalos(options: TalosClientOptions): TalosMachine {
     return machine;
   }
 
-  /** The machine, if it lets us in. */
+  /** Returns the node if it accepts the connection. */
   function connect(call: string, fresh: boolean): SimMachine {
     const machine = world.at(dialed);
     if (machine === undefined || !isServing(machine) || world.firewalled.includes(machine.name)) {
@@ -119,12 +119,12 @@ export function createSimTalos(options: TalosClientOptions): TalosMachine {
     return machine;
   }
 
-  /** A refusal of the machine as the client's error. */
+  /** Converts a node's refusal into the error that the real client throws. */
   function errorOf(call: string, error: unknown): unknown {
     return error instanceof Refusal ? fail(call, error.kind, error.message) : error;
   }
 
-  /** Runs what the machine does; its refusal becomes the client's error. */
+  /** Runs the node's handler, and converts a refusal into the client's error. */
   function refusing<T>(call: string, run: () => T): T {
     try {
       return run();
@@ -133,7 +133,7 @@ export function createSimTalos(options: TalosClientOptions): TalosMachine {
     }
   }
 
-  /** What this client has read of whom, as the log keeps it. */
+  /** The call log's entry for the node that this client last read. */
   let logged: { readonly of: string; readonly reads: Map<string, Read> } | undefined;
   function log({ name: of, bootId }: SimMachine, call: string): void {
     if (logged?.of !== of) logged = { of, reads: faults.log.readsOf(of) };
@@ -147,7 +147,9 @@ export function createSimTalos(options: TalosClientOptions): TalosMachine {
     last.bootId = bootId;
   }
 
-  /** A call that changes nothing. It is answered at once: a promise is made of the answer alone, fifty times in a look. */
+  /**
+   * A read-only call. A reconcile makes about fifty, so the answer is computed synchronously and wrapped in a promise.
+   */
   function read<T>(call: string, options: CallOptions | undefined, take: (machine: SimMachine) => T): Promise<T> {
     if (process.isDead) return never();
     try {
@@ -159,7 +161,7 @@ export function createSimTalos(options: TalosClientOptions): TalosMachine {
     }
   }
 
-  /** A mutating call: entered now, and only landing in the boot that it was sent to. */
+  /** A mutating call. It is authenticated when it is sent, and takes effect only if the node has not rebooted since. */
   async function change<T>(
     call: string,
     options: CallOptions | undefined,
@@ -385,7 +387,7 @@ function servicesOf(world: World, machine: SimMachine): readonly ServiceStatus[]
   });
 }
 
-/** Services, and when they last started: with the boot, unless it is one that is started by itself. */
+/** When each service last started. That is at boot, unless the service starts separately. */
 interface Started {
   readonly services: readonly ServiceFact[];
   readonly kubelet: number;
@@ -407,7 +409,7 @@ const statusesOf = sharedByAll(({ services, kubelet, etcd = 0, apid, upSince }: 
   }),
 );
 
-/** A machine as discovery names it, with a Node or without. */
+/** A machine as cluster discovery lists it, whether or not it has a Node. */
 function memberOf(machine: SimMachine): Resource<Member> {
   const { name, address, role, version } = machine;
   return memberOfFacts(machine, { name, address, role, version });
@@ -426,7 +428,7 @@ const memberOfFacts = shared(
   }),
 );
 
-/** The name of a call by the type that it reads; there are a dozen of them. */
+/** The name of the call that reads this resource type. There are about a dozen types. */
 function nameOfGet(type: string): string {
   const known = namesOfGet.get(type);
   if (known !== undefined) return known;

@@ -3,7 +3,7 @@ import { beginReboot, isApiServerReady } from '../../../internal/simulator/trans
 import type { World } from '../../../internal/simulator/world.ts';
 import { cordonByOthers } from './foreign-cordon.ts';
 
-/** Talos drains for so long at most. */
+/** The longest time that Talos spends on a drain. */
 const DRAIN_MS = 300_000;
 /** Shorter than any boot, so that the version changes while the machine is down. */
 const LOOK_MS = 500;
@@ -22,7 +22,7 @@ export function upgrade(world: World, machine: SimMachine, version: string): voi
   const isBack = (): boolean => isDown() && world.find(name)?.isUp !== false && hasApi(world);
 
   when(world, isDrained, () => {
-    // One that lost its power meanwhile has installed nothing.
+    // If the node lost power in the meantime, the upgrade was not installed.
     if (isDown()) return;
     machine.isRebooting = false;
     beginReboot(world, machine);
@@ -34,7 +34,7 @@ export function upgrade(world: World, machine: SimMachine, version: string): voi
   if (uncordon !== undefined) when(world, isBack, uncordon);
 }
 
-/** Evicts what budgets allow; whether nothing is left. */
+/** Evicts the pods that disruption budgets allow. Returns whether the node is empty. */
 function evictFrom(world: World, { name }: SimMachine): boolean {
   const { workloads } = world.kubernetes;
   const pods = workloads.pods.filter((pod) => pod.node === name && pod.owner === 'Deployment');

@@ -12,13 +12,14 @@ export function refusalForTime(
   client: Certificate,
 ): { readonly kind: TalosErrorKind; readonly detail: string } | undefined {
   const elapsed = clock.monotonic();
-  // Leaves of the stock are not signed anew when the wall clock jumps, so they are judged by a time that does not.
+  // The cached certificates are not reissued when the wall clock jumps, so their dates are checked against elapsed
+  // time.
   const now = mint.startsAt + elapsed;
   if (elapsed < machine.apiValidFrom) return { kind: 'untrusted-server', detail: 'certificate is not yet valid' };
   if (now >= mint.leaf(machine.api.issuer).certificate.notAfter || servesUntimely(machine, clock.now()))
     return { kind: 'untrusted-server', detail: 'certificate has expired' };
   const there = now + machine.clockAheadMs;
   if (there >= client.notBefore && there < client.notAfter) return undefined;
-  // Go has one alert for both ends of a validity.
+  // Go sends the same TLS alert for an expired certificate and for one that is not yet valid.
   return { kind: 'untrusted-client', detail: 'remote error: tls: expired certificate' };
 }

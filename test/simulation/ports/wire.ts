@@ -54,7 +54,7 @@ export function tapped(connections: Connections, log: CallLog): Connections {
   };
 }
 
-/** These send nothing. */
+/** The client methods that send nothing over the network. */
 const LOCAL_METHODS: readonly (string | symbol)[] = ['use', 'reconnect', 'close', Symbol.dispose];
 
 function hostOf(address: string): string {

@@ -6,10 +6,10 @@ import {
 } from '../../../../api/v1alpha1/index.ts';
 import type { Checker } from '../run.ts';
 
-/** So many looks after a deletion it is being taken back, or said to be too late. */
+/** Within this many reconciles of a deletion, Ichor must start the rollback or report that it is too late. */
 const LOOKS = 3;
 
-/** As the manual states it. This does not ask the product, whose rule is the one under test. */
+/** The point of no return as the manual states it. The product's own rule is under test, so it is not used here. */
 function pointOfNoReturn(operation: TalosOperation): OperationStage {
   const targets: readonly string[] = targetsOfOperation(operation);
   const has = (...names: string[]): boolean => names.some((name) => targets.includes(name));
@@ -17,7 +17,7 @@ function pointOfNoReturn(operation: TalosOperation): OperationStage {
   return has('talos', 'kubernetes-aggregator') ? 'Dropping' : 'Accepting';
 }
 
-/** L6: whoever deletes an operation is rid of it, or is told that it is too late. */
+/** L6: a deleted operation is removed, or Ichor reports that it is too late to abort. */
 export function abort(): Checker {
   let since: number | undefined;
   return {

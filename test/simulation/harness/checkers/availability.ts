@@ -5,7 +5,7 @@ import type { Checker } from '../run.ts';
 /** etcd elects a leader within this time. */
 const ELECTION_MS = 2_000;
 
-/** S2: with three control planes or more, the API is never away for longer than an election. That needs etcd's quorum. */
+/** S2: with three or more control planes, the API is never unavailable for longer than an etcd election. */
 export function apiAvailable(): Checker {
   let since: number | undefined;
   return {

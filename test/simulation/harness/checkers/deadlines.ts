@@ -7,10 +7,10 @@ const AWAY_MS = 60_000;
 /** Twenty minutes for a node to come back, and a margin. */
 const SILENT_MS = 1_380_000;
 
-/** Five minutes until a reboot that was not heard is requested again, and a margin. */
+/** Five minutes until Ichor repeats a lost reboot request, plus a margin. */
 const RECOVERY_MS = 340_000;
 
-/** How long Ichor says that it waits for tokens, unless the scenario cuts that short. */
+/** Ichor's declared wait for tokens, unless the scenario shortens it. */
 const TOKEN_WAIT_MS = 86_400_000;
 
 /**
@@ -34,7 +34,7 @@ function timeWaits(restarts: (moment: Moment) => boolean): (moment: Moment) => n
   };
 }
 
-/** L5: every wait ends in time, in progress or in a block that says why. */
+/** L5: every wait ends within its deadline, either with progress or with a block that gives a reason. */
 export function loud(): Checker {
   const waitedMs = timeWaits(() => false);
   return {
@@ -47,7 +47,7 @@ export function loud(): Checker {
   };
 }
 
-/** L3: a process that has resumed the operation continues soon after the last fault. L5 times the wait during it. */
+/** L3: a resumed operation makes progress soon after the last fault ends. L5 limits the wait during a fault. */
 export function recovery(): Checker {
   const active = new Set(['p0']);
   const waitedMs = timeWaits(({ world, budget, faults: { looks } }) => {

@@ -1,6 +1,6 @@
 import type { Checker } from '../run.ts';
 
-/** Everything that a rotation asks of Kubernetes. Least rights are written after it. */
+/** Every request that a rotation makes to Kubernetes. The minimal permissions are derived from this list. */
 const DECLARED: readonly RegExp[] = [
   /^GET \/readyz$/,
   /^GET \/api\/v1\/(nodes|pods|namespaces|configmaps)$/,
@@ -26,7 +26,10 @@ const DECLARED: readonly RegExp[] = [
   /^(GET|DELETE) \/apis\/admissionregistration\.k8s\.io\/v1\/validatingadmissionpolic(ies|ybindings)\/ichor-root-ca-bundle$/,
 ];
 
-/** S22: nothing outside the declared set is read or written; no Secret of the cluster, above all: only one that a talos.dev ServiceAccount names, and there is none here. */
+/**
+ * S22: Ichor reads and writes nothing outside the declared set. In particular it uses no Secret of the cluster, except
+ * one that a talos.dev ServiceAccount names, and these runs have none.
+ */
 export function declaredRequests(): Checker {
   let seen = 0;
   return {

@@ -29,7 +29,7 @@ function rebootsNeeded({ world, latest, faults, budget, scenario }: Moment, { ro
   return Number(targets.includes('talos-token') && talosHas(scenario.talosVersion ?? '1.14.1', 'rebootMode'));
 }
 
-/** S13: one record, as many applies as the stages need, and no more status writes than there is news. */
+/** S13: Ichor writes one record, applies no more configs than the stages need, and writes the status only for news. */
 export function effectBudget(): Checker {
   const applies = new Map<string, number>();
   return {

@@ -5,7 +5,7 @@ import { required } from './material.ts';
 /** The reads that verify a stage on a node. */
 const PROOFS = ['Get BootIDs', 'Get MachineConfigs', 'ServiceList', 'Get KubeletSecrets.secrets.talos.dev'];
 
-/** S9: each stage from Accepting to Dropping is left on reads of every node in the same reconcile. */
+/** S9: from Accepting to Dropping, Ichor leaves a stage only after it has read every node in that same reconcile. */
 export function evidenceFresh(): Checker {
   let stage: OperationStage = 'Pending';
   return {

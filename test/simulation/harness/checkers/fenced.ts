@@ -1,6 +1,6 @@
 import type { Checker } from '../run.ts';
 
-/** These ask for or check a token, and store nothing. */
+/** Requests that issue or review a token. They store nothing. */
 const QUESTION = /^POST .*\/(tokenreviews|token)$/;
 
 /**

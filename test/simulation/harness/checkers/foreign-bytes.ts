@@ -32,7 +32,9 @@ export function foreignBytesSent(): Checker {
   };
 }
 
-/** S7: what is not ours in a configuration is never changed, and at the end it is byte for byte what the new bundle renders. */
+/**
+ * S7: Ichor changes only the secrets in a config, and the final config is byte for byte what the new bundle renders.
+ */
 export function foreignBytes(): Checker {
   const seen = new Map<string, string>();
   return {
@@ -77,13 +79,13 @@ export function foreignBytes(): Checker {
   };
 }
 
-/** What somebody who edits adds to a configuration, or takes away again. */
+/** The comment that a simulated user adds to a config, or removes from it. */
 const COMMENT = '# somebody was here\n';
 
 const OURS =
   /^\s*(-\s*)?(crt|key|cert|privateKey|acceptedCAs)\b.*$|^\s*- \|.*$|^\s*-----.*$|^\s*[A-Za-z0-9+/=]{40,}$|^\s*[A-Za-z0-9+/=]{1,64}==?$/;
 
-/** Everything that no rotation may touch, line by line. The worlds of one process have the same few configurations. */
+/** The lines of a config that no rotation may change. The runs of one process share the same few configs. */
 function skeleton(config: string): string {
   const known = skeletons.get(config) ?? readSkeleton(withoutAddedName(config).replace(COMMENT, ''));
   if (skeletons.size >= KEPT) skeletons.clear();

@@ -65,7 +65,7 @@ const OF_TRACK: Readonly<Record<TrackName, Checkers>> = {
   repair: [],
 };
 
-/** These know only which bytes, effects and requests the CA track needs. */
+/** These checks model only the config changes, effects and requests of a CA rotation. */
 const OF_CAS_ALONE: Checkers = [foreignBytes, effectBudget, declaredRequests];
 
 function checkersOf(tracks: readonly TrackName[]): Checkers {

@@ -3,10 +3,12 @@ import { caOf } from '../../../../pkg/bundle/index.ts';
 import type { Certificate, CertificateAndKey } from '../../../../pkg/pki/index.ts';
 import type { Checker, Moment } from '../run.ts';
 
-/** Our own certificates are for one rotation: a day at most. */
+/** The longest lifetime of a certificate that Ichor issues for itself. */
 const DAY_MS = 86_400_000;
 
-/** S19: new CAs are sound to another reader than our own, and what is issued for us is short-lived and for clients only. */
+/**
+ * S19: an independent parser accepts the new CAs, and Ichor's own certificates are short-lived and for clients only.
+ */
 export function issuance(): Checker {
   let seen = 0;
   return {
@@ -39,7 +41,7 @@ function unsound({ certificate }: CertificateAndKey, { world }: Moment): string 
   return why ?? (notAfter < world.clock.now() ? 'has expired' : undefined);
 }
 
-/** What the other reader says of a certificate, whatever the time: the runs of one process share their CAs. */
+/** A certificate as the independent parser reads it. This is independent of time, because runs share their CAs. */
 interface ReadAnew {
   /** Milliseconds since the epoch. */
   readonly notAfter: number;

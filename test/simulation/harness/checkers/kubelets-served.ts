@@ -3,14 +3,14 @@ import { isApiServerReady } from '../../../../internal/simulator/transitions.ts'
 import type { Checker } from '../run.ts';
 
 /**
- * Pods of a Node that is lost are evicted five minutes later. That may not happen
- * either where the program stands still in the middle of a stage.
+ * The longest lockout allowed. Kubernetes evicts the pods of a lost Node after five minutes, and that must not happen
+ * even if Ichor stops in the middle of a stage.
  */
 const GRACE_MS = 240_000;
 
-/** S2: no kubelet that runs is shut out for so long that its pods are evicted, while there is an API server. */
+/** S2: while an API server runs, no running kubelet is locked out for so long that its pods are evicted. */
 export function kubeletsServed(): Checker {
-  /** When each machine was last down or without any API server that it could ask; virtual milliseconds. */
+  /** When each node was last down or had no API server to contact, in virtual milliseconds. */
   const awayAt = new Map<SimMachine, number>();
   const boots = new Map<SimMachine, string>();
   return {

@@ -11,7 +11,7 @@ export interface OldAndNew {
   readonly new: Fingerprint;
 }
 
-/** What the rotation replaces, and by what. */
+/** The old and the new CA of a target. */
 export function pairOf({ world: { mint } }: Moment, target: CaTarget): OldAndNew {
   const known = pairs.get(mint) ?? pairsOf(mint);
   pairs.set(mint, known);
@@ -26,7 +26,7 @@ function pairsOf(mint: Mint): Readonly<Record<CaTarget, OldAndNew>> {
   return Object.fromEntries(entries) as Record<CaTarget, OldAndNew>;
 }
 
-/** What a machine accepts for a target, as its resources say; undefined where the target does not concern it. */
+/** The CAs that a node's resources list as accepted for a target. Undefined if the target does not apply to it. */
 export function acceptedBy(machine: SimMachine, target: CaTarget): readonly Fingerprint[] | undefined {
   const { taken } = machine;
   switch (target) {
@@ -41,7 +41,7 @@ export function acceptedBy(machine: SimMachine, target: CaTarget): readonly Fing
   }
 }
 
-/** Who signs what this machine shows for a target; undefined where it shows nothing. */
+/** The issuer of the certificate that a node presents for a target. Undefined if it presents none. */
 export function issuerOf(machine: SimMachine, target: CaTarget): Fingerprint | undefined {
   switch (target) {
     case 'talos':

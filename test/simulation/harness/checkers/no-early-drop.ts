@@ -4,7 +4,9 @@ import { parseCertificates } from '../../../../pkg/pki/index.ts';
 import type { Checker, Moment } from '../run.ts';
 import { acceptedBy, issuerOf, pairOf } from './material.ts';
 
-/** S5: as soon as one machine does not accept the old CA any more, nobody shows anything of it, and pods are given the new one. */
+/**
+ * S5: once any node rejects the old CA, nothing presents a certificate from that CA, and pods are given the new one.
+ */
 export function noEarlyDrop(): Checker {
   return {
     property: 'S5 no early drop',

@@ -1,12 +1,14 @@
 import type { Checker } from '../run.ts';
 
 const MINUTE_MS = 60_000;
-/** A look after each of the effects of a minute, at most two a second between them, and one again for each conflict or crash. */
+/** The limit allows one reconcile after each effect and two a second in between. Each conflict or crash adds more. */
 const LOOKS_A_MINUTE = 140;
-/** Keys add an apply and a kubelet restart for each API server, which a brisk world replaces in four seconds. */
+/**
+ * A key rotation adds an apply and a kubelet restart for each API server, which restarts in four seconds in fast runs.
+ */
 const KEY_EFFECTS_A_MINUTE = 30;
 
-/** L4: however often calls fail or writes conflict, looks and calls stay within a bound, and Retry-After is honoured. */
+/** L4: however often calls fail or writes conflict, reconciles and calls stay bounded, and Retry-After is honoured. */
 export function noStorm(): Checker {
   let from = 0;
   return {
@@ -18,7 +20,7 @@ export function noStorm(): Checker {
       const { looks } = faults;
       while (from < looks.length && (looks[from]?.at ?? 0) < now - MINUTE_MS) from += 1;
       const recent = looks.length - from;
-      // What is refused is asked again later each time.
+      // Refused calls earn no extra reconcile, because Ichor retries them with a growing delay.
       const again = faults.fired.filter(({ outcome }) => outcome !== 'refused').length;
       const bound =
         LOOKS_A_MINUTE + ((scenario.spec?.type ?? 'CARotation') === 'CARotation' ? 0 : KEY_EFFECTS_A_MINUTE);

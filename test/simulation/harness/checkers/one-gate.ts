@@ -4,7 +4,7 @@ import { lasting } from '../outcomes/scene.ts';
 import type { Checker, Moment } from '../run.ts';
 import { required } from './material.ts';
 
-/** S11: a node reboots only behind the marker that names it and its boot, drained, and with nothing else staged. */
+/** S11: a node reboots only if the reboot marker names it and its boot, it is drained, and nothing else is staged. */
 export function rebootPrepared(): Checker {
   /** The last config that Ichor staged on each node. */
   const staged = new Map<SimMachine, string>();

@@ -4,7 +4,7 @@ import type { Mint } from '../../../../internal/simulator/mint.ts';
 import { readX509 } from '../../../../pkg/pki/index.ts';
 import type { Checker } from '../run.ts';
 
-/** S19: every CA that we store fits its key, and shares neither key, serial number nor identifier with an old one. */
+/** S19: every stored CA matches its key, and shares no key, serial number or identifier with an old CA. */
 export function soundRecord(): Checker {
   let seen: string | undefined;
   return {
@@ -19,10 +19,10 @@ export function soundRecord(): Checker {
   };
 }
 
-/** The runs over one mint write the same few records. */
+/** A cache, because runs that share a mint write the same few records. */
 const verdicts = new WeakMap<Mint, Map<string, string | undefined>>();
 
-/** Read out of the text: the product's reader of records has the very checks that are in question. */
+/** Parses the record's text directly, because the product's parser contains the checks that are under test. */
 function flawOfRecord(record: string, mint: Mint): string | undefined {
   const olds = CA_TARGETS.map((target) => new X509Certificate(mint.ca(target, 0).certificate.pem));
   for (const [, name, crt = '', key = ''] of record.matchAll(/(\w+):\s+crt: (\S+)\s+key: (\S+)/g)) {
@@ -42,7 +42,10 @@ function flawOf(ca: X509Certificate, key: string, olds: readonly X509Certificate
   return isTwin ? 'has the subject and the key identifier of an old one' : undefined;
 }
 
-/** As bytes: `KeyObject.equals` of two algorithms leaves an error in OpenSSL's queue, which fails the next reader of a key. */
+/**
+ * Keys are compared as bytes. `KeyObject.equals` on keys of different algorithms leaves an error in OpenSSL's queue,
+ * which makes the next attempt to read a key fail.
+ */
 function keyOf({ publicKey }: X509Certificate): Buffer {
   return publicKey.export({ type: 'spki', format: 'der' });
 }

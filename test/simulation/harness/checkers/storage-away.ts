@@ -1,8 +1,8 @@
 import type { Checker, Moment } from '../run.ts';
 
 /**
- * S25: where an evacuation hook is set, no machine reboots for us while it stores what others need, no second one is
- * evacuated, and at the end all of it is where it was.
+ * S25: with an evacuation hook, Ichor reboots no node that still holds needed storage, evacuates one node at a time,
+ * and has all storage moved back by the end.
  */
 export function storageAway(): Checker {
   return {

@@ -3,7 +3,7 @@ import { prints } from '../../../../internal/simulator/material.ts';
 import { isListening, servingIssuer } from '../../../../internal/simulator/transitions.ts';
 import type { Checker, Moment } from '../run.ts';
 
-/** S1: whoever must verify a certificate that is shown anywhere accepts its issuer, over a new connection, at every instant. */
+/** S1: at every instant, each party that must verify a certificate would accept its issuer on a new connection. */
 export function trustOverlap(): Checker {
   const extension = createExtensionServer();
   return {
@@ -33,7 +33,7 @@ function kubernetesTrust({ world }: Moment, shown: SimMachine, verifier: SimMach
   return `the kubelet of ${verifier.name} does not accept what the API server of ${shown.name} serves`;
 }
 
-/** An extension API server re-reads whom it trusts now and then; so long before the settle time is over at the latest. */
+/** An extension API server reloads its trusted CAs periodically, and at least this long before the settle time ends. */
 const REREAD_MARGIN_MS = 5_000;
 
 function createExtensionServer(): (moment: Moment) => string | undefined {

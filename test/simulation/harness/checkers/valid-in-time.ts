@@ -1,9 +1,9 @@
 import type { Checker } from '../run.ts';
 
-/** The skew that certificates are backdated for; a machine that is refused for less is waited for. */
+/** Certificates are backdated by this much clock skew. Ichor waits for a node that is rejected for a shorter time. */
 const TOLERATED_MS = 300_000;
 
-/** S1: no machine is brought to serve a certificate that the others will refuse for long as not yet valid. */
+/** S1: Ichor makes no node serve a certificate that other nodes will reject as not yet valid for a long time. */
 export function validInTime(): Checker {
   return {
     property: 'S1 valid in time',

@@ -6,7 +6,7 @@ import { beginReboot, powerOn, storeConfiguration } from '../../../../internal/s
 import type { World } from '../../../../internal/simulator/world.ts';
 import type { Hands } from './operator.ts';
 
-/** What Ichor does when the operator runs it. */
+/** The Ichor commands that the simulated operator can run. */
 export interface Terminal {
   /** Runs the command of a `run` remedy. */
   run(args: readonly string[]): Promise<void>;
@@ -21,7 +21,7 @@ export function renamed(config: string, name: string): string {
   return config.replace(HOSTNAME, `$<start>${name}`);
 }
 
-/** Does to the simulated machines what a remedy says. It decides nothing: it looks only whether that is possible. */
+/** Carries out remedies on the simulated nodes. It checks only whether a remedy is possible, not whether it is wise. */
 export function createHands(world: World, terminal: Terminal): Hands {
   let added = 0;
 

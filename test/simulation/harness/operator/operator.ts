@@ -3,7 +3,7 @@ import type { OperationStatus, Remedy } from '../../../../api/v1alpha1/index.ts'
 /** Carries a remedy out. Returns false, and does nothing, if that is impossible, such as powering on a destroyed machine. */
 export type Hands = (remedy: Remedy) => Promise<boolean>;
 
-/** Someone who reads the remedies of a blocked operation, and nothing else. */
+/** A simulated operator who acts only on the remedies of a blocked operation. */
 export interface Operator {
   /** Carries out the first remedy that is possible and has not been tried in this stage. False if there is none. */
   help(status: Pick<OperationStatus, 'stage' | 'reason' | 'remedies'>): Promise<boolean>;
@@ -11,7 +11,7 @@ export interface Operator {
   readonly deeds: readonly string[];
 }
 
-/** Advice that needs more steps than this goes in circles. */
+/** Advice that needs more steps than this is assumed to be a loop. */
 const MOST_DEEDS = 12;
 
 /** A frugal operator provides a new machine only if no other remedy is left, apart from an abort. */

@@ -75,8 +75,9 @@ function withSpec(operation: TalosOperation, change: Partial<OperationSpec>): Ta
 }
 
 /**
- * As the command does, stores each unreadable object whose key is in the store under a key that the control planes share.
- * One that writes with a retired key does not count, unless all do. A retired key that one has removed is not in use.
+ * Re-encrypts, as the command does, each unreadable object whose key is in the store. It uses a key that the control
+ * planes share. A control plane that writes with a retired key is ignored, unless all do. A retired key that any
+ * control plane has removed counts as not in use.
  */
 function reencrypt({ world, store }: Finished): void {
   const isIn = (name: string, secret = ''): boolean =>

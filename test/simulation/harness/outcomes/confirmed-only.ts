@@ -43,7 +43,7 @@ export function confirmedOnly(): Check {
   };
 }
 
-/** Whatever the records hold that the cluster did not start with, in the form that a config or a request has it. */
+/** Every secret in the records that the cluster did not start with, encoded as in a config or a request. */
 function newSecrets({ world, store }: Scene): string[] {
   const { trustdToken, bootstrapToken, clusterId, clusterSecret } = world.bundle;
   const old = [clusterId, ...[trustdToken, bootstrapToken, clusterSecret].map((each) => each.expose())];

@@ -8,8 +8,8 @@ const SERVICES = ['etcd', 'kube-apiserver'] as const;
 type Service = (typeof SERVICES)[number];
 
 /**
- * One rule for every call that takes etcd or the API server of a control plane away: at some instant of the last few
- * seconds, and since Ichor last disrupted another node, the other control planes could do without it.
+ * Ichor may stop etcd or the API server on a control plane only if the other control planes could do without it. That
+ * must have been true at some instant in the last few seconds, and after Ichor last disrupted another node.
  */
 export function disruptionSafe(): Check {
   let filter = lasting<string>();

@@ -14,7 +14,7 @@ export function keysStored(): Check {
     before !== undefined &&
     isStored(before, target, secret) &&
     !isStored(store, target, secret);
-  /** The last state of the store with each of its contents. */
+  /** Recent snapshots of the store, each with the last time at which it was current. */
   let recent: { readonly store: Scene['store']; until: number }[] = [];
   return {
     property: 'O1 the store holds every key in use',
@@ -58,7 +58,7 @@ function isSame(a: Scene['store'], b: Scene['store']): boolean {
   return a.texts.size === b.texts.size && [...a.texts].every(([name, text]) => b.texts.get(name) === text);
 }
 
-/** Ichor never takes from a control plane a key that all of them have and that an object is stored under. */
+/** Ichor never removes a key from a control plane if all control planes have it and an object is encrypted with it. */
 export function neededKeysStay(): Check {
   /** Since when some object has been stored under each key. */
   let since = new Map<string, number>();

@@ -6,7 +6,7 @@ import type { SecretsBundle } from '../../../../pkg/bundle/index.ts';
 import type { CallLog, Request } from '../../ports/call-log.ts';
 import type { SimStore } from '../../ports/store.ts';
 
-/** All that an outcome check may read: the world, the store, and what Ichor sent and said. */
+/** Everything that an outcome check may read: the simulated cluster, the store, and Ichor's requests and reports. */
 export interface Scene {
   readonly world: World<Mint>;
   readonly store: SimStore;
@@ -35,12 +35,14 @@ export function isMember(world: World, machine: SimMachine): boolean {
   return machine.node !== undefined && !world.lost.has(machine);
 }
 
-/** No program can act on the state of the same instant. Ichor answers for everything that is older than this. */
+/**
+ * The checks' grace time. Ichor cannot react instantly, so it is responsible only for state that is older than this.
+ */
 export const BLIND_MS = 10_000;
 
 /**
- * Returns a function that is told a condition's current objection, and passes it on only if there has been one for the
- * whole of the last `BLIND_MS`. The world changes only between two calls, so a state counts until the next call.
+ * Returns a filter for violations. It passes a violation on only if one has persisted for the last `BLIND_MS`. The
+ * cluster changes only between two calls of the filter, so each state counts until the next call.
  */
 export function lasting<K = void>(): (world: World, objection: string | undefined, key: K) => string | undefined {
   const since = new Map<K, number>();

@@ -9,9 +9,11 @@ import { isCordonedByUs } from '../../ports/foreign-cordon.ts';
 import { BLIND_MS, type Check, isMember, type Scene } from './scene.ts';
 import { heldBy, inBundle, isStored } from './secrets.ts';
 
-/** When Ichor reports Done or an abort, every node that the report does not name was as reported a few seconds earlier. */
+/**
+ * When Ichor reports Done or an abort, the report was true a few seconds earlier for every node that it does not list.
+ */
 export function successTrue(): Check {
-  /** When each node, or with the empty name the cluster, was last seen to be right. */
+  /** When each node last matched the report. The empty name stands for the cluster. */
   const rightAt = new Map<string, number>();
   let wasRight: readonly string[] = [];
   let isJudged = false;
@@ -43,7 +45,7 @@ export function whyUntrue(scene: Scene): string | undefined {
   return reportOf(scene) === undefined ? undefined : findingsOf(scene).find(([, why]) => why !== undefined)?.[1];
 }
 
-/** The end leaves no cordon and no record behind, and the store has what later commands need. */
+/** A finished operation leaves no cordon and no record behind, and the store has what later commands need. */
 export function endsClean(): Check {
   return {
     property: 'O5 the end is clean',
@@ -106,7 +108,7 @@ function unreadableOn({ world }: Scene, machine: SimMachine): string | undefined
   return object && `${machine.name} cannot read ${object.name}, which is stored under ${object.key.name}`;
 }
 
-/** After an abort the records go, so a node may accept only what it did before, or what the rest of the store holds. */
+/** An abort deletes the records, so a node may accept only its earlier secrets or those still in the store. */
 function unknownOn({ store, before, latest }: Scene, { name, config, persistent }: SimMachine): string | undefined {
   const isOurs = (text: string | undefined): boolean => text?.includes(latest.metadata.uid) === true;
   const texts = new Map([...store.texts].filter(([, text]) => !isOurs(text)));

@@ -3,7 +3,7 @@ import type { Viewer } from './delay.ts';
 import { withKubeViews } from './kube.ts';
 import { withTalosViews } from './talos.ts';
 
-/** Connections whose clients meet the faults of views; the very same ones where a run has none. */
+/** Wraps the connections so that their clients inject view faults. Returns them unchanged if the run has none. */
 export function withViews(viewer: Viewer, connections: Connections): Connections {
   if (viewer.views.planned.length === 0) return connections;
   return {

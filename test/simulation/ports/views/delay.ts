@@ -2,7 +2,7 @@ import type { World } from '../../../../internal/simulator/world.ts';
 import { type FaultPlan, never, type SimProcess } from '../faults.ts';
 import type { ViewFaults } from './view-faults.ts';
 
-/** Whose view is at fault. */
+/** The process that receives the faulty responses. */
 export interface Viewer {
   readonly world: World;
   readonly process: SimProcess;
@@ -10,13 +10,13 @@ export interface Viewer {
   readonly views: ViewFaults;
 }
 
-/** Lets virtual milliseconds pass; for ever where the process has died meanwhile. */
+/** Waits for this many virtual milliseconds. Never resolves if the process dies in the meantime. */
 export async function delay({ world, process }: Viewer, ms: number): Promise<void> {
   await world.clock.sleep(ms);
   if (process.isDead) await never();
 }
 
-/** An answer of now that arrives shortly before the deadline. A refusal arrives at once. */
+/** Reads the answer now, and delivers it shortly before the deadline. A refusal is delivered at once. */
 export async function slowly<T>(viewer: Viewer, answer: Promise<T>, deadlineMs: number): Promise<T> {
   const value = await answer;
   await delay(viewer, Math.round(deadlineMs * 0.9));

@@ -6,14 +6,14 @@ import type { ViewFault } from './view-faults.ts';
 
 type KubeView = Extract<ViewFault, { what: 'kube-view' }>;
 
-/** One client's way to its API server, and what that server remembers of it. */
+/** One client's connection to its API server, and the server's state for that client. */
 interface Link extends Viewer {
   readonly client: KubeClient;
-  /** What is left of lists, by their continue tokens. */
+  /** The remaining pages of lists, by continue token. */
   readonly snapshots: Map<string, Snapshot>;
   readonly cache: Map<string, unknown>;
   tokens: number;
-  /** When it was told to stay away, virtual milliseconds. */
+  /** When the client was last throttled, in virtual milliseconds. */
   throttledAt: number | undefined;
 }
 
@@ -26,7 +26,7 @@ interface Versioned {
   readonly metadata?: { readonly resourceVersion?: string };
 }
 
-/** Which requests a fault can meet, and what it makes of them. */
+/** The requests that a kind of fault applies to, and how it changes them. */
 interface Kind {
   readonly fits: (request: KubeRequest) => boolean;
   readonly answer: (link: Link, request: KubeRequest) => Promise<unknown>;
@@ -34,7 +34,7 @@ interface Kind {
 
 const RETRY_AFTER_MS = 8_000;
 
-/** What stands before the number in a resource version that is opaque. */
+/** The prefix that makes a resource version opaque instead of numeric. */
 const OPAQUE = 'v-';
 
 const isRead = ({ method }: KubeRequest): boolean => method === 'GET';
@@ -86,7 +86,7 @@ const KINDS: Readonly<Record<KubeView['is'], Kind>> = {
   },
 };
 
-/** The same client, whose requests meet the faults of views. */
+/** Wraps a Kubernetes client so that it injects view faults. */
 export function withKubeViews(viewer: Viewer, client: KubeClient): KubeClient {
   const link: Link = { ...viewer, client, snapshots: new Map(), cache: new Map(), tokens: 0, throttledAt: undefined };
   const { hostname } = new URL(client.server);
@@ -105,7 +105,7 @@ export function withKubeViews(viewer: Viewer, client: KubeClient): KubeClient {
   return { ...client, request: answer as KubeClient['request'] };
 }
 
-/** What belongs to the look that was throttled may have been on its way already. */
+/** Logs a request that ignores Retry-After. Requests of the throttled reconcile are exempt: they may be in flight. */
 function noteImpatience({ throttledAt, process, world, faults }: Link, address: string): void {
   if (throttledAt === undefined || process.lookBeganAt <= throttledAt) return;
   if (world.clock.monotonic() < throttledAt + RETRY_AFTER_MS) faults.log.askedTooSoon.push(address);

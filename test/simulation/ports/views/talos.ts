@@ -6,10 +6,10 @@ import type { ViewFault } from './view-faults.ts';
 
 type TalosView = Extract<ViewFault, { what: 'talos-view' }>;
 
-/** The deadline of a reading that names none, as in `pkg/talos`. */
+/** The default deadline of a read, as in `pkg/talos`. */
 const READ_MS = 10_000;
 
-/** Nine levels of nine aliases each. */
+/** A YAML alias bomb with nine levels of nine aliases each. */
 const ALIAS_BOMB = [
   'a0: &a0 [x]',
   ...Array.from({ length: 9 }, (_, at) => `a${at + 1}: &a${at + 1} [${Array(9).fill(`*a${at}`).join(', ')}]`),
@@ -18,7 +18,7 @@ const ALIAS_BOMB = [
   '',
 ].join('\n');
 
-/** The same client, whose readings meet the faults of views. What changes a machine has the faults of `faults.ts`. */
+/** Wraps a Talos client so that its reads get view faults. Mutating calls get their faults from `faults.ts`. */
 export function withTalosViews(viewer: Viewer, client: TalosMachine): TalosMachine {
   function fail(call: string, kind: TalosErrorKind): TalosError {
     const outcome = kind === 'timeout' || kind === 'interrupted' ? 'unknown' : 'not-done';
@@ -52,7 +52,7 @@ export function withTalosViews(viewer: Viewer, client: TalosMachine): TalosMachi
     version: (call) => read('version', call, () => client.version(call)),
     bootId: (call) => read('bootId', call, () => client.bootId(call)),
     configuration: (which, call) => read(`configuration ${which}`, call, () => client.configuration(which, call)),
-    // One name for both ways to what the next boot starts with.
+    // Both ways to read the persistent config share one call name.
     readFile: (path, call) => read('readFile persistent', call, () => client.readFile(path, call)),
     services: (call) => read('services', call, () => client.services(call)),
     containers: (call) => read('containers', call, () => client.containers(call)),

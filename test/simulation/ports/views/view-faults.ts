@@ -2,9 +2,11 @@ import type { Random } from '../../../../internal/simulator/random.ts';
 import type { World } from '../../../../internal/simulator/world.ts';
 
 /**
- * What becomes of a reading of the Talos API. The first five are errors of that kind. `hung`: no
- * answer until the deadline. `slow`: the answer is nine tenths of the deadline old when it arrives. `throws`: an error
- * that is none of the client's. `hostile`: the configuration is a YAML alias bomb.
+ * The faults of a Talos API read. The first five are errors of that kind.
+ * - `hung`: no answer arrives before the deadline.
+ * - `slow`: the answer arrives after nine tenths of the deadline, and is that old.
+ * - `throws`: the client throws an unexpected type of error.
+ * - `hostile`: the config is a YAML alias bomb.
  */
 export const TALOS_VIEWS = [
   'interrupted',
@@ -19,13 +21,17 @@ export const TALOS_VIEWS = [
 ] as const;
 
 /**
- * What becomes of a request to an API server.
- *
- * - Reads: `throttled` (429 with Retry-After), `hung` and `slow` as above; `paged`: a page holds one object, which a
- *   server may do whatever the limit; `expired`: the same, and the last page is a 410; `cached`: whoever takes any
- *   version (`resourceVersion=0`) gets the first answer again.
- * - Writes: `invalid` (422), `webhook` (cannot be called), `mutated`: a webhook takes back what a patch does to `spec`.
- * - Both: `server-error`, `forbidden`; `opaque`: resource versions of objects are no numbers.
+ * The faults of a request to an API server. Reads can be:
+ * - `throttled`: a 429 with Retry-After.
+ * - `hung` or `slow`: as for Talos.
+ * - `paged`: each page holds one object, which a server may do whatever the limit.
+ * - `expired`: as `paged`, but the last page is a 410.
+ * - `cached`: a request for any version (`resourceVersion=0`) gets the first answer again.
+ * Writes can be:
+ * - `invalid`: a 422.
+ * - `webhook`: a webhook cannot be called.
+ * - `mutated`: a webhook undoes a patch's changes to `spec`.
+ * Both can be `server-error`, `forbidden` or `opaque` (resource versions of objects are not numbers).
  */
 export const KUBE_VIEWS = [
   'throttled',
@@ -42,37 +48,39 @@ export const KUBE_VIEWS = [
   'opaque',
 ] as const;
 
-/** For a while what our program is told is late, in part, or an error, although the cluster is as it was. */
+/** A view fault: for a while, the responses to Ichor are late, partial or errors, although the cluster is unchanged. */
 export type ViewFault = {
-  /** Virtual milliseconds, as `forMs`. */
+  /** The start time. Like `forMs`, it is in virtual milliseconds. */
   readonly at: number;
   readonly forMs: number;
-  /** The machine that answers so; every one where absent. */
+  /** The node whose responses are affected. Defaults to all nodes. */
   readonly of?: string;
-  /** Only calls that have this in their name: the method of the Talos client, or `GET /api/v1/nodes`. */
+  /** Limits the fault to calls whose name contains this text, such as a Talos client method or `GET /api/v1/nodes`. */
   readonly call?: string;
-  /** Probability for each call. Where absent every one is met, and a run in which none was fails. */
+  /**
+   * The probability that a call is affected. If absent, every matching call is, and the run fails if there was none.
+   */
   readonly share?: number;
 } & (
   | { readonly what: 'talos-view'; readonly is: (typeof TALOS_VIEWS)[number] }
   | { readonly what: 'kube-view'; readonly is: (typeof KUBE_VIEWS)[number] }
 );
 
-/** Whether a happening is one of these. */
+/** Whether an event is a view fault. */
 export function isViewFault(happening: { readonly what: string }): happening is ViewFault {
   return happening.what === 'talos-view' || happening.what === 'kube-view';
 }
 
-/** The faults of views of one run. */
+/** The view faults of one run. */
 export interface ViewFaults {
   readonly planned: readonly ViewFault[];
-  /** Those that have met a call. */
+  /** The faults that have affected at least one call. */
   readonly fired: ReadonlySet<ViewFault>;
-  /** The first that meets this call now, of those that `fits` takes; it has fired then. */
+  /** Returns the first fault that applies to this call now and that `fits` accepts, and marks it as fired. */
   meet<F extends ViewFault>(address: string, call: string, fits: (fault: ViewFault) => fault is F): F | undefined;
 }
 
-/** Each draws from a stream of its own, so that it meets the same calls when a shrunk plan has lost the others. */
+/** Each fault has its own random stream, so it affects the same calls after shrinking has removed other faults. */
 export function createViewFaults(world: World, planned: readonly ViewFault[]): ViewFaults {
   const fired = new Set<ViewFault>();
   const streams = new Map<ViewFault, Random>(planned.map((each) => [each, world.random(`view/${each.at}`)]));
