@@ -7,7 +7,7 @@ it.each([
   [50, undefined, 5],
   [497, undefined, 50],
   [497, 1, 1],
-])('updates %i workers with batch size %s in batches of %i', (count, given, expected) => {
+])('splits %i workers, with workerBatchSize set to %s, into batches of %i', (count, given, expected) => {
   const machines = Array(count).fill({ role: 'worker' });
   const observation = { machines, operation: { spec: { workerBatchSize: given } } } as unknown as Observation;
 

@@ -19,7 +19,7 @@ function noted(fields, { targets = ['kubernetes'], compromised = false } = {}) {
     .join();
 }
 
-it('notes that the virtual IP stays only if kubelets use serverTLSBootstrap and the Kubernetes CA is rotated', () => {
+it('the plan has a note that the virtual IP stays only when kubelets use serverTLSBootstrap and the Kubernetes CA is rotated', () => {
   const signed = { virtualIp: {}, usesServerTlsBootstrap: true };
 
   expect(noted(signed)).toContain('The address stays');
@@ -28,13 +28,13 @@ it('notes that the virtual IP stays only if kubelets use serverTLSBootstrap and 
   expect(noted({ usesServerTlsBootstrap: true })).toBe('');
 });
 
-it("names the cloud provider's token only after a leak", () => {
+it("the plan advises replacing the cloud provider's token for a virtual IP only after a leak", () => {
   const cloud = { virtualIp: { usesCloudApi: true } };
 
   expect(noted(cloud, { compromised: true })).toContain('put a new one in the config');
   expect(noted(cloud)).toBe('');
 });
 
-it('announces the slower pace if the endpoint is a control plane', () => {
+it('the plan notes that the rollout is slower if the cluster endpoint is a control plane', () => {
   expect(noted({ isClusterEndpoint: true })).toContain('The cluster endpoint is cp1 itself');
 });

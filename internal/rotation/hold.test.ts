@@ -4,7 +4,7 @@ import { ago, anObservation, wasTold } from '../../test/builders/rotation.ts';
 import { hold, sinceLastChange, waitsAfter } from './hold.ts';
 import { contextOf } from './tracks.ts';
 
-/** Nothing was changed but what is said. */
+/** A context whose status records no changes other than the given ones. */
 function changed(status: Partial<CaRotationStatus>) {
   const observation = anObservation({ status: { applied: [], ...status } });
   const { stageStartedAt: _entered, ...caRotation } = observation.operation.status.caRotation;
@@ -14,7 +14,7 @@ function changed(status: Partial<CaRotationStatus>) {
 }
 
 describe('hold', () => {
-  /** What a restart of a process or a machine looks like from outside while it lasts. */
+  /** The reasons that gates report while a process or a node restarts. */
   const passing: readonly Reason[] = [
     'MachineUnknown',
     'MachineUntrusted',
@@ -33,14 +33,14 @@ describe('hold', () => {
     'ProvingRefusal',
   ];
 
-  it.each(passing)('times %s from the last change if an earlier release wrote the status', (reason) => {
+  it.each(passing)('counts the wait for %s from the last change if an earlier release wrote the status', (reason) => {
     const blocker = { reason, message: 'found something' };
 
     expect(hold(changed({ etcdRestartedAt: ago(179) }), blocker)).toMatchObject({
       kind: 'wait',
       reason,
       message: 'found something',
-      // A machine that was told is over it in seconds, and the next one waits for it.
+      // An updated node recovers in seconds, and the next node waits for it.
       recheckAfterMs: reason === 'ProvingMachine' ? 500 : 1_500,
     });
     expect(hold(changed({ etcdRestartedAt: ago(180) }), blocker)).toEqual({
@@ -59,7 +59,7 @@ describe('hold', () => {
   );
 });
 
-describe('a wait', () => {
+describe('a wait for a fault', () => {
   const off = (name) => ({ reason: 'MachineUnknown', message: `${name} is off`, machines: [name] });
 
   /** The kind of each decision, as the given faults are seen at the given seconds, an hour after the last change. */
@@ -75,11 +75,11 @@ describe('a wait', () => {
     });
   }
 
-  it('blocks three minutes after its own cause began', () => {
+  it('becomes a block three minutes after that fault began', () => {
     expect(kindsOf([0, off('cp1')], [179, off('cp1')], [180, off('cp1')])).toEqual(['wait', 'wait', 'blocked']);
   });
 
-  it('does not count the time of another node', () => {
+  it('does not include the time spent waiting for another node', () => {
     expect(kindsOf([0, off('w1')], [200, off('w1')], [206, off('cp1')])).toEqual(['wait', 'blocked', 'wait']);
   });
 
@@ -108,7 +108,7 @@ describe('a wait', () => {
     expect(waitsAfter(waits, { kind: 'act', ...act }, 0)).toHaveLength(left);
   });
 
-  it('blocks for faults that alternate', () => {
+  it('becomes a block if faults on two nodes alternate', () => {
     expect(kindsOf([0, off('cp1')], [100, off('w1')], [180, off('cp1')]).at(-1)).toBe('blocked');
   });
 });

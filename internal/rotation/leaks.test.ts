@@ -56,12 +56,12 @@ describe('a later rotation after a leak', () => {
     ['skips what an earlier part installed', stateOf(JOIN_TARGETS, JOIN_TARGETS), OTHERS, OTHERS],
     ['keeps a leaked secret that the source shares', stateOf(TARGETS, []), OTHERS, TARGETS],
     ['keeps what the source shares with a new leak', stateOf(TARGETS, TARGETS), JOIN_TARGETS, TARGETS],
-  ])('to a source %s', (_what, state, differing, targets) => {
+  ])('that uses a source bundle %s', (_what, state, differing, targets) => {
     expect(targetsAfterLeak(state, TARGETS, differing)).toEqual(targets);
   });
 });
 
-it('keeps the first entry of a secret, and never undoes a revocation', () => {
+it('mergeLeaks keeps the first entry for each secret, and never undoes a revocation', () => {
   const known = [entry('a', { revoked: true }), entry('b')];
   const added = [entry('a'), entry('b', { operation: 'later', revoked: true }), entry('c')];
 

@@ -6,7 +6,7 @@ import { contextOf } from './tracks.ts';
 
 const sick = { kubelet: { running: true, healthy: false } };
 
-describe('a pass over the nodes', () => {
+describe('the config rollout', () => {
   it.each<[string, ObservationOptions, string]>([
     ['a machine does not answer', { except: { cp3: { unknown: 'unreachable' } } }, 'MachineUnknown'],
     [

@@ -14,10 +14,10 @@ const STEPS = [
   ['Dropping', 'Issuing'],
 ] as const;
 
-/** What a kubelet accepts that was told to drop the old CA. */
+/** The CAs that a kubelet accepts after it has dropped the old one. */
 const DROPPED = { kubeletAccepted: [NEW.kubernetes] };
 
-/** A pass at its start: every machine stands where the stage before left it. */
+/** The start of a rollout: every node still has the config of the previous stage. */
 function atStart(stage: 'Accepting' | 'Issuing' | 'Dropping', options: ObservationOptions = {}) {
   const [, stands] = STEPS.find(([name]) => name === stage) ?? STEPS[0];
   return anObservation({ stage, stands, status: { applied: [] }, ...options });
@@ -28,7 +28,7 @@ function done(stands: Stands, ...names: string[]): Record<string, MachineOptions
   return Object.fromEntries(names.map((name) => [name, { stands }]));
 }
 
-describe('a pass over the nodes', () => {
+describe('the config rollout', () => {
   it.each(STEPS)(
     'in %s updates the first control plane and records its boot ID and kube-apiserver container',
     (stage) => {
@@ -53,18 +53,18 @@ describe('a pass over the nodes', () => {
     },
   );
 
-  describe('records the start time of the kubelet', () => {
+  describe('the start time of the kubelet', () => {
     const talos = { kubelet: { running: true, healthy: true, startedAt: Date.UTC(2026, 10, 5, 11) } };
     const marked = (options: ObservationOptions) => {
       const decision = decide(atStart('Dropping', { workers: 1, talos, ...options }));
       return decision.kind === 'act' ? decision.mark?.applied?.at(-1) : decision;
     };
 
-    it('if the new config restarts the kubelet', () => {
+    it('is recorded if the new config restarts the kubelet', () => {
       expect(marked({})).toMatchObject({ machine: 'w1', kubeletStartedAt: '2026-11-05T11:00:00.000Z' });
     });
 
-    it('unless the kubelet has already restarted, or the target does not restart it', () => {
+    it('is not recorded if the kubelet has already restarted, or the target does not restart it', () => {
       const told = { standing: { kubernetes: { stage: 'Dropping' } }, pki: DROPPED } as const;
       const planes = done('Dropping', 'cp1', 'cp2', 'cp3');
 
@@ -74,7 +74,7 @@ describe('a pass over the nodes', () => {
     });
   });
 
-  describe('in Dropping, before API servers reject kubelets that are not updated', () => {
+  describe('the rollout in Dropping, before API servers reject kubelets that are not updated,', () => {
     const ahead = { standing: { kubernetes: { stage: 'Dropping' } }, pki: DROPPED } as const;
 
     it('removes only the old Kubernetes CA from the canary before any control plane is updated', () => {
@@ -289,7 +289,7 @@ describe('a pass over the nodes', () => {
   });
 });
 
-describe('the gates of a pass', () => {
+describe('the gates of the config rollout', () => {
   const inTheWay: [string, ObservationOptions, string, string][] = [
     [
       'a machine that does not answer',
@@ -335,7 +335,7 @@ describe('the gates of a pass', () => {
     ],
   ];
 
-  it.each(inTheWay)('%s blocks the pass', (_what, options, reason, message) => {
+  it.each(inTheWay)('%s blocks the rollout', (_what, options, reason, message) => {
     expect(decide(atStart('Accepting', options))).toEqual({ kind: 'blocked', reason, message, recheckAfterMs: 30_000 });
   });
 
@@ -379,7 +379,7 @@ describe('the check for exactly one kube-apiserver before an apply', () => {
     });
   });
 
-  it('allows none on a node that is two stages behind, where it may need the new config to start', () => {
+  it('allows zero kube-apiservers on a node that is two stages behind, which may need the new config to start one', () => {
     const except = { ...done('Issuing', 'cp1', 'cp3'), cp2: { stands: 'Before', instance: [] } } as const;
 
     expect(decide(atStart('Issuing', { stands: 'Issuing', except }))).toMatchObject({
@@ -387,7 +387,7 @@ describe('the check for exactly one kube-apiserver before an apply', () => {
     });
   });
 
-  it('still refuses two on a node that is two stages behind', () => {
+  it('still refuses two kube-apiservers on a node that is two stages behind', () => {
     const except = { ...done('Issuing', 'cp1', 'cp3'), cp2: { stands: 'Before', instance: ['a', 'b'] } } as const;
 
     expect(decide(atStart('Issuing', { stands: 'Issuing', except }))).toMatchObject({
@@ -475,7 +475,7 @@ describe('a node that is two stages behind, as after a disk restore,', () => {
     });
   });
 
-  it('is a special case: a node only one stage behind must pass its own gates', () => {
+  it('is the only exception: a node that is one stage behind and not Ready blocks the rotation', () => {
     const except = { w1: { stands: 'Accepting', ...notReady } as const };
 
     expect(decide(anObservation({ stage: 'Issuing', except }))).toMatchObject({
@@ -516,7 +516,7 @@ describe('isBehind', () => {
 });
 
 describe('a node that has the config of the stage', () => {
-  it('does not get it again', () => {
+  it('does not get that config a second time', () => {
     const except = { cp1: { stands: 'Accepting', instance: 'container-2' } } as const;
     const status = { applied: [wasTold('cp1', 'Accepting', { bootID: 'boot-1', apiServerInstance: 'container-1' })] };
 

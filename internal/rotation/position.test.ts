@@ -5,7 +5,7 @@ import { decide } from './decide.ts';
 const decided = (options) =>
   decide(anObservation({ targets: ['talos', 'etcd'], controlPlanes: 3, workers: 1, ...options }));
 
-describe('a status that is behind the nodes', () => {
+describe('a stored status whose stage is behind the nodes', () => {
   it.each([
     ['Issuing', { stands: 'Issuing' }],
     ['Dropping', { stands: 'Dropping' }],
@@ -16,7 +16,7 @@ describe('a status that is behind the nodes', () => {
       expect(decided({ stage: 'Accepting', deleted, ...options }).effect).toEqual({ kind: 'enter-stage', stage });
   });
 
-  it('does not follow a worker, or one control plane of three', () => {
+  it('does not advance if only a worker and one of three control planes are ahead', () => {
     const except = { cp1: { stands: 'Dropping' }, w1: { stands: 'Dropping' } };
 
     expect(decided({ stage: 'Issuing', stands: 'Issuing', except }).message).not.toContain('the stored status says');
@@ -46,7 +46,7 @@ describe('a deleted operation whose record is lost, past its point of no return'
       status: { certificates },
     });
 
-  it('is held while a node has its old CA', () => {
+  it('is not released while a node still has the old CA', () => {
     const { old, new: next } = material.talos;
 
     expect(lost([{ name: 'talos', old: old.fingerprint, new: next.fingerprint }]).reason).toBe('PastPointOfNoReturn');

@@ -11,7 +11,7 @@ import { contextOf } from './tracks.ts';
 
 type Stage = 'Accepting' | 'Issuing' | 'Dropping';
 
-/** What is not proved of the named machine. */
+/** Why the named node fails verification, if it does. */
 function ask(name: string, options: ObservationOptions) {
   const context = contextOf(anObservation(options));
   const machine = context.observation.machines.find((each) => each.name === name);
@@ -119,7 +119,7 @@ describe('a node that runs the config of the stage', () => {
     ['Issuing', [print('a01d')], 'a01da01da01da01d; expected a01da01da01da01d and afafafafafafafaf'],
     ['Dropping', [print('a01d'), print('afaf')], 'a01da01da01da01d, afafafafafafafaf; expected only afafafafafafafaf'],
   ] as const)(
-    'is not verified in %s only by a certificate from a trustd that is ahead of it',
+    'is not verified in %s if only its apid has the expected CAs, copied from a trustd that is ahead',
     (stage, talosRootAccepted, found) => {
       const except = { w1: { pki: { talosRootAccepted } } };
 
@@ -198,7 +198,7 @@ describe('the kubelet of a node that was updated in this boot', () => {
 describe('the kube-apiserver of a control plane that was updated in this boot', () => {
   const inThisBoot = wasTold('cp1', 'Accepting', { bootID: 'boot-1', apiServerInstance: 'container-1-of-before' });
 
-  it('must be another container where Talos restarts it', () => {
+  it('must be a new container if Talos restarts it for this change', () => {
     const except = { cp1: { instance: 'container-1-of-before' } };
 
     expect(ask('cp1', { targets: ['kubernetes'], except, status: { applied: [inThisBoot] } })).toEqual({
@@ -247,7 +247,7 @@ describe('the kube-apiserver of a control plane that was updated in this boot', 
     expect(ask('cp1', { targets: ['kubernetes'], status: { applied: [inThisBoot] } })).toBeUndefined();
   });
 
-  it('may be the same one where Talos does not restart it', () => {
+  it('may be the same container if Talos does not restart it for this change', () => {
     const except = { cp1: { instance: 'container-1-of-before' } };
 
     expect(ask('cp1', { targets: ['talos', 'etcd'], except, status: { applied: [inThisBoot] } })).toBeUndefined();
@@ -265,7 +265,7 @@ describe('the kube-apiserver of a control plane that was updated in this boot', 
     expect(ask('cp1', { targets: ['kubernetes'], status: { applied: [without] } })).toBeUndefined();
   });
 
-  it('is not compared with a record of an earlier stage', () => {
+  it('is not compared with a container recorded in an earlier stage', () => {
     const applied = [wasTold('cp1', 'Accepting', { bootID: 'boot-1', apiServerInstance: 'container-1' })];
 
     expect(ask('cp1', { stage: 'Issuing', targets: ['kubernetes'], status: { applied } })).toBeUndefined();

@@ -6,19 +6,21 @@ import { decide } from './decide.ts';
 
 type Call = CaRotationStatus['inFlight'][number];
 
-/** A call to `cp2`, sent in `boot-1`, whose deadline passed this many seconds ago (negative: is still to come). */
+/**
+ * A call sent to `cp2` in `boot-1`, whose deadline passed this many seconds ago. A negative number is in the future.
+ */
 function lost(seconds: number, call: Partial<Call> = {}): Call {
   return { machine: 'cp2', call: 'apply', bootID: 'boot-1', deadline: ago(seconds), ...call };
 }
 
 function decideAfter(calls: Call[], cp2: MachineOptions = {}, options: ObservationOptions = {}) {
-  // cp1 is still to be told, so that something would be sent if it were not for the call.
+  // cp1 still needs the config, so only the lost call keeps Ichor from sending it.
   const except = { cp1: { stands: 'Before' } as const, cp2, ...options.except };
   return decide(anObservation({ ...options, except, status: { inFlight: calls, ...options.status } }));
 }
 
 describe('after a call whose reply was lost', () => {
-  it.each([-30, 0, 9])('nothing is sent before its deadline and ten seconds are past (%i s)', (seconds) => {
+  it.each([-30, 0, 9])("nothing is sent until ten seconds after the call's deadline (%i s after it)", (seconds) => {
     expect(decideAfter([lost(seconds)])).toEqual({
       kind: 'wait',
       reason: 'NotQuiescent',
@@ -155,7 +157,7 @@ describe('after a call whose reply was lost', () => {
       reason: 'NotQuiescent',
       message: expect.stringContaining('the reply of cp2 to apply was lost; waiting 1 s'),
       recheckAfterMs: 1500,
-      // Nothing that cp2 shows ends it.
+      // No reading from cp2 ends this wait.
       watch: ['cp2'],
     });
     expect(decideAfter([lost(10)], {}, { deleted: true })).toMatchObject({ reason: 'Reverting' });

@@ -20,7 +20,7 @@ function decideWith(fields, more = {}) {
 const POD = { apiServers: ['c1'], apiServerPods: ['p1'] };
 
 describe('stopping kube-apiserver before an apply', () => {
-  it('names the container and records its pod', () => {
+  it('targets the running container and records its pod', () => {
     expect(decideWith(POD)).toMatchObject({
       effect: { kind: 'apply-config', machine: 'cp1' },
       stop: { machine: 'cp1', container: 'c1', delayMs: 0 },
@@ -38,7 +38,7 @@ describe('stopping kube-apiserver before an apply', () => {
     expect(decideWith({ ...POD, shutdownDelayMs: 5_000 }).stop.delayMs).toBe(5_000);
   });
 
-  it('is left to the kubelet if it would cut that delay short', () => {
+  it("is left to the kubelet if a stop by Ichor would cut the user's shutdown delay short", () => {
     const decision = decideWith({ ...POD, shutdownDelayMs: 20_000 });
 
     expect([decision.effect.kind, decision.stop]).toEqual(['apply-config', undefined]);

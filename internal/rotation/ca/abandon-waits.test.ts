@@ -146,7 +146,7 @@ describe('an abort without the rotation record', () => {
     });
   });
 
-  it('names the nodes that hold a new CA or are unreachable', () => {
+  it('reports the nodes that hold a new CA or are unreachable', () => {
     expect(deleted({ ...gone, except: { w1: { unknown: 'unreachable' } } })).toMatchObject({
       message:
         'aborted in Accepting: the old CAs still issue all certificates; the record is gone, ' +

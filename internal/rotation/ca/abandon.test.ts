@@ -43,7 +43,7 @@ describe('aborting a CA rotation', () => {
     expect(back(['talos'])).toBeUndefined();
   });
 
-  describe('with a control plane reboot pending', () => {
+  describe('aborting while a control plane reboot is pending', () => {
     const asked = (seconds: number, boot = 'boot-1', etcdRebooting = 'cp2', watchedMs = 3_600_000) =>
       deleted({
         watchedMs,
@@ -160,7 +160,7 @@ describe('aborting a CA rotation', () => {
     });
   });
 
-  it('resets the ConfigMap that still trusts the new CA, and ends with advice if the CA keeps coming back', () => {
+  it('resets extension-apiserver-authentication if it trusts the new CA, and ends with advice if the CA keeps returning', () => {
     const except = { cp1: { stands: 'Before' } } as const;
     const options = {
       controlPlanes: 1,
@@ -182,7 +182,7 @@ describe('aborting a CA rotation', () => {
     expect(deleted({ store: { material: undefined } })).toMatchObject({ effect: { kind: 'abandon' } });
   });
 
-  it('names the nodes that keep the new CAs if the record is gone', () => {
+  it('reports the nodes that keep the new CAs if the rotation record is gone', () => {
     const certificates = Object.entries(anObservation().store.material ?? {}).map(([name, each]) => ({
       name: name as 'talos',
       old: each.old.fingerprint,
@@ -215,7 +215,7 @@ describe('aborting a CA rotation', () => {
 });
 
 describe('aborting a CA rotation with an unreachable or unhealthy node', () => {
-  /** The same look, once nobody is patient any more. */
+  /** The same observation after the abort's wait for unreachable nodes has expired. */
   function later(options: ObservationOptions) {
     const observation = anObservation({ targets: ['talos'], deleted: true, ...options });
     return decide({ ...observation, now: observation.now + 300_000 });
@@ -344,7 +344,7 @@ describe('aborting a CA rotation with an unreachable or unhealthy node', () => {
       workers: 3,
       except: { w1: { unknown: 'unreachable' }, w3: { unknown: 'unreachable' } },
     });
-    // It was deleted a second before that.
+    // The operation was deleted one second before `observation.now`.
     const at = (seconds: number) => decide({ ...observation, now: observation.now + (seconds - 1) * 1000 });
 
     expect(at(299.999)).toMatchObject({ kind: 'wait', reason: 'MachineUnknown' });

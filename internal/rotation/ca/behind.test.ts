@@ -4,7 +4,7 @@ import { isKnown } from '../context.ts';
 import { contextOf } from '../tracks.ts';
 import { isBehind, isTwoStagesBehind } from './behind.ts';
 
-/** How the first machine stands to the stage. */
+/** Whether the first node is behind the rotation, and whether it is two stages behind. */
 function first(options: ObservationOptions) {
   const context = contextOf(anObservation({ targets: ['talos', 'etcd'], ...options }));
   const machine = context.observation.machines.find(isKnown);

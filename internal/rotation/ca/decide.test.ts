@@ -221,7 +221,7 @@ describe('the cleanup after a CA rotation, when an older secrets.yaml was restor
     });
   });
 
-  it('releases the operation if the record is already gone', () => {
+  it('releases the finalizer if the rotation record is already gone', () => {
     const store = { material: undefined, bundleReplaced: false };
 
     expect(decide(anObservation({ stage: 'Done', store }))).toMatchObject({ effect: { kind: 'complete' } });
@@ -229,7 +229,7 @@ describe('the cleanup after a CA rotation, when an older secrets.yaml was restor
 });
 
 describe('deleting an operation', () => {
-  it.each(['Pending', 'Accepting', 'AwaitingCredentials'] as const)('abandons it in %s', (stage) => {
+  it.each(['Pending', 'Accepting', 'AwaitingCredentials'] as const)('aborts the rotation in %s', (stage) => {
     expect(decide(anObservation({ stage, targets: ALL, deleted: true, stands: 'Before' }))).toEqual({
       kind: 'act',
       effect: { kind: 'abandon', uncordon: [] },
@@ -238,7 +238,7 @@ describe('deleting an operation', () => {
     });
   });
 
-  it('abandons it in Issuing while only Talos and aggregator CAs are replaced', () => {
+  it('aborts the rotation in Issuing if only the Talos and aggregator CAs are replaced', () => {
     expect(
       decide(
         anObservation({
@@ -332,11 +332,11 @@ describe('a pause', () => {
   });
 });
 
-describe('the targets', () => {
+describe('the targets of a CA rotation', () => {
   const operation = (targets: CaTarget[]) => anObservation({ stage: 'Pending', targets }).operation;
   const store = anObservation({ stage: 'Pending' }).store;
 
-  it('are talos and kubernetes where the spec names none', () => {
+  it('default to talos and kubernetes if the spec lists none', () => {
     expect(targetsOf({ operation: operation([]), store })).toEqual(['talos', 'kubernetes']);
   });
 

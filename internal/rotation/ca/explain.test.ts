@@ -123,7 +123,7 @@ describe('explain', () => {
     expect(explain(observation.operation, decide(observation)).next).toEqual([]);
   });
 
-  it('dates the state from the last change of stage or reason in the history', () => {
+  it('reports the last change of stage or reason in the history as the start time of the current state', () => {
     const entry = (seconds: number, stage: 'Issuing' | 'Dropping', reason: 'EtcdNotWhole' | 'NodeNotReady') =>
       ({ time: ago(seconds), stage, reason, message: '' }) as const;
     const since = (...history: OperationStatus['history']) =>

@@ -12,7 +12,7 @@ function plan(targets: readonly CaTarget[], options: ObservationOptions = {}) {
   return planOf(anObservation({ stage: 'Pending', targets, ...options }));
 }
 
-describe('the plan', () => {
+describe('the plan of a CA rotation', () => {
   it('lists the evacuation hook calls around each reboot, in the stages that reboot', () => {
     const { stages } = plan(['etcd'], { evacuationHook: '/opt/storage' });
 
@@ -166,7 +166,7 @@ describe('the plan', () => {
     ]);
   });
 
-  describe('in Dropping', () => {
+  describe('the plan for Dropping', () => {
     const dropping = (targets: readonly CaTarget[]) =>
       plan(targets, { workers: 2 }).stages.find(({ name }) => name === 'Dropping');
 
@@ -244,20 +244,20 @@ describe('the plan', () => {
     const about = (targets: readonly CaTarget[]) =>
       plan(targets, { workers: 7 }).stages.map(({ name, aboutMs }) => [name, aboutMs]);
 
-    // Three control planes of 23 s; the canary, five and one more workers of 5 s.
+    // Three control planes take 23 s each. Three worker batches (the canary, five, and one) take 5 s each.
     expect(about(['talos', 'kubernetes'])).toEqual([
       ['Pending', 0],
       ['Accepting', 84_000],
       ['AwaitingCredentials', undefined],
       ['Issuing', 84_000 + 20_000],
-      // Workers are told twice here: of the Kubernetes CA before the control planes, of the Talos CA after them.
+      // Workers get two applies here: for the Kubernetes CA before the control planes, and for the Talos CA after them.
       ['Dropping', 99_000],
       ['Finalizing', 30_000],
     ]);
     expect(about(['talos'])).toContainEqual(['Accepting', 24_000]);
   });
 
-  it('takes measured times where there are some', () => {
+  it('uses measured durations for its estimates when they are available', () => {
     const observation = anObservation({ stage: 'Pending', targets: ['etcd'] });
     const measured = { rebootMs: 20_000, apiServerAwayMs: 12_000, applyMs: 1_000 };
 
@@ -265,7 +265,7 @@ describe('the plan', () => {
       aboutMs: 129_000,
       unavailable: [{ times: 6, aboutMsEach: 12_000 }],
     });
-    // The API is away for two thirds of a reboot, as on real machines.
+    // The API is unavailable for two thirds of a reboot, as on real nodes.
     expect(planOf(observation, DEFAULT_SETTINGS, { rebootMs: 90_000 }).unavailable).toMatchObject([
       { aboutMsEach: 60_000 },
     ]);
@@ -325,7 +325,7 @@ describe('the planned downtime', () => {
     ]);
   });
 
-  it('is no longer for the aggregator CA alone than with the Kubernetes CA, because Ichor restarts the kubelet', () => {
+  it('is the same for the aggregator CA alone as with the Kubernetes CA, because Ichor restarts the kubelet', () => {
     expect(plan(['kubernetes-aggregator']).unavailable).toEqual([
       { what: 'one of 3 kube-apiservers, while it restarts', times: 9, aboutMsEach: 5_000 },
     ]);
@@ -334,7 +334,7 @@ describe('the planned downtime', () => {
     ]);
   });
 
-  it('is the whole API with a single control plane', () => {
+  it('affects the whole Kubernetes API if there is a single control plane', () => {
     expect(plan(['kubernetes', 'etcd'], { controlPlanes: 1, workers: 0 }).unavailable).toEqual([
       { what: 'the Kubernetes API, while it restarts', times: 3, aboutMsEach: 5_000 },
       { what: 'the Kubernetes API and etcd, while the only control plane reboots', times: 2, aboutMsEach: 40_000 },
@@ -346,11 +346,11 @@ describe('the planned downtime', () => {
   });
 });
 
-describe('the warnings', () => {
+describe('the warnings in a plan', () => {
   const cutOff =
     'A machine without a Node object (machine.kubelet.skipNodeRegistration) is not rotated, and loses access in Dropping.';
 
-  it('say that machines without a Node cannot be detected if discovery lists too few', () => {
+  it('say that machines without a Node cannot be detected if discovery does not list every known node', () => {
     const unlisted = {
       known: false,
       why: 'failed',

@@ -23,7 +23,7 @@ const targets = fc.subarray([...CA_TARGETS], { minLength: 1 });
 const rarely = <T>(arbitrary: fc.Arbitrary<T>): fc.Arbitrary<T | undefined> =>
   fc.oneof({ arbitrary: fc.constant(undefined), weight: 15 }, { arbitrary, weight: 1 });
 
-/** What may be wrong with one machine; most of the time nothing is. */
+/** Generates the faults of one node. Most nodes have none. */
 const machine: fc.Arbitrary<MachineOptions> = fc
   .record(
     {
@@ -100,7 +100,7 @@ const status: fc.Arbitrary<Partial<CaRotationStatus>> = fc
   })
   .map((fields) => Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined)));
 
-/** How far the stage has come: machines told so far, in the order of a pass, and whether told ones have rebooted. */
+/** Generates a stage's progress: the nodes updated so far, in rollout order, and whether they have rebooted. */
 const progress = fc.record({
   told: fc.constantFrom(0, 1, 2, 3, 4, 5, 99, 99, 99, 99),
   rebooted: fc.boolean(),
@@ -109,7 +109,7 @@ const progress = fc.record({
 
 const CORDONED: MachineOptions = { node: { cordoned: true, cordonedByUs: true } };
 
-/** The status while the first control plane is drained, was asked to reboot out of its boot, or is back from another. */
+/** The status while the first control plane is being drained, has been asked to reboot, or has rebooted. */
 function statusOf(step: 'untouched' | 'draining' | 'asked' | 'back'): Partial<CaRotationStatus> {
   if (step === 'untouched') return {};
   const drained = { etcdDraining: 'cp1', drainStartedAt: ago(60) };
@@ -194,14 +194,14 @@ const options: fc.Arbitrary<ObservationOptions> = situation.map(
 
 const observation = options.map(anObservation);
 
-/** One large sample for every property, each with what was decided about it; the seed makes it the same every day. */
+/** One large sample of observations and their decisions, shared by all properties. The seed makes it repeatable. */
 const SEEN = fc
   .sample(observation, { numRuns: 6000, seed: 20261105 })
   .map((each) => ({ each, decision: decide(each), context: contextOf(each) }));
 
 type Seen = (typeof SEEN)[number];
 
-/** Checks a property on every sample, and says which one broke it. */
+/** Checks a property on every sample, and reports the sample that fails. */
 function always(check: (seen: Seen) => void): void {
   for (const [index, seen] of SEEN.entries()) {
     try {
@@ -216,7 +216,7 @@ function effectOf(decision: Decision): Effect | undefined {
   return decision.kind === 'act' ? decision.effect : undefined;
 }
 
-/** Machines that an effect takes something away from. */
+/** The nodes that an effect disrupts. */
 function disturbed(effect: Effect | undefined): readonly string[] {
   if (effect?.kind === 'apply-config' || effect?.kind === 'revert-config' || effect?.kind === 'reboot') {
     return [effect.machine];
@@ -224,7 +224,7 @@ function disturbed(effect: Effect | undefined): readonly string[] {
   return effect?.kind === 'apply-configs' ? effect.machines : [];
 }
 
-/** Whether a machine stands two stages before the rotation's, so that only the others can be well. */
+/** Whether a node's config is two stages behind the rotation, so that only the other nodes can be healthy. */
 function isTwoBehind({ stage, targets: asked }: Context, { talos }: Observation['machines'][number]): boolean {
   if (!talos.known) return false;
   const stands = asked.map((target) => talos.value.standing[target.name].stage);
@@ -234,7 +234,7 @@ function isTwoBehind({ stage, targets: asked }: Context, { talos }: Observation[
   });
 }
 
-/** Whether a call of ours may still take effect on a machine. */
+/** Whether a request that Ichor sent may still take effect on a node. */
 function canLand({ operation, machines, now }: Observation): boolean {
   return operation.status.caRotation.inFlight.some((call) => {
     const target = machines.find((each) => each.name === call.machine);
@@ -244,7 +244,7 @@ function canLand({ operation, machines, now }: Observation): boolean {
 }
 
 describe('for any observation of a CA rotation', () => {
-  it('the sample holds every kind of decision and effect that the core can make', () => {
+  it('the random sample covers every kind of decision and effect', () => {
     const kinds = new Set(SEEN.map(({ decision }) => (decision.kind === 'act' ? decision.effect.kind : decision.kind)));
 
     expect([...kinds].toSorted()).toEqual([
@@ -278,7 +278,7 @@ describe('for any observation of a CA rotation', () => {
     });
   });
 
-  it('the same observation gives the same decision, and is not changed', () => {
+  it('deciding twice gives the same decision and does not modify the observation', () => {
     fc.assert(
       fc.property(observation, (each) => {
         const before = JSON.stringify(each);
@@ -415,7 +415,7 @@ describe('for any observation of a CA rotation', () => {
     });
   });
 
-  it('without its record a rotation that has begun sends nothing', () => {
+  it('a started rotation sends no request if its record is missing', () => {
     always(({ each, decision }) => {
       if (each.store.material !== undefined || ['Pending', 'Done'].includes(each.operation.status.stage)) return;
       expect(['update-status', 'abandon', undefined]).toContain(effectOf(decision)?.kind);
@@ -446,7 +446,7 @@ describe('the progress of a node is monotonic', () => {
     );
   });
 
-  it('no machine trusts less from one stage to the next before Dropping', () => {
+  it('no node loses a trusted CA from one stage to the next before Dropping', () => {
     for (const [earlier, later] of [
       ['Before', 'Accepting'],
       ['Accepting', 'Issuing'],

@@ -74,7 +74,7 @@ it('reads the timeline from an operation', () => {
   expect(timelineOf(anOperation()).issuingAt).toBeUndefined();
 });
 
-it('follows a client across credentials and versions', () => {
+it('clientsOf treats requests with different credentials and program versions as one client', () => {
   const uses = [aUse({ credentialId: 'X509SHA256=new', agent: 'kubectl/v1.37.0', at: 170 }), aUse()];
 
   expect(clientsOf({ uses, credentials: new Map(), overflow: undefined, coverage: [] }, ALL)).toMatchObject([

@@ -64,7 +64,7 @@ describe('awaitClients', () => {
     expect(waitBefore('Issuing', aSummary([], { unlistedUseAt: ago(1) }))).toContain('too many clients');
   });
 
-  it('is the last step of a stage', () => {
+  it('delays the next stage after all other steps of the stage are done', () => {
     const observation = anObservation({ stage: 'Issuing', spec: WAIT });
 
     expect(decide({ ...observation, clients: aSummary([aClient(1)]) })).toMatchObject({
@@ -99,7 +99,7 @@ describe('summarize', () => {
     return { ...operation, status: { ...operation.status, clients } };
   };
 
-  it('keeps what an earlier process saw, and its covered time only if there is no gap', () => {
+  it('keeps the clients that an earlier process saw, and keeps its covered period only if the logs have no gap', () => {
     const operation = withStatus(aSummary([aClient(90)], { covered: { from: ago(5_000), to: ago(80) } }));
 
     expect(summarize(anActivity([aUse('os:reader', 5)], 80), operation)).toMatchObject({
@@ -109,7 +109,7 @@ describe('summarize', () => {
     expect(summarize(anActivity([], 79), operation).covered?.from).toBe(ago(79));
   });
 
-  it('stores a bounded list in which waived clients come last', () => {
+  it('limits the stored list of clients, and puts waived clients last', () => {
     const uses = Array.from({ length: MAX_NAMED_CLIENTS + 1 }, (_, index) => aUse(`u${index}`, index));
     const stored = bounded(summarize(anActivity(uses, 99), anOperation({ spec: { waivedClients: ['u0/a'] } })));
 

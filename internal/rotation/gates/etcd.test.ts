@@ -21,7 +21,7 @@ describe('etcdIsWhole', () => {
     expect(whole({ controlPlanes })).toBeUndefined();
   });
 
-  /** Named with the machine where that one alone says it, without one where it takes what several say. */
+  /** Ways in which etcd is unhealthy. A row names a node only if that node's reading alone shows the fault. */
   const sick: [string, MachineOptions, string, machine?: string][] = [
     [
       'an etcd that does not run',
@@ -114,14 +114,14 @@ describe('etcdIsWhole', () => {
     expect(whole({ except })?.message).toBe('etcd on cp1 does not list itself (00000000deadbeef)');
   });
 
-  it('names an alarm', () => {
+  it('reports an etcd alarm by name', () => {
     expect(whole({ except: { cp3: { etcd: { alarms: ['NOSPACE of member 0000000000637033'] } } } })).toEqual({
       reason: 'EtcdAlarm',
       message: 'etcd on cp3 reports NOSPACE of member 0000000000637033; expected no alarm',
     });
   });
 
-  it('names every alarm', () => {
+  it('reports every etcd alarm if there are several', () => {
     expect(whole({ except: { cp3: { etcd: { alarms: ['NOSPACE', 'CORRUPT'] } } } })?.message).toBe(
       'etcd on cp3 reports NOSPACE, CORRUPT; expected no alarm',
     );

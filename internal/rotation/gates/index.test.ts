@@ -5,7 +5,7 @@ import { firstOf } from '../context.ts';
 import { contextOf } from '../tracks.ts';
 import { AFTER_REBOOT, BEFORE_CHANGE, BEFORE_REBOOT, PREFLIGHT, STAGE_PROVED } from './index.ts';
 
-/** Everything wrong at once; mending one thing after the other shows the order in which the gates are asked. */
+/** Every fault at once. Fixing them one by one shows the order in which the gates run. */
 const WRONG: Readonly<Record<string, ObservationOptions>> = {
   ForeignOperation: { store: { otherOperations: ['rotate-0'] } },
   MachineUnknown: { except: { w2: { unknown: 'unreachable' } } },
@@ -26,7 +26,7 @@ const WRONG: Readonly<Record<string, ObservationOptions>> = {
   ControlPlanePodNotReady: { kubernetes: { unreadyControlPlanePods: { known: true, value: ['kube-scheduler-cp1'] } } },
 };
 
-/** What is said first while everything from `from` on is wrong. */
+/** The first reason that the gates report while all the faults from `from` onwards are present. */
 function firstReasons(gates: Parameters<typeof firstOf>[0], stage: 'Pending' | 'Accepting', names: readonly string[]) {
   return names.map((_, from) => {
     const wrong = names.slice(from).map((name) => WRONG[name] ?? {});

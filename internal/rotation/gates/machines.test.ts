@@ -43,7 +43,7 @@ describe('everyMachineKnown', () => {
     expect([reasonIn('Pending'), reasonIn('Issuing')]).toEqual(['ClocksDisagree', 'MachineListIncomplete']);
   });
 
-  it('reports why the list is incomplete, rather than that it has no control plane', () => {
+  it('reports why the node list is incomplete, instead of reporting that it has no control plane', () => {
     expect(everyMachineKnown(context({ controlPlanes: 0, machinesIncomplete: 'no API server answers' }))).toEqual({
       reason: 'MachineListIncomplete',
       message: 'no API server answers',
@@ -209,7 +209,7 @@ describe('clocksAgree', () => {
 describe('nobodyCordoned', () => {
   const rolled = (options: ObservationOptions = {}) => context({ targets: ['etcd'], ...options });
 
-  it('passes where no control plane is to be rebooted, or there is no other one', () => {
+  it('passes if no control plane needs a reboot, or if there is only one control plane', () => {
     const cordoned = { cp1: { node: { cordoned: true } } };
 
     expect(nobodyCordoned(context({ except: cordoned }))).toBeUndefined();

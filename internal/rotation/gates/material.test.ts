@@ -49,7 +49,7 @@ describe('configurationsFit', () => {
 });
 
 describe('bundleIsThisClusters', () => {
-  it('passes when every machine carries what the bundle holds', () => {
+  it('passes if every node has the CAs of the bundle', () => {
     expect(bundleIsThisClusters(context({ stage: 'Pending' }))).toBeUndefined();
   });
 

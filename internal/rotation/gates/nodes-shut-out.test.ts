@@ -46,7 +46,7 @@ describe('nodesReady while the old Kubernetes CA is dropped', () => {
     expect(ready({ except: { w1 } })?.reason).toBe('NodeNotReady');
   });
 
-  it('waits in every other stage', () => {
+  it('waits for a Node that is not Ready in every stage other than Dropping', () => {
     const w1: MachineOptions = { ...UNREADY, standing: { kubernetes: { stage: 'Accepting' } } };
 
     expect(ready({ stage: 'Issuing', except: { w1 } })?.reason).toBe('NodeNotReady');

@@ -2,7 +2,10 @@ import { expect, it } from 'vitest';
 import { historyOf } from '../../../test/builders/history.ts';
 import { verdictOf } from './compare.ts';
 
-/** The store has `s`. Each letter of `planes` is a control plane's value, `-` one that is off, and a capital is revoked. */
+/**
+ * The store has the value `s`. Each letter of `planes` is a control plane's value. `-` is a control plane that is off,
+ * and a capital letter is a revoked value.
+ */
 function verdict({ own = '', copy = '', planes, stored = 's', isRotating = false }) {
   const described = (letter) => ({ value: letter.toLowerCase(), isRevoked: letter !== letter.toLowerCase() });
   const read = [...planes.replaceAll('-', '')];
@@ -49,10 +52,10 @@ it.each([
 
   ['the bundle and all nodes were set back', { own: 's>n', planes: 'sss' }, 'revived'],
   ['an import took a replaced value', { copy: 's>n', planes: 'sss' }, 'revived'],
-])('judges whether the store is current when %s', (_situation, given, expected) => {
+])("verdictOf decides whether the store's secret is current when %s", (_situation, given, expected) => {
   expect(verdict(given)).toBe(expected);
 });
 
-it("ignores the cluster's copy where the store's history explains a minority", () => {
+it("verdictOf ignores the cluster's copy of the history if the store's own history explains the one node that differs", () => {
   expect(verdict({ own: 'a>s', copy: 'x>y', planes: 'ssa' })).toBe('current');
 });

@@ -28,7 +28,7 @@ describe('relation', () => {
     expect(relation(historyOf('a>b'), 'etcd', 'a', 'b')).toBe('unknown');
   });
 
-  it('gives no order to opposite changes with the same date', () => {
+  it('cannot order two values if opposite changes between them have the same date', () => {
     const history = historyOf('a>b b>a').map((each) => ({ ...each, startedAt: '2026-01-01T00:00:00.000Z' }));
     expect(relation(history, 'talos', 'a', 'b')).toBe('unknown');
   });
@@ -55,26 +55,26 @@ it('counts the value of an abandoned change as used once another change has swit
   expect(abandonedValues(historyOf('a>b:abandoned a>b'))).toEqual(new Set());
 });
 
-it('dates a value by the last rotation to it that completed', () => {
+it('reports the last completed rotation to a value as its rotation time', () => {
   const history = historyOf('a>b b>a a>b b>c:replaced');
   expect(rotatedAt(history, 'talos', 'b')).toBe(history[2].completedAt);
   expect(rotatedAt(history, 'talos', 'c')).toBeUndefined();
 });
 
 describe('mergeChanges', () => {
-  it('gives the same union in either order, and again when repeated', () => {
+  it('merges two histories to the same result in either order, and when merged twice', () => {
     const [ours, theirs] = [historyOf('a>b b>c:begun'), historyOf('a>b:begun b>c c>d:begun')];
     const union = mergeChanges(ours, theirs);
     expect(union).toEqual(historyOf('a>b b>c c>d:begun'));
     expect(mergeChanges(theirs, ours, union)).toEqual(union);
   });
 
-  it('keeps a change as replaced when a copy of the store aborted it', () => {
+  it('keeps the outcome "replaced" for a change that another copy of the store aborted', () => {
     expect(mergeChanges(historyOf('a>b:replaced'), historyOf('a>b:abandoned'))).toEqual(historyOf('a>b:replaced'));
   });
 });
 
-it('limits each secret separately, so that frequent key rotations do not push out a CA', () => {
+it('limits the history of each secret separately, so that frequent key rotations do not push out a CA change', () => {
   const history = [...historyOf('a>b'), ...historyOf('k>l l>m m>n', 'etcd-encryption')];
   expect(newestChanges(history, 2).map(({ to }) => to)).toEqual(['b', 'm', 'n']);
 });

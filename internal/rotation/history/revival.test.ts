@@ -20,7 +20,7 @@ it.each([
   },
 );
 
-it('counts the CA that issues and the key that writes, and not those that are only accepted', () => {
+it('only the issuing CA and the write key count as in use, not CAs and keys that are merely accepted', () => {
   const ca = (name) => ({ target: 'talos', fingerprint: `key-${name}`, certificate: name }) as const;
   const key = (fingerprint, isReadOnly) => ({ target: 'etcd-encryption', fingerprint, isReadOnly }) as const;
   const before = [ca('a'), key('k', false)];

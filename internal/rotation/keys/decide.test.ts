@@ -113,7 +113,7 @@ function decided(observation: KeyObservation): string {
   return `${kind} ${reason}: ${message}`;
 }
 
-describe('decide', () => {
+describe('a key rotation', () => {
   it.each([
     ['v1.34.0', 'v1.34.0', 'act KeysStored'],
     ['v1.33.9', 'v1.33.9', 'blocked KubernetesUnsupported'],
@@ -157,7 +157,7 @@ describe('decide', () => {
     expect(decided({ ...base, machines: [{ ...cp1, apiServer }, ...others] })).toMatch(expected);
   });
 
-  it('keeps a recorded plan that renames the key, as earlier releases did by default', () => {
+  it('keeps a recorded plan that renames the key, which was the default in earlier releases', () => {
     const before = [{ resources: ['secrets'], ciphers: [createEncryptionKey('secretbox', 'key1')] }];
     const renaming = planRoute(before, { keyName: 'key2' }, { secret: PLACEHOLDER, readKeys: [] });
     const keys = [keysAt('Add', {}, renaming), keysAt('Before', {}, renaming)];
@@ -175,23 +175,26 @@ describe('decide', () => {
   it.each([
     ['a', 'act WritePromote'],
     ['b', 'blocked KeyConflict: the KMS plugin vault reports one key ID on cp1 and another on cp2, cp3'],
-  ])('switches to a KMS only if every plugin reports the same key ID, given a and %s', (other, expected) => {
-    const spec = { kms: { name: 'vault', endpoint: 'unix:///@vault' } };
-    const toKms = planRoute(layoutAt(route, 'Before'), spec, { secret: PLACEHOLDER, readKeys: [] });
-    const keys = (vault: string): NodeKeys => keysAt('Add', { kmsKeys: { vault } }, toKms);
+  ])(
+    'switches to a KMS only if every plugin reports the same key ID (cp1 reports a, the others %s)',
+    (other, expected) => {
+      const spec = { kms: { name: 'vault', endpoint: 'unix:///@vault' } };
+      const toKms = planRoute(layoutAt(route, 'Before'), spec, { secret: PLACEHOLDER, readKeys: [] });
+      const keys = (vault: string): NodeKeys => keysAt('Add', { kmsKeys: { vault } }, toKms);
 
-    expect(decided(seen('Accepting', [keys('a'), keys(other)], { convergedAt: ago(1) }, spec, toKms))).toContain(
-      expected,
-    );
-  });
+      expect(decided(seen('Accepting', [keys('a'), keys(other)], { convergedAt: ago(1) }, spec, toKms))).toContain(
+        expected,
+      );
+    },
+  );
 
-  it("does not overwrite someone else's keys", () => {
+  it('blocks instead of overwriting keys that were changed outside Ichor', () => {
     expect(decided(seen('Accepting', [{ ...keysAt('Before'), layoutDigest: 'other' }, keysAt('Before')]))).toContain(
       'blocked ForeignConfiguration',
     );
   });
 
-  it('blocks if the record holds another key than the status', () => {
+  it('blocks if the record and the status name different new keys', () => {
     const status = { step: 'Promote', targetKey: { ...TARGET, fingerprint: 'other' } } as const;
     expect(decided(seen('Issuing', [keysAt('Add'), keysAt('Add')], status))).toContain('blocked RecordLost');
   });
@@ -211,17 +214,20 @@ describe('decide', () => {
     [6, 100, {}, 'blocked OldTokensInUse'],
     [6, 300, {}, 'act AwaitingTokens'],
     [6, 100, { oldTokens: 'Invalidate' }, 'not restarted with the new service-account key: default/Pod/web'],
-  ])('with %i stale token uses, %i s after counting 5, and %j: %s', (staleTokens, seconds, spec, expected) => {
-    const status = {
-      step: 'Promote',
-      convergedAt: ago(4_000),
-      storageVerifiedAt: ago(3_900),
-      staleTokens: { count: 5, since: ago(seconds) },
-    } as const;
-    expect(decided(seen('Rewriting', [keysAt('Promote', { staleTokens }), keysAt('Promote')], status, spec))).toContain(
-      expected,
-    );
-  });
+  ])(
+    'waits, blocks or continues when %i stale token uses are counted %i s after a count of 5, with the spec %j: %s',
+    (staleTokens, seconds, spec, expected) => {
+      const status = {
+        step: 'Promote',
+        convergedAt: ago(4_000),
+        storageVerifiedAt: ago(3_900),
+        staleTokens: { count: 5, since: ago(seconds) },
+      } as const;
+      expect(
+        decided(seen('Rewriting', [keysAt('Promote', { staleTokens }), keysAt('Promote')], status, spec)),
+      ).toContain(expected);
+    },
+  );
 });
 
 describe('restarting workloads for their tokens', () => {

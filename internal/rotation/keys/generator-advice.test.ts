@@ -22,7 +22,7 @@ describe('advice for generated configs', () => {
     );
   });
 
-  it('ranks a changed key name as a risk, and an unchanged one as a check', () => {
+  it('is ranked as a risk if the key name changes, and as a check if it does not', () => {
     const ranks = (to: string) =>
       generatorNotes({ before: layout('key1'), final: layout(to), needsPatch: to !== 'key2' }).map(({ rank }) => rank);
 

@@ -13,8 +13,11 @@ it.each([
   ['legacy', 'key2', 'mine', expect.stringContaining('will not be able to roll back')],
   ['legacy', 'mine', 'other', false],
   ['typed', 'key2', 'mine', false],
-])('warns about a rollback of a %s config from %s to %s only if one is possible now', (shape, from, to, expected) => {
-  const nodes = [{ keys: { value: { serviceAccount: { shape }, layout: layoutWith(from) } } }];
+])(
+  'for a %s config whose key name goes from %s to %s, warns about Talos rollbacks only if one is possible now',
+  (shape, from, to, expected) => {
+    const nodes = [{ keys: { value: { serviceAccount: { shape }, layout: layoutWith(from) } } }];
 
-  expect(rollbackWarning({ nodes } as unknown as KeyContext, layoutWith(to))).toEqual(expected);
-});
+    expect(rollbackWarning({ nodes } as unknown as KeyContext, layoutWith(to))).toEqual(expected);
+  },
+);

@@ -5,11 +5,11 @@ import { newerTalosWarnings } from './warnings.ts';
 const warningsFor = (node, version, targets) =>
   newerTalosWarnings(anObservation({ targets, except: { [node]: { talos: { version } } } }));
 
-it.each(['1.9.5', '1.14.9'])('says nothing about Talos %s', (version) => {
+it.each(['1.9.5', '1.14.9'])('the plan has no newer-version warning for Talos %s', (version) => {
   expect(warningsFor('cp1', version, ['talos', 'etcd'])).toEqual([]);
 });
 
-it('says that 1.15 is only simulated, and what it may do to etcd', () => {
+it('the plan warns that Talos 1.15 is tested only in simulation, and what that version may do to etcd', () => {
   expect(warningsFor('cp1', '1.15.0-beta.1', ['etcd'])).toEqual([
     expect.stringMatching(/only in the simulator.*cp1 \(1\.15\.0-beta\.1\)/),
     expect.stringContaining('may restart etcd'),
@@ -17,7 +17,7 @@ it('says that 1.15 is only simulated, and what it may do to etcd', () => {
 });
 
 it.each(['1.16.0-alpha.0', '2.0.0', 'dirty'])(
-  'names the targets whose behaviour is only assumed on Talos %s',
+  'the plan lists the targets whose behaviour is only assumed on Talos %s',
   (version) => {
     const [warning, ...others] = warningsFor('w1', version, ['talos', 'etcd']);
 

@@ -9,13 +9,13 @@ const NOON = '2026-11-05T12:00:00.000Z';
 
 type Answer = EvacuationStatus['answer'];
 
-/** What the hook answered this many seconds ago; the process of the tests has looked for an hour. */
+/** A hook result from this many seconds ago. In these tests, the process has watched the operation for an hour. */
 function answered(outcome: 'Done' | 'NotYet' | 'Refused', seconds = 1): Answer {
   const found = { Done: 'exit code 0', NotYet: 'exit code 75: 3 volumes left', Refused: 'exit code 1: no such node' };
   return { outcome, found: found[outcome], at: ago(seconds) };
 }
 
-/** It was asked this since a minute, unless said otherwise. */
+/** The status of a hook call that began a minute ago by default. */
 function evacuation(call: 'evacuate' | 'readmit', answer?: Answer, machine = 'cp1', seconds = 60): EvacuationStatus {
   return { machine, call, since: ago(seconds), ...(answer === undefined ? {} : { answer }) };
 }
@@ -34,7 +34,7 @@ function toRoll(status: Partial<CaRotationStatus> = {}, options: ObservationOpti
   });
 }
 
-/** `cp1` is being evacuated, and the hook answered so. */
+/** `cp1` is being evacuated, and the hook has returned `answer`. */
 function evacuating(answer: Answer, status: Partial<CaRotationStatus> = {}, options: ObservationOptions = {}) {
   return toRoll({ etcdDraining: 'cp1', evacuation: evacuation('evacuate', answer), ...status }, options);
 }
@@ -149,7 +149,7 @@ describe('a stored result of the evacuation hook', () => {
   it.each(['Done', 'NotYet', 'Refused'] as const)('is not trusted if another process received it: %s', (outcome) => {
     const begun = { watchedMs: 1_000, except: { cp1: OURS } };
 
-    // Heard in the very moment in which this process began, or before.
+    // The result arrived when this process started, or earlier.
     expect(decide(evacuating(answered(outcome, 1), drained, begun))).toMatchObject({
       effect: { kind: 'evacuate', machine: 'cp1' },
     });
@@ -187,7 +187,7 @@ describe('evacuating one node at a time', () => {
   });
 });
 
-/** `cp1` is back from its reboot, in another boot, and the cluster is whole. */
+/** `cp1` has rebooted and has a new boot ID, and the cluster is healthy. */
 function back(evacuated: EvacuationStatus | undefined, options: ObservationOptions = {}) {
   const { node } = OURS;
   return toRoll(
@@ -232,7 +232,7 @@ describe('after a control plane has rebooted', () => {
       effect: { kind: 'uncordon', machine: 'cp1' },
       after: { etcdRestarted: ['cp1'] },
     });
-    // What is not taken out of the status stays in it.
+    // A field stays in the status unless the patch removes it explicitly.
     const decision = decide(back(evacuation('readmit', answered('Done'))));
     expect(decision.kind === 'act' && Object.hasOwn(decision.after ?? {}, 'evacuation')).toBe(true);
   });
@@ -261,7 +261,7 @@ describe('after a control plane has rebooted', () => {
   });
 });
 
-describe('a machine that was evacuated and need not reboot any more', () => {
+describe('an evacuated node that no longer needs a reboot', () => {
   const byItself = { except: { cp1: { boot: 'boot-2', node: { bootId: 'boot-2' } } } };
 
   it.each([
@@ -275,7 +275,7 @@ describe('a machine that was evacuated and need not reboot any more', () => {
     expect(decide(done)).toMatchObject({ effect: { kind: 'update-status' }, after: { etcdDraining: undefined } });
   });
 
-  it('is forgotten where it left the cluster', () => {
+  it('is removed from the status if it has left the cluster', () => {
     const evacuated = evacuation('evacuate', answered('Done'), 'cp9');
 
     expect(decide(toRoll({ evacuation: evacuated }))).toMatchObject({ effect: { kind: 'update-status' } });

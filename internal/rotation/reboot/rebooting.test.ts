@@ -15,10 +15,10 @@ const GONE = {
   drainTriedAt: undefined,
   etcdForfeited: undefined,
 };
-/** What is gone once storage is let back as well. */
+/** The status fields that are cleared once the node's storage is readmitted too. */
 const BACK = { ...GONE, evacuation: undefined };
 
-/** `cp2` was asked to reboot out of `boot-1` this many seconds ago; it is still in it unless said otherwise. */
+/** `cp2` was asked to reboot this many seconds ago. By default, its boot ID is still `boot-1`. */
 function asked(seconds: number, cp2: MachineOptions = {}, options: ObservationOptions = {}) {
   const status: Partial<CaRotationStatus> = {
     applied: ['cp1', 'cp2', 'cp3'].map((name) =>
@@ -37,7 +37,7 @@ function asked(seconds: number, cp2: MachineOptions = {}, options: ObservationOp
   return anObservation({ targets: ['etcd'], ...options, except, status });
 }
 
-/** In Dropping, cp3 was replaced by an empty machine with its first configuration: its etcd is not let in. */
+/** In Dropping, cp3 was replaced by an empty machine with its original config, so the other members reject its etcd. */
 function leftBehind(except: ObservationOptions['except'] = {}): ObservationOptions {
   const cp3: MachineOptions = {
     stands: 'Before',
@@ -53,7 +53,7 @@ function leftBehind(except: ObservationOptions['except'] = {}): ObservationOptio
 
 const ANOTHER = { boot: 'boot-2', node: { ...OURS, bootId: 'boot-2' } };
 
-describe('while a control plane reboots', () => {
+describe('the rotation, while a control plane reboots,', () => {
   it('waits while the node is unreachable', () => {
     expect(decide(asked(30, { unknown: 'unreachable' }))).toEqual({
       kind: 'wait',
@@ -85,7 +85,7 @@ describe('while a control plane reboots', () => {
     });
   });
 
-  it('counts the twenty minutes from the last request if an older status lacks the first', () => {
+  it('counts the twenty-minute limit from the last reboot request if an older status lacks the time of the first', () => {
     const status = { etcdRebootSince: undefined as unknown as string };
 
     expect(decide(asked(1199, { unknown: 'unreachable' }, { status })).kind).toBe('wait');
@@ -121,7 +121,7 @@ describe('while a control plane reboots', () => {
     const observation = asked(30);
     const machines = observation.machines.filter((machine) => machine.name !== 'cp2');
 
-    // Strictly: a field of the marker that is not taken away is one that stays.
+    // Compare strictly, because a field of the reboot marker stays unless the patch removes it explicitly.
     expect(decide({ ...observation, machines })).toStrictEqual({
       kind: 'act',
       effect: { kind: 'update-status' },
@@ -325,7 +325,7 @@ describe('a node that has rebooted', () => {
       'its Node last reported Ready before its reboot',
       { node: { ...OURS, bootId: 'boot-1' } },
       'cp2 is back; Node cp2 last reported Ready before its reboot; expected its kubelet to report boot boot-2',
-      // Of its Node the API servers tell.
+      // The Node is read from the API servers, so the wait is not limited to cp2's readings.
       {},
     ],
     [

@@ -7,13 +7,13 @@ import { decide } from '../decide.ts';
 
 const OURS = { node: { cordoned: true, cordonedByUs: true } };
 
-/** Every control plane was told in the boot that it is still in: all of them must reboot. */
+/** No control plane has rebooted since its config was applied, so all of them must reboot. */
 function toRoll(options: ObservationOptions = {}, stage: 'Accepting' | 'Issuing' | 'Dropping' = 'Accepting') {
   const applied = ['cp1', 'cp2', 'cp3'].map((name) => wasTold(name, stage, { bootID: 'boot-1' }));
   return anObservation({ stage, targets: ['etcd'], leader: 'cp3', ...options, status: { applied, ...options.status } });
 }
 
-/** `cp1` is cordoned and being drained since the given number of seconds. */
+/** `cp1` is cordoned, and its drain began this many seconds ago. */
 function draining(seconds: number, options: ObservationOptions = {}) {
   const status: Partial<CaRotationStatus> = {
     etcdDraining: 'cp1',
@@ -28,7 +28,7 @@ function pods(...value: { pod: string; heldBy?: string }[]): ObservationOptions[
 }
 
 describe('the planned reboot of a control plane', () => {
-  it('cordons it first', () => {
+  it('starts by cordoning the node', () => {
     expect(decide(toRoll())).toEqual({
       kind: 'act',
       effect: { kind: 'cordon', machine: 'cp1' },
@@ -38,7 +38,7 @@ describe('the planned reboot of a control plane', () => {
     });
   });
 
-  it('drains it, naming a pod and what holds it', () => {
+  it('drains the node, and reports a pod and what blocks its eviction', () => {
     const kubernetes = pods({ pod: 'default/web-1' }, { pod: 'default/db-0', heldBy: 'PodDisruptionBudget db' });
 
     expect(decide(draining(10, { kubernetes }))).toEqual({
@@ -100,7 +100,7 @@ describe('the planned reboot of a control plane', () => {
     });
   });
 
-  it('drains a machine that somebody else cordoned, without taking the cordon over', () => {
+  it("drains a node that someone else cordoned, without marking the cordon as Ichor's", () => {
     expect(decide(toRoll({ except: { cp1: { node: { cordoned: true } } } }))).toEqual({
       kind: 'act',
       effect: { kind: 'update-status' },
@@ -324,7 +324,7 @@ describe('a drain', () => {
   it('uncordons a node that rebooted by itself in the meantime', () => {
     const except = { cp1: { boot: 'boot-2', node: { ...OURS.node, bootId: 'boot-2' } } };
 
-    // Strictly: what is not taken out of the status stays in it.
+    // Compare strictly, because a field stays in the status unless the patch removes it explicitly.
     expect(decide(draining(10, { except }))).toStrictEqual({
       kind: 'act',
       effect: { kind: 'uncordon', machine: 'cp1' },
@@ -352,7 +352,7 @@ describe('a drain', () => {
     });
   });
 
-  it('forgets a machine that left the cluster', () => {
+  it('is cleared from the status if the node has left the cluster', () => {
     const observation = draining(10, { status: { etcdDraining: 'cp9' }, except: { cp1: {} } });
 
     expect(decide(observation)).toMatchObject({
@@ -380,7 +380,7 @@ describe('a drain', () => {
   });
 });
 
-describe('the reboot in Issuing', () => {
+describe('the control plane reboot for the etcd CA in Issuing', () => {
   const nothing = { known: false, why: 'unreachable', message: 'connection refused' } as const;
   const old = { known: true, value: { client: undefined, peer: undefined } } as const;
 
@@ -412,7 +412,7 @@ describe('the reboot in Issuing', () => {
     });
   });
 
-  it('starts exactly when the half minute is over', () => {
+  it('starts exactly when the 30-second wait for a probe ends', () => {
     const at = (seconds: number) =>
       decide(toRoll({ except: { cp2: { served: nothing } }, status: { stageStartedAt: ago(seconds) } }, 'Issuing'));
 
@@ -434,15 +434,15 @@ describe('the reboot in Issuing', () => {
     expect(decide(toRoll({ status }, 'Issuing'))).toMatchObject({ effect: { kind: 'enter-stage' } });
   });
 
-  it('does not wait for a probe where a machine is being drained already', () => {
+  it('does not wait for a probe if a node is already being drained', () => {
     const status = { stageStartedAt: ago(1), etcdDraining: 'cp2', drainStartedAt: ago(1) };
     const except = { cp2: { ...OURS, served: nothing } };
 
     expect(decide(toRoll({ except, status }, 'Issuing'))).toMatchObject({ effect: { kind: 'reboot', machine: 'cp2' } });
   });
 
-  describe('of a node that skipped a stage, as after a disk restore,', () => {
-    /** `boot-1` is the boot in which it was told. */
+  describe('the reboot of a node that skipped a stage, as after a disk restore,', () => {
+    /** `boot-1` is the boot in which the node got its config. */
     const told = (bootID: string): Partial<CaRotationStatus> => ({
       applied: ['cp1', 'cp2', 'cp3'].map((name) =>
         wasTold(name, 'Issuing', { bootID: 'boot-1', ...(name === 'cp3' ? { bootID, leftBehind: true } : {}) }),
@@ -470,7 +470,7 @@ describe('the reboot in Issuing', () => {
     });
   });
 
-  it('waits for a probe that was not made', () => {
+  it('waits if the etcd ports have not been probed yet', () => {
     const observation = toRoll({ status: { stageStartedAt: ago(1) } }, 'Issuing');
     const machines = observation.machines.map(({ etcdServed, ...machine }) =>
       machine.name === 'cp3' || etcdServed === undefined ? machine : { ...machine, etcdServed },

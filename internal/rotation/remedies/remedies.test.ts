@@ -44,7 +44,7 @@ describe('remedies', () => {
     expect(remediesFor({ reason: 'EtcdAlarm', message: '' }, observation).at(-1).description).toMatch(/leaked.*valid/);
   });
 
-  it('keep the earlier exclusions, because the option replaces the list', () => {
+  it('keep the earlier exclusions when they exclude another node, because the option replaces the list', () => {
     const observation = withOperation(off('w1', 'Accepting'), { spec: { excludeNodes: ['w9'] } });
 
     expect(remediesIn(observation)).toContain('operation resume --exclude-node w9,w1');
@@ -64,7 +64,7 @@ describe('remedies', () => {
     ]);
   });
 
-  it('name no operation command before the operation exists', () => {
+  it('suggest no ichor operation command before the operation exists', () => {
     const observation = withOperation(off('w1', 'Pending'), { metadata: { uid: DRAFT_UID } });
     const blocker = { reason: 'MachineUnknown', message: 'w1 is unreachable' };
 
@@ -84,7 +84,7 @@ describe('remedies', () => {
     expect(remedies.filter((each) => each.startsWith('reboot'))).toEqual(['reboot cp1']);
   });
 
-  it('that come with the blocker replace the default ones', () => {
+  it('that a blocker provides replace the default remedies for its reason', () => {
     const own = { action: 'fix', description: 'Replace the disk.' };
 
     expect(remediesFor({ reason: 'EtcdAlarm', message: '', remedies: [own] }, off('w1', 'Dropping'))).toEqual([own]);

@@ -129,7 +129,7 @@ describe('a repair', () => {
     expect(decide(nodes)).toMatchObject({ reason: 'RepairRefused', message: expect.stringContaining(message) });
   });
 
-  it('records the reboot before it removes a second etcd CA', () => {
+  it('records that a reboot is needed before it removes a second etcd CA from a node', () => {
     const cp1 = { targets: ['etcd'], runs: 'Accepting', standing: { etcd: { stage: 'Foreign', why: '' } } };
 
     expect(decideAny(observe({ cp1 }))).toMatchObject({ effect: { record: { rebootRequired: ['cp1'] } } });

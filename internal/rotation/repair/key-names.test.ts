@@ -27,8 +27,8 @@ function compare(planes: string[], stored = '', more = {}) {
   return [found.all.map(({ name }) => name).join(' '), found.lacking.join(' '), found.withOtherNames.join(' ')];
 }
 
-describe('the names of the current key', () => {
-  it('are no drift if the control planes agree and no patch says otherwise', () => {
+describe('the names of the current encryption key', () => {
+  it('do not count as drift if the control planes agree and no patch specifies other names', () => {
     expect(compare(['key1', 'key1', '!key1'])).toEqual(['key1', '', '']);
   });
 

@@ -9,10 +9,13 @@ const tuppr = (active, jobs = [], isSuspended = false) => ({
 const act = (kind) => ({ kind: 'act', effect: { kind, machine: 'cp1' }, reason: 'Starting', message: '' });
 const beside = (upgraders, options = {}) => contextOf({ ...anObservation(options), ...upgraders });
 
-it.each(['apply-config', 'apply-keys', 'revert-config', 'cordon', 'reboot'])('delays %s during an upgrade', (kind) => {
-  expect(yieldToUpgrades(beside(tuppr(['Node w1'])), act(kind))).toMatchObject({ reason: 'UpgradeInProgress' });
-  expect(yieldToUpgrades(beside(tuppr([])), act(kind))).toEqual(act(kind));
-});
+it.each(['apply-config', 'apply-keys', 'revert-config', 'cordon', 'reboot'])(
+  'the effect %s is delayed while another controller upgrades the cluster',
+  (kind) => {
+    expect(yieldToUpgrades(beside(tuppr(['Node w1'])), act(kind))).toMatchObject({ reason: 'UpgradeInProgress' });
+    expect(yieldToUpgrades(beside(tuppr([])), act(kind))).toEqual(act(kind));
+  },
+);
 
 it('reports an upgrade that has lasted an hour as a block, with a remedy', () => {
   const waitingFor = (seconds) => {
@@ -27,7 +30,7 @@ it('reports an upgrade that has lasted an hour as a block, with a remedy', () =>
   });
 });
 
-it('still uncordons a node, which the upgrade may be waiting for', () => {
+it('Ichor still uncordons a node during an upgrade, because the upgrade may be waiting for that node', () => {
   expect(yieldToUpgrades(beside(tuppr(['Node w1'])), act('uncordon'))).toEqual(act('uncordon'));
 });
 
@@ -43,7 +46,7 @@ it.each([
   expect(yieldToUpgrades(beside(running, options), act('reboot'))).toMatchObject({ reason: 'UpgradeInProgress' });
 });
 
-it('warns in the plan until the controller is suspended, and says how to undo that', () => {
+it('the plan warns about an upgrade controller until it is suspended, and says how to resume it', () => {
   expect(upgraderWarnings(tuppr([]))).toEqual([
     expect.stringMatching(/^tuppr can reboot.* --field-manager=flux-client-side-apply .*\/suspend=true .*\/suspend-$/),
   ]);

@@ -17,10 +17,13 @@ describe('workload restarts', () => {
   it.each([
     [['ceph/mon'], 'wait'],
     [['ceph/osd'], 'act'],
-  ])('during a rollout under the budget ceph/mon, decide for a workload under %s to %s', (budgets, kind) => {
-    const stale = [workload('a', { restart, budgets: ['ceph/mon'] }), workload('b', { budgets })];
-    expect(progress(stale).decision?.kind).toBe(kind);
-  });
+  ])(
+    'during a rollout under the disruption budget ceph/mon, give a workload under %s the decision %s',
+    (budgets, kind) => {
+      const stale = [workload('a', { restart, budgets: ['ceph/mon'] }), workload('b', { budgets })];
+      expect(progress(stale).decision?.kind).toBe(kind);
+    },
+  );
 
   it.each([
     ['two that are slow', [workload('a', { restart }), workload('b', { restart })], 2],
@@ -34,12 +37,12 @@ describe('workload restarts', () => {
     expect(progress([...others, workload('next')], minutes).decision?.effect.owner).toBe('ceph/Deployment/next');
   });
 
-  it('stop and name the network workload if its new pods fail', () => {
+  it('stop, and report the network workload, if the new pods of that workload fail', () => {
     const cni = workload('cni', { pods: 0, system: 'network', heldBy: 'x', stalled: 'by-restart' });
     expect(progress([cni, workload('next')])).toEqual({ held: [cni] });
   });
 
-  it('say why a workload is not ready for its restart', () => {
+  it('report why a workload must become ready before it is restarted', () => {
     const stale = [workload('a', { restart }), workload('b', { restart: { message: '1 of 2 pods are ready' } })];
     expect(progress(stale).decision?.message).toBe(
       'restarting ceph/Deployment/a, ceph/Deployment/b (once it is ready: 1 of 2 pods are ready); 2 workloads left',

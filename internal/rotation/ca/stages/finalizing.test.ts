@@ -13,7 +13,7 @@ const apid = {
 } as const;
 const etcd = { what: 'etcd client certificate at 10.0.0.2:2379', message: 'it was let in' } as const;
 
-describe('Finalizing', () => {
+describe('the Finalizing stage', () => {
   it('replaces the bundle first, in one step', () => {
     expect(decide(finalizing({ store: { bundleReplaced: false } }))).toEqual({
       kind: 'act',
@@ -36,7 +36,7 @@ describe('Finalizing', () => {
     expect(decide(finalizing({ refusals: [] }))).toMatchObject({ kind: 'wait', reason: 'ProvingRefusal' });
   });
 
-  it('blocks where an old credential is accepted', () => {
+  it('blocks if an endpoint accepts an old credential', () => {
     expect(decide(finalizing({ refusals: [apid, { ...etcd, outcome: 'accepted' }] }))).toEqual({
       kind: 'blocked',
       reason: 'OldCredentialAccepted',
@@ -83,7 +83,7 @@ describe('Finalizing', () => {
     });
   });
 
-  it('names every unreachable endpoint when it completes', () => {
+  it('lists every unreachable endpoint in the completion message', () => {
     const unreachable = { outcome: 'unreachable', message: 'connect ETIMEDOUT' } as const;
     const refusals = [
       { ...apid, ...unreachable },

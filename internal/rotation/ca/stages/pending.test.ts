@@ -3,7 +3,7 @@ import { ago, anObservation, type ObservationOptions } from '../../../../test/bu
 import { material } from '../../../../test/builders/rotation-material.ts';
 import { decide } from '../../decide.ts';
 
-describe('Pending', () => {
+describe('the Pending stage', () => {
   it('writes the record after the checks pass and before any node is changed', () => {
     expect(decide(anObservation({ stage: 'Pending', targets: ['etcd', 'talos'] }))).toEqual({
       kind: 'act',
@@ -13,7 +13,7 @@ describe('Pending', () => {
     });
   });
 
-  it('enters Accepting when the record is there', () => {
+  it('moves to Accepting once the rotation record is stored', () => {
     const store = { material: material(['talos']) };
 
     expect(decide(anObservation({ stage: 'Pending', targets: ['talos'], store }))).toEqual({
@@ -78,7 +78,7 @@ describe('Pending', () => {
       recheckAfterMs: 1000,
     });
     expect(young(100)).toMatchObject({ kind: 'act' });
-    // Begun by somebody whose clock is behind.
+    // The operation was created on a host whose clock is behind.
     expect(young(3_600, 99_000)).toMatchObject({ kind: 'wait', recheckAfterMs: 1000 });
   });
 

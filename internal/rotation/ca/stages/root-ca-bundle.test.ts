@@ -38,7 +38,7 @@ describe('the root CA bundle', () => {
     });
   });
 
-  it('gets its policy back if somebody deletes it', () => {
+  it('is published again if someone deletes part of its admission policy', () => {
     expect(decide(observed({ policy: 'partial' }))).toMatchObject({ effect: { kind: 'publish-root-ca-bundle' } });
   });
 
@@ -46,7 +46,7 @@ describe('the root CA bundle', () => {
     expect(decide(observed(NONE, { stage: 'Issuing' }))).toMatchObject({ effect: { stage: 'Dropping' } });
   });
 
-  it('delays Issuing for kubelets, but not again for every new namespace', () => {
+  it('delays Issuing while kubelets update pods, without restarting the wait for every new namespace', () => {
     const waited = (seconds: number): Observation =>
       observed(
         { since: new Map([['ci', NOW - 1_000]]) },
@@ -58,7 +58,7 @@ describe('the root CA bundle', () => {
     expect(decide(waited(86_400))).toMatchObject({ mark: { rootCaBundle: { projectingSince: ago(0) } } });
   });
 
-  it('delays Issuing from the end of a write that took effect late', () => {
+  it('delays Issuing by a wait that counts from the end of a slow write', () => {
     const rootCaBundle = { state: 'Published', changedAt: ago(60), projectingSince: ago(10) } as const;
 
     expect(decide(observed({}, { stage: 'AwaitingCredentials', status: { rootCaBundle } })).message).toContain(
@@ -145,9 +145,12 @@ describe('a process that takes over in Finalizing', () => {
   it.each([
     [5_000, 'NotQuiescent'],
     [60_000, 'Completed'],
-  ])('after %i ms reports %s, because its predecessor may still be removing the bundle', (watchedMs, reason) => {
-    const status = { stageStartedAt: ago(600), rootCaBundle: { state: 'Removed', changedAt: ago(300) } } as const;
+  ])(
+    'reports after %i ms the reason %s, because the previous process may still be removing the root CA bundle',
+    (watchedMs, reason) => {
+      const status = { stageStartedAt: ago(600), rootCaBundle: { state: 'Removed', changedAt: ago(300) } } as const;
 
-    expect(decide(observed(NONE, { stage: 'Finalizing', status, watchedMs }))).toMatchObject({ reason });
-  });
+      expect(decide(observed(NONE, { stage: 'Finalizing', status, watchedMs }))).toMatchObject({ reason });
+    },
+  );
 });

@@ -21,7 +21,7 @@ function without(observation: Observation, part: keyof Observation['kubernetes']
   return { ...observation, kubernetes };
 }
 
-describe.each(['Accepting', 'AwaitingCredentials'] as const)('before the aggregator CA issues (%s)', (stage) => {
+describe.each(['Accepting', 'AwaitingCredentials'] as const)('the wait for the new aggregator CA in %s', (stage) => {
   const targets = stage === 'Accepting' ? ([AGGREGATOR] as const) : (['talos', AGGREGATOR] as const);
   const both = holding([OLD[AGGREGATOR], NEW[AGGREGATOR]]);
   function settling(options: ObservationOptions) {
@@ -90,7 +90,7 @@ describe.each(['Accepting', 'AwaitingCredentials'] as const)('before the aggrega
     expect(decide(settling({ kubernetes }))).toMatchObject({ ...expected, kind: 'blocked' });
   });
 
-  it('starts the two minutes again when the new CA vanished', () => {
+  it('restarts the two-minute wait if the new CA disappears from the ConfigMap', () => {
     const conditions = [aCondition('AggregatorAccepted', 'True', 600)];
 
     expect(decide(settling({ kubernetes: holding([OLD[AGGREGATOR]]), conditions }))).toMatchObject({
@@ -147,7 +147,7 @@ describe('the hand-off', () => {
     );
   });
 
-  it('names etcd and aggregator CAs in the token too', () => {
+  it('accepts a token that also lists the etcd and aggregator CAs when they are rotated', () => {
     const targets = ['talos', 'etcd', AGGREGATOR] as const;
     const given = 'talos=afafafafafafafaf,etcd=cfcfcfcfcfcfcfcf,kubernetes-aggregator=dfdfdfdfdfdfdfdf';
 
@@ -182,7 +182,7 @@ describe('before the old Kubernetes CA is dropped', () => {
     expect(decide(issuing({ rootCa }, { conditions: [] }))).toMatchObject({ ...expected, kind: 'blocked' });
   });
 
-  it('records when every kube-root-ca.crt is the new CA', () => {
+  it('Ichor records when every kube-root-ca.crt is the new CA', () => {
     const rootCa = { known: true, value: { total: 9, stale: [] } } as const;
     const message = 'kube-root-ca.crt is the new CA in all 9 namespaces';
 
@@ -195,13 +195,13 @@ describe('before the old Kubernetes CA is dropped', () => {
     });
   });
 
-  it('waits for a new namespace without resetting RootCaPublished', () => {
+  it('Ichor waits for a new namespace without resetting RootCaPublished', () => {
     const rootCa = { known: true, value: { total: 10, stale: ['ci-17'] } } as const;
 
     expect(decide(issuing({ rootCa }))).toMatchObject({ kind: 'wait', reason: 'PublishingRootCA' });
   });
 
-  it('resets RootCaPublished when the old CA is published again', () => {
+  it('Ichor resets RootCaPublished when the old CA is published again', () => {
     const rootCa = { known: true, value: { total: 9, stale: ['default', 'kube-system'] } } as const;
 
     expect(decide(issuing({ rootCa }))).toMatchObject({
@@ -210,7 +210,7 @@ describe('before the old Kubernetes CA is dropped', () => {
     });
   });
 
-  it('names exactly five outdated namespaces without adding "and 0 more"', () => {
+  it('the message lists exactly five outdated namespaces without adding "and 0 more"', () => {
     const rootCa = { known: true, value: { total: 9, stale: ['a', 'b', 'c', 'd', 'e'] } } as const;
 
     expect(decide(issuing({ rootCa })).message).toBe(
@@ -218,7 +218,7 @@ describe('before the old Kubernetes CA is dropped', () => {
     );
   });
 
-  it('does not reset RootCaPublished if it was never set', () => {
+  it('Ichor does not reset RootCaPublished if the condition was never set', () => {
     const rootCa = { known: true, value: { total: 9, stale: ['kube-system'] } } as const;
 
     expect(decide(issuing({ rootCa }, { conditions: [] }))).toMatchObject({
@@ -227,7 +227,7 @@ describe('before the old Kubernetes CA is dropped', () => {
     });
   });
 
-  it('waits until kube-root-ca.crt is read, and blocks if it cannot be', () => {
+  it('the rotation waits until kube-root-ca.crt is read, and blocks if the read fails', () => {
     expect(decide(without(issuing({}), 'rootCa'))).toMatchObject({
       kind: 'wait',
       reason: 'PublishingRootCA',
@@ -293,7 +293,7 @@ describe('before the old Kubernetes CA is dropped', () => {
     expect(decide(issuing(stale(paused, going), { restartWorkloads: 'Rolling' }))).toMatchObject({ kind: 'wait' });
   });
 
-  it('workloads that no rollout restarts are named when the others are done', () => {
+  it('workloads that a rollout cannot restart are reported after the others have restarted', () => {
     expect(decide(issuing(stale(paused, onDelete), { restartWorkloads: 'Rolling' }))).toEqual({
       kind: 'blocked',
       reason: 'RestartingWorkloads',
@@ -303,7 +303,7 @@ describe('before the old Kubernetes CA is dropped', () => {
     });
   });
 
-  it('a restart that does not end in twenty minutes makes room for the others, and is named when they are done', () => {
+  it('a restart that takes over twenty minutes lets the others start, and is reported when they are done', () => {
     const asked = (secondsAgo: number) => ({ message: '1 of 3 pods are new', since: NOW - secondsAgo * 1000 });
     const publishedFor = (seconds: number): ObservationOptions => ({
       restartWorkloads: 'Rolling',
@@ -328,7 +328,7 @@ describe('before the old Kubernetes CA is dropped', () => {
         'pods that started with the old root CA cannot be restarted: default/Deployment/web (its rollout has not finished after 20 minutes: 1 of 3 pods are new), default/StatefulSet/db (its rollout has not finished after 20 minutes: 0 of 1 new pods are available); replace these pods yourself',
       recheckAfterMs: 30_000,
     });
-    // One that was under way before has twenty minutes from the new root CA on.
+    // A rollout that was already running gets twenty minutes from the publication of the new root CA.
     expect(decide(issuing(stale(stuck, foreign), publishedFor(1199)))).toMatchObject({ kind: 'wait' });
   });
 
@@ -338,7 +338,7 @@ describe('before the old Kubernetes CA is dropped', () => {
     });
   });
 
-  it('waits until pods are listed, and blocks where they cannot be', () => {
+  it('the rotation waits until pods are listed, and blocks if the listing fails', () => {
     const options = { restartWorkloads: 'Rolling' } as const;
 
     expect(decide(without(issuing({}, options), 'stalePods'))).toMatchObject({
@@ -439,7 +439,7 @@ describe('the reset of extension-apiserver-authentication in Finalizing', () => 
     });
   });
 
-  it('names the additional CAs as expected when the old CA must be removed', () => {
+  it('lists the additional CAs among the expected ones in its message when the old CA must be removed', () => {
     const owners = print('eeee');
     const pki = { aggregatorAccepted: [NEW[AGGREGATOR], owners] };
 

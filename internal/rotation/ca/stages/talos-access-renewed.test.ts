@@ -7,7 +7,7 @@ import type { TalosAccessReading } from '../../observation.ts';
 import { contextOf } from '../../tracks.ts';
 import { talosAccessRenewed } from './talos-access-renewed.ts';
 
-// P17: a Secret that Talos did not renew would shut its programs out as soon as the old CA goes.
+// Programs that use a Secret which Talos did not renew would lose access as soon as the old CA is dropped.
 describe('before the old Talos CA is dropped', () => {
   function decided(access: readonly TalosAccessReading[], stageStartedAt?: string) {
     return decide(
@@ -32,7 +32,7 @@ describe('before the old Talos CA is dropped', () => {
     }
   });
 
-  it('waits for a talos.dev Secret from the old CA, and names it and its pods', () => {
+  it('the rotation waits for a talos.dev Secret from the old CA, and reports the Secret and its pods', () => {
     const decision = decided([{ name: 'default/backup', issuer: OLD.talos, pods: ['a', 'b', 'c', 'd'] }], ago(1));
 
     assert.deepEqual(decision, {
@@ -45,7 +45,7 @@ describe('before the old Talos CA is dropped', () => {
     });
   });
 
-  it('names every Secret from the old CA, with all its pods if there are at most three', () => {
+  it('the message lists every Secret from the old CA, with all its pods if there are at most three', () => {
     const { message } = decided([
       { name: 'default/backup', issuer: OLD.talos, pods: ['a', 'b', 'c'] },
       { name: 'ops/exporter', issuer: OLD.talos, pods: ['d'] },

@@ -8,7 +8,7 @@ import type { PkiReading } from '../../observation.ts';
 import { contextOf } from '../../tracks.ts';
 import { TARGETS } from './index.ts';
 
-/** What a control plane that stands at the stage is found with instead, for one target. */
+/** The mismatch, if any, that verification reports for one target on a control plane at this stage. */
 function prove(target: CaTarget, stage: 'Accepting' | 'Issuing' | 'Dropping', pki: Partial<PkiReading>) {
   const of = material([target])[target];
   if (of === undefined) throw new Error(`${target} has material`);
@@ -46,7 +46,7 @@ describe("etcd's trust file", () => {
   });
 });
 
-describe('a target', () => {
+describe('a CA target descriptor', () => {
   // A control plane in Issuing: both CAs are accepted, the new one issues.
   it.each([
     ['talos', [OLD.talos, NEW.talos], [NEW.talos, NEW.talos], NEW.talos],
