@@ -7,8 +7,8 @@ import { start } from './stages.ts';
 import { askTracks } from './track.ts';
 
 /**
- * A deleted operation is aborted while that is still possible: every track undoes its work, and then the records go.
- * Past the point of no return, the status says so once and the operation continues.
+ * Aborts a deleted operation while that is still possible: every track undoes its work, and then the records are
+ * removed. Past the point of no return, the status reports once that it is too late, and the operation continues.
  */
 export function aborted(context: Context): Decision | undefined {
   const { metadata, status } = context.observation.operation;
@@ -21,7 +21,8 @@ export function aborted(context: Context): Decision | undefined {
   if (!abandonable) return held(context, `in ${stage} it is too late to roll back: ${why}`);
   // Tracks undo nothing in Pending, so a status that was copied before the first apply has to start first.
   if (status.stage === 'Pending' && stage !== 'Pending') return start(context);
-  // In reverse: only the key track can restore an API server that its change broke, and the CA track needs them all.
+  // Tracks abort in reverse order. Only the key track can restore an API server that its change broke, and the CA track
+  // needs every API server.
   const undoing = { ...context, tracks: context.tracks.toReversed() };
   return askTracks(undoing, (track) => track.abort(context)) ?? release(context, why);
 }

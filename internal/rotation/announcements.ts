@@ -1,12 +1,12 @@
 import type { OperationStage } from '../../api/v1alpha1/index.ts';
 import { type Decision, type Effect, machinesOf } from './decision.ts';
 
-/** What the cluster itself is told of a decision; shown as an event of Kubernetes. */
+/** A Kubernetes event that reports a decision. */
 export interface Announcement {
-  /** The Node of one machine, or `kube-system`, which stands for the cluster as a whole. */
+  /** The Node of one machine, or the `kube-system` namespace for an event about the whole cluster. */
   readonly regarding: { readonly kind: 'Node' | 'Namespace'; readonly name: string };
   readonly type: 'Normal' | 'Warning';
-  /** The decision's. */
+  /** The reason of the decision. */
   readonly reason: string;
   /** What was done, in CamelCase: the name of the effect, or `Wait`. */
   readonly action: string;
@@ -16,11 +16,10 @@ export interface Announcement {
 const CLUSTER: Announcement['regarding'] = { kind: 'Namespace', name: 'kube-system' };
 
 /**
- * What people who look at the cluster, and not at Ichor, should see of a decision
- * and of what became of it: what was done to a machine, each stage, what holds the
- * rotation up. Waits that go on by themselves are no news to them.
+ * The Kubernetes events for a decision and its result, for people who watch the cluster instead of Ichor. They report
+ * changes to nodes, each stage, and what blocks the rotation. A wait that ends by itself gets no event.
  *
- * @param stage the operation's, after the effect
+ * @param stage the operation's stage after the effect
  */
 export function announcementsOf(decision: Decision, stage: OperationStage): Announcement[] {
   const { reason, message } = decision;

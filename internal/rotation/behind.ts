@@ -16,8 +16,8 @@ import { talosSupportsKeys } from './keys/signer.ts';
 import { wrongExclusion } from './membership/exclusions.ts';
 import type { Observation } from './observation.ts';
 
-// A response to a leak is planned while another operation runs. That one restarts nodes and has its own secrets on them,
-// so only the checks apply whose result it will not change. The others run when the response starts.
+// A leak response can be planned while another operation runs. That operation restarts nodes and puts its own secrets
+// on them, so only the checks that it cannot affect apply here. The others run when the leak response starts.
 
 const LASTING: readonly Gate[] = [
   wrongExclusion,
@@ -33,7 +33,7 @@ const LASTING: readonly Gate[] = [
   ({ observation: { access, operation } }) => trustIsKnown({ operation, access: access && { ...access, unread: [] } }),
 ];
 
-/** The observation of an operation that waits for another, without that one's records. */
+/** The observation of a queued operation, without the records of the operation ahead of it. */
 export function withoutRecords(observation: Observation, isBehind: boolean): Observation {
   const { store, join } = observation;
   const { adoptedFrom: _owner, ...rest } = store;

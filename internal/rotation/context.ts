@@ -6,25 +6,25 @@ import type { Track } from './track.ts';
 
 /** Durations and limits. A rehearsal may shorten them. */
 export interface Settings {
-  /** Time that extension API servers get between reading the new aggregator CA and meeting it. */
+  /** How long extension API servers get to load the new aggregator CA before it signs a certificate. */
   readonly aggregatorSettleMs: number;
-  /** How long extension-apiserver-authentication must stay right after its reset. */
+  /** How long extension-apiserver-authentication must stay correct after its reset. */
   readonly authenticationWatchMs: number;
-  /** After how long a machine that still reports the boot it should leave is asked again. */
+  /** How long Ichor waits before it repeats a reboot request to a node whose boot ID has not changed. */
   readonly rebootRetryMs: number;
-  /** After how long a machine that does not come back stops the rotation. */
+  /** How long a node may take to come back from a reboot before the rotation blocks. */
   readonly rebootDeadlineMs: number;
-  /** How long a drain may take before the pods that hold it are reported. */
+  /** How long a drain may take before Ichor reports the pods that block it. */
   readonly drainDeadlineMs: number;
-  /** How long the evacuation hook may be at work before that is reported. */
+  /** How long the evacuation hook may keep working before Ichor reports it as overdue. */
   readonly evacuationDeadlineMs: number;
   /** How long an expected disturbance may last before it counts as blocked. */
   readonly graceMs: number;
-  /** After its deadline, how long a call of ours may still take effect on a machine that answers. */
+  /** How long after its deadline a request may still take effect on a reachable node. */
   readonly quiescenceMarginMs: number;
-  /** How long an abandoned rotation waits for machines that the new CAs cannot be taken back from. */
+  /** How long an abort waits for nodes that it cannot roll back. */
   readonly abandonPatienceMs: number;
-  /** How long the restart of a workload may take before it counts as held. */
+  /** How long the restart of a workload may take before it counts as stuck. */
   readonly rolloutDeadlineMs: number;
   /** The smallest default batch of workers; see `workerBatchSize`. */
   readonly workersAtOnce: number;
@@ -73,7 +73,7 @@ export interface Context {
 /** A step of a stage: a decision, or `undefined` when it has nothing left to do. */
 export type Step = (context: Context) => Decision | undefined;
 
-/** A condition that must hold before a disruptive step: what is in the way, or `undefined`. */
+/** A check before a disruptive step. It returns what blocks the step, or `undefined`. */
 export type Gate = (context: Context) => Blocker | undefined;
 
 /** A machine whose Talos API answered. */
@@ -116,7 +116,7 @@ export function cordonedByUs({ observation, setAside = [] }: Context): MachineOb
   return [...observation.machines, ...setAside].filter(isCordonedByUs);
 }
 
-/** The answer for the first item that has one. Later items are not asked. */
+/** The first result of `ask` that is not `undefined`. Later items are skipped. */
 export function firstAnswer<T, R>(items: readonly T[], ask: (item: T) => R | undefined): R | undefined {
   for (const item of items) {
     const answer = ask(item);
@@ -125,12 +125,12 @@ export function firstAnswer<T, R>(items: readonly T[], ask: (item: T) => R | und
   return undefined;
 }
 
-/** The answer of the first of these gates or steps that has one. */
+/** Runs these gates or steps in order, and returns the first result that is not `undefined`. */
 export function firstOf<C, R>(rules: readonly ((context: C) => R | undefined)[], context: C): R | undefined {
   return firstAnswer(rules, (rule) => rule(context));
 }
 
-/** The first answer for a node whose Talos API answered. */
+/** Calls `ask` for each node whose Talos API answered, and returns the first result that is not `undefined`. */
 export function askNodes<R>({ observation }: Context, ask: (node: KnownMachine) => R | undefined): R | undefined {
   return firstAnswer(observation.machines.filter(isKnown), ask);
 }
@@ -145,19 +145,22 @@ export function elapsedSince(context: Context, timestamp: string | undefined): n
   return timestamp === undefined ? Number.POSITIVE_INFINITY : context.observation.now - Date.parse(timestamp);
 }
 
-/** The same, but at most as long as this process has watched the operation. No change of a clock can shorten it. */
+/**
+ * Like `elapsedSince`, but at most the time that this process has watched the operation. A clock change therefore
+ * cannot shorten a wait.
+ */
 export function waitedSince(context: Context, timestamp: string | undefined): number {
   const { now, watchedSince } = context.observation;
   return Math.min(elapsedSince(context, timestamp), now - watchedSince);
 }
 
-/** The same for a wait that continues across processes. It leaves out what the clocks show to be no real time. */
+/** Like `elapsedSince`, for a wait that continues across processes. It subtracts time that is due to clock error. */
 export function settledSince(context: Context, timestamp: string | undefined): number {
   const elapsedMs = elapsedSince(context, timestamp);
   return Math.max(waitedSince(context, timestamp), elapsedMs - (context.observation.clockErrorMs ?? 0));
 }
 
-/** The observation's time as the status writes it. */
+/** The time of the observation, in the format of the status. */
 export function timestamp(context: Context): string {
   return new Date(context.observation.now).toISOString();
 }

@@ -15,7 +15,7 @@ import { askTracks } from './track.ts';
 import { contextOf } from './tracks.ts';
 import { yieldToUpgrades } from './upgraders/wait.ts';
 
-/** In order. The first rule with an answer decides, and the stage decides otherwise. */
+/** The rules, in order. The first one that returns a decision wins. If none does, the current stage decides. */
 const RULES: readonly Step[] = [
   urgent,
   withdrawApprovals,
@@ -43,12 +43,14 @@ function decideForOthers(observation: Observation, settings: Settings): Decision
   return context.tracks.reduce((told, track) => track.explain?.(context, told) ?? told, decision);
 }
 
-/** Done is written before the records are removed, so a crash between the two ends here. */
+/**
+ * Finishes the cleanup in Done. The stage is stored before the records are removed, so a crash can leave them behind.
+ */
 function over(context: Context): Decision {
   const { metadata, status } = context.observation.operation;
   const open = context.tracks
     .map((track) => track.record(context))
-    // A track that saves last may find the record of a later operation.
+    // If a track replaces the bundle only after verification, the record found here may belong to a later operation.
     .filter(({ exists, adoptedFrom, verification }) => exists && !(adoptedFrom && verification));
   const unsaved = open.filter(({ isSaved }) => !isSaved);
   if (unsaved.some(({ verification }) => verification === undefined)) {

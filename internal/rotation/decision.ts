@@ -63,30 +63,30 @@ export function machinesOf(effect: Effect): readonly string[] {
   return 'machine' in effect ? [effect.machine] : [];
 }
 
-/** One change of the world; at most one is in flight per cluster. */
+/** One change to the cluster or the store. At most one is in flight per cluster. */
 export type Effect =
   | ConfigEffect
   | KeyEffect
-  /** Make the new certificate authorities and store them durably, before any machine is told. */
+  /** Creates the new CAs and stores them durably, before any node gets them. */
   | { readonly kind: 'write-record'; readonly targets: readonly CaTarget[] }
-  /** Change only our own status. */
+  /** Changes only the operation's status. */
   | { readonly kind: 'update-status' }
-  /** Enter a stage; an acknowledgement given before it is dropped. */
+  /** Enters a stage, and discards any acknowledgement that was given before it. */
   | { readonly kind: 'enter-stage'; readonly stage: OperationStage }
-  /** Ask the evacuation hook, once; the status has its answer. */
+  /** Calls the evacuation hook once, and stores its result in the status. */
   | { readonly kind: 'evacuate'; readonly machine: string }
   | { readonly kind: 'readmit'; readonly machine: string }
   | { readonly kind: 'cordon'; readonly machine: string }
   | { readonly kind: 'drain'; readonly machine: string }
   | { readonly kind: 'forfeit-leadership'; readonly machine: string }
-  /** `staged` is applied in staged mode first. */
+  /** Reboots a node. If `staged` is set, that change is first applied in staged mode. */
   | { readonly kind: 'reboot'; readonly machine: string; readonly staged?: ConfigChange }
   | { readonly kind: 'uncordon'; readonly machine: string }
   /** Removes the etcd member of a lost control plane, if it has one, and its Node. */
   | { readonly kind: 'retire-node'; readonly machine: string; readonly memberId: string | undefined }
   | { readonly kind: 'write-join-record'; readonly targets: readonly JoinTarget[] }
   | { readonly kind: 'delete-bootstrap-secret' }
-  /** Create the Secret of the new bootstrap token, where Talos does not. */
+  /** Creates the Secret of the new bootstrap token if Talos has not. */
   | { readonly kind: 'create-bootstrap-secret' }
   | { readonly kind: 'write-repair-record'; readonly record: RepairRecord }
   | { readonly kind: 'revoke-stale-tokens' }
@@ -103,12 +103,15 @@ export type Effect =
   /** Remove the record, unless it is another operation's, and the finalizer; the old certificate authorities stay. */
   | { readonly kind: 'abandon'; readonly uncordon: readonly string[]; readonly keepsRecord?: true };
 
-/** Takes a kube-apiserver out of the `kubernetes` Service. The effect that ends it follows in the same reconcile. */
+/**
+ * Takes a kube-apiserver out of the `kubernetes` Service. The effect that ends the process follows in the same
+ * reconcile.
+ */
 export interface ApiServerStop {
   readonly kind: 'stop-api-server';
   readonly machine: string;
   readonly container: string;
-  /** How long it goes on serving after SIGTERM. */
+  /** How long the kube-apiserver keeps serving after SIGTERM. */
   readonly delayMs: number;
 }
 
@@ -120,7 +123,7 @@ export type StatusPatch = { readonly [K in keyof Progress]?: Progress[K] | undef
 /** A cause that Ichor waits for, and the time at which it blocks. */
 export type Wait = NonNullable<CaRotationStatus['waits']>[number];
 
-/** What `decide` says. Status, events, metrics and the CLI all render this one value. */
+/** The result of `decide`. The status, events, metrics and the CLI all render this one value. */
 export type Decision =
   | {
       readonly kind: 'act';
@@ -142,9 +145,11 @@ export type Decision =
       readonly reason: Reason;
       readonly message: string;
       readonly recheckAfterMs: number;
-      /** The nodes whose readings can end it: none if only a person or time can, absent if it depends on them all. */
+      /**
+       * The nodes whose state can end the wait. Empty if only the user or time can end it, and absent if any node can.
+       */
       readonly watch?: readonly string[];
-      /** When it becomes a block. Absent if it ends by itself, or on the user's word. */
+      /** When the wait becomes a block. Absent if it ends by itself or when the user confirms. */
       readonly limit?: Wait;
     }
   | (Omit<Blocker, 'machines'> & { readonly kind: 'blocked'; readonly recheckAfterMs: number })
@@ -161,7 +166,7 @@ export interface Blocker {
   readonly reason: Reason;
   /** Names the machine, what was found and what was expected. */
   readonly message: string;
-  /** The machines whose own readings it follows from; absent where it follows from more than those. */
+  /** The nodes whose own readings cause the block. Absent if it also depends on anything else. */
   readonly machines?: readonly string[];
   /** Replaces the remedies that `remedies/table.ts` has for the reason. */
   readonly remedies?: Remedies;
@@ -170,13 +175,15 @@ export interface Blocker {
 /** How soon to observe again during a step. */
 export const RECHECK_MS = 1_500;
 
-/** The same while one node restarts its processes. That takes seconds, and the next node waits for it. */
+/**
+ * How soon to observe again while one node restarts its processes. That takes seconds, and the next node waits for it.
+ */
 export const PROVING_RECHECK_MS = 500;
 
-/** The same while only time has to pass. It is also the longest interval between readings of all nodes. */
+/** How soon to observe again during a timed wait. It is also the longest interval between readings of all nodes. */
 export const SETTLE_RECHECK_MS = 5_000;
 
-/** The same when the user has to act. */
+/** How soon to observe again when the user has to act. */
 export const BLOCKED_RECHECK_MS = 30_000;
 
 /** The decision to perform an effect. */
@@ -204,7 +211,7 @@ export function blockedBy({ reason, message, remedies }: Blocker): Decision {
   return { kind: 'blocked', reason, message, ...(remedies && { remedies }), recheckAfterMs: BLOCKED_RECHECK_MS };
 }
 
-/** Whether the decision tries the step again that the operation is blocked on. That is no progress. */
+/** Whether the decision retries the step that the operation is blocked on. A retry does not count as progress. */
 export function retriesBlock({ phase, reason }: OperationStatus, decision: Decision): boolean {
   return decision.kind === 'act' && decision.isRetry === true && phase === 'Paused' && reason === decision.reason;
 }

@@ -17,7 +17,7 @@ export function etcdCasRestartApiServers({ targets, observation }: Context): boo
   );
 }
 
-/** Issuing changes only which of the two CAs signs. */
+/** Identifies the set of etcd CAs that a stage trusts. Issuing changes only which of the two CAs signs. */
 function trustedAt(stage: string): string {
   return stage === 'Issuing' ? 'Accepting' : stage;
 }

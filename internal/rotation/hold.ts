@@ -42,7 +42,7 @@ export function hold(context: Context, blocker: Blocker): Decision {
   return waitAtMost(context, blocker, { limitMs: context.settings.graceMs, recheckAfterMs });
 }
 
-/** Holds for something that could not be read from Kubernetes. */
+/** Waits, and later blocks, because something could not be read from Kubernetes. */
 export function unreadable(context: Context, what: string, { message }: { readonly message: string }): Decision {
   return hold(context, { reason: 'KubernetesUnknown', message: `${what}: ${message}` });
 }
@@ -64,7 +64,9 @@ export function waitAtMost(
   return { ...waitFor(blocker, recheckAfterMs), limit: { cause, until: new Date(end).toISOString() } };
 }
 
-/** The causes to store with a decision. They add up until there is progress, so faults that alternate still block. */
+/**
+ * The wait causes to store with a decision. They accumulate until there is progress, so alternating faults still block.
+ */
 export function waitsAfter(waits: readonly Wait[], decision: Decision, now: number): Wait[] {
   if (decision.kind === 'blocked') return waits.filter(({ until }) => Date.parse(until) <= now);
   // A step that is repeated while its wait lasts is no progress.

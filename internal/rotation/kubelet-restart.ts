@@ -29,7 +29,7 @@ export function kubeletRestart(context: Context, machine: KnownMachine): Decisio
 /** A kubelet that starts this soon after etcd finds no static pods: Talos renders them only once etcd is healthy. */
 const ETCD_START_MS = 3_000;
 
-/** The same after a reboot, when the kubelet would otherwise start kube-apiserver only at its next poll. */
+/** Restarts the kubelet after a reboot, when it would otherwise start kube-apiserver only at its next poll. */
 export function kubeletRestartAfterBoot(context: Context, machine: KnownMachine): Decision | undefined {
   if (context.observation.operation.spec.paused) return undefined;
   const applied = appliedTo(context, machine);

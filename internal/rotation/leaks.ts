@@ -6,16 +6,19 @@ import { shortFingerprint } from '../../pkg/pki/index.ts';
 export interface HeldSecret {
   readonly target: Target;
   readonly fingerprint: string;
-  /** Of a CA, the fingerprint of its certificate, by which the history names it. */
+  /** For a CA, the fingerprint of its certificate, which identifies it in the history. */
   readonly certificate?: string;
   /** An encryption key that only decrypts. */
   readonly isReadOnly?: boolean;
 }
 
-/** After this long, a rotation of more than the join secrets no longer continues one of only those. */
+/** How long after a rotation of only the join secrets a wider rotation still counts as a response to the same leak. */
 const SPLIT_MS = 7 * 86_400_000;
 
-/** What leaked, given what the user replaces: a worker's config if that is only join secrets, or else the whole bundle. */
+/**
+ * Infers what leaked from what the user replaces. Only join secrets means a worker's config; anything more means the
+ * whole bundle.
+ */
 export function leakedTargets(replaced: readonly Target[]): readonly Target[] {
   return replaced.every(isJoinTarget) ? JOIN_TARGETS : TARGETS;
 }
@@ -41,8 +44,8 @@ export function isListed({ leaked, bundle }: LeakState, target: Target): boolean
 }
 
 /**
- * If a `compromised` rotation is a retry or the next part of an earlier one, the targets that it adds to that leak. The
- * other secrets that were replaced since have not leaked. `undefined` for a new leak.
+ * The targets that a `compromised` rotation adds to an earlier leak, if it retries or continues the response to that
+ * leak. Other secrets that were replaced since then have not leaked. `undefined` for a new leak.
  */
 export function continuedLeak(state: LeakState, targets: readonly Target[]): readonly Target[] | undefined {
   const unlisted = targets.filter((target) => !isListed(state, target));
@@ -55,8 +58,9 @@ export function continuedLeak(state: LeakState, targets: readonly Target[]): rea
 }
 
 /**
- * The targets of a `compromised` rotation to a source. It skips a secret that the source shares with the bundle only if
- * a part of an unfinished response installed it. Any other stays a target, so that the source is refused.
+ * The targets of a `compromised` rotation to a source bundle. A secret that is the same in both bundles is skipped only
+ * if an earlier part of the unfinished leak response installed it. Any other shared secret stays a target, so that the
+ * source is refused.
  */
 export function targetsAfterLeak(state: LeakState, asked: readonly Target[], differing: readonly Target[]): Target[] {
   const isInstalled = (target: Target): boolean =>

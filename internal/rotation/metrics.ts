@@ -4,7 +4,7 @@ import type { Decision } from './decision.ts';
 import { keyMetricsOf } from './keys/metrics.ts';
 import type { Observation } from './observation.ts';
 
-/** What one look came to. */
+/** The result of one reconcile. */
 interface Look {
   readonly operation: TalosOperation;
   readonly decision: Decision;
@@ -17,8 +17,8 @@ interface Sample {
 }
 
 /**
- * A look as metrics, in the text format of Prometheus: the same account of the decision that
- * {@link explain} gives to people. Names of the operation and of stages alone, nothing of keys.
+ * Renders one reconcile as metrics in the Prometheus text format. They describe the decision as {@link explain} does.
+ * They contain only the names of the operation and its stages, and nothing about keys.
  */
 export function metricsOf({ operation, decision, observation }: Look): string {
   const { metadata, status } = operation;

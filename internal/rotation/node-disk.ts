@@ -1,4 +1,6 @@
-/** Stands for a saved config that cannot be read and may differ from the running one. It equals no real digest. */
+/**
+ * The digest used for a saved config that cannot be read and may differ from the running one. No real digest equals it.
+ */
 export const UNKNOWN_DIGEST = 'unknown';
 
 /** What a node says about the config on its STATE partition. */
@@ -10,7 +12,7 @@ export interface SavedConfigReading {
   readonly keptDigest?: string;
   /** The STATE partition cannot be read, so `keptDigest` shows what Talos means to write, not what it wrote. */
   readonly hidesState?: true;
-  /** The running config was applied for good, but is not on the disk yet. */
+  /** The running config was applied permanently, but is not on the disk yet. */
   readonly isSaving?: true;
   /** What is wrong with the STATE volume, for example `is missing`. */
   readonly stateProblem?: string;

@@ -13,7 +13,7 @@ export type Rank = (typeof RANKS)[number];
 /** One statement of a plan. */
 export interface Note {
   readonly rank: Rank;
-  /** Names no flag, because the UI shows it too. */
+  /** The text mentions no CLI flag, because the web UI shows it too. */
   readonly text: string;
   /** What to do about it on the command line. */
   readonly hint?: string;

@@ -10,20 +10,20 @@ import type { UpgraderReading } from './upgraders/model.ts';
 import type { StaleWorkload } from './workloads/model.ts';
 
 /**
- * Something that was read, or the reason why it could not be. What could not be
- * read is unknown: never done, never pending.
+ * A value that was read, or the reason why it could not be read. An unreadable value counts as unknown, never as done
+ * or pending.
  */
 export type Reading<T> =
   | { readonly known: true; readonly value: T }
   | { readonly known: false; readonly why: UnknownWhy; readonly message: string; readonly blamesClock?: ClockBlame };
 
-/** Why something is unknown, as far as it changes what a person should do. */
+/** Why a value could not be read. Each cause calls for a different action from the user. */
 export type UnknownWhy = 'unreachable' | 'untrusted' | 'maintenance' | 'failed';
 
 /** Whether a wrong clock is the cause. A certificate may also really have expired. */
 type ClockBlame = 'certainly' | 'possibly';
 
-/** Where a machine's configuration stands for one target. */
+/** The stage of a machine's config for one target. */
 export type ConfigStanding =
   | { readonly stage: 'Before' | 'Accepting' | 'Issuing' | 'Dropping' }
   | { readonly stage: 'NotConcerned' }
@@ -37,14 +37,15 @@ export interface TargetMaterial {
   readonly acceptedBy?: readonly string[];
 }
 
-/** What one machine says of the PKI that it runs with: fingerprints out of its resources, in their order. */
+/** The PKI that a node runs with, as fingerprints from its Talos resources, in the order of those resources. */
 export interface PkiReading {
   readonly talosIssuing?: Fingerprint;
   /** What its apid accepts as client certificates. */
   readonly talosAccepted: readonly Fingerprint[];
   /**
-   * What its own configuration has made it accept (`OSRootSecrets`). The apid of a worker accepts what the
-   * trustd that it asked last says, told of the stage or not (docs/reference/talos-observed.md).
+   * The CAs that the node accepts according to its own config (`OSRootSecrets`). A worker's apid instead accepts the
+   * CAs from the trustd that it last asked, whether or not the worker has this stage's config
+   * (docs/reference/talos-observed.md).
    */
   readonly talosRootAccepted: readonly Fingerprint[];
   /** The CA that signed the certificate apid serves. */
@@ -57,7 +58,7 @@ export interface PkiReading {
   readonly aggregatorAccepted: readonly Fingerprint[];
   /** The certificates in etcd's trust file, in order. */
   readonly etcdTrusted: readonly Fingerprint[];
-  /** From Talos 1.15: those of them that come from the accepted list of EtcdCAConfig. */
+  /** From Talos 1.15: the trusted certificates that come from the accepted list of EtcdCAConfig. */
   readonly etcdListed?: readonly Fingerprint[];
   /** The CA that signed etcd's server and peer leaf certificates; absent where they differ or neither CA signed them. */
   readonly etcdLeafIssuer?: Fingerprint;
@@ -75,7 +76,7 @@ export interface EtcdReading {
   readonly memberId: string;
   /** The addresses that this member advertises. With `advertisedSubnets` it listens only there. */
   readonly addresses?: readonly string[];
-  /** `undefined` where no leader is seen. */
+  /** `undefined` if this member sees no leader. */
   readonly leaderId: string | undefined;
   readonly members: readonly { readonly id: string; readonly name: string; readonly learner: boolean }[];
   readonly alarms: readonly string[];
@@ -85,11 +86,11 @@ export interface EtcdReading {
 export interface ServiceReading {
   readonly running: boolean;
   readonly healthy: boolean;
-  /** When it started, by the machine's clock, ms since the epoch; absent where its events do not tell any more. */
+  /** When the service started, in ms since the epoch by the node's clock. Absent if its events no longer show that. */
   readonly startedAt?: number;
 }
 
-/** Everything that one machine said over its own Talos API. */
+/** Everything that was read from one node's Talos API. */
 export interface TalosReading extends SavedConfigReading {
   /** For example `1.14.1`. */
   readonly version: string;
@@ -97,9 +98,9 @@ export interface TalosReading extends SavedConfigReading {
   /** SHA-256 of the configuration's bytes. */
   readonly configDigest: string;
   readonly standing: Readonly<Record<CaTarget, ConfigStanding>>;
-  /** Why its configuration cannot be rendered, with field and line; absent where nothing is wrong with it. */
+  /** Why the node's config cannot be rendered, with the field and line. Absent if it can be. */
   readonly unfit?: string;
-  /** Where its configuration lets kube-apiserver listen; control planes only. */
+  /** The kube-apiserver port in the node's config. Control planes only. */
   readonly apiServerPort?: number;
   readonly pki: PkiReading;
   readonly kubelet: ServiceReading;
@@ -113,9 +114,8 @@ export interface TalosReading extends SavedConfigReading {
   readonly etcdRestart?: EtcdRestartReading;
   readonly etcd?: Reading<EtcdReading>;
   /**
-   * Container ids of the kube-apiservers that run, control planes only. Two, while
-   * the one of before is still ending: it answers on the port, and the new one
-   * starts in vain (`talos-observed`).
+   * The container IDs of the running kube-apiservers. Control planes only. There are two while the previous one is
+   * still shutting down: it answers on the port, and the new one fails to start (`talos-observed`).
    */
   readonly apiServers?: readonly string[];
   /** UIDs of the kube-apiserver pods that have a sandbox, if Talos reports them. */
@@ -134,7 +134,10 @@ export interface TalosReading extends SavedConfigReading {
 export interface VirtualIpReading {
   readonly configured: readonly string[];
   readonly held: readonly string[];
-  /** Talos gives up an address when it discards the static pod status. Without one, a kubelet restart moves nothing. */
+  /**
+   * Talos gives up a virtual IP when it discards the static pod status. If the node has no such status, a kubelet
+   * restart does not move the address.
+   */
   readonly isPinned: boolean;
   readonly usesCloudApi: boolean;
 }
@@ -143,14 +146,15 @@ export interface VirtualIpReading {
 export interface NodeReading {
   readonly name: string;
   readonly uid: string;
-  /** Ready, with a heartbeat that is younger than the loss of a node would take to show. */
+  /** Whether the Node is Ready, with a heartbeat more recent than the time that it takes to detect a lost node. */
   readonly ready: boolean;
   readonly readyMessage: string;
   readonly kubeletVersion?: string;
   readonly bootId: string;
   /**
-   * How far the machine's clock is ahead of ours by its kubelet's Lease, ms, below 0 where it is behind; right to some ten
-   * seconds. 0 while the Lease has not been seen to change, unless it lies in the future.
+   * How far the node's clock is ahead of this host's, in ms; negative if it is behind. It comes from the kubelet's
+   * Lease and is accurate to about ten seconds. It is 0 until the Lease is seen to change, unless the Lease's time is
+   * in the future.
    */
   readonly clockAheadMs: number;
   readonly cordoned: boolean;
@@ -161,7 +165,7 @@ export interface NodeReading {
 export interface ApiServerReading {
   readonly ready: boolean;
   readonly message: string;
-  /** This host has no route to it, so this is what the node and the cluster report. */
+  /** This host has no route to the API server, so the reading comes from what the node and the cluster report. */
   readonly indirect?: boolean;
   /** How long this process has seen it ready. Set only if a control plane is the cluster endpoint. */
   readonly readyForMs?: number;
@@ -184,20 +188,23 @@ export interface MachineObservation {
   readonly rebootRisks?: Reading<RebootRisks>;
   /** Read only if the operation replaces a join secret. */
   readonly join?: Reading<NodeJoin>;
-  /** CA fingerprints of the leaves served on 2379 and 2380 over new connections; read when it decides about a roll. */
+  /**
+   * The CAs of the certificates that etcd serves on 2379 and 2380 over new connections. Read when they determine
+   * whether a reboot is needed.
+   */
   readonly etcdServed?: Reading<{ readonly client: Fingerprint | undefined; readonly peer: Fingerprint | undefined }>;
 }
 
-/** A machine that discovery names, and that is none of those in the list, which is made of Nodes. */
+/** A machine that discovery lists but that has no Node. */
 export interface UnlistedMachine {
   readonly name: string;
-  /** Where it answers, or all the addresses that were tried. */
+  /** The address at which the machine answers, or else all the addresses that were tried. */
   readonly address: string;
   /** Whether a machine of this cluster answers there; one that was lost stays in discovery for half an hour. */
   readonly answers: boolean;
 }
 
-/** What the Kubernetes API says of the cluster as a whole; each part is read only when a decision needs it. */
+/** Cluster-wide readings from the Kubernetes API. Each one is read only when a decision needs it. */
 export interface KubernetesObservation {
   /** The ConfigMap from which extension API servers learn whom to trust. */
   readonly authentication?: Reading<AuthenticationReading>;
@@ -210,9 +217,12 @@ export interface KubernetesObservation {
   readonly stalePods?: Reading<readonly StaleWorkload[]>;
   /** Secrets with which programs in the cluster call the Talos API. */
   readonly talosAccess?: Reading<readonly TalosAccessReading[]>;
-  /** The machine whose kube-controller-manager leads, and so signs what kubelets ask for; absent value where none of these does. */
+  /**
+   * The node whose kube-controller-manager is the leader, and so signs kubelet certificates. The value is absent if no
+   * listed node leads.
+   */
   readonly controllerManager?: Reading<string | undefined>;
-  /** Pods still to be moved off the control plane that is being drained, with what holds them. */
+  /** The pods that remain on the control plane that is being drained, and what blocks their eviction. */
   readonly draining?: Reading<
     readonly { readonly pod: string; readonly createdAt?: number; readonly heldBy?: string }[]
   >;
@@ -278,8 +288,8 @@ export interface StoreObservation {
   /** `undefined` until the new certificate authorities are stored; the keys present are the targets. */
   readonly material: Readonly<Partial<Record<CaTarget, TargetMaterial>>> | undefined;
   /**
-   * The uid of the operation that stored this material, where that is another one: it was removed by force, and its
-   * record was left.
+   * The UID of the operation that stored these CAs, if that was another one. It was removed by force and left its
+   * record.
    */
   readonly adoptedFrom?: string;
   /** Fingerprints of the secrets that a lost rotation left on the nodes. A node that uses one counts as unchanged. */
@@ -288,19 +298,19 @@ export interface StoreObservation {
   readonly lostTargets?: readonly Target[];
   /** Whether the bundle holds the new material of every target already. */
   readonly bundleReplaced: boolean;
-  /** Refusals of the checks on old and new material, one sentence each. */
+  /** The problems that the checks found in the old and new CAs, one sentence each. */
   readonly problems: readonly string[];
   /** Other operations of this cluster that are under way. */
   readonly otherOperations: readonly string[];
 }
 
-/** One immutable picture of the cluster; whatever `decide` says follows from it alone. */
+/** One immutable snapshot of the cluster. The result of `decide` depends on nothing else. */
 export interface Observation extends ClientObservation {
   /** When it was completed, milliseconds since the epoch. */
   readonly now: number;
-  /** When the process that made it looked at this operation first, by the same clock: nobody measured what was before. */
+  /** When this process first observed the operation, by the same clock as `now`. It has measured no earlier time. */
   readonly watchedSince: number;
-  /** By how much a time that an earlier process stored may look too old. */
+  /** The possible clock error: how much older than it really is a time stored by an earlier process may appear. */
   readonly clockErrorMs?: number;
   readonly operation: TalosOperation;
   readonly store: StoreObservation;
@@ -308,18 +318,21 @@ export interface Observation extends ClientObservation {
   readonly machines: readonly MachineObservation[];
   /** Why the list of machines is not known to be complete; absent where it is. */
   readonly machinesIncomplete?: string;
-  /** The cause of that is a wrong clock. */
+  /** Set if a wrong clock is why the list of machines may be incomplete. */
   readonly clocksDiffer?: true;
-  /** Nodes that lead to no machine of their own. Those that block the operation also make the list incomplete. */
+  /** Node objects that have no machine of their own. Those that block the operation also make the list incomplete. */
   readonly strayNodes?: readonly StrayNode[];
-  /** Machines without a Node, as far as discovery knows of any; unknown where it does not even name those in the list. */
+  /**
+   * The machines that discovery lists but that have no Node. Unknown if discovery does not even list the known
+   * machines.
+   */
   readonly unlisted?: Reading<readonly UnlistedMachine[]>;
   readonly kubernetes: KubernetesObservation;
   readonly join?: JoinObservation;
   readonly repair?: RepairObservation;
   /** The bundle to rotate to. Read in Pending only. */
   readonly source?: Reading<SourceReading>;
-  /** Of a plan: another operation has changed nodes, and ends before this one starts. */
+  /** Set in a plan if another operation has changed nodes and must end before this one starts. */
   readonly isBehind?: boolean;
   /** Absent if the cluster has no upgrade controller. */
   readonly upgraders?: readonly UpgraderReading[];
@@ -360,10 +373,10 @@ export const NO_NEEDS: Needs = {
   refusals: false,
 };
 
-/** The configuration stages in their order, for comparing where machines stand. */
+/** The config stages in order, for comparing the progress of nodes. */
 export const CONFIG_STAGES = ['Before', 'Accepting', 'Issuing', 'Dropping'] as const;
 
-/** The configuration that a machine carries in this stage of the rotation. */
+/** The config that a node should have in this stage of the rotation. */
 export function configStageOf(stage: OperationStage): (typeof CONFIG_STAGES)[number] {
   switch (stage) {
     case 'Pending':

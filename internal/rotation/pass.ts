@@ -47,12 +47,12 @@ export function pass(context: Context): Decision | undefined {
   return (early && passWorkers(context, early)) ?? passControlPlanes(context) ?? passWorkers(context, context);
 }
 
-/** A node that was changed is verified before another one changes, even if an earlier one went back meanwhile. */
+/** A changed node is verified before another one changes, even if an earlier node has meanwhile reverted its config. */
 function passControlPlanes(context: Context): Decision | undefined {
   const all = controlPlanes(context).filter(isKnown);
   const pending = all.filter((machine) => isPending(context, machine));
   const current = all.filter((machine) => !pending.includes(machine));
-  // A node that was cut off is named first: until its etcd has restarted, others cannot join.
+  // A node that was cut off is reported first, because the other etcd members cannot connect until its etcd restarts.
   const wasLeft = (machine: KnownMachine): number => Number(appliedTo(context, machine)?.leftBehind === true);
   current.sort((a, b) => wasLeft(b) - wasLeft(a));
   const restart = firstAnswer(all, (machine) => kubeletRestart(context, machine));
@@ -75,7 +75,10 @@ function passControlPlanes(context: Context): Decision | undefined {
   return gate === undefined ? apply(context, [next]) : hold(context, gate);
 }
 
-/** A node with an earlier config may still have a restart ahead of it. Where a track can tell, it must have loaded that config. */
+/**
+ * A node with an earlier config may still have a restart pending. If a track can check it, the node must have loaded
+ * that config before it gets the next one.
+ */
 function unsettled(context: Context, machine: KnownMachine): Blocker | undefined {
   const tracks = context.tracks.filter((track) => track.unloaded !== undefined);
   if (tracks.length === 0 || isCutOff(context, machine)) return undefined;
@@ -149,7 +152,7 @@ function effectOf(names: readonly string[], changes: readonly Change[]): Effect 
   const change = merged(changes.map(({ part }) => part));
   const [machine] = names;
   if (machine === undefined || names.length > 1) return { kind: 'apply-configs', machines: names, ...change };
-  // The audit log has a name of its own for a change of the keys alone.
+  // A change of only the keys has its own effect name in the audit log.
   return { kind: changes.every(({ part }) => part.position) ? 'apply-keys' : 'apply-config', machine, ...change };
 }
 
@@ -178,13 +181,14 @@ export function remember(
     stage: context.stage,
     bootID: bootId,
     ...(impact.restartsApiServer && apiServerInstance !== undefined && { apiServerInstance }),
-    // Also without a running container, since the kubelet is about to start one in this pod.
+    // Record the pod even if it has no running container, because the kubelet is about to start one in it.
     ...(impact.restartsApiServer && apiServerPod !== undefined && { apiServerPod }),
     ...(kubelet.startedAt !== undefined && impact.restartsKubelet
       ? { kubeletStartedAt: new Date(kubelet.startedAt).toISOString() }
       : {}),
     ...(impact.isCutOff || startedTooEarly(context, machine) ? { leftBehind: true } : {}),
-    // An apply that did not happen is sent again for CAs. Other tracks may withdraw theirs, and verify the node as it is.
+    // A CA change that did not take effect is always sent again, so it needs no digest. Other tracks may withdraw their
+    // change, and then verify the node as it is.
     ...(impact.changesCas && tracksOf(context.observation.operation.spec).length === 1 ? {} : { configDigest }),
     // The key track adds changes after the stage's reboot.
     ...(!impact.changesCas && hasRebooted(context, machine) && { rebooted: true }),

@@ -29,7 +29,7 @@ import { contextOf } from './tracks.ts';
 import { upgraderWarnings } from './upgraders/wait.ts';
 import { idleOptionWarnings } from './workloads/plan.ts';
 
-/** What a rotation of any set of secrets will do. It holds no secret, and its fields are released JSON. */
+/** What a rotation of any set of secrets will do. It holds no secret. Its fields are public JSON output. */
 export interface Plan {
   readonly targets: readonly Target[];
   readonly compromised: boolean;

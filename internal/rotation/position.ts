@@ -85,7 +85,7 @@ export function caughtUp(context: Context): Decision | undefined {
   return act({ kind: 'enter-stage', stage }, 'StageProved', message);
 }
 
-/** Whether a node holds the bundle's secrets of a track, and none that the operation set out to replace. */
+/** For each track, whether a node holds the bundle's secrets and none of those that the operation meant to replace. */
 const IS_SETTLED: Readonly<Record<TrackName, (context: Context, node: KnownMachine) => boolean>> = {
   ca({ targets, status }, { talos }) {
     const held: unknown[] = Object.values(talos.value.pki).flat();

@@ -13,7 +13,10 @@ export function appliedTo(context: Context, machine: MachineObservation): Applie
   return context.status.applied.find((each) => each.machine === machine.name && configStageOf(each.stage) === stage);
 }
 
-/** The same, unless the node still has the config from before. No restart follows an apply that did not happen. */
+/**
+ * Like `appliedTo`, but `undefined` if the node still has its previous config. An apply that did not happen restarts
+ * nothing.
+ */
 export function lastApply(context: Context, machine: KnownMachine): Applied | undefined {
   const applied = appliedTo(context, machine);
   return applied?.configDigest === machine.talos.value.configDigest ? undefined : applied;
@@ -35,7 +38,7 @@ export function startedTooEarly(context: Context, machine: KnownMachine): boolea
   return appliedTo(context, machine)?.leftBehind === true && awaitsReboot(context, machine);
 }
 
-/** What Talos has rendered on a node in place of the secrets that a track expects. */
+/** The mismatch, if Talos has rendered other secrets on a node than a track expects. */
 export function unrendered(context: Context, machine: KnownMachine): string | undefined {
   return askTracks(context, (track) => track.unrendered(context, machine));
 }
@@ -46,11 +49,11 @@ export function unrendered(context: Context, machine: KnownMachine): string | un
  */
 export function unproved(context: Context, machine: KnownMachine): Blocker | undefined {
   const { kubelet, configDigest } = machine.talos.value;
-  // A repair has no claim on what a node that it did not change has staged.
+  // A repair ignores a staged config on a node that it has not changed.
   const isUntouched = context.observation.repair !== undefined && appliedTo(context, machine) === undefined;
   const keptDigest = isUntouched ? undefined : machine.talos.value.keptDigest;
   if (keptDigest === UNKNOWN_DIGEST) return nothingStaged(context);
-  // Talos confirms an apply before it saves the config. With STATE full, the next boot would go back.
+  // Talos confirms an apply before it saves the config. If STATE is full, the next boot would use the previous config.
   if (keptDigest !== undefined && keptDigest !== configDigest) {
     return proving(machine, 'its running config is not saved to disk');
   }
@@ -107,8 +110,8 @@ function provedAt(context: Context, machine: KnownMachine, target: TargetDescrip
 }
 
 /**
- * Why a control plane cannot be changed now. Exactly one kube-apiserver must be running, or a second one that has
- * read nothing of the change would later pass for the new one.
+ * Why a control plane cannot be changed now. Exactly one kube-apiserver must be running. A second one would not have
+ * loaded the change, and could later be mistaken for the new one.
  */
 export function apiServerUnclear(context: Context, machine: KnownMachine): Blocker | undefined {
   const { apiServers } = machine.talos.value;

@@ -15,8 +15,8 @@ export function isLeakResponse({ spec }: { readonly spec: Pick<OperationSpec, 'r
 }
 
 /**
- * It has not started and cannot start now, so other operations go first. Either the admission or its own preflight has
- * refused it, or it was paused before it stored a CA or a join secret.
+ * Whether an operation has not started and cannot start now, so that others may go first. Either the admission or its
+ * own preflight has refused it, or it was paused before it stored a CA or a join secret.
  */
 export function blocksNothing({ status }: Queued): boolean {
   if (status?.phase === 'Pending') return !['Starting', 'ForeignOperation', 'CallFailed'].includes(status.reason);
@@ -24,7 +24,7 @@ export function blocksNothing({ status }: Queued): boolean {
   return status.caRotation.certificates.length === 0 && !status.joinRotation?.secrets.length;
 }
 
-/** It blocks nothing, and not because its user has paused it. */
+/** Whether an operation cannot start for a reason other than a pause by the user. */
 export function isRefused(operation: Queued): boolean {
   return blocksNothing(operation) && operation.status?.reason !== 'PausedByUser';
 }

@@ -58,7 +58,10 @@ export function awaitLostReply(context: Context, call: InFlight): Decision {
   return waitFor({ reason: 'NotQuiescent', message, machines: [call.machine] });
 }
 
-/** A deadline is by the caller's clock, so after a resume this process waits for a full timeout again. */
+/**
+ * Whether a call may still take effect. Its deadline was set by the caller's clock, so after a resume this process
+ * waits for a full timeout again.
+ */
 export function mayStillLand(context: Context, call: InFlight): boolean {
   return context.observation.now < landsUntil(context, call);
 }
@@ -73,8 +76,9 @@ function forget({ status }: Context, call: InFlight, message: string): Decision 
 }
 
 /**
- * An operation that finds the record of one that was removed by force continues with it, because nodes may already use
- * its secrets. Nothing says which calls of that operation are still in flight, so it waits for all of them.
+ * Waits before an operation resumes from the record of one that was removed by force. It must use that record, because
+ * nodes may already have its secrets. It is unknown which calls are still in flight, so it waits until all would have
+ * expired.
  */
 export function adoption(context: Context, owner: string): Decision | undefined {
   const left = ADOPTION_MS - waitedSince(context, context.observation.operation.metadata.creationTimestamp);

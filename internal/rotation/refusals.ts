@@ -18,7 +18,7 @@ export function allRefused(context: Context, proofs: readonly RefusalProof[]): D
   const unknown = proofs.find((proof) => proof.outcome === 'unknown') ?? untried(proofs)[0];
   if (unknown === undefined) return undefined;
   const decision = hold(context, { reason: 'ProvingRefusal', message: `${unknown.what}: ${unknown.message}` });
-  // A restart ends by itself. An endpoint that is still unreachable after it is skipped only if the spec says so.
+  // An endpoint may just be restarting. If it stays unreachable, it is skipped only if the spec allows that.
   const isReported = context.observation.operation.spec.unreachableEndpoints === 'Report';
   return unknown.outcome === 'unreachable' && decision.kind === 'blocked' && isReported ? undefined : decision;
 }

@@ -11,7 +11,7 @@ import { anyRestartsApiServer } from './track.ts';
 /** The state of a node before an apply. */
 export type Applied = CaRotationStatus['applied'][number];
 
-/** Waits while any record is open, other than those of the nodes in `except`. */
+/** Waits while any node's restart is unfinished, other than those of the nodes in `except`. */
 export function awaitRestarts(context: Context, except: readonly KnownMachine[] = []): Decision | undefined {
   const blocker = askNodes(context, (machine) =>
     except.includes(machine) ? undefined : openRestart(context, machine),

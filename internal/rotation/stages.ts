@@ -18,7 +18,7 @@ import { askTracks } from './track.ts';
 const ROLLOUT: readonly Step[] = [pass, roll, proved, settled];
 const ISSUING: readonly Step[] = [alongside, pass, rollUnlessServed, proved, settled];
 
-/** The steps of each stage. A stage ends when none of them has an answer. */
+/** The steps of each stage. A stage ends when none of them returns a decision. */
 const STEPS: Readonly<Record<OpenStage, readonly Step[]>> = {
   Pending: [preflight, prepared],
   Accepting: [alongside, ...ROLLOUT],
@@ -51,7 +51,9 @@ function leave(context: Context, current: OpenStage): Decision {
   return act({ kind: 'enter-stage', stage: 'Done' }, 'Completed', message);
 }
 
-/** Starts where the nodes are, which is past Accepting if an earlier operation left its records. */
+/**
+ * Starts at the stage that the nodes have reached. That can be past Accepting if an earlier operation left its records.
+ */
 export function start(context: Context): Decision {
   const reached = context.tracks.flatMap((track) => track.reached?.(context) ?? []);
   const first = OPERATION_STAGES.find((stage) => reached.includes(stage)) ?? 'Accepting';
@@ -113,7 +115,10 @@ export function replaceBundle(context: Context): Decision {
   return act({ kind: 'replace-bundle' }, 'ReplacingBundle', `replacing ${names} in the bundle`);
 }
 
-/** A node that is lost after the last verification cannot keep the operation from completing. One that changes voids it. */
+/**
+ * A node that is lost after the last verification does not block completion. A node that changes must be verified
+ * again.
+ */
 function finalRollout(context: Context): Decision | undefined {
   const isVerified = context.tracks.every((track) => track.record(context).verification === 'passed');
   return isVerified ? undefined : firstOf(ROLLOUT, context);

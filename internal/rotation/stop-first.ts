@@ -24,7 +24,7 @@ export function withStopFirst(context: Context, decision: Decision): Decision {
   const delayMs = Math.min(shutdownDelayMs, STOP_TIMEOUT_MS);
   const stop = { kind: 'stop-api-server', machine: machine.name, container, delayMs } as const;
   if (machine.talos.value.virtualIp === undefined) return { ...decision, stop };
-  // A restart of the kubelet moves the virtual IP, but a stop just before it would come too soon.
+  // The kubelet restart moves the virtual IP. A stop just before it would end kube-apiserver before the move.
   if (decision.effect.kind === 'restart-kubelet')
     return movableAddresses(machine.talos.value).length > 0 ? decision : { ...decision, stop };
   return (
@@ -45,7 +45,8 @@ function awaitKubePrism(context: Context, machine: KnownMachine): Decision | und
   );
   const leftMs = KUBEPRISM_RETURN_MS - Math.max(...times);
   if (times.length === 0 || leftMs <= 0) return undefined;
-  // A new process has no times, and they don't matter unless Ichor has just restarted something.
+  // A new process has not measured how long the servers have been ready. That matters only just after Ichor restarted
+  // one.
   if (context.status.applied.length === 0 || sinceLastChange(context) >= context.settings.graceMs) return undefined;
   const message = `${machine.name}: waiting for KubePrism to use another API server again, before this one stops`;
   return waitFor({ reason: 'ProvingMachine', message, machines: [machine.name] }, Math.min(leftMs, RECHECK_MS));
@@ -63,6 +64,6 @@ function endsApiServer({ effect, mark }: Act, machine: KnownMachine): boolean {
   // Without the pod on record, a container that the kubelet starts again would pass for the new API server.
   if (applied?.apiServerPod === undefined || !machine.talos.value.apiServerPods?.includes(applied.apiServerPod))
     return false;
-  // A kubelet that Talos restarts allows no delay at all, so a stop is then the longer one.
+  // When Talos restarts the kubelet, kube-apiserver gets no shutdown delay at all, so a stop gives it more time.
   return applied.kubeletStartedAt !== undefined || !hasLongShutdownDelay(machine);
 }

@@ -29,7 +29,7 @@ export interface Change extends Impact {
   readonly message: (nodes: string) => string;
   /** The node is more than one step behind, so it goes first. */
   readonly isLagging: boolean;
-  /** The last step before the apply. */
+  /** A final step to run just before the apply. */
   readonly before?: Step;
   /** Written before the apply. */
   readonly mark?: (nodes: readonly string[]) => StatusPatch;
@@ -81,7 +81,7 @@ export interface Track {
   /** What to write when the operation enters a stage. */
   enter?(context: Context, stage: OperationStage): Pick<Act, 'reason' | 'message' | 'after'> | undefined;
 
-  /** Takes precedence over everything else, even in a paused or deleted operation. */
+  /** A step that takes precedence over everything else, even in a paused or deleted operation. */
   urgent?: Step;
   /** Work that may start before the stage's rollout has finished. */
   alongside?: Step;
@@ -97,7 +97,7 @@ export interface Track {
   unrendered(context: Context, node: KnownMachine): string | undefined;
   /** What the node's restarted processes use in place of the expected secrets. */
   unloaded?(context: Context, node: KnownMachine): string | undefined;
-  /** Words the wait for a node. Only the first track is asked. */
+  /** Builds the decision to wait for a node. Only the first track's method is used. */
   awaitNode?(context: Context, blocker: Blocker): Decision;
   /** Finds the cause of a wait or a block, where only this track can. */
   explain?(context: Context, decision: Decision): Decision;
@@ -117,7 +117,7 @@ export interface Track {
   leftovers?(context: Context): readonly string[];
 }
 
-/** The first answer that a track gives, in the operation's order of tracks. */
+/** The first result that is not `undefined`, in the operation's order of tracks. */
 export function askTracks<T>(context: Context, ask: (track: Track) => T | undefined): T | undefined {
   return firstAnswer(context.tracks, ask);
 }

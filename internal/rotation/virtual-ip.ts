@@ -6,7 +6,7 @@ import type { TalosReading } from './observation.ts';
 /** Talos moves the address within about two seconds. */
 const MOVE_MS = 15_000;
 
-/** Such a control plane changes last where possible, so that the address moves once in a rollout. */
+/** Whether a control plane holds a virtual IP. It changes last where possible, so that the address moves only once. */
 export function holdsVirtualIp({ talos }: KnownMachine): boolean {
   return (talos.value.virtualIp?.held.length ?? 0) > 0;
 }

@@ -1,6 +1,6 @@
 import type { AccessItem } from './model.ts';
 
-/** A machine as one source names it. */
+/** A machine as one source, such as Kubernetes, discovery or etcd, lists it. */
 export interface Named {
   readonly name: string;
   readonly addresses: readonly string[];
@@ -32,7 +32,7 @@ export function disagreements({ nodes, discovery, etcd, configured }: Membership
   ];
 }
 
-/** Each machine of `other` accounts for one of `these` at most, so a second member under a known name stands out. */
+/** Each machine in `other` matches at most one of `these`, so a second member with a known name is reported. */
 function missing(these: readonly Named[] | undefined, other: readonly Named[] | undefined): Named[] {
   if (these === undefined || other === undefined) return [];
   const left = new Set(other);

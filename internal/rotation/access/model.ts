@@ -2,7 +2,7 @@ import type { ACCESS_KINDS } from './targets.ts';
 
 export type AccessKind = (typeof ACCESS_KINDS)[number];
 
-/** One way into the cluster that is not in the bundle. Every text is printable. */
+/** One way to access the cluster that does not come from the bundle. All of its strings are safe to print. */
 export interface AccessItem {
   readonly kind: AccessKind;
   /** For a CA or a key, the first 16 digits of its fingerprint. */

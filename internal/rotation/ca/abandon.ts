@@ -26,7 +26,9 @@ import { mayStayPublished, unpublishNewCas } from './abandoned-authentication.ts
 import { caImpact, furthestConfig, issuingNewCa } from './behind.ts';
 import { mayHoldBundle, rootCaBundleRemoved } from './stages/root-ca-bundle.ts';
 
-/** Removes the new CAs from the nodes and from the pods. An adopted record's CAs are not this operation's to remove yet. */
+/**
+ * Removes the new CAs from the nodes and pods. CAs from another operation's record stay until this one has resumed it.
+ */
 export function rollBack(context: Context): Decision | undefined {
   if (context.stage === 'Pending' && context.observation.store.adoptedFrom !== undefined) return undefined;
   const late = context.status.inFlight.find((call) => mayStillLand(context, call));
@@ -50,7 +52,7 @@ const BUNDLE_LEFT =
 
 /** Rolls back one node and one stage at a time. A node that stays unreachable is named in the last message. */
 function takeBack(context: Context): Decision | undefined {
-  // Only the record says which CAs are new. A crash after its removal ends here.
+  // Only the record says which CAs are new. It is missing if Ichor crashed just after removing it.
   if (context.observation.store.material === undefined) return undefined;
   const restarting = awaitRestarts(context);
   if (restarting !== undefined) return askNodes(context, (node) => hurried(context, node)) ?? restarting;
@@ -88,7 +90,7 @@ function patiently(context: Context, blocker: Blocker): Decision | undefined {
   return blockedBy({ ...blocker, message: `${blocker.message}; the new keys are kept, because ${why}` });
 }
 
-/** Why the record must stay. It has the only copy of the new keys. */
+/** Why the abort must keep the rotation record, which has the only copy of the new keys. */
 function whyKept(context: Context): string | undefined {
   if (mayIssue(context)) return 'a node may still issue certificates with them';
   if (context.stage !== 'Pending' && !controlPlanes(context).some(isKnown))
@@ -106,7 +108,7 @@ function mayIssue(context: Context): boolean {
 
 const ISSUING = CONFIG_STAGES.indexOf('Issuing');
 
-/** The wait runs from the deletion or from the last apply, whichever is later. */
+/** Whether the abort still waits. The wait starts at the deletion or the last apply, whichever is later. */
 function isPatient(context: Context): boolean {
   const sinceDeletion = waitedSince(context, context.observation.operation.metadata.deletionTimestamp);
   return Math.min(sinceDeletion, sinceLastChange(context)) < context.settings.abandonPatienceMs;
@@ -125,7 +127,10 @@ function reverting({ name }: KnownMachine, message: string): Blocker {
   return { reason: 'Reverting', message, machines: [name] };
 }
 
-/** A node that has the old config and still trusts a new CA. It is verified as the end of the opposite rotation. */
+/**
+ * Finds a node that has the old config and still trusts a new CA. The check is the one for the last stage of a rotation
+ * from the new CA to the old one.
+ */
 function stillTrusting(context: Context): { readonly machine: KnownMachine; readonly blocker: Blocker } | undefined {
   for (const machine of context.observation.machines.filter(isKnown)) {
     for (const target of context.targets.filter((each) => each.concerns === 'all' || machine.role === 'controlplane')) {
@@ -158,8 +163,8 @@ function planeStillTrusting(context: Context): Blocker | undefined {
 }
 
 /**
- * A worker whose apid copied the new CA although its own config never had it, as happens after a new token or a reboot.
- * Only a change of its config makes it ask again, so it goes through Accepting once.
+ * Finds a worker whose apid copied the new CA although its own config never had it, as happens after a new token or a
+ * reboot. apid fetches the CAs again only when the config changes, so the worker gets the Accepting config once.
  */
 function strandedWorker(context: Context): KnownMachine | undefined {
   if (planeStillTrusting(context) !== undefined) return undefined;
@@ -174,7 +179,9 @@ function strandedWorker(context: Context): KnownMachine | undefined {
     .find(({ name }) => !context.status.applied.some((each) => each.machine === name && each.stage === 'Pending'));
 }
 
-/** Talos merges configs that arrive in quick succession, and a stranded worker would then see no change. */
+/**
+ * Talos merges configs that arrive in quick succession. A worker that must refresh its CAs would then see no change.
+ */
 function stillLoading({ material }: Context, node: KnownMachine): Blocker | undefined {
   const issuer = material.talos?.new.fingerprint;
   const { talosAccepted, talosRootAccepted } = node.talos.value.pki;
@@ -184,7 +191,7 @@ function stillLoading({ material }: Context, node: KnownMachine): Blocker | unde
     : undefined;
 }
 
-/** The node with the latest config. Control planes come first. */
+/** The node whose config is at the latest stage. Control planes come first. */
 function furthest(context: Context): KnownMachine | undefined {
   const known = context.observation.machines.filter(isKnown);
   const stageOf = (machine: KnownMachine) => CONFIG_STAGES.indexOf(furthestConfig(context, machine));
@@ -192,10 +199,10 @@ function furthest(context: Context): KnownMachine | undefined {
   return most === 0 ? undefined : known.find((machine) => stageOf(machine) === most);
 }
 
-/** The stage under which an apply that rolls back is recorded. */
+/** For each config that a node is rolled back to, the stage under which the apply is recorded. */
 const STAGE_OF = { Before: 'Pending', Accepting: 'Accepting' } as const;
 
-/** Replaces the previous kube-apiserver of a node that has gone back, as the rollout does for one that has advanced. */
+/** Speeds up the replacement of kube-apiserver on a rolled-back node, as the rollout does on an updated one. */
 function hurried(context: Context, machine: KnownMachine): Decision | undefined {
   const stage = furthestConfig(context, machine) === 'Before' ? 'Pending' : 'Accepting';
   return machine.role === 'worker' ? undefined : kubeletRestart({ ...context, stage, tracks: [] }, machine);
@@ -216,7 +223,7 @@ function leftWithoutRecord({ observation, status }: Context): string[] {
   ];
 }
 
-/** What the rollback could not undo. Every node that answers is back, or the abort would not have ended. */
+/** What the rollback could not undo. Every reachable node is rolled back, or the abort would not have ended. */
 export function leftovers(context: Context): string[] {
   const { machines, machinesIncomplete, store } = context.observation;
   const keeping = machines.filter((machine) => !isKnown(machine)).map(({ name }) => name);

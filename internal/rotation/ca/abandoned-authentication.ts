@@ -26,14 +26,14 @@ export function unpublishNewCas(context: Context, isPatient: boolean): Decision 
   return act({ kind: 'reset-authentication', uid: reading.value.uid }, reason, message, { conditions });
 }
 
-/** For the last message of an abort, if the ConfigMap is not known to be clean. */
+/** A clause for the abort's last message if extension-apiserver-authentication may still hold a new CA. */
 export function mayStayPublished(context: Context): string[] {
   const reading = context.observation.kubernetes.authentication;
   if (context.stage === 'Pending' || reading === undefined || (reading.known && !holdsNewCa(context))) return [];
   return [`${NAME} may still trust the new ones: when the cluster is healthy, run ichor config apply`];
 }
 
-/** A CA that a control plane still accepts, as one that its owner added, belongs there. */
+/** Whether the ConfigMap holds a new CA. One that a control plane still accepts, such as the user's, does not count. */
 function holdsNewCa(context: Context): boolean {
   const reading = context.observation.kubernetes.authentication;
   if (!reading?.known || !reading.value.present) return false;

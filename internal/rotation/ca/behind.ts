@@ -17,7 +17,7 @@ export function isTwoStagesBehind(context: Context, machine: KnownMachine): bool
   return stagesBehind(context, machine) > 1;
 }
 
-/** What it does to a node to bring it to this stage, forwards or backwards. */
+/** The impact on a node of moving its config forwards or backwards to this stage. */
 export function caImpact(context: Context, machine: KnownMachine): Impact {
   const { targets } = context;
   return {

@@ -15,7 +15,10 @@ import { isRefused } from '../queue.ts';
 import { USERS_TURN } from '../remedies/index.ts';
 import { openStages, stageSummary } from '../summaries.ts';
 
-/** Where an operation stands and why, as data: the one account of a decision in words, which `ichor operation explain` lays out and prints. */
+/**
+ * The state of an operation and its cause. This is the one description of a decision, which `ichor operation explain`
+ * formats and prints.
+ */
 export interface Explanation {
   readonly operation: string;
   readonly stage: OperationStage;
@@ -24,15 +27,15 @@ export interface Explanation {
   readonly message: string;
   /** What a person can do about it. */
   readonly advice: string;
-  /** The same as data, best first. Empty unless the operation needs the user. */
+  /** The advice as structured remedies, best first. Empty unless the operation needs the user. */
   readonly remedies: readonly Remedy[];
-  /** Whether nothing goes on before somebody does something. */
+  /** Whether the operation cannot continue until the user acts. */
   readonly needsSomebody: boolean;
-  /** Since when the operation has given this reason in this stage; absent where it is new. */
+  /** Since when the operation has reported this reason in this stage. Absent if the reason is new. */
   readonly since?: string;
-  /** What is sent, in words; absent where nothing is. */
+  /** A description of the action that Ichor takes. Absent if it takes none. */
   readonly effect?: string;
-  /** When it is looked at again, milliseconds; absent where that is at once or never. */
+  /** Milliseconds until the next reconcile. Absent if that is immediate, or if there is none. */
   readonly recheckAfterMs?: number;
   /** The stages that come after this one, in order. */
   readonly next: readonly { readonly stage: OperationStage; readonly summary: string }[];
@@ -40,7 +43,7 @@ export interface Explanation {
   readonly history: OperationStatus['history'];
 }
 
-/** Explains an operation by what was decided about it, or by its status alone where nobody looked just now. */
+/** Explains an operation from its current decision, or from its stored status alone if there is no decision. */
 export function explain(operation: TalosOperation, decision?: Decision, found: readonly Remedy[] = []): Explanation {
   const { metadata, status } = operation;
   const { reason, message } = decision ?? said(operation);
@@ -64,7 +67,10 @@ export function explain(operation: TalosOperation, decision?: Decision, found: r
   };
 }
 
-/** What the status says; a pause comes before it, as nothing looks at what is paused while no process runs it. */
+/**
+ * The reason and message of the status. A pause in the spec overrides them, because the status does not record the
+ * pause while no process runs the operation.
+ */
 function said({ spec, status }: TalosOperation): Pick<Explanation, 'reason' | 'message'> {
   if (!spec.paused || status.phase === 'Completed' || status.phase === 'Paused') return status;
   return { reason: 'PausedByUser', message: `paused; before, ${status.reason}: ${status.message}` };
@@ -79,7 +85,7 @@ function stateOfStatus(status: OperationStatus): Explanation['state'] {
   return isRefused({ status }) || (phase === 'Paused' && reason !== 'PausedByUser') ? 'blocked' : 'waiting';
 }
 
-/** The first of the last changes that all gave this reason in this stage. */
+/** The time of the first of the latest consecutive history entries that have this reason and stage. */
 function sinceOf({ history, stage }: OperationStatus, reason: Reason): string | undefined {
   const others = history.findLastIndex((entry) => entry.reason !== reason || entry.stage !== stage);
   return history[others + 1]?.time;

@@ -3,7 +3,9 @@ import type { Needs, Observation } from '../observation.ts';
 import type { ReadingName } from './targets/descriptor.ts';
 import { descriptorsOf } from './targets/index.ts';
 
-/** The CAs that an operation replaces: those in the record once it is written, and those in the spec before. */
+/**
+ * The CAs that an operation replaces. They come from the spec until the record is written, and then from the record.
+ */
 export function targetsOf({ operation, store }: Pick<Observation, 'operation' | 'store'>): CaTarget[] {
   if (!tracksOf(operation.spec).includes('ca')) return [];
   return sortCaTargets(store.material ? (Object.keys(store.material) as CaTarget[]) : caTargetsOf(operation.spec));
@@ -24,7 +26,7 @@ export function needsOf({ operation, store }: Pick<Observation, 'operation' | 's
     authentication: isAsked('authentication') || (isRollingBack && targets.some(({ published }) => published)),
     rootCa: isAsked('rootCa'),
     rootCaBundle: isAsked('rootCaBundle'),
-    // Removing the bundle also removes the times that pods are compared with.
+    // Removing the root CA bundle also removes the timestamps that show which pods are stale.
     stalePods: isAsked('stalePods') && !(stage === 'Finalizing' && isBundleGone),
     talosAccess: isAsked('talosAccess'),
     controllerManager: isAsked('controllerManager'),

@@ -1,29 +1,29 @@
 import { anyTarget, type Context, controlPlanes } from '../context.ts';
 
-/** How long things take, milliseconds. */
+/** How long the steps of a rotation take, in milliseconds. */
 export interface Durations {
-  /** From the request of a control plane's reboot to a cluster that is whole again. */
+  /** From the request to reboot a control plane until the cluster is healthy again. */
   readonly rebootMs: number;
-  /** How much of it the Kubernetes API of that machine is away. */
+  /** How long the node's Kubernetes API is unavailable during that reboot. */
   readonly apiServerAwayMs: number;
-  /** From an apply to a new kube-apiserver that is proved, with the other control plane pods. */
+  /** From an apply until the new kube-apiserver and the other control plane pods are verified. */
   readonly apiServerRestartMs: number;
-  /** How much of that the kube-apiserver of that machine does not answer. */
+  /** How long the node's kube-apiserver is unavailable during that restart. */
   readonly apiServerPauseMs: number;
-  /** From an apply that restarts nothing to its proof. */
+  /** From an apply that restarts nothing until the node is verified. */
   readonly applyMs: number;
   /** One batch of workers. */
   readonly workerMs: number;
 }
 
-/** Something that does not answer for a while. */
+/** A service that is unavailable for a while during the rotation. */
 export interface PlanOutage {
   readonly what: string;
   readonly times: number;
   readonly aboutMsEach: number;
 }
 
-/** Where nothing was measured on this cluster: what real Talos 1.14.1 showed on two cores. */
+/** The defaults for durations that were not measured on this cluster. They come from real Talos 1.14.1 on two cores. */
 const SEEN: Durations = {
   rebootMs: 60_000,
   apiServerAwayMs: 40_000,
@@ -33,20 +33,23 @@ const SEEN: Durations = {
   workerMs: 5_000,
 };
 
-/** Measured durations, completed by the usual ones; of a reboot that was measured, the API is away for the usual part. */
+/**
+ * Fills in missing measurements with the defaults. For a measured reboot, the API is assumed to be unavailable for the
+ * default share of the time.
+ */
 export function durationsOf(measured: Partial<Durations>): Durations {
   const { rebootMs = SEEN.rebootMs } = measured;
   const apiServerAwayMs = Math.round((rebootMs * SEEN.apiServerAwayMs) / SEEN.rebootMs);
   return { ...SEEN, apiServerAwayMs, ...measured };
 }
 
-/** From an apply to the proof of a control plane, ms. */
+/** Milliseconds from applying a config to a control plane until that node is verified. */
 export function tellMs(context: Context, durations: Durations): number {
   if (!anyTarget(context, (target) => target.restartsApiServer)) return durations.applyMs;
   return durations.apiServerRestartMs;
 }
 
-/** What will not answer, how often and for how long. */
+/** Which services will be unavailable, how often and for how long. */
 export function outagesOf(
   context: Context,
   { restarts, reboots }: { readonly restarts: number; readonly reboots: number },

@@ -16,7 +16,7 @@ import { talosAccessRenewed } from './stages/talos-access-renewed.ts';
 import { workloadsListed } from './stages/workloads-listed.ts';
 import { workloadsRestarted } from './stages/workloads-restarted.ts';
 
-/** What a settle waits for, and about how long. */
+/** What a settle step waits for, and roughly how long. */
 export interface SettleText {
   readonly text: string;
   readonly ms: number;
@@ -37,7 +37,7 @@ export function isPlanned({ observation }: Context, stage: CaStage, step: Step):
   return step !== workloadsListed && step !== oldRootCaWithdrawn;
 }
 
-/** How the plan words a settle of a target. */
+/** The plan's description of one settle step of a target. */
 export function settleText(step: Step, settings: Settings): SettleText {
   switch (step) {
     case aggregatorSettled:

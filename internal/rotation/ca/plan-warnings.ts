@@ -40,7 +40,10 @@ function singleControlPlane(context: Context): string[] {
   ];
 }
 
-/** A machine without a Node is cut off. A gate refuses one that answers; the others may simply be gone. */
+/**
+ * Warns about machines without a Node, which the rotation would cut off. A gate blocks on those that are reachable; the
+ * others may no longer exist.
+ */
 function withoutNode(context: Context): string[] {
   const { unlisted } = context.observation;
   if (unlisted === undefined || !anyTarget(context, (target) => target.concerns === 'all')) return [];
@@ -64,7 +67,7 @@ function ownersCas(context: Context, target: TargetDescriptor): string[] {
   const { strays = [] } = context.observation.store;
   const ours = [...readings.map(target.issuing), material?.old.fingerprint, material?.new.fingerprint, ...strays];
   const found = new Set<Fingerprint>(readings.flatMap(target.accepted).filter((each) => !ours.includes(each)));
-  // The CAs of the operation ahead leave with it.
+  // The operation ahead of this one removes its extra CAs when it ends.
   if (found.size === 0 || context.observation.isBehind) return [];
   return [
     `Besides the ${target.title}, nodes also trust ${[...found].map(short).join(', ')}. The rotation does not remove that trust.`,

@@ -30,27 +30,29 @@ import { isPlanned, settleText } from './plan-settles.ts';
 import { caNotes } from './plan-warnings.ts';
 import { bundleInUse } from './stages/root-ca-bundle.ts';
 
-/** One stage as it is going to be. */
+/** One planned stage of a rotation. */
 export interface PlanStage {
   readonly name: CaStage;
   readonly summary: string;
-  /** Whether the operation has left it. */
+  /** Whether the operation has completed this stage. */
   readonly done: boolean;
-  /** What workers are told before everybody is told the rest; absent where they are told everything at once. */
+  /** The changes that workers get before any node gets the rest. Absent if workers get all changes in one apply. */
   readonly toldFirst?: { readonly titles: readonly string[]; readonly machines: readonly (readonly string[])[] };
-  /** Machines in the order in which they are told, those of one inner list at the same time; empty where nobody is. */
+  /** The batches of nodes, in the order in which they get the config. Empty if the stage applies no config. */
   readonly told: readonly (readonly string[])[];
-  /** Of the control planes, which comes last whatever the order says; absent where none does. */
+  /** The control plane that is updated last regardless of the listed order, if there is one. */
   readonly last?: string;
   /** Control planes that are rebooted, in order, except that the etcd leader of the moment goes last. */
   readonly reboots: readonly string[];
-  /** Whether each of those reboots is skipped where a probe proves that it is not needed. */
+  /** Whether each of those reboots is skipped if a probe shows that it is not needed. */
   readonly rebootsSkippable: boolean;
-  /** What is done around each of those reboots, in order, where an evacuation hook is asked; NODE is the name of the Node. */
+  /**
+   * The steps around each reboot, in order, if an evacuation hook is set. NODE is a placeholder for the Node's name.
+   */
   readonly aroundReboot?: readonly string[];
-  /** What must come true before the stage is left, besides its proofs. */
+  /** What the stage waits for before it ends, in addition to verifying the nodes. */
   readonly waits: readonly string[];
-  /** About how long it takes, milliseconds; absent where it depends on a person. */
+  /** The estimated duration in milliseconds. Absent if it depends on the user. */
   readonly aboutMs?: number;
 }
 
@@ -60,7 +62,7 @@ export interface CaPlan {
   readonly controlPlanes: readonly string[];
   readonly workers: readonly string[];
   readonly stages: readonly PlanStage[];
-  /** Reboots that are certain, and as many as there may be. */
+  /** The minimum and maximum number of reboots. */
   readonly reboots: { readonly atLeast: number; readonly atMost: number };
   /** Set if control planes reboot without a drain. */
   readonly skipsDrain?: true;
@@ -68,17 +70,17 @@ export interface CaPlan {
   readonly publishesRootCaBundle?: true;
   readonly unavailable: readonly PlanOutage[];
   readonly warnings: readonly string[];
-  /** Asked before anything is written; before each machine is told; before each reboot; before a stage is left. */
+  /** The checks that run before anything is written, before each apply, before each reboot, and before a stage ends. */
   readonly checks: Readonly<Record<'start' | 'change' | 'reboot' | 'stage', readonly string[]>>;
   /** The first stage in which deleting the operation no longer abandons it, and why. */
   readonly pointOfNoReturn: { readonly stage: CaStage; readonly why: string };
-  /** What is in the way of the start right now; absent where nothing is or it has begun. */
+  /** What currently prevents the start. Absent if nothing does, or if the rotation has started. */
   readonly blocker?: { readonly reason: Reason; readonly message: string };
   /** Sum of the stages, without the time that a person takes. */
   readonly aboutMs: number;
 }
 
-/** Everything that a rotation is going to do to this cluster, from one observation. Measured durations make the times better. */
+/** Plans a CA rotation of this cluster from one observation. Measured durations improve the time estimates. */
 export function planOf(
   observation: Observation,
   settings: Settings = DEFAULT_SETTINGS,
@@ -152,7 +154,7 @@ function overlapMs(context: Context, name: CaStage, { rebootMs }: Durations): nu
   return overlaps ? controlPlanes(context).length * rebootMs : 0;
 }
 
-/** As `roll` and `rebooting` go. */
+/** The steps around a reboot, in the order in which `roll` and `rebooting` perform them. */
 function aroundReboot({ observation }: Context): Pick<PlanStage, 'aroundReboot'> {
   const { evacuationHook } = observation.operation.spec;
   if (evacuationHook === undefined) return {};
@@ -162,7 +164,7 @@ function aroundReboot({ observation }: Context): Pick<PlanStage, 'aroundReboot'>
   return { aroundReboot: [...before, `${evacuationHook} readmit NODE`, 'uncordon'] };
 }
 
-/** What a stage waits for first. A later stage asks for it again, and finds it there: its time is not counted twice. */
+/** The settle steps that no earlier stage has. A repeated step is already satisfied, so its time counts only once. */
 function newSettles(context: Context, name: CaStage): readonly Step[] {
   const settlesOf = (stage: CaStage) =>
     context.targets.flatMap((target) => target.settle[stage] ?? []).filter((step) => isPlanned(context, stage, step));
@@ -174,7 +176,7 @@ function newSettles(context: Context, name: CaStage): readonly Step[] {
   return [...new Set(settlesOf(name))].filter((step) => !earlier.has(step));
 }
 
-/** As `pass` goes: control planes one at a time, the canary, then the other workers a few at a time. */
+/** The order that `pass` uses: control planes one at a time, the canary, then the other workers in batches. */
 function orderOf(context: Context, stage: CaStage): Pick<PlanStage, 'toldFirst' | 'told'> {
   const planes = controlPlanes(context).map((machine) => [machine.name]);
   const concerned = context.targets.filter((target) => target.concerns === 'all');
@@ -197,7 +199,7 @@ function batchesOf(context: Context): string[][] {
   return [...(canary === undefined ? [] : [[canary]]), ...batches];
 }
 
-/** One for each control plane in Accepting, Issuing and Dropping. */
+/** The number of kube-apiserver restarts: one for each control plane in each of Accepting, Issuing and Dropping. */
 export function countRestarts(context: Context): number {
   return anyTarget(context, (target) => target.restartsApiServer) ? 3 * controlPlanes(context).length : 0;
 }

@@ -67,7 +67,7 @@ function change(context: Context, node: KnownMachine): Change | undefined {
     reason: 'ApplyingConfiguration',
     message: (nodes) =>
       `${nodes}: applying the ${stage} config${isPart ? ` for the ${targets.map(({ title }) => title).join(', the ')} only` : ''}`,
-    // The node's etcd and apid have not restarted with what it is about to get.
+    // The node's etcd and apid have not yet restarted with the CAs that this apply brings.
     mark: (nodes) => ({
       etcdRestarted: etcdRestarted.filter((name) => !nodes.includes(name)),
       ...(apidRestarts && { apidRestarts: apidRestarts.filter(({ machine }) => !nodes.includes(machine)) }),

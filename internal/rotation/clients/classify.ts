@@ -7,9 +7,9 @@ import { clientTargets, MARKED_CA, targetOf } from './targets.ts';
 export interface Timeline {
   readonly targets: readonly string[];
   readonly startedAt: number;
-  /** Until then only Ichor can issue from the new CAs, and nothing signs with the new key. */
+  /** When Issuing began. Before that, only Ichor can issue from the new CAs, and nothing signs with the new key. */
   readonly issuingAt?: number | undefined;
-  /** From then on every API server signs tokens with the new key. */
+  /** The time from which every API server signs tokens with the new key. */
   readonly signingAt?: number | undefined;
   /** The IDs of the credentials that Ichor issued from the new CAs. */
   readonly issued: ReadonlySet<string>;
@@ -20,7 +20,7 @@ export function timelineOf(operation: TalosOperation): Timeline {
   const talos = status.caRotation.certificates.find(({ name }) => name === MARKED_CA);
   const certificates = metadata.annotations[ISSUED_ANNOTATION]?.split(',') ?? [];
   const signingAt = status.keyRotation?.signingSince;
-  // If the time was not recorded, an earlier one turns "old" into "unknown", never into "new".
+  // If the time was not recorded, an earlier estimate is safe: it can turn "old" into "unknown", but never into "new".
   const estimate = (status.stage === 'Issuing' && rolloutOf(status).stageStartedAt) || metadata.creationTimestamp;
   return {
     targets: targetsOfOperation(operation),

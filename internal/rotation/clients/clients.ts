@@ -8,11 +8,11 @@ export interface Client extends Omit<Caller, 'credentialId'> {
   readonly firstSeen: number;
   readonly lastSeen: number;
   readonly requests: number;
-  /** Of its last request. */
+  /** The credential of the client's last request. */
   readonly credentialId: string;
-  /** Of its last request. Absent if the rotation doesn't affect it, or there is no rotation. */
+  /** The state of the client's last request. Absent if no rotation affects the client. */
   readonly state?: ClientState | undefined;
-  /** Its last request with a credential that is old or unknown. */
+  /** The time of the client's last request with an old or unknown credential. */
   readonly lastOldUse?: number | undefined;
 }
 

@@ -8,7 +8,7 @@ const LACKS: Readonly<Record<ClientApi, string>> = {
   talos: 'has no roles or source addresses (Talos before 1.14)',
 };
 
-/** A limit of every result. */
+/** A caveat that applies to every list of clients. */
 export const GENERAL_LIMIT =
   'A load balancer or NAT hides source addresses. Whoever holds a CA key can pose as Ichor or as a cluster component.';
 
@@ -65,7 +65,7 @@ function nodesOf(coverage: readonly Coverage[]): string {
   return nodeList(coverage.map(({ node }) => node));
 }
 
-/** A few names, and how many more there are. */
+/** Lists a few node names and counts the rest. */
 export function nodeList(names: readonly string[]): string {
   return names.length <= 4 ? names.join(', ') : `${names.slice(0, 3).join(', ')} and ${names.length - 3} more nodes`;
 }

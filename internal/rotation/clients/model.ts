@@ -1,6 +1,6 @@
 import type { ClientApi, CredentialKind } from '../../../api/v1alpha1/clients.ts';
 
-/** Who made a request, as far as a log tells. Every text is printable and bounded. */
+/** Who made a request, as far as a log shows. All of its strings are safe to print and limited in length. */
 export interface Caller {
   readonly api: ClientApi;
   /** The Kubernetes user, or the Talos roles. */
@@ -11,7 +11,7 @@ export interface Caller {
   readonly agent: string;
   /** Empty if not logged. */
   readonly address: string;
-  /** Ichor, Talos or a Kubernetes component. */
+  /** Whether the caller is Ichor, Talos or a Kubernetes component. */
   readonly isOwn: boolean;
 }
 
@@ -26,7 +26,7 @@ export interface Use extends Caller {
 export interface Coverage {
   readonly node: string;
   readonly api: ClientApi;
-  /** The time without gaps that was read. Absent if there is none. */
+  /** The continuous period that was read from the log. Absent if there is none. */
   readonly span?: { readonly from: number; readonly to: number } | undefined;
   /** Why the last read failed or stopped early. */
   readonly problem?: string | undefined;
@@ -48,7 +48,7 @@ export interface Activity {
   readonly coverage: readonly Coverage[];
 }
 
-/** The most callers that are told apart. */
+/** The maximum number of callers that are tracked separately. */
 export const MAX_CALLERS = 10_000;
 
 /** The user of every call to the Talos API before Talos 1.14. */
@@ -61,7 +61,7 @@ export function talosMark(caFingerprint: string): string {
 
 export const TALOS_MARK_PREFIX = 'ichor:ca:';
 
-/** The node whose identity a Kubernetes user is. */
+/** The node name in a kubelet's Kubernetes user name; `undefined` for any other user. */
 export function nodeOfUser(user: string): string | undefined {
   return /^system:node:(.+)$/.exec(user)?.[1];
 }

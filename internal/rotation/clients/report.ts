@@ -36,6 +36,6 @@ export function oldCredentialUse({
   };
 }
 
-/** What a stranger in that list means. */
+/** Advice, after a leak, about an unfamiliar client that has used an old credential. */
 export const AFTER_LEAK_ADVICE =
   'If you do not recognize a client or an addition, someone may have used the leaked secrets and read the new ones. Block their access and rotate again. If they could change anything, rebuild the cluster.';

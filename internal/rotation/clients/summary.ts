@@ -6,8 +6,8 @@ import { commonSpan, limitsOf } from './limits.ts';
 import { type Activity, isWaived } from './model.ts';
 
 /**
- * Every client that an operation affects. It keeps what the status already has, because apid's log is short and an
- * earlier process may have seen more of it.
+ * Lists every client that an operation affects. Clients that are already in the status stay, because apid's log is
+ * short and an earlier process may have seen more of it.
  */
 export function summarize(activity: Activity, operation: TalosOperation): ClientsStatus {
   const timeline = timelineOf(operation);
@@ -51,7 +51,7 @@ function combined(client: ClientStatus, earlier: ClientStatus | undefined): Clie
   };
 }
 
-/** The stored time still counts if the new one overlaps it, and the stored list is the whole list. */
+/** The period that the logs cover. It includes the stored period if the two overlap and the stored list is complete. */
 function coveredOf({ coverage }: Activity, earlier: ClientsStatus | undefined): ClientsStatus['covered'] {
   const span = commonSpan(coverage);
   if (span === undefined) return undefined;

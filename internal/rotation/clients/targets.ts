@@ -5,11 +5,11 @@ import type { Caller } from './model.ts';
 interface ClientTarget {
   readonly name: string;
   readonly api: ClientApi;
-  /** The credentials that it ends. */
+  /** The kinds of credential that stop working when the secret is replaced. */
   readonly credentials: readonly CredentialKind[];
   /** It also signs the server certificates, so every client of the API must trust the new one by Issuing. */
   readonly isServerCa?: true;
-  /** The ID is part of the user name, and the value changes at the start. */
+  /** The credential's ID is part of the user name, and the secret changes at the start of the rotation. */
   readonly isNamedByUser?: true;
 }
 
@@ -33,7 +33,7 @@ export function apisOf(targets: readonly string[]): ClientApi[] {
   return [...new Set(clientTargets(targets).map(({ api }) => api))];
 }
 
-/** The target among these that ends a caller's credential. */
+/** The target, among these, whose rotation invalidates a caller's credential. */
 export function targetOf({ api, credential }: Caller, targets: readonly string[]): ClientTarget | undefined {
   return clientTargets(targets).find((target) => target.api === api && target.credentials.includes(credential));
 }

@@ -5,7 +5,7 @@ import type { Observation } from '../observation.ts';
 import { isWaived } from './model.ts';
 import { clientTargets } from './targets.ts';
 
-/** Logs that were read longer ago say too little about the present. */
+/** A log reading that is older than this is too stale to rely on. */
 const STALE_MS = 300_000;
 
 const NAMES_IN_MESSAGE = 3;

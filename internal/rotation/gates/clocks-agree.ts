@@ -5,7 +5,10 @@ import type { Blocker } from '../decision.ts';
 /** How far a node's clock may be from this host's. New CAs are valid from five minutes before this host's time. */
 export const CLOCKS_APART_MS = 120_000;
 
-/** Before the start, the clocks agree. A late node rejects a new CA, and all reject what an early node signs. */
+/**
+ * Before the start, the clocks must agree. A node whose clock is behind rejects a new CA. If a node's clock is ahead,
+ * the others reject the certificates that it signs.
+ */
 export function clocksAgree(context: Context): Blocker | undefined {
   return firstAnswer(context.observation.machines, ({ name, node }) => {
     const aheadMs = node.known ? (node.value?.clockAheadMs ?? 0) : 0;

@@ -43,7 +43,7 @@ function memberOn(machine: MachineObservation): Member | Blocker {
 function listsTheOthers({ where, etcd }: Member, ids: readonly string[], left: number): Blocker | undefined {
   const { memberId } = etcd;
   const strangers = etcd.members.filter((member) => !ids.includes(member.id));
-  // Members that are not asked may be in the list, voting or not.
+  // The members of control planes that this gate skips may be listed as voters or as learners.
   const members = strangers.length <= left ? etcd.members.filter((each) => ids.includes(each.id)) : etcd.members;
   const learner = members.find((member) => member.learner);
   if (learner !== undefined)

@@ -3,7 +3,10 @@ import { type Context, controlPlanes, isKnown } from '../context.ts';
 import type { Blocker } from '../decision.ts';
 import { foundInstead } from '../proof.ts';
 
-/** Before a reboot, every control plane has the stage's etcd certificates. One that went back gets them afterwards. */
+/**
+ * Before a reboot, every control plane must have the stage's etcd certificates. A node that has reverted to an earlier
+ * config gets them after the reboot.
+ */
 export function etcdPkiLoaded(context: Context): Blocker | undefined {
   const planes = controlPlanes(context).filter(isKnown);
   for (const target of context.targets.filter((each) => each.rolled)) {

@@ -24,7 +24,7 @@ function firstUnknown({ observation }: Context): Blocker | undefined {
   return machines.map(whyUnknown).find((each) => each !== undefined) ?? incomplete;
 }
 
-/** Why a machine could not be read, by what a person should do about it. */
+/** Why a machine could not be read. Each reason calls for a different action from the user. */
 export function whyUnknown({ name, address, talos }: MachineObservation): Blocker | undefined {
   if (talos.known) return undefined;
   const found = { message: `${name} (${address}): ${talos.message}`, machines: [name] };

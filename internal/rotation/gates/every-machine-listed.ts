@@ -8,7 +8,7 @@ import { isExcluded, unlistedWorkers } from '../membership/participation.ts';
  */
 export function everyMachineListed(context: Context): Blocker | undefined {
   const { operation, unlisted, join } = context.observation;
-  // What only control planes hold is in the list of etcd's members.
+  // Targets that only control planes hold need no check: etcd's member list shows every control plane.
   const concernsAll = join !== undefined || anyTarget(context, (target) => target.concerns === 'all');
   if (unlisted === undefined || !concernsAll) return undefined;
   if (!unlisted.known) {

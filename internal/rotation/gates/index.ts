@@ -19,7 +19,7 @@ import { safeToReboot } from './safe-to-reboot.ts';
 import { stateHealthy } from './state-healthy.ts';
 import { versionsSupported } from './versions-supported.ts';
 
-/** Asked before anything is written. */
+/** The gates that run before anything is written. */
 export const PREFLIGHT: readonly Gate[] = [
   noOtherOperation,
   everyMachineKnown,
@@ -39,15 +39,18 @@ export const PREFLIGHT: readonly Gate[] = [
   safeToReboot,
 ];
 
-/** Asked in place of these before a rotation goes on with the record of an operation that is gone: machines stand anywhere. */
+/**
+ * The gates that replace `PREFLIGHT` when a rotation resumes from the record of a deleted operation. The nodes may then
+ * be at any stage.
+ */
 const ADOPTION: readonly Gate[] = [noOtherOperation, everyMachineKnown];
 
-/** What is asked before this rotation begins. */
+/** The gates that run before this rotation starts. */
 export function gatesOfStart({ observation }: Context): readonly Gate[] {
   return observation.store.material === undefined ? PREFLIGHT : ADOPTION;
 }
 
-/** Asked before a machine is told anything, and before a stage is left. */
+/** The gates that run before a config is applied to a node, and before a stage ends. */
 export const BEFORE_CHANGE: readonly Gate[] = [
   everyMachineKnown,
   noForeignConfiguration,
@@ -57,22 +60,22 @@ export const BEFORE_CHANGE: readonly Gate[] = [
   nodesReady,
 ];
 
-/** Asked before a new CA is taken back from a machine. A machine that does not answer must not hold an abandoned rotation for ever. */
+/** The gates that run before a new CA is removed from a node. An unreachable node must not block an abort forever. */
 export const TAKING_BACK: readonly Gate[] = [noForeignConfiguration, etcdIsWhole, apiServersReady, nodesReady];
 
-/** Asked before anything that may take an etcd member down. */
+/** The gates that run before anything that may take an etcd member down. */
 export const BEFORE_ETCD_RESTART: readonly Gate[] = [...BEFORE_CHANGE, nobodyCordoned, etcdKeepsQuorum];
 
-/** Asked before a control plane is rebooted. */
+/** The gates that run before a control plane is rebooted. */
 export const BEFORE_REBOOT: readonly Gate[] = [...BEFORE_ETCD_RESTART, etcdPkiLoaded, safeToReboot];
 
-/** Asked before a control plane that has rebooted is called back: letting pods on it again costs no quorum. */
+/** The gates that run before a rebooted control plane is uncordoned. Uncordoning does not put quorum at risk. */
 export const AFTER_REBOOT: readonly Gate[] = [...BEFORE_CHANGE, etcdPkiLoaded];
 
-/** Asked before a stage counts as proved. */
+/** The gates that run before a stage counts as verified. */
 export const STAGE_PROVED: readonly Gate[] = [...BEFORE_CHANGE, everyMachineListed, controlPlanePodsReady];
 
-/** What each gate asks, as the plan says it. */
+/** The plan's description of what each gate checks. */
 export const GATE_TEXTS: ReadonlyMap<Gate, string> = new Map([
   [noOtherOperation, 'no other operation is in progress on this cluster'],
   [everyMachineKnown, 'every node is reachable and the node list is complete'],

@@ -3,8 +3,8 @@ import { firstAnswer } from '../context.ts';
 import type { Blocker } from '../decision.ts';
 
 /**
- * The next node to reboot can come back, on the same Talos version. Before the start this is asked of every control
- * plane. The risks are only read for operations that reboot.
+ * Checks that the next node to reboot can come back, on the same Talos version. Before the start, it checks every
+ * control plane. The risks are only read for operations that reboot.
  */
 export function safeToReboot({ observation, rebooted }: Context): Blocker | undefined {
   return firstAnswer(observation.machines, ({ name, rebootRisks }) => {

@@ -5,7 +5,7 @@ import { type Relation, relation, replacementOf } from './order.ts';
 /** The value of a secret on a control plane, where it is not the store's. */
 export interface Difference {
   readonly value: string;
-  /** It has leaked, and a rotation has replaced it. */
+  /** Whether the value has leaked and a rotation has replaced it. */
   readonly isRevoked: boolean;
 }
 
@@ -13,10 +13,10 @@ export interface Difference {
 export interface Comparison {
   readonly target: Target;
   readonly stored: Difference;
-  /** The store has an unfinished rotation of it. */
+  /** Whether the store has an unfinished rotation of this secret. */
   readonly isRotating: boolean;
   readonly controlPlanes: number;
-  /** How many of them were read and have a value that the store holds. */
+  /** How many control planes were read and have a value that the store holds. */
   readonly matching: number;
   /** One for each control plane that has another value. */
   readonly differences: readonly Difference[];

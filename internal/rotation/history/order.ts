@@ -52,8 +52,9 @@ export function rotatedAt(history: History, target: Target, value: string): stri
 }
 
 /**
- * The changes that order the values of one secret. A value can return, as after an interim rotation or with a supplied
- * key, which voids the change that had replaced it. Dates decide only there, because hosts' clocks differ.
+ * The changes that order the values of one secret. A value can come back into use, as after an interim rotation or with
+ * a supplied key. That cancels the change that had replaced it. Dates are used only for this case, because hosts'
+ * clocks differ.
  */
 function stepsOf(history: History, target: Target): SecretChange[] {
   const steps = history.filter(

@@ -12,15 +12,16 @@ type Observed = { readonly observation: Pick<Observation, 'machines' | 'operatio
 const MOST_BOOTS = 3;
 
 /**
- * The operation's join secrets that reach the nodes in this way. If one node needs a special way, all use it: in a
- * cluster of mixed versions, a worker would otherwise wait for a trustd that gets its token much later.
+ * The operation's join secrets that reach the nodes by this delivery method. If one node needs a special method, all
+ * nodes use it. Otherwise, in a cluster of mixed versions, a worker would wait for a trustd that gets its token much
+ * later.
  */
 export function delivered({ observation }: Observed, delivery: Delivery): JoinTarget[] {
   const special = specialDeliveries(observation.machines);
   return joinTargets(observation).filter((target) => (special[target] ?? 'apply') === delivery);
 }
 
-/** Every node asks, so the answer is kept for as long as the observation. */
+/** Caches the delivery methods for each observation, because they are looked up once per node. */
 const known = new WeakMap<readonly MachineObservation[], Partial<Record<JoinTarget, Delivery>>>();
 
 function specialDeliveries(machines: readonly MachineObservation[]): Partial<Record<JoinTarget, Delivery>> {
@@ -37,7 +38,10 @@ function specialDeliveries(machines: readonly MachineObservation[]): Partial<Rec
   return found;
 }
 
-/** The join secrets that a node still has to get in this way. Before the record is written, that is all that it has. */
+/**
+ * The join secrets that a node still has to get by this delivery method. Before the record is written, every target
+ * that the node has is due.
+ */
 export function dueOn(
   context: Pick<Context, 'observation'>,
   node: MachineObservation,
@@ -71,7 +75,7 @@ export function bootChange(context: Context, node: KnownMachine): BootChange | u
   };
 }
 
-/** Those of a node's old secrets that it accepts from others. Only control planes run trustd. */
+/** The old join secrets that a node still accepts from other nodes. Only control planes run trustd. */
 export function acceptedBy({ role }: MachineObservation, old: readonly JoinTarget[]): JoinTarget[] {
   return old.filter((target) => role === 'controlplane' && JOIN_DESCRIPTORS[target].pairsWithTrustd);
 }

@@ -20,7 +20,7 @@ import { hasLoadedIdentity } from './targets.ts';
 /** How long Talos runs a trial. Peers behind NAT try each endpoint for 30 s. */
 const TRIAL_MS = 180_000;
 
-/** The worst case: a whole trial, and then the time that the old tunnels need. */
+/** The plan's text for the longest interruption: a full trial, plus the time that the old tunnels need to recover. */
 export const MESH_INTERRUPTION = 'traffic between nodes, etcd included, stops for up to 3.5 minutes';
 
 /** A commit must arrive before the first node rolls back. */
@@ -80,7 +80,10 @@ export function meshIsUp(context: Context): Blocker | undefined {
   return missingTunnel(context, () => true);
 }
 
-/** The same, with a handshake under the identity in the node's config. A tunnel counts as up for minutes after its last one. */
+/**
+ * Like `meshIsUp`, but each tunnel also needs a handshake with the identity in the node's config. A tunnel counts as up
+ * for minutes after its last handshake.
+ */
 function meshIsRenewed(context: Context): Blocker | undefined {
   return missingTunnel(context, (join, { isCurrent }) => isCurrent && hasLoadedIdentity(join));
 }
@@ -145,7 +148,9 @@ export function superviseTrial(context: Context): Decision | undefined {
   return elapsedMs > TRIAL_MS + context.settings.graceMs ? blockedBy(blocker) : waitFor(blocker);
 }
 
-/** Calls in flight are no reason to wait: a commit is safe to repeat, and the trials that it ends have all arrived. */
+/**
+ * Commits without waiting for calls in flight: a commit is safe to repeat, and every trial config has already arrived.
+ */
 function commit(context: Context, nodes: readonly MachineObservation[]): Decision | undefined {
   if (nodes.length === 0) return undefined;
   const stranger = nodesApproved(context);

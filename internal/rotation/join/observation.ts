@@ -7,7 +7,7 @@ export interface NodeJoin {
   /** What trustd, the kubelet and discovery run with. */
   readonly loaded: JoinFingerprints;
   readonly usesKubeSpan: boolean;
-  /** Read if it has KubeSpan and the cluster identity is a target. */
+  /** The KubeSpan state. Read only if the node uses KubeSpan and the cluster identity is a target. */
   readonly mesh?: MeshReading | undefined;
   /** Its saved config differs from the running one only by this operation's own trial or staged token. */
   readonly unsaved?: 'trial' | 'staged' | undefined;

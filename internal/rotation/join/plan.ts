@@ -8,7 +8,7 @@ import { changesTrustdToken } from './targets.ts';
 
 /** What the join secrets add to a plan on this cluster. */
 export interface JoinPlan {
-  /** Beyond those for the etcd CA. */
+  /** The number of reboots in addition to those for the etcd CA. */
   readonly reboots: number;
   readonly aboutMs: number;
   readonly notes: readonly Note[];

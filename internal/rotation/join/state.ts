@@ -30,7 +30,7 @@ export function nodeJoin({ join }: MachineObservation): NodeJoin | undefined {
   return join?.known ? join.value : undefined;
 }
 
-/** The targets for which a node's config has this side of the record. */
+/** The targets for which a node's config has the record's old value, or its new value, as requested. */
 export function heldBy(context: Observed, node: MachineObservation, side: 'old' | 'new'): JoinTarget[] {
   const values = recordOf(context)?.[side] ?? {};
   const config = nodeJoin(node)?.config ?? {};

@@ -137,7 +137,10 @@ function workersFirst(context: Context): Context | undefined {
     : undefined;
 }
 
-/** An old token is never brought back, since it may have leaked. Once one was replaced, the rest follow, and the bundle too. */
+/**
+ * An abort never restores an old token, because it may have leaked. Once one token has been replaced, the abort
+ * replaces the rest and updates the bundle.
+ */
 function abort(whole: Context): Decision | undefined {
   const context = alone(whole, joinTrack);
   const { machines, operation } = context.observation;
@@ -159,12 +162,15 @@ function abort(whole: Context): Decision | undefined {
   return firstOf([startTrial, pass, roll, joinTrack.settle], context) ?? saved;
 }
 
-/** While the other tracks roll back, a node may get an old config. One that cannot be read no longer holds the abort. */
+/**
+ * While the other tracks roll back, a node may get a config with old tokens. An unreadable node no longer blocks the
+ * abort.
+ */
 function staysReplaced(context: Context): Decision | undefined {
   if ((everyMachineKnown(context) ?? everyNodeRead(context)) !== undefined) return undefined;
   const isReverted = context.observation.machines.some((node) => isKnown(node) && change(context, node) !== undefined);
   if (isReverted) return quiescence(context) ?? rebooting(context) ?? pass(context);
-  // Such a node recreates the old token's Secret, which shows only once its API server is back.
+  // A node with an old config recreates the old token's Secret. That shows only once its API server is back.
   const { probes, hasOldSecret } = joinOf(context);
   const isDue =
     probes === undefined

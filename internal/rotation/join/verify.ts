@@ -25,7 +25,7 @@ export function needsProbes(observation: Observation): boolean {
   return isDue && isAtRest && caRotation.etcdRebooting === undefined;
 }
 
-/** The old bootstrap token goes before anything else. Running kubelets use their certificates and do not notice. */
+/** Revokes the old bootstrap token before any other change. Running kubelets use certificates and are not affected. */
 export function revokeFirst(context: Context): Decision | undefined {
   const { observation } = context;
   if (observation.operation.status.joinRotation?.bootstrapTokenRevokedAt !== undefined) return undefined;
@@ -33,7 +33,7 @@ export function revokeFirst(context: Context): Decision | undefined {
   return firstOf(BEFORE_CHANGE, context) === undefined ? revoke(context) : undefined;
 }
 
-/** After a deletion that has failed or not lasted, the rest of the operation gets this long. */
+/** How long the operation does other work before it retries a deletion that failed or was undone. */
 const REVOKE_RETRY_MS = 45_000;
 
 /** Up to Talos 1.12, a control plane with the old config creates the Secret again. So does a restore of etcd. */

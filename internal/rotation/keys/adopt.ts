@@ -43,8 +43,8 @@ export function adoptLayouts(found: readonly NodeLayout[]): EncryptionLayout {
 }
 
 /**
- * In the middle of a removal, some nodes already have the write key under its final name, and the others still have the
- * old key under that name. No object needs the old key, or the first nodes could not read it.
+ * During a key removal, some nodes already have the write key under its final name, while the others still have the old
+ * key under that name. No object needs the old key, or the updated nodes could not read that object.
  */
 function withoutRemovedKeys(nodes: readonly NodeLayout[]): readonly NodeLayout[] {
   const writers = nodes.flatMap(({ layout }) => layout.flatMap(({ ciphers }) => ciphers.slice(0, 1)));

@@ -27,19 +27,24 @@ export function hasBrokenPods({ observation, shared }: KeyContext, { unready }: 
   return unready !== undefined && observation.now - unready.since >= tokenWaitLimitMs;
 }
 
-/** The workloads of which no pod was ready before the rotation, or has been since. Only `Rolling` skips them, and never networking. */
+/**
+ * The workloads that have had no ready pod since before the rotation. Only the `Rolling` policy skips them, and it
+ * never skips a network workload.
+ */
 export function unreadyWorkloads({ observation }: KeyContext, holders: readonly TokenHolder[]): TokenHolder[] {
   if (observation.operation.spec.restartWorkloads !== 'Rolling') return [];
   return holders.filter(({ pods, unready, system }) => unready?.pods === pods && system !== 'network');
 }
 
 /**
- * A swap invalidates every token at once, and the kubelet keeps a dead one for up to 48 minutes. A pod that fails on 401
- * would stall its workload's rollout and exhaust its budget, so it is deleted. The ready pods are restarted as usual.
+ * Deletes failed pods after a key swap. A swap invalidates every token at once, and the kubelet keeps an invalid token
+ * for up to 48 minutes. A pod that fails on 401 would stall its workload's rollout and exhaust its disruption budget.
+ * Ready pods are restarted as usual.
  */
 export function replaceFailedPods(context: KeyContext, holders: readonly TokenHolder[]): Decision | undefined {
   const policy = context.observation.operation.spec.restartWorkloads;
-  // A workload that is paused or uses OnDelete has none of these: a new pod could run a revision that its owner holds back.
+  // A workload that is paused or uses OnDelete has no `restart`, `stalled` or `evict`, so its pods stay. A new pod
+  // could run a revision that its owner is holding back.
   const holder = holders.find(
     (each) => each.failed && (each.restart ?? each.stalled ?? each.evict) && isRestartedBy(policy, each),
   );

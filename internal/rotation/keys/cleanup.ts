@@ -28,7 +28,8 @@ export function cleanUp(
   why: string,
 ): Decision | undefined {
   if (cleanup.compactedAt === undefined) return compact(context, cleanup, why);
-  // A member that a killed process asked may still be busy, so it comes first. The leader comes last.
+  // Start with the member that an interrupted process was defragmenting, which may still be busy. The leader comes
+  // last.
   const rank = (node: KeyNode): number => (node.name === cleanup.defragmenting ? 0 : isLeader(node) ? 2 : 1);
   const [next] = context.nodes
     .filter(({ name }) => name === cleanup.defragmenting || members.includes(name))

@@ -72,7 +72,7 @@ function isRead(machine: KeyMachine): machine is KeyNode {
   return isKnown(machine) && machine.keys.known;
 }
 
-/** The decision to perform a key effect that its own description explains. */
+/** The decision to perform a key effect, with the effect's description as the message. */
 export function perform(effect: KeyEffect, reason: Reason, after: StatusPatch = {}): Act {
   return act(effect, reason, wordsForKeyEffect(effect), { after });
 }

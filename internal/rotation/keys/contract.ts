@@ -1,7 +1,9 @@
 /** `talosctl gen config` writes a secretbox key only for these versions. For older ones it writes no key at all. */
 export const SECRETBOX_CONTRACT = '--talos-version v1.3 or later';
 
-/** For older versions it writes the key into a v1alpha1 field, which Talos refuses beside the patch's document. */
+/**
+ * For older versions, talosctl writes the key into a v1alpha1 field, which Talos refuses beside the patch's document.
+ */
 export const PATCH_CONTRACT = '--talos-version v1.14 or later';
 
 /** Whether a key is the one that talosctl generated for Talos 1.2 and older. Such a cluster may still pin that version. */

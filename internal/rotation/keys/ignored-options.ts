@@ -5,7 +5,7 @@ import type { KeyContext } from './context.ts';
 import { ciphersFor } from './resources.ts';
 import { TARGET_FIELDS } from './targets.ts';
 
-/** A warning for each option of the spec that will have no effect, or less than it says. */
+/** A warning for each option of the spec that will have no effect, or only a partial one. */
 export function ignoredOptions(
   { spec, targets, observation }: KeyContext,
   { before, final }: { readonly before: EncryptionLayout; readonly final: EncryptionLayout },

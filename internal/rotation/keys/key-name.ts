@@ -13,20 +13,23 @@ export function freshName(key: EncryptionKey, isAlone: boolean): string {
 }
 
 /**
- * The key of a rule whose name and provider its successor takes over, unless the spec asks for another provider. A
- * pair's key passes nothing on, because its name identifies its bytes to the other cluster.
+ * The key in a rule whose name and provider the new key inherits, unless the spec asks for another provider. The key of
+ * an Active/Standby pair is never chosen, because the other cluster identifies that key by its name.
  */
 export function predecessorIn(ciphers: readonly Cipher[], { provider }: KeyRotationSpec): EncryptionKey | undefined {
   const [writer] = ciphers;
   if (writer === undefined || !isLocalKey(writer) || (provider ?? writer.provider) !== writer.provider)
     return undefined;
-  // After a restore or a lost rotation, the write key is waiting for the name of the key behind it.
+  // After a restore or a lost rotation, the write key has a temporary name. A later key in the list has its final name.
   const named = ciphers.filter(isLocalKey).find((key) => key.provider === writer.provider && !hasTemporaryName(key));
   const key = named ?? writer;
   return revisionOfKey(cipherLabel(key)) > 0 ? undefined : key;
 }
 
-/** The name that a key has while an old key still has its final one. It differs from those of `others` and its own. */
+/**
+ * The name that a new key uses while an old key still has its final name. It differs from that final name and from the
+ * names in `others`.
+ */
 export function temporaryName(key: EncryptionKey, others: readonly Cipher[]): string {
   let name = temporaryPrefix(key);
   while (name === key.name || others.some((other) => clashes(other, { ...key, name }))) name += '-new';

@@ -28,14 +28,14 @@ export interface ConfigKeys {
   readonly layout: EncryptionLayout;
   readonly layoutDigest: string;
   readonly serviceAccount: ServiceAccountView | undefined;
-  /** Changes with either kind of key. */
+  /** A digest that changes when the encryption keys or the service-account keys change. */
   readonly digest: string;
   /** The token issuer, if it is not the cluster's own endpoint. */
   readonly externalIssuer: string | undefined;
   readonly flags: ServerFlags;
 }
 
-/** A control plane's keys on their way from the machine config, through a file, into the API server. */
+/** A control plane's keys in its machine config, in the rendered file, and in the running API server. */
 export interface NodeKeys extends ConfigKeys {
   readonly file: Reading<{ readonly hash: string; readonly layoutDigest: string }>;
   readonly server: Reading<ServerKeys>;
@@ -76,7 +76,9 @@ export interface KeyRecord {
 export interface TokenHolder extends StaleWorkload {
   /** The requested lifetimes of its projected tokens, in seconds. */
   readonly lifetimes: readonly number[];
-  /** How many of its pods have not been ready since before the operation, and since when that is true of them all. */
+  /**
+   * How many of its pods have been unready since before the operation, and since when all of those have been unready.
+   */
   readonly unready?: { readonly pods: number; readonly since: number };
   /** Its pods that have stopped being ready during the operation. */
   readonly failed?: readonly PodToEvict[];
@@ -91,7 +93,7 @@ export interface OldTokens {
   readonly secrets: readonly string[];
 }
 
-/** One picture of the control planes during a key rotation. Workers hold neither key. */
+/** An observation of the control planes during a key rotation. Workers hold neither key. */
 export interface KeyObservation extends Observation {
   readonly machines: readonly KeyMachine[];
   readonly record: Reading<KeyRecord | undefined>;

@@ -42,7 +42,10 @@ export function keyIsNotShared({ observation, targets, record, spec }: KeyContex
   };
 }
 
-/** The targets without the encryption key, if a `compromised` rotation of those still lists that key as leaked. */
+/**
+ * The targets without the encryption key, provided that a `compromised` rotation of only those targets would still list
+ * that key as leaked.
+ */
 export function targetsBesideKey(targets: readonly Target[]): Target[] | undefined {
   const others = targets.filter((target) => !changesEncryption([target]));
   return changesEncryption(leakedTargets(others)) ? others : undefined;

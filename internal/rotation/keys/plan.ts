@@ -84,7 +84,7 @@ export function planKeys(context: KeyContext): KeyPlan {
   };
 }
 
-/** Following a KMS plugin's new key ID changes no config. */
+/** Whether the rotation changes any config. Rewriting objects for a KMS plugin's new key ID does not. */
 function changesConfig(context: KeyContext, encryption: EncryptionPlan | undefined, step: KeyStep): boolean {
   if (swapsSigner(context)) return step === 'Promote';
   if (encryption === undefined || changesSigner(context.targets)) return true;

@@ -54,7 +54,10 @@ export function indexesOf(context: KeyContext, node: KeyNode): number[] {
   return found.length === 0 && isSuperseded ? [0] : found;
 }
 
-/** The control planes that are several steps back, and whose API server is down. Only the rotation gives them its keys. */
+/**
+ * The control planes that are several steps behind and whose API server is down. They can get the new keys only from
+ * this rotation.
+ */
 export function leftBehind(context: KeyContext): KeyNode[] {
   const first = (node: KeyNode): number => indexesOf(context, node)[0] ?? 0;
   return context.nodes.filter(

@@ -21,7 +21,7 @@ import { swapsSigner, talosSupportsKeys } from './signer.ts';
 import { changesEncryption, changesSigner } from './targets.ts';
 import { isOlder, memberOf } from './versions.ts';
 
-/** Stands in for the new key while a route is only checked or shown. */
+/** A placeholder for the new key, used when a route is only checked or displayed. */
 export const PLACEHOLDER: NewKey['secret'] = Secret.of('encryption-key', Buffer.alloc(32).toString('base64'));
 
 /** Why the rotation cannot start. */
@@ -57,7 +57,7 @@ export function planEncryption(
   const earlier = record?.encryption;
   const before =
     earlier?.route[0] ?? adoptLayouts(nodes.map(({ name, keys }) => ({ name, layout: keys.value.layout })));
-  // The bundle that a rotation goes to has a secretbox key, and talosctl would not put that into the aescbc field.
+  // A source bundle has a secretbox key, which talosctl would not put into the aescbc field.
   const leavesAescbc = observation.operation.spec.rotation?.to && isPreSecretboxKey(writerFor(before, 'secrets'));
   const asked: KeyRotationSpec =
     leavesAescbc && spec.kms === undefined ? { ...spec, provider: spec.provider ?? 'secretbox' } : spec;
@@ -91,7 +91,7 @@ function oneEtcd({ nodes }: KeyContext, layout: EncryptionLayout): Blocker | und
   return undefined;
 }
 
-/** A swap needs nothing of Kubernetes 1.34, which Talos 1.9 and 1.10 cannot run. */
+/** Checks the Kubernetes version. A key swap does not need Kubernetes 1.34, which Talos 1.9 and 1.10 cannot run. */
 export function kubernetesSupported(context: KeyContext): Blocker | undefined {
   if (swapsSigner(context)) return undefined;
   const members = context.nodes.map(memberOf).filter(({ kubernetes }) => kubernetes !== '');

@@ -42,7 +42,10 @@ export function writingWithCurrent(layout: EncryptionLayout, current: CurrentEnc
   });
 }
 
-/** The key rotation that moves every object to the current encryption, and purges what the old keys open. */
+/**
+ * The key rotation that rewrites every object with the current encryption, and purges data that the old keys can
+ * decrypt.
+ */
 export function rotationToCurrent({ layout }: CurrentEncryption): KeyRotationSpec {
   const writer = writerFor(layout, 'secrets');
   const common: KeyRotationSpec = {
@@ -62,8 +65,8 @@ export function rotationToCurrent({ layout }: CurrentEncryption): KeyRotationSpe
 }
 
 /**
- * That rotation for nodes with the layout `held`. If they have only current keys, just a name is wrong: there is nothing
- * to purge, and without a patch the key ends on the name that they write with.
+ * Like `rotationToCurrent`, for nodes with the layout `held`. If they have only current keys, just a key name is wrong.
+ * There is then nothing to purge, and without a patch the key keeps the name that the nodes write with.
  */
 export function rotationFrom(held: EncryptionLayout, current: CurrentEncryption, hasPatch: boolean): KeyRotationSpec {
   const known = ciphersOf(current.layout).map(cipherFingerprint);
@@ -76,7 +79,7 @@ export function rotationFrom(held: EncryptionLayout, current: CurrentEncryption,
     : { keyFrom: { document: CURRENT_KEY_DOCUMENT } };
 }
 
-/** The key material of that rotation. Keys that were retained for reading stay. */
+/** The key material for the rotation to the current encryption. Keys that were retained for reading stay. */
 export function currentKeyMaterial({ layout, key }: CurrentEncryption): NewKey {
   const writers = layout.flatMap(({ ciphers }) => ciphers.slice(0, 1)).filter(isLocalKey);
   const replaced = writers.filter(({ secret }) => secret.equals(key.secret));

@@ -22,7 +22,7 @@ export const ROLLOUT_REASONS: Readonly<Record<Position, Reason>> = {
   RemoveTemporaryName: 'RemovingKeys',
 };
 
-/** Whatever was verified for a step is void once a node or the step changes. */
+/** Clears a step's verification results, which are invalid once a node or the step changes. */
 export const UNVERIFIED: StatusPatch = {
   convergedAt: undefined,
   storageVerifiedAt: undefined,
@@ -30,7 +30,10 @@ export const UNVERIFIED: StatusPatch = {
   verifiedAt: undefined,
 };
 
-/** How long a scan of etcd permits the process that made it to remove keys. etcd may be restored during a pause. */
+/**
+ * How long after a scan of etcd the same process may remove keys. It is limited because etcd may be restored in a
+ * pause.
+ */
 const SCAN_VALID_MS = 300_000;
 
 type Rollout = Required<Pick<Track, 'restartsApiServer' | 'change' | 'unrendered' | 'unloaded' | 'awaitNode'>>;

@@ -36,7 +36,7 @@ export function membersOf(nodes: readonly KeyNode[]): Member[] {
     .sort((a, b) => roomIn(a) - roomIn(b));
 }
 
-/** Nothing is rewritten blindly. */
+/** Blocks a rewrite if the size of an etcd member could not be read. */
 export function sizesKnown(nodes: readonly KeyNode[]): Blocker | undefined {
   for (const { name, keys } of nodes) {
     const { database } = keys.value;

@@ -20,7 +20,10 @@ const OVERLAP: Readonly<Record<Position, SignerStage>> = {
 
 const SWAP: Readonly<Record<Position, SignerStage>> = { ...OVERLAP, Add: 'Before', Promote: 'Dropping' };
 
-/** A control plane that holds only one key of each kind. The versions at the start count, so an upgrade changes no step. */
+/**
+ * A control plane whose Talos allows only one key of each kind. It is judged by the versions at the start of the
+ * rotation, so that an upgrade does not change the steps.
+ */
 function singleKeyMember({ status, nodes }: KeyContext): { readonly name: string; readonly talos: string } | undefined {
   return (status.members ?? nodes.map(memberOf)).find(({ talos }) => !talosHas(talos, 'kubernetesDocuments'));
 }
@@ -36,7 +39,10 @@ export function signerStage(context: KeyContext, position: Position): SignerStag
   return (swapsSigner(context) ? SWAP : OVERLAP)[position];
 }
 
-/** Talos before 1.14 allows only a swap of the service-account key, whose outage only a leak justifies. */
+/**
+ * Talos before 1.14 can only swap the service-account key without an overlap. That causes an outage, so Ichor allows it
+ * only after a leak.
+ */
 export function talosSupportsKeys(context: KeyContext): Blocker | undefined {
   const old = singleKeyMember(context);
   const why = old && whyNoSwap(context);

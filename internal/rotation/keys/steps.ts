@@ -47,7 +47,7 @@ const FINAL_RULES: readonly KeyRule[] = [rewritten, purged];
 export function settleStep(context: KeyContext): Decision | undefined {
   const { step, shared, status, observation } = context;
   const { stage } = observation.operation.status;
-  // What follows the switch to the new keys has a stage of its own.
+  // The rules that follow the switch to the new keys run in a later stage, not in Issuing.
   const rules = step === 'Promote' && stage === 'Issuing' ? [] : AFTER_ROLLOUT[step];
   const decision = firstOf([converged, ...rules], context);
   if (decision !== undefined) return decision;
@@ -136,13 +136,16 @@ export function stepOfNodes(context: KeyContext): KeyStep | undefined {
 function converged({ status, step, record, shared }: KeyContext): Decision | undefined {
   if (status.convergedAt !== undefined) return undefined;
   const after = { convergedAt: timestamp(shared), restart: undefined };
-  // The old private key, which signs the test token, leaves with the old bundle.
+  // The test token is signed with the old private key, which is gone once the bundle is replaced.
   return record?.serviceAccount === undefined || record.bundleReplaced
     ? act({ kind: 'update-status' }, ROLLOUT_REASONS[step], 'every API server has loaded its keys', { after })
     : perform({ kind: 'verify-tokens', step }, 'VerifyingKeys', after);
 }
 
-/** The external issuer whose published keys the operator must update before the new key signs, unless the spec says how to wait. */
+/**
+ * The external issuer whose published keys the user must update before the new key signs. `undefined` if the spec
+ * already says how to wait.
+ */
 export function unpublishedIssuer({ spec, targets, nodes }: KeyContext): string | undefined {
   if (!changesSigner(targets) || spec.awaitApproval !== undefined || spec.tokenOverlapSeconds !== undefined)
     return undefined;

@@ -30,7 +30,7 @@ const STALE_WATCH_MS = 300_000;
 /** Calico requests a token for each node's CNI plugin that lasts this long, and renews it only after 6 to 12 hours. */
 const CNI_TOKEN_MS = 86_400_000;
 
-/** How long after the switch these pods may rightly use a token of the old key. */
+/** How long after the switch to the new key these pods may legitimately still use a token from the old key. */
 function renewalMs(holders: readonly TokenHolder[], { tokenWaitLimitMs = Number.POSITIVE_INFINITY }: Settings): number {
   const seconds = [...new Set(holders.flatMap(({ lifetimes }) => lifetimes))].map((lifetime) =>
     lifetime === EXTENDED_TOKEN_SECONDS
@@ -90,7 +90,10 @@ export function oldTokensGone(context: KeyContext): Decision | undefined {
   return watchesStaleUse(holders, shared.settings) ? noStaleUse(context, holders) : undefined;
 }
 
-/** Without a wait for the kubelets, every pod that is left loses its token. With it, only the restarts that were asked for count. */
+/**
+ * The workloads to report as not restarted. With `Invalidate`, every remaining pod loses its token, so all count.
+ * Otherwise, only those that the restart policy selects count.
+ */
 function notRestarted(
   { spec, observation }: KeyContext,
   holders: readonly TokenHolder[],

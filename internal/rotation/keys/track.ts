@@ -101,7 +101,9 @@ function revert(context: KeyContext): Decision | undefined {
   return pass(alone(shared, revertingTrack)) ?? (unhealthy && hold(shared, unhealthy));
 }
 
-/** Stores that a node has changed since the verification, because a later observation may be unable to read it. */
+/**
+ * Records that a node has changed since it was verified, because a later observation may be unable to read the node.
+ */
 function voided(context: KeyContext): Decision | undefined {
   if (context.status.verifiedAt === undefined || recordState(context).verification === 'passed') return undefined;
   return updateStatus(ROLLOUT_REASONS[context.step], 'a control plane has changed since its verification', UNVERIFIED);

@@ -46,7 +46,7 @@ export function nodesApproved({ observation }: Pick<Context, 'observation'>): Bl
   return { reason: 'NodeNotApproved', message: `${why}: ${names}` };
 }
 
-/** Fixes the list of nodes at the start, if the spec has none. */
+/** Records the approved nodes at the start, if the spec lists none. */
 export function approveNodes({ observation }: Context): StatusPatch | undefined {
   const { compromised, nodes } = observation.operation.spec.rotation ?? {};
   if (compromised !== true || nodes !== undefined) return undefined;

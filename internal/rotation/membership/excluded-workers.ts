@@ -9,23 +9,23 @@ import { concernsWorkers, isExcluded, unlistedWorkers } from './participation.ts
 type Decide = (observation: Observation) => Decision;
 
 /**
- * Adds the excluded workers to a decision. For each one that may receive secrets, it asks what the operation would do if that
- * worker were not excluded. A change to the worker is made and briefly waited for. Nothing else about it holds the
- * operation up. Before a stage ends, the status records the workers that have not kept up.
+ * Extends a decision to the excluded workers. For each one that may receive secrets, it works out what the operation
+ * would do if that worker were not excluded. Ichor applies a change to such a worker and waits briefly for it, but the
+ * worker never delays the operation otherwise. Before a stage ends, the status records the workers that are behind.
  */
 export function withExcludedWorkers(observation: Observation, settings: Settings, decide: Decide): Decision {
   const { operation, machines, strayNodes = [] } = observation;
   const decision = decide(observation);
   const excluded = machines.filter((machine) => isExcluded(operation, machine));
   const recorded = operation.status.caRotation.leftOutNodes ?? [];
-  // These get no change, and may still hold the secrets.
+  // Nodes without an address and machines without a Node get no change, but may still hold the secrets.
   const others = [...strayNodes.filter(({ stray }) => stray === 'no-address'), ...unlistedWorkers(observation)];
   const skipped = others.filter((each) => isExcluded(operation, each));
   if (excluded.length + skipped.length + recorded.length === 0 || !concernsWorkers(operation)) return decision;
 
   const leftOut = skipped.map(({ name }) => name);
   for (const worker of excluded) {
-    // Also for one that is unreachable: it may be restarting what Ichor has just changed.
+    // Decide even for an unreachable worker, which may be restarting after Ichor's last change.
     const own = isApproved(observation, worker) ? decide(including(observation, worker)) : undefined;
     if (own === undefined) {
       leftOut.push(worker.name);

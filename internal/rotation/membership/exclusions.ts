@@ -14,7 +14,7 @@ export function hasDroppedOldCas({ talos, node }: MachineObservation): boolean {
   return stages.includes('Dropping') && !stages.includes('Issuing');
 }
 
-/** A node that an exclusion may name. Only a control plane with a machine of its own has that role here. */
+/** A node that an exclusion may name. A stray Node never has the control plane role here. */
 export interface NamedNode {
   readonly name: string;
   readonly role?: string | undefined;

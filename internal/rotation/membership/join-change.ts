@@ -29,8 +29,8 @@ export function joinChange(context: Context, role: MachineObservation['role']): 
 }
 
 /**
- * The same from the stored status, for when no control plane answers. A stage or a step is stored only after every node
- * is verified at the previous one, so its config is safe even if no node has it yet.
+ * Like `joinChange`, but from the stored status, for when no control plane is reachable. A stage or a step is stored
+ * only after every node is verified at the previous one, so its config is safe even if no node has it yet.
  */
 export function storedChange(operation: TalosOperation, role: MachineObservation['role']): ConfigChange {
   const { spec, status } = operation;

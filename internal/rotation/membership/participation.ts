@@ -9,10 +9,10 @@ import { pendingRetirements } from './retirements.ts';
 
 type Operation = Pick<TalosOperation, 'spec' | 'status'>;
 
-/** A Node that leads to no machine of its own. */
+/** A Node object that has no machine of its own. */
 export interface StrayNode extends Pick<MachineObservation, 'name' | 'role'> {
   readonly stray: 'no-address' | 'left-behind';
-  /** For one that was left behind: its address, and the Node that has the address now. */
+  /** For a Node that was left behind: its address, and the Node that has this address now. */
   readonly successor?: { readonly name: string; readonly address: string };
 }
 

@@ -26,7 +26,7 @@ function etcdMembers(context: Context): EtcdMember[] {
   return [...new Map(members.map((member) => [member.id, member])).values()];
 }
 
-/** Finds the Node and the etcd member of a control plane. A member that another control plane runs is never its own. */
+/** Finds the Node and the etcd member of a control plane. A member that runs on another control plane never matches. */
 export function remainsOf(context: Context, { name, memberID }: RetireRequest): Remains {
   const { machines, strayNodes = [] } = context.observation;
   const members = etcdMembers(context);

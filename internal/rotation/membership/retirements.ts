@@ -22,7 +22,7 @@ export function pendingRetirements(operation: Operation): RetireRequest[] {
   return retireRequests(operation).filter((request) => !isFulfilled(operation, request));
 }
 
-/** The place that the last retirement left, and what the user wants done about it. */
+/** The vacancy that the last retired control plane left, and whether the user wants it filled. */
 export interface Vacancy {
   readonly retired: RetiredNode;
   /** Absent if the request was withdrawn. */

@@ -34,7 +34,7 @@ export function blockingStrays(
   return strays.filter((each) => !isDispensable(operation, each));
 }
 
-/** Why a Node is stray, to follow its name. */
+/** Why a Node is stray, as a clause that follows the Node's name in a message. */
 export function strayProblem({ successor }: StrayNode): string {
   return successor === undefined
     ? 'has no address'

@@ -13,7 +13,7 @@ export const ASSUMPTIONS: Readonly<Record<Target, string>> = {
   'cluster-identity': 'discovery loads a new identity without a reboot, and a trial rolls back',
 };
 
-/** The targets that workers hold nothing of. */
+/** The targets that only control planes hold. */
 export const ON_CONTROL_PLANES: readonly Target[] = [
   'etcd',
   'kubernetes-aggregator',

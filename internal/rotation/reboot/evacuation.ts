@@ -29,7 +29,9 @@ export function readmit(context: Context): Decision | undefined {
   return hold(context, { reason: 'MachineListIncomplete', message });
 }
 
-/** An answer to an earlier process is shown but not trusted, because the storage may have changed since. */
+/**
+ * Calls the hook. A result that an earlier process got is shown but not trusted, because the storage may have changed.
+ */
 function ask(context: Context, machine: string, call: Call): Decision | undefined {
   const { observation, settings, status } = context;
   const { evacuationHook } = observation.operation.spec;

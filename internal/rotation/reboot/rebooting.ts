@@ -45,7 +45,7 @@ export function rebooting(context: Context): Decision | undefined {
     : back(context, machine);
 }
 
-/** A board without a clock battery serves a wrongly dated certificate until NTP answers: it is still booting. */
+/** A node without a clock battery serves a wrongly dated certificate until NTP answers. It counts as still booting. */
 function whyAway(machine: MachineObservation): Blocker | undefined {
   const why = whyUnknown(machine);
   return why && !machine.talos.known && machine.talos.blamesClock ? { ...why, reason: 'MachineUnknown' } : why;
@@ -79,7 +79,7 @@ function sameBoot(context: Context, machine: KnownMachine): Decision {
     return blockedBy({ reason: 'RebootOverdue', message: `${message}; expected another one` });
   }
   if (settledSince(context, context.status.etcdRestartedAt) < context.settings.rebootRetryMs) {
-    // It names no node to watch: an open connection to a rebooting node hangs until its deadline.
+    // The wait watches no node, because an open connection to a rebooting node hangs until its deadline.
     return waitFor({ reason: 'RebootingEtcd', message });
   }
   if (context.observation.operation.spec.paused) {

@@ -5,7 +5,7 @@ import type { MachineObservation } from '../observation.ts';
 import { startedTooEarly } from '../proof.ts';
 import { rollOf } from './roll.ts';
 
-/** How long a probe that cannot connect is repeated before the reboots are done instead. */
+/** How long Ichor retries a probe that cannot connect before it falls back to rebooting. */
 const PROBE_PATIENCE_MS = 30_000;
 
 /**

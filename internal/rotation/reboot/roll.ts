@@ -53,7 +53,9 @@ export function roll(context: Context): Decision | undefined {
   return rollOf(context, controlPlanes(context));
 }
 
-/** The same, where only some control planes need it for etcd. A drained node that needs no reboot is released first. */
+/**
+ * Like `roll`, when only some control planes need a reboot for etcd. A drained node that needs none is released first.
+ */
 export function rollOf(context: Context, among: readonly MachineObservation[]): Decision | undefined {
   const isRolled = anyTarget(context, (target) => target.rolled);
   const machines = isRolled ? among.filter(isKnown) : [];
@@ -74,9 +76,9 @@ export function rollOf(context: Context, among: readonly MachineObservation[]): 
     // Its etcd refuses some members, so quorum would not survive the reboot of another.
     waiting.find((machine) => isRolled && machine.role === 'controlplane' && startedTooEarly(context, machine)) ??
     waiting.find((machine) => machine.name === context.status.evacuation?.machine) ??
-    // Workers go while the remaining control planes still accept their old token.
+    // Workers reboot while the remaining control planes still accept their old token.
     waiting.find((machine) => machine.role === 'worker') ??
-    // The leader goes last, so that a roll costs one election.
+    // The etcd leader reboots last, so that a round of reboots causes only one election.
     waiting.find((machine) => !isLeader(machine) && !holdsVirtualIp(machine)) ??
     waiting.find((machine) => !isLeader(machine)) ??
     waiting[0];
@@ -116,7 +118,7 @@ function prepare(context: Context, machine: KnownMachine): Decision | undefined 
   // Storage moves before the pods do, even if someone else cordoned the node.
   const storage = evacuate(context, name);
   if (storage !== undefined) return storage;
-  // No cordon either: it would keep a self-hosted controller from being scheduled after the reboot.
+  // Without a drain, skip the cordon too. It would keep an in-cluster controller from being scheduled after the reboot.
   if (!drainsNodes(context.observation)) return forfeit(context, machine);
   const node = machine.node.known ? machine.node.value : undefined;
   const mark = { etcdDraining: name, drainStartedAt: timestamp(context), drainCutoff: undefined };
@@ -153,7 +155,7 @@ function drain(context: Context, name: string): Decision | undefined {
   return act({ kind: 'drain', machine: name }, blocker.reason, message, { mark, ...(isLate && { isRetry: true }) });
 }
 
-/** One try is enough, because etcd also transfers leadership when it stops. */
+/** Transfers etcd leadership away from the node. One try is enough, because etcd also does so when it stops. */
 function forfeit(context: Context, machine: KnownMachine): Decision | undefined {
   const { name } = machine;
   const isAlone = controlPlanes(context).length === 1;

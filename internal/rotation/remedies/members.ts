@@ -6,7 +6,7 @@ import { pendingRetirements } from '../membership/retirements.ts';
 import { blockingStrays } from '../membership/strays.ts';
 import { fix, isDraft, resumeWith, run, type Setting } from './remedy.ts';
 
-/** Continues without workers or stray Nodes. */
+/** The remedy that continues the operation without these workers or stray Nodes. */
 export function exclude(context: Context, nodes: string | readonly string[], description: string): Remedy {
   const names = (context.observation.operation.spec.excludeNodes ?? []).concat(nodes);
   return resumeWith(context, description, {
@@ -73,7 +73,7 @@ export function restore({ stage, observation }: Context): Remedy {
   };
 }
 
-/** Removes a control plane without Ichor. */
+/** The remedy in which the user removes a control plane by hand. */
 export function removeControlPlane(node: string, condition: string): Remedy {
   const description = `${condition}, remove its member with talosctl etcd remove-member, and delete its Node if it has one.`;
   return { action: 'remove', node, description };

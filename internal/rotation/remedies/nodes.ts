@@ -63,7 +63,7 @@ function forUnreadable(context: Context, machine: MachineObservation): Remedy[] 
   ];
 }
 
-/** Gives a wiped node a config. `start` ends with the verb. */
+/** The remedy that gives a wiped node a config. `start` is the beginning of its description, up to the verb. */
 function configure(context: Context, { name: node, role }: MachineObservation, start: string): Remedy {
   return context.stage === 'Pending' || isRepair(context.observation.operation.spec)
     ? { action: 'replace', node, description: `${start} a config generated from the current secrets.yaml.` }
@@ -103,7 +103,10 @@ function forTwoStagesBehind(context: Context): Remedy[] {
     }));
 }
 
-/** Such a node's etcd refuses the others even after its update, and no gate lets Ichor reboot it while one is unhealthy. */
+/**
+ * The remedies for a node whose etcd started two stages behind. That etcd refuses the others even after the node's
+ * update, and no gate lets Ichor reboot the node while a member is unhealthy.
+ */
 function forOldEtcd(context: Context): Remedy[] {
   const planes = controlPlanes(context).filter(isKnown);
   if (!anyTarget(context, ({ rolled }) => rolled) || planes.every(hasHealthyEtcd)) return [];
@@ -144,7 +147,10 @@ function suspects(context: Context): MachineObservation[] {
 
 const MOST_SUSPECTS = 3;
 
-/** In an abort. A worker's apid keeps the certificate and trust that it got from a control plane that has rolled back. */
+/**
+ * Whether a worker needs a reboot during an abort. Its apid keeps the certificate and CAs that it got from a control
+ * plane that has since been rolled back.
+ */
 function needsBoot(context: Context, node: KnownMachine): boolean {
   const stages = context.observation.machines.filter(isKnown).map((each) => furthestConfig(context, each));
   if (awaitsRestart(context, node) || (issuingNewCa(context, node) && !stages.includes('Issuing'))) return true;

@@ -13,7 +13,7 @@ export function isDraft({ observation }: Context): boolean {
   return observation.operation.metadata.uid === DRAFT_UID;
 }
 
-/** Something that only a person can work out. */
+/** A remedy that the user must carry out by hand. */
 export function fix(description: string): Remedy {
   return { action: 'fix', description };
 }

@@ -39,7 +39,7 @@ function forApproval(context: Context): Remedy[] {
   return [rotateWith(context, 'Let the API servers use the new keys.', approval)];
 }
 
-/** Before the start, the node may be the side that is behind. */
+/** Before the start, a mismatch may mean that the node is out of date, rather than the bundle. */
 function forMismatch(context: Context): Remedy[] {
   const drift = fix('If the bundle is right, give that node a config generated from it.');
   return [...(context.stage === 'Pending' ? [drift] : []), fix(adviceFor('BundleMismatch'))];
@@ -69,7 +69,7 @@ export const ADVISERS: Readonly<Partial<Record<Reason, Adviser>>> = {
   AwaitingReplacement: forVacancy,
   RetireRefused: forRefusedRetirement,
 
-  // The user's turn.
+  // Waits that the user must end.
   AwaitingCredentials: () => [
     run('Switch to the new talosconfig and kubeconfig.', ['cluster', 'credentials', '--acknowledge']),
   ],

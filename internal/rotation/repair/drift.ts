@@ -65,7 +65,7 @@ export function needingReboot(seen: Seen): KnownMachine[] {
   });
 }
 
-/** Those of these keys or join secrets that are not the bundle's in a node's config. */
+/** Which of these keys or join secrets differ between a node's config and the bundle. */
 export function staleOn<T extends Target>(seen: Seen, { name }: KnownMachine, targets: readonly T[]): T[] {
   const stale = repairOf(seen).secrets.filter(({ machine }) => machine === name);
   return targets.filter((target) => stale.some((each) => each.target === target));

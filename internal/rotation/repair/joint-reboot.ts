@@ -22,7 +22,10 @@ export function jointReboot(context: Context): Decision | undefined {
   });
 }
 
-/** The user's reboot is no change of Ichor's, so the gates would block at once and advise another one. */
+/**
+ * Waits for nodes that the user has rebooted. Ichor did not cause that reboot, so the gates would otherwise block at
+ * once and advise another one.
+ */
 function starting(context: Context): Decision | undefined {
   const { now, machinesIncomplete } = context.observation;
   if (machinesIncomplete === undefined || repairOf(context).record.rebootRequired.length === 0) return undefined;

@@ -4,9 +4,9 @@ import { distinct, includesCipher } from '../keys/adopt.ts';
 import { TALOS_KEY_NAME } from '../keys/key-name.ts';
 import { ruleFor } from '../keys/resources.ts';
 
-// A ciphertext names its key, so the current key under another name reads nothing, and what it writes is unreadable to
-// the others. A repair first gives every control plane the key under every name in use. A key rotation then moves the
-// objects to one name and removes the rest.
+// A ciphertext names its key. A node that has the current key under another name can read nothing, and the other nodes
+// cannot read what it writes. A repair first gives every control plane the key under every name in use. A key rotation
+// then moves the objects to one name and removes the other names.
 
 /** A control plane that writes Secrets with the current key. */
 export interface NamingPlane {
@@ -35,13 +35,15 @@ export interface KeyNames {
   readonly all: readonly EncryptionKey[];
   /** The control planes that lack one of those, or write with another. */
   readonly lacking: readonly string[];
-  /** The control planes with a name that may leave only after the objects were rewritten. */
+  /** The control planes with a key name that can be removed only after the objects are rewritten. */
   readonly withOtherNames: readonly string[];
   /** How each control plane differs. */
   readonly differences: ReadonlyMap<string, string>;
 }
 
-/** Compares the names. Without a patch, the right one is that which the stored objects have. */
+/**
+ * Compares the key names of the control planes. Without a patch, the correct name is the one that stored objects use.
+ */
 export function keyNamesOf({ planes, stored, inEtcd }: Naming): KeyNames | undefined {
   const ready = planes.filter(({ isReady }) => isReady);
   const wanted = stored[0] ?? commonestWriter(ready) ?? inEtcd[0] ?? commonestWriter(planes);
@@ -81,7 +83,7 @@ function writesWith(keys: readonly EncryptionKey[], key: EncryptionKey): boolean
   return includesCipher(keys.slice(0, 1), key);
 }
 
-/** A tie goes to the name that talosctl generates. */
+/** The write key name that most control planes use. A tie goes to the name that talosctl generates. */
 function commonestWriter(planes: readonly NamingPlane[]): EncryptionKey | undefined {
   const writers = planes.flatMap(({ keys }) => keys.slice(0, 1));
   const weight = (key: EncryptionKey): number =>
@@ -93,7 +95,10 @@ function labelsOf(keys: readonly EncryptionKey[]): string {
   return keys.map(cipherLabel).join(', ');
 }
 
-/** A layout with the current key under all of these names, in the rule for Secrets and in each that writes as it does. */
+/**
+ * A layout with the current key under all of these names, in the rule for Secrets and in every rule with the same write
+ * key.
+ */
 export function withKeyNames(layout: EncryptionLayout, names: readonly EncryptionKey[]): EncryptionLayout {
   const home = ruleFor(layout, 'secrets');
   const [old] = home?.ciphers ?? [];

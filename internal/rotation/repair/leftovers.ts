@@ -37,8 +37,9 @@ export interface KeyLists {
 }
 
 /**
- * The control planes with a retired key that may leave only after the objects in etcd were rewritten. Empty if a config
- * can simply be restored, because another control plane shows that the current keys are in use, or if a key is unknown.
+ * The control planes with a retired key that can be removed only after the objects in etcd are rewritten. Empty if a
+ * key is unknown. Also empty if another control plane shows that the current keys are in use, because the config can
+ * then simply be restored.
  */
 export function planesWithOldKeys({ nodes, current, retired, stored }: KeyLists): string[] {
   const lists = [...nodes.values()];

@@ -8,7 +8,10 @@ export function awaitLegacyCalls(context: Context): Decision | undefined {
   return repairOf(context).record.legacy && adoption(context, LEGACY_OWNER);
 }
 
-/** That progress as the status of an operation, so that the rollout verifies its applies and finishes its reboot. */
+/**
+ * Converts an earlier release's repair progress to a status, so that the rollout verifies its applies and finishes its
+ * reboot.
+ */
 export function legacyStatus(context: Context): StatusPatch {
   const { sent = {}, reboot } = repairOf(context).record.legacy ?? {};
   const now = timestamp(context);

@@ -5,7 +5,10 @@ import type { KeyNames } from './key-names.ts';
 /** The owner of the cordons that `config apply` set before a repair was an operation. */
 export const LEGACY_OWNER = 'config-apply';
 
-/** What outlives operations. Nodes are identified by boot ID, which is known even while Kubernetes is down. */
+/**
+ * Repair state that is kept between operations. Nodes are identified by boot ID, which is known even while Kubernetes
+ * is down.
+ */
 export interface RepairRecord {
   /** The CAs of rotations that earlier releases aborted, by fingerprint. The history now records those. */
   readonly abandoned: readonly string[];
@@ -51,7 +54,9 @@ export interface RepairObservation {
   /** The fingerprint of each CA in the bundle. */
   readonly current: Readonly<Record<CaTarget, string>>;
   readonly secrets: readonly SecretDrift[];
-  /** Fingerprints of the keys that may leave a node: replaced service-account keys, and stored encryption keys. */
+  /**
+   * Fingerprints of the keys that may be removed from a node: replaced service-account keys and stored encryption keys.
+   */
   readonly expendableKeys: ReadonlySet<string>;
   /** By node, the join secrets whose loaded value is not the bundle's. */
   readonly unloaded: ReadonlyMap<string, readonly JoinTarget[]>;

@@ -59,8 +59,8 @@ export function whyUnrepairable(context: Context): string | undefined {
 }
 
 /**
- * A member that a revoked CA has cut off sees no leader. If one does, and the members on the current CA are no majority,
- * a direct swap would break the quorum that it belongs to.
+ * Whether a node is part of an etcd quorum on a revoked CA. That is so if it sees a leader while the members on the
+ * current CA are not a majority. Swapping its CA directly would break that quorum.
  */
 function holdsRevokedQuorum(context: Context, machine: KnownMachine): boolean {
   const { etcd } = machine.talos.value;
@@ -115,7 +115,10 @@ export function secretObjection(seen: Seen): Objection | undefined {
   return undefined;
 }
 
-/** A key leaves a node only if nothing is lost with it, and another control plane shows that the bundle's is in use. */
+/**
+ * A key is removed from a node only if no data is lost, and another control plane shows that the bundle's key is in
+ * use.
+ */
 function keyObjection(seen: Seen): Objection | undefined {
   const { secrets, expendableKeys, withOldKeys = [] } = repairOf(seen);
   const planes = seen.observation.machines.filter(isKnown).filter(({ role }) => role === 'controlplane');

@@ -6,7 +6,10 @@ import { needingReboot, servesEtcdAndApi, usesRevoked } from './drift.ts';
 import { type RepairRecord, repairOf, secretDriftsOf } from './model.ts';
 import { appliedInBoot, LOAD_MS } from './restore.ts';
 
-/** The record with what the nodes show now. A restored config no longer shows why its node needs a reboot. */
+/**
+ * The repair record, updated from the nodes. It is needed because a restored config no longer shows that its node must
+ * reboot.
+ */
 export function updatedRecord(context: Context): RepairRecord {
   const { record, oldTokenIds } = repairOf(context);
   const known = context.observation.machines.filter(isKnown);

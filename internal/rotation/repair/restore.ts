@@ -17,7 +17,10 @@ import { repairOf } from './model.ts';
 /** How long a node gets to load a config. Also longer than a lost call can take to land, even through a proxy. */
 export const LOAD_MS = 100_000;
 
-/** The node's last apply in this boot. A node has another name while the endpoints stand in for the Node list. */
+/**
+ * The node's last apply in this boot. It is found by boot ID, because a node has another name while Ichor lists nodes
+ * from the endpoints instead of from Kubernetes.
+ */
 export function appliedInBoot(
   { status }: Context,
   node: KnownMachine,
@@ -40,15 +43,15 @@ export function loadingOn(context: Context, node: KnownMachine): Target[] {
   return sent.filter((target) => revokedOn(context, node).some((each) => each.target === target));
 }
 
-/** What Talos still uses on a node whose config is the bundle's. */
+/** The outdated secrets that Talos still uses on a node whose config already matches the bundle. */
 export function unrendered(context: Context, node: KnownMachine): string | undefined {
   const stale = [...loadingOn(context, node), ...(repairOf(context).unloaded.get(node.name) ?? [])];
   return stale.length === 0 ? undefined : `it has not loaded the bundle's ${stale.join(', ')} yet`;
 }
 
 /**
- * Restores a node's revoked CAs, stale keys and join secrets. A node that only uses a revoked Talos CA first gets what restarts
- * nothing, which needs no healthy cluster.
+ * Restores a node's revoked CAs, stale keys and join secrets. If the only revoked CA in use is the Talos CA, the node
+ * first gets the changes that restart nothing, which do not need a healthy cluster.
  */
 export function change(context: Context, node: KnownMachine): Change | undefined {
   if (loadingOn(context, node).length > 0) return undefined;

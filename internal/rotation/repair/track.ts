@@ -56,7 +56,7 @@ export const repairTrack: Track = {
   },
   abort(context) {
     const late = quiescence(context) ?? rebooting(context);
-    // Nothing is undone, so a node that never comes back need not hold the abort.
+    // An aborted repair undoes nothing, so a node that never comes back need not block the abort.
     return late === undefined || late.kind === 'blocked' ? readmit(context) : late;
   },
 };
@@ -130,7 +130,7 @@ function rejoinKubelet(context: Context): Decision | undefined {
   });
 }
 
-/** The rollout would wait for ever for a control plane that is down until it reboots. */
+/** Reboots a control plane that cannot recover without a reboot. The rollout would otherwise wait for it forever. */
 function rebootDown(context: Context): Decision | undefined {
   const planes = controlPlanes(context).filter(isKnown);
   return planes.some((node) => bootChange(context, node)?.isDown) ? roll(context) : undefined;
@@ -146,7 +146,10 @@ function bootChange(context: Context, node: KnownMachine): BootChange | undefine
   return { what: "the bundle's etcd CA", blocker: nothingStaged(context), isDown: isMinority && down.includes(node) };
 }
 
-/** An old token that a snapshot brought back obtains node certificates, so it does not wait for a healthy cluster. */
+/**
+ * Revokes old tokens without waiting for a healthy cluster, because one that a snapshot restored can obtain node
+ * certificates.
+ */
 function revokeEarly(context: Context): Decision | undefined {
   const { oldTokenIds } = repairOf(context);
   // Up to Talos 1.12, a control plane with a stale token would create its Secret again.

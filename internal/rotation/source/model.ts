@@ -6,7 +6,7 @@ export interface SourceProblem {
   readonly target: Target;
   readonly field: string;
   readonly problem: string;
-  /** It refuses the bundle even if the operation leaves this secret out. */
+  /** Set if this problem makes the source bundle unusable even when the operation leaves this secret out. */
   readonly refusesBundle?: boolean;
 }
 
@@ -21,7 +21,7 @@ export interface SourceCa {
 /** The bundle that `spec.rotation.to` names, compared with the cluster's. It holds no secrets. */
 export interface SourceReading {
   readonly differing: readonly Target[];
-  /** This run generates its secrets, and a second one takes the source's. */
+  /** Set if this rotation generates interim secrets, and a second rotation then installs those of the source. */
   readonly isInterim?: boolean;
   readonly problems: readonly SourceProblem[];
   readonly cas: readonly SourceCa[];

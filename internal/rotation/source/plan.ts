@@ -17,12 +17,12 @@ export interface SourceFacts {
     readonly target: CaTarget;
     readonly algorithm: string;
     readonly expires: string;
-    /** Only for an intermediate. */
+    /** Set only for an intermediate CA. */
     readonly issuer?: string;
   }[];
 }
 
-/** Nothing if Ichor generates the secrets. */
+/** The plan's facts about the source bundle. `undefined` if Ichor generates the secrets. */
 export function sourceFacts(observation: Observation): SourceFacts | undefined {
   const { operation, source } = observation;
   const to = operation.spec.rotation?.to;

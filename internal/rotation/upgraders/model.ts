@@ -3,7 +3,7 @@ export interface UpgraderReading {
   readonly name: 'tuppr' | 'system-upgrade-controller';
   /** What it is working on now. */
   readonly active: readonly string[];
-  /** The unfinished Jobs among those, except any that has stalled. */
+  /** The unfinished Jobs among `active`, except any that has stalled. */
   readonly jobs: readonly string[];
   readonly isSuspended: boolean;
 }

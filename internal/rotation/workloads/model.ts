@@ -16,7 +16,10 @@ export interface StaleWorkload {
   readonly heldBy?: string;
   /** The PodDisruptionBudgets that cover its pods, as `namespace/name`. */
   readonly budgets?: readonly string[];
-  /** Set with `heldBy` if its pods are the cause: whether they were stuck before Ichor's restart, or by it. */
+  /**
+   * Set with `heldBy` if the workload's pods are stuck. It says whether that began before Ichor's restart or because of
+   * it.
+   */
   readonly stalled?: 'before' | 'by-restart';
   /** The next pod to evict. Set if a rollout could not finish, or something undid it. */
   readonly evict?: Eviction;
@@ -34,7 +37,7 @@ export interface PodToEvict {
 export interface Eviction extends PodToEvict {
   /** Why there is no rollout, in one clause. Absent if one was requested. */
   readonly why?: string;
-  /** It begins the restart. */
+  /** Whether this is the first eviction of the restart. */
   readonly isFirst?: boolean;
 }
 
@@ -52,7 +55,7 @@ export interface RestartEffect {
   readonly owner: string;
   readonly evict?: Eviction;
   readonly replacements?: readonly PodToEvict[];
-  /** Pods that are not ready. They serve nothing, so no budget is asked. */
+  /** Pods that are not ready. They serve no traffic, so they are deleted regardless of disruption budgets. */
   readonly failed?: readonly PodToEvict[];
 }
 
@@ -64,7 +67,10 @@ export function isRestartedBy(
   return restartable && (policy === 'Rolling' || (policy === 'System' && system !== undefined));
 }
 
-/** A budget's status lags behind its pods, so it cannot protect them from two restarts that start together. */
+/**
+ * Whether two workloads share a PodDisruptionBudget. Its status lags behind its pods, so it cannot protect them from
+ * two restarts that start together.
+ */
 export function sharesBudget(one: Pick<StaleWorkload, 'budgets'>, other: Pick<StaleWorkload, 'budgets'>): boolean {
   return one.budgets?.some((name) => other.budgets?.includes(name)) === true;
 }

@@ -11,7 +11,7 @@ export interface RestartRound {
   /** Since when new pods get the change. */
   readonly changedAt: string | undefined;
   readonly reason: Reason;
-  /** Completes "3 pods ...". */
+  /** The end of a message that starts with a count, such as "3 pods". */
   readonly symptom: string;
 }
 
@@ -66,7 +66,10 @@ function rollingText({ owner, restart }: StaleWorkload): string {
     : `${owner} (once it is ready: ${restart.message})`;
 }
 
-/** Each system role finishes before the next begins: new pods need the network and DNS. None starts on a broken network. */
+/**
+ * System workloads restart one role at a time, because new pods need the network and DNS. No restart starts while the
+ * network is broken.
+ */
 function waitsForSystem(inOrder: readonly StaleWorkload[], next: StaleWorkload): boolean {
   return inOrder
     .slice(0, inOrder.indexOf(next))
@@ -76,10 +79,12 @@ function waitsForSystem(inOrder: readonly StaleWorkload[], next: StaleWorkload):
     );
 }
 
-/** A slow restart stops counting after this time, so that it does not delay the others. */
+/**
+ * After this time, a slow restart no longer counts towards the concurrency limit, so that it does not delay the others.
+ */
 const TURN_MS = 120_000;
 
-/** Only the restarts that Ichor requested count. */
+/** Whether the concurrency limit allows another restart. Only the restarts that Ichor requested count. */
 function hasRoom({ settings, observation }: Context, rolling: readonly StaleWorkload[]): boolean {
   const recent = rolling.filter(
     ({ restart }) => restart?.since !== undefined && observation.now - restart.since < TURN_MS,
@@ -87,7 +92,10 @@ function hasRoom({ settings, observation }: Context, rolling: readonly StaleWork
   return recent.length < settings.restartsAtOnce;
 }
 
-/** A rollout that does not finish makes room for the others. Its time counts from the request or the change, whichever is later. */
+/**
+ * Marks an overdue rollout as stuck, so that the others can continue. Its time counts from the request or the change,
+ * whichever is later.
+ */
 function heldWhenOverdue(context: Context, { changedAt }: RestartRound, workload: StaleWorkload): StaleWorkload {
   const { restart, ...rest } = workload;
   if (restart === undefined) return workload;

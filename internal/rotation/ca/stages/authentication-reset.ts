@@ -41,7 +41,7 @@ function everyServerRefuses({ observation, targets }: Context): boolean {
 const FILES = { requestheader: 'requestheader-client-ca-file', client: 'client-ca-file' } as const;
 
 function reset(context: Context, reading: AuthenticationReading, message: string): Decision {
-  // A missing one is written again by whichever API server is first.
+  // If the ConfigMap is missing, the first API server to notice recreates it.
   if (!reading.present) return hold(context, { reason, message });
   const deleting = `${message}; deleting it so that the API servers recreate it`;
   return act({ kind: 'reset-authentication', uid: reading.uid }, reason, deleting);
@@ -53,7 +53,7 @@ function whatIsWrong(context: Context, reading: AuthenticationReading): string |
     const expected = context.material[target.name]?.new.fingerprint;
     if (target.published === undefined || expected === undefined) continue;
     const found = reading[target.published];
-    // CAs that the owner accepts besides ours belong there: resetting for them would never end.
+    // Additional CAs that the user's config accepts belong in the ConfigMap. A reset would never remove them.
     const allowed = new Set(
       controlPlanes(context)
         .filter(isKnown)

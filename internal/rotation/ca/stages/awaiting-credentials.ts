@@ -16,12 +16,12 @@ export function repaired(context: Context): Decision | undefined {
 export function acknowledged(context: Context): Decision | undefined {
   const given = context.observation.operation.metadata.annotations[HANDOFF_ANNOTATION];
   const expected = handoffToken(context.status);
-  // A status that names no certificate has no token that anybody could have been shown.
+  // If the status lists no certificate, the expected token is empty and must not count as an acknowledgement.
   if (expected !== '' && given === expected) return undefined;
   return waitFor({
     reason: 'AwaitingCredentials',
     message: 'the new talosconfig and kubeconfig are ready; waiting for you to acknowledge them',
-    // The operation says it, no machine does.
+    // The acknowledgement is an annotation on the operation, so no node needs to be watched.
     machines: [],
   });
 }

@@ -9,13 +9,16 @@ import { apidFailures } from './apid-restarted.ts';
 /** Every endpoint refuses a certificate of the old CAs. */
 export function oldCredentialsRefused(context: Context): Decision | undefined {
   const { refusals } = context.observation;
-  // Nothing tried is nothing refused.
+  // An empty list of probes does not show that the old credentials are refused.
   if (refusals === undefined || refusals.length === 0)
     return waitFor({ reason: 'ProvingRefusal', message: 'verifying that the old credentials are rejected' });
   return allRefused(context, refusals);
 }
 
-/** A process that lost the lock in this stage may still be rewriting kube-root-ca.crt, which must not outlast the operation. */
+/**
+ * Waits for a process that lost the lock in this stage. It may still be rewriting kube-root-ca.crt, and its writes must
+ * end before the operation does.
+ */
 export function quiet({ observation: { now, watchedSince }, settings, status }: Context): Decision | undefined {
   const hasTakenOver = watchedSince > Date.parse(status.stageStartedAt ?? '');
   const left = watchedSince + CALL_DEADLINE_MS + settings.quiescenceMarginMs - now;
@@ -32,7 +35,7 @@ export function outcome(context: Context): string {
   return `${names}: ${outcomeOf(context)}${unverifiedChecks(refusals)}${indirectChecks(refusals)}${apid ? `; ${apid}` : ''}`;
 }
 
-/** Nodes are verified. What a running pod has loaded is not, so the message claims nothing about it. */
+/** Ichor verifies nodes but not what running pods have loaded, so the message makes no claim about pods. */
 function outcomeOf({ status }: Context): string {
   const { total = 0, owners = [] } = status.staleWorkloads ?? {};
   if (total === 0 && status.rootCaBundle === undefined) return 'nothing is left on the old certificate authorities';

@@ -20,7 +20,7 @@ export function projectionMs(settings: Settings): number {
   return Math.min(KUBELET_SYNC_MS, settings.aggregatorSettleMs);
 }
 
-/** The bundle, if this rotation uses one. A rotation that reached Issuing without it does not start one. */
+/** The root CA bundle, if this rotation uses one. A rotation that reached Issuing without it does not start one. */
 export function bundleInUse({
   operation,
   kubernetes,
@@ -41,7 +41,7 @@ function withdrawnAt({ spec, status }: TalosOperation): string | undefined {
   return spec.rotation?.compromised && (state === 'Removing' || state === 'Removed') ? changedAt : undefined;
 }
 
-/** Since when a new pod in a namespace without the bundle gets the CAs that it may keep. */
+/** The time from which new pods get their final CAs, in namespaces without the root CA bundle. */
 export function rootCaFinalAt(operation: TalosOperation): string | undefined {
   const published = operation.status.conditions.find(
     (each) => each.type === 'RootCaPublished' && each.status === 'True',
@@ -73,7 +73,10 @@ export function rootCaBundled(context: Context): Decision | undefined {
   });
 }
 
-/** The same ahead of the stage's other work, which a steady flow of new namespaces must not starve. */
+/**
+ * Like `rootCaBundled`, but runs before the stage's other work. A steady flow of new namespaces must not starve that
+ * work.
+ */
 export function rootCaBundledEarly(context: Context): Decision | undefined {
   const bundle = bundleInUse(context.observation);
   const isCatchingUp = bundle !== undefined && bundle.missing.length < bundle.since.size;

@@ -5,10 +5,13 @@ import { someNames } from '../../names.ts';
 import { conditionOf, setCondition } from './condition.ts';
 import { bundleInUse } from './root-ca-bundle.ts';
 
-/** As old as the cluster: where its kube-root-ca.crt is stale again, the old CA was published again. */
+/** This namespace is never new, so a stale kube-root-ca.crt in it means that the old CA was published again. */
 const OLDEST_NAMESPACE = 'kube-system';
 
-/** Every namespace's kube-root-ca.crt is the new CA before the old one is dropped: pods started from then on trust the right one. */
+/**
+ * Waits until every namespace's kube-root-ca.crt is the new CA, before the old CA is dropped. Pods that start from then
+ * on trust the new CA.
+ */
 export function rootCaPublished(context: Context): Decision | undefined {
   const reading = context.observation.kubernetes.rootCa;
   if (reading === undefined)
@@ -20,13 +23,13 @@ export function rootCaPublished(context: Context): Decision | undefined {
   const message = published
     ? `kube-root-ca.crt is ${expected} in all ${total} namespaces`
     : `kube-root-ca.crt is not ${expected} in ${stale.length} of ${total} namespaces: ${someNames(stale)}`;
-  // The condition keeps the moment: pods that started before it have read the old CA.
+  // The condition records the time of publication. Pods that started before it have read the old CA.
   const wasPublished = conditionOf(context, 'RootCaPublished')?.status === 'True';
-  // A namespace that was made this moment does not undo it, or its workloads would be restarted again and again.
+  // A newly created namespace does not reset the condition, or workloads would be restarted repeatedly.
   if (published ? !wasPublished : wasPublished && stale.includes(OLDEST_NAMESPACE))
     return setCondition('RootCaPublished', published, { reason: 'PublishingRootCA', message });
   if (published) return undefined;
-  // One that was made this moment is not worth a block; one that does not come at all is.
+  // A newly created namespace only causes a wait. If the new CA is never published, the operation blocks.
   return wasPublished
     ? waitFor({ reason: 'PublishingRootCA', message })
     : hold(context, { reason: 'PublishingRootCA', message });

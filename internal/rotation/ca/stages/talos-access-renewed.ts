@@ -3,7 +3,7 @@ import { type Decision, waitFor } from '../../decision.ts';
 import { hold, unreadable } from '../../hold.ts';
 import { someNames } from '../../names.ts';
 
-/** As many pods as a message names. */
+/** The most pods that a message names. */
 const NAMED_PODS = 3;
 
 /**

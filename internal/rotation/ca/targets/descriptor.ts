@@ -10,10 +10,10 @@ export type ReadingName = keyof Pick<
   'etcdServed' | 'authentication' | 'rootCa' | 'rootCaBundle' | 'stalePods' | 'talosAccess' | 'controllerManager'
 >;
 
-/** Stages in which machines carry a configuration of their own. */
+/** The stages that each have their own machine config. */
 export type ConfigStage = 'Accepting' | 'Issuing' | 'Dropping';
 
-/** What is asked of one machine. */
+/** The input for verifying one node. */
 export interface ProofInput {
   readonly pki: PkiReading;
   readonly role: 'controlplane' | 'worker';
@@ -23,11 +23,11 @@ export interface ProofInput {
   readonly isAhead?: boolean;
 }
 
-/** What differs between the CAs. No code outside `targets/` asks which one it has. */
+/** What differs between the CAs. No code outside `targets/` branches on a particular CA. */
 export interface TargetDescriptor {
   readonly name: CaTarget;
   readonly title: string;
-  /** Machines whose configuration holds it. */
+  /** The nodes whose config holds this CA. */
   readonly concerns: 'all' | 'controlplane';
   /** Whether the operator's talosconfig or kubeconfig depends on it. */
   readonly handOff: boolean;
@@ -35,13 +35,13 @@ export interface TargetDescriptor {
   readonly restartsApiServer: boolean;
   /** Whether Talos restarts the kubelet for it. */
   readonly restartsKubelet: boolean;
-  /** Whether a process reads its trust pool at start only, so that control planes must reboot after a pass. */
+  /** Whether a process loads this CA only at startup, so that control planes must reboot after the rollout. */
   readonly rolled: boolean;
   /** Whether workers drop the old CA first, because a control plane without it would refuse them (ADR 0009). */
   readonly workersDropFirst: boolean;
-  /** The CAs that a control plane accepts for it. */
+  /** The CAs that a control plane accepts for this target. */
   readonly accepted: (pki: PkiReading) => readonly Fingerprint[];
-  /** The CAs that signed what a machine shows for it. */
+  /** The CAs that signed the certificates that a node presents for this target. */
   readonly shown: (pki: PkiReading) => readonly (Fingerprint | undefined)[];
   /** The CA that a control plane issues with. */
   readonly issuing: (pki: PkiReading) => Fingerprint | undefined;
@@ -53,18 +53,18 @@ export interface TargetDescriptor {
   readonly needs: Readonly<Partial<Record<CaStage, readonly ReadingName[]>>>;
   /** What the node has in place of this stage's certificates, or `undefined` if they are right. */
   readonly prove: (input: ProofInput) => string | undefined;
-  /** What else must come true in a stage once every machine is proved. */
+  /** The steps that must also complete in each stage, once every node is verified. */
   readonly settle: Readonly<Partial<Record<CaStage, readonly Step[]>>>;
-  /** Settle steps that may start before that, to overlap with the pass and the reboots. */
+  /** Settle steps that may start before every node is verified, to overlap with the rollout and the reboots. */
   readonly alongside?: Readonly<Partial<Record<CaStage, readonly Step[]>>>;
 }
 
-/** A fingerprint that may be missing, for a message. */
+/** Formats a fingerprint, which may be missing, for a message. */
 export function short(fingerprint: Fingerprint | undefined): string {
   return fingerprint === undefined ? 'nothing' : shortFingerprint(fingerprint);
 }
 
-/** Compares an accepted list with a stage: both in Accepting and Issuing, the new one without the old in Dropping. */
+/** Checks a list of accepted CAs. Accepting and Issuing expect both CAs, and Dropping the new one without the old. */
 export function proveAccepted(what: string, accepted: readonly Fingerprint[], input: ProofInput): string | undefined {
   const { stage, material } = input;
   const wanted = stage === 'Dropping' ? [material.new] : [material.old, material.new];
@@ -76,7 +76,7 @@ export function proveAccepted(what: string, accepted: readonly Fingerprint[], in
   return `${what} accepts ${found}; expected ${left ? 'only ' : ''}${expected}`;
 }
 
-/** Compares what issues with a stage: the old CA in Accepting, the new one from Issuing on. */
+/** Checks the issuing CA. Accepting expects the old CA, and later stages expect the new one. */
 export function proveIssuing(what: string, issuing: Fingerprint | undefined, input: ProofInput): string | undefined {
   const expected = input.stage === 'Accepting' ? input.material.old.fingerprint : input.material.new.fingerprint;
   return issuing === expected ? undefined : `${what} is issued by ${short(issuing)}; expected ${short(expected)}`;

@@ -18,7 +18,7 @@ export const talos: TargetDescriptor = {
     (input.role === 'worker' && input.isAhead ? undefined : proveAccepted('apid', input.pki.talosAccepted, input)) ??
     (input.role === 'controlplane' ? proveIssuing('the Talos API', input.pki.talosIssuing, input) : undefined) ??
     proveIssuing("apid's certificate", input.pki.apidIssuer, input) ??
-    // What a worker's apid holds may be ahead of what its own controllers have made of its configuration.
+    // A worker's apid may already accept CAs that the worker's own controllers have not yet rendered from its config.
     proveAccepted('the Talos root (OSRootSecrets)', input.pki.talosRootAccepted, input),
   accepted: (pki) => pki.talosAccepted,
   shown: (pki) => [pki.talosIssuing, pki.apidIssuer],
