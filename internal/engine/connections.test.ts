@@ -8,7 +8,7 @@ afterEach(() => {
   for (const server of opened.splice(0)) server.close();
 });
 
-/** How a probe of a server ends that answers the first bytes of a handshake with this alert. */
+/** Probes a server that answers the start of the TLS handshake with this alert, and returns the outcome. */
 async function probeWith(alert: number) {
   const server = createServer((socket) => {
     socket.on('error', () => undefined);

@@ -8,7 +8,7 @@ const tries = (count) =>
     { reason: 'NotQuiescent', message: 'the reply was lost' },
   ]).flat();
 
-it('counts the failures of a step since the last progress, whatever their causes', () => {
+it('the failure count of a step includes every failure since the last progress, whatever the cause', () => {
   const progress = { reason: 'StageProved', message: 'entering Issuing' };
 
   expect(storedFailures({ history: tries(5) }, 'VerifyingKeys')).toBe(5);

@@ -8,7 +8,10 @@ import type { ClusterState } from './ports.ts';
 
 const DAY_MS = 86_400_000;
 
-/** Who issued what we show to machines, first choice first, where the bundle holds one Talos CA and the record another. */
+/**
+ * Returns the issuers of Ichor's Talos client certificates in order of preference, when the bundle holds one Talos CA
+ * and the rotation record another.
+ */
 async function issuers(old: CertificateAndKey, next?: CertificateAndKey) {
   const { bundle } = await aBundleDocument();
   const record = next === undefined ? undefined : { targets: { talos: next } };

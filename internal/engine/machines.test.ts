@@ -20,16 +20,16 @@ describe('the address of a node', () => {
 
   it.each([
     ['its ExternalIP', () => list({ externalIps: ['203.0.113.1'] })],
-    ['from discovery', () => list({}, ['203.0.113.1'])],
-    ["the user's", () => list({}, [], { w1: '203.0.113.1:50443' })],
-  ])('is %s without an InternalIP, and must be verified', async (_what, run) => {
+    ['taken from Talos discovery', () => list({}, ['203.0.113.1'])],
+    ['the one that the user configured', () => list({}, [], { w1: '203.0.113.1:50443' })],
+  ])('is %s if the Node has no InternalIP, and is marked as possibly shared', async (_what, run) => {
     expect(await run()).toMatchObject({
       machines: [{ address: '203.0.113.1', mayBeShared: true }],
       incomplete: undefined,
     });
   });
 
-  it('is reported as missing if no source has one', async () => {
+  it('is reported as missing if neither the Node, discovery nor the user supplies one', async () => {
     expect(await list({})).toMatchObject({ machines: [], strays: [{ name: 'w1', stray: 'no-address' }] });
   });
 });

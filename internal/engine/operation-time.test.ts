@@ -35,7 +35,7 @@ function anOperation(status: Partial<TalosOperation['status']> = {}): TalosOpera
   };
 }
 
-describe('the time of an operation', () => {
+describe('the clock of an operation', () => {
   it('remembers when the operation was first observed', () => {
     const clock = aClock();
     const time = createOperationTime(clock);
@@ -65,7 +65,7 @@ describe('the time of an operation', () => {
     expect(time.now(anOperation())).toBe(NOON + 2_000);
   });
 
-  it('never starts before a time that another process stored, which would prolong its waits', () => {
+  it('never starts before a time that another process stored, because that would prolong waits', () => {
     const condition = {
       type: 'AggregatorAccepted' as const,
       status: 'True' as const,
@@ -109,7 +109,7 @@ describe("an error of this host's clock", () => {
     expect([clockJump(anOperation(), 4_000), clockJump(jumped(3_600_000), 0)]).toEqual([undefined, undefined]);
   });
 
-  it('is the stored jump, or the lead over every node', () => {
+  it('is the stored clock jump, or the amount by which this host is ahead of every node', () => {
     expect(clockErrorMs(jumped(3_600_000), nodes(0, 0))).toBe(3_600_000);
     expect(clockErrorMs(anOperation(), nodes(-600_000, -590_000))).toBe(590_000);
     expect(clockErrorMs(anOperation(), nodes(-600_000, -9_000))).toBe(0);

@@ -23,7 +23,7 @@ const asksForPatience = (retryAfterMs: number | undefined): KubeError =>
     retryAfterMs,
   });
 
-/** A session whose API servers answer as `answers` says at that moment, and how often each was asked. */
+/** Builds a session whose API servers respond with the current value in `answers`, and counts the requests to each. */
 function aSession(answers: Record<string, KubeError | undefined>) {
   const clock = createManualClock();
   const asked: Record<string, number> = { cp1: 0, cp2: 0 };
@@ -79,7 +79,7 @@ describe('an API server that responds with Retry-After', () => {
     expect(await ask(CP1)).toBe('answered');
   });
 
-  it('is retried after at most half a minute, however long the delay', async () => {
+  it('is retried after at most 30 seconds, however long a delay it asks for', async () => {
     const { clock, asked, ask } = aSession({ cp1: asksForPatience(3_600_000) });
     await ask(CP1);
 
@@ -101,7 +101,7 @@ describe('an API server that responds with Retry-After', () => {
     expect(asked.cp1).toBe(2);
   });
 
-  it('gets its delay even if a parallel request failed first', async () => {
+  it('is left alone for the requested delay even if a parallel request failed first', async () => {
     const { asked, ask, session } = aSession({ cp1: asksForPatience(5_000) });
     const both = session.kube(CP1, (client) => Promise.all([Promise.reject(new Error('first')), client.request(ANY)]));
     await expect(both).rejects.toThrow('first');
@@ -111,7 +111,7 @@ describe('an API server that responds with Retry-After', () => {
     expect(asked.cp1).toBe(1);
   });
 
-  it('gets no delay if a disruption budget caused the response', async () => {
+  it('is asked again without delay if a PodDisruptionBudget caused the response', async () => {
     const causes = [{ reason: 'DisruptionBudget', message: 'still being processed', field: '' }];
     const { asked, ask } = aSession({ cp1: Object.assign(asksForPatience(10_000), { causes }) });
 
@@ -121,7 +121,7 @@ describe('an API server that responds with Retry-After', () => {
     expect(asked.cp1).toBe(2);
   });
 
-  it('gets no delay if the response gives no time', async () => {
+  it('is asked again without delay if the response specifies no time', async () => {
     const { asked, ask } = aSession({ cp1: asksForPatience(undefined) });
 
     await ask(CP1);

@@ -10,22 +10,25 @@ import { pacedRecheck, stillWaiting, watchedFor } from './waiting.ts';
 
 const applied = [wasTold('cp2', 'Accepting', { bootID: 'boot-1', apiServerInstance: 'old', appliedAt: ago(5) })];
 
-/** cp2 was told five seconds ago, and runs the kube-apiserver of before. */
+/** Builds an observation in which cp2 got its config five seconds ago and still runs the previous kube-apiserver. */
 function restarting(options: ObservationOptions = {}): Observation {
   return anObservation({ except: { cp2: { instance: 'old' } }, status: { applied }, ...options });
 }
 
 interface Again {
-  /** As everything was at the last whole look, and whom that left to be waited for. */
+  /** The last full observation, which determined the nodes to wait for. */
   readonly before?: Observation;
   readonly machines?: readonly string[];
-  /** Milliseconds since that look began, on the monotonic clock and on the wall clock, and how long the answers take. */
+  /**
+   * Milliseconds since that observation began, on the monotonic clock and on the wall clock, and how long the responses
+   * take.
+   */
   readonly passed?: number;
   readonly wall?: number;
   readonly answersAfter?: number;
 }
 
-/** Looks again at whom one waits for, as they are in `now`; `asked` names everybody that was looked at. */
+/** Observes the awaited nodes again, with their state taken from `now`. `asked` lists every node that was read. */
 async function lookAgain(
   now: Observation,
   { before = restarting(), machines = ['cp2'], passed = 4_999, wall = passed, answersAfter = 0 }: Again = {},
@@ -72,7 +75,7 @@ describe('a wait for one node', () => {
     expect((await lookAgain(restarting({ except: {} }))).still).toBeUndefined();
   });
 
-  it('triggers a full observation when it becomes a wait for another node', async () => {
+  it('triggers a full observation when the operation starts to wait for another node', async () => {
     const before = restarting({ except: { cp2: { instance: 'old' }, cp3: { apiServer: 'failing: etcd' } } });
 
     expect((await lookAgain(restarting({ except: {} }), { before })).still).toBeUndefined();
@@ -86,7 +89,7 @@ describe('a wait for one node', () => {
     expect(await lookAgain(restarting(), again)).toMatchObject({ still: undefined, asked: [] });
   });
 
-  it('triggers a full observation if reading the node takes it past five seconds', async () => {
+  it('triggers a full observation if the last one turns five seconds old while the node is being read', async () => {
     expect((await lookAgain(restarting(), { passed: 1_000, answersAfter: 3_999 })).message).toBeDefined();
     expect(await lookAgain(restarting(), { passed: 1_000, answersAfter: 4_000 })).toMatchObject({
       still: undefined,
@@ -112,7 +115,7 @@ describe('a wait for one node', () => {
     expect((await lookAgain(restarting({ paused: true }))).still).toBeUndefined();
   });
 
-  it('triggers a full observation when it is about to become a block', async () => {
+  it('triggers a full observation before the operation is reported as blocked', async () => {
     const toldBefore = (seconds: number) => {
       const status = { applied: applied.map((each) => ({ ...each, appliedAt: ago(seconds) })) };
       return lookAgain(restarting({ status }), { before: restarting({ status }), passed: 4_000 });
@@ -146,7 +149,7 @@ describe('a wait for several nodes that were updated at once', () => {
   });
 });
 
-describe('a wait for a person', () => {
+describe('a wait for the user to act', () => {
   it('continues without reading any node', async () => {
     const annotations = { 'ichor.maesh.dev/credentials-handoff': '' };
     const now = anObservation({ stage: 'AwaitingCredentials', annotations });
@@ -173,7 +176,7 @@ describe('a wait for a person', () => {
     expect((await lookAgain(now, { machines, before: now, passed: 90_000 })).still).toBeUndefined();
   });
 
-  it('reads every node as soon as the person has acted', async () => {
+  it('reads every node as soon as the user has acted', async () => {
     const before = waitingFor('AwaitingCredentials');
     const annotations = { [HANDOFF_ANNOTATION]: handoffToken(before.operation.status.caRotation) };
     const acknowledged = waitingFor('AwaitingCredentials', { annotations });
@@ -197,7 +200,7 @@ describe('the set of nodes to observe after a decision', () => {
     { kind: 'apply-config', machine: 'cp1', stage: 'Issuing' },
     { kind: 'revert-config', machine: 'cp1', to: 'Before' },
     { kind: 'apply-configs', machines: ['cp1'], stage: 'Issuing' },
-  ])('is the updated node after $kind', (effect) => {
+  ])('is only the updated node after the effect $kind', (effect) => {
     expect(about(effect)).toEqual(['cp1']);
   });
 
@@ -207,7 +210,7 @@ describe('the set of nodes to observe after a decision', () => {
     { kind: 'reboot', machine: 'cp1' },
     { kind: 'update-status' },
     { kind: 'enter-stage', stage: 'Issuing' },
-  ])('is every node after $kind', (effect) => {
+  ])('is every node after the effect $kind', (effect) => {
     expect(about(effect)).toBeUndefined();
   });
 

@@ -7,7 +7,7 @@ const BUNDLE = String(bundleFixture('secrets-v1.14.txt'));
 const RECORD = new Map([['rotation.yaml', `talos: ${'k'.repeat(300)}\n`]]);
 const split = (text: string) => splitAttachments({ path: 'export.yaml', expose: () => Buffer.from(text) });
 
-it('keeps an export a valid bundle, and restores both parts exactly', async () => {
+it('an export with attachments is a valid bundle, and splits back into the same bundle and attachments', async () => {
   const document = await openBundle(Buffer.from(attach(BUNDLE, RECORD)), { path: 'export.yaml' });
 
   const { bundle, blocks } = splitAttachments(document);
@@ -16,7 +16,7 @@ it('keeps an export a valid bundle, and restores both parts exactly', async () =
   expect([String(bundle), blocks]).toEqual([BUNDLE, [RECORD]]);
 });
 
-it('keeps the history out of the block that earlier releases read', () => {
+it('an export keeps the history out of the attachment block that earlier releases read', () => {
   const history = new Map([['cluster-history.yaml', 'changes: []\n']]);
 
   const text = attach(BUNDLE, new Map([...RECORD, ...history]));
@@ -43,6 +43,6 @@ it.each([
 it.each([
   ['is truncated', attach(BUNDLE, RECORD).slice(0, -100)],
   ['names an unknown file', attach(BUNDLE, new Map([['../rotation.yaml', 'x']]))],
-])('rejects a block that %s', (_name, text) => {
+])('rejects an attachment block that %s', (_name, text) => {
   expect(() => split(text)).toThrow('export.yaml: the ICHOR PRIVATE KEY ATTACHMENTS block is damaged');
 });

@@ -52,7 +52,7 @@ async function aDirectory(bundle) {
 }
 
 describe('an export that is used as the bundle file', () => {
-  it('is read whole, with both of its blocks, and reading writes nothing', async () => {
+  it('is read with both of its attachment blocks, without any write', async () => {
     const text = attach(attach(BUNDLE, await documentsWith('first')), await documentsWith('second'));
     const { store, read, path } = await aDirectory(text);
 
@@ -61,7 +61,7 @@ describe('an export that is used as the bundle file', () => {
     expect([read('secrets.yaml'), existsSync(join(path, 'documents'))]).toEqual([text, false]);
   });
 
-  it('stays as it is when a key is added', async () => {
+  it('is not modified when a key is added to the store', async () => {
     const text = attach(BUNDLE, await documentsWith('attached'));
     const { store, read } = await aDirectory(text);
 
@@ -103,7 +103,7 @@ describe('an export that is used as the bundle file', () => {
     expect(await store.readState()).toMatchObject({ record: undefined });
   });
 
-  it('does not give an import the finished rotation of an earlier block', async () => {
+  it('does not pass the record of a finished rotation in an earlier attachment block on to an import', async () => {
     const text = attach(attach(BUNDLE, new Map([['rotation.yaml', 'version: 1']])), await documentsWith('later'));
     const { rotation, documents } = await readExport(await openBundle(Buffer.from(text), { path: 'export' }));
     expect([rotation.size, documents.size]).toEqual([0, 2]);
@@ -124,7 +124,7 @@ describe('the encryption patch of another cluster', () => {
     expect(await store.readDocument(PATCH)).toBe(patch);
   });
 
-  it('has its key retired when the current cluster gets a patch', async () => {
+  it("has its key saved as a retired key when the current cluster's patch overwrites it", async () => {
     const { store, put } = await aDirectory(BUNDLE);
     await store.writeDocument(PATCH, aPatch('earlier'));
     put(OTHER_CLUSTER);
@@ -148,23 +148,26 @@ describe('a directory whose owner changes the encryption of the bundle', async (
       : createEnvelope({ recipients: recipientsOf(identities) }, { armored: true }).seal(Buffer.from(BUNDLE), '');
 
   it.each([
-    ['encrypts it', [], [second]],
+    ['encrypts the bundle', [], [second]],
     ['adds a recipient', [first], [first, second]],
     ['replaces the recipient', [first], [second]],
-    ['decrypts it', [first], []],
-  ])('reads its documents, and encrypts them alike at the next lock, if the owner %s', async (_how, before, after) => {
-    const { open, put, read } = await aDirectory(await sealedFor(before));
-    await retire(await open(as(first)), 'kept');
-    put(await sealedFor(after));
-    const store = await open({ ...as(first, second), recipients: recipientsOf(after) });
-    expect(await retiredIn(store)).toEqual(['kept']);
-    expect(store.repairs.join().includes('holds plain keys')).toBe(before.length === 0);
+    ['decrypts the bundle', [first], []],
+  ])(
+    'stays readable, and has its documents encrypted to match when next locked, if the owner %s',
+    async (_how, before, after) => {
+      const { open, put, read } = await aDirectory(await sealedFor(before));
+      await retire(await open(as(first)), 'kept');
+      put(await sealedFor(after));
+      const store = await open({ ...as(first, second), recipients: recipientsOf(after) });
+      expect(await retiredIn(store)).toEqual(['kept']);
+      expect(store.repairs.join().includes('holds plain keys')).toBe(before.length === 0);
 
-    await store.acquireLock({ purpose: 'a test' });
+      await store.acquireLock({ purpose: 'a test' });
 
-    expect(await retiredIn(await open(as(second)))).toEqual(['kept']);
-    expect(read('documents/retired-keys.yaml').includes('kept')).toBe(after.length === 0);
-  });
+      expect(await retiredIn(await open(as(second)))).toEqual(['kept']);
+      expect(read('documents/retired-keys.yaml').includes('kept')).toBe(after.length === 0);
+    },
+  );
 
   it('tells an added recipient who must run which command', async () => {
     const { open, put, path } = await aDirectory(await sealedFor([first]));

@@ -20,7 +20,7 @@ async function documentsOf(name: string, now: number) {
   return texts;
 }
 
-it('keeps the keys and backups of both sides, in order and once', async () => {
+it('merging an export into a store keeps the keys and backups of both, in order and without duplicates', async () => {
   const store = documentsIn(await documentsOf('earlier', 1_000));
   const incoming = await documentsOf('later', 2_000);
 
@@ -31,7 +31,7 @@ it('keeps the keys and backups of both sides, in order and once', async () => {
   expect((await readBackups(store)).map(({ name }) => name)).toEqual(['earlier', 'later']);
 });
 
-it('keeps the backup keys of both sides', async () => {
+it('merging an export into a store keeps the backup encryption keys of both', async () => {
   const identity = (clusterId: string) => ({ clusterId, clusterSecret: Secret.of('cluster-secret', 'AAAA') });
   const [stored, incoming] = [new Map(), new Map()];
   await retireBackupKey(documentsIn(stored), identity('a'));
@@ -43,7 +43,7 @@ it('keeps the backup keys of both sides', async () => {
   expect(keys.map((key) => key.expose())).toEqual(['c', 'b', 'a'].map((id) => backupKey(identity(id)).expose()));
 });
 
-it('exports every file that a finalizer protects', () => {
+it('an export includes every file that a finalizer protects', () => {
   const records = ['rotation.yaml', ...RECORD_DOCUMENTS];
   expect(EXPORTED_DOCUMENTS.filter(isKeyDocument)).toHaveLength(3);
   expect(records.filter(isRecordFile).filter(isRotationFile)).toEqual(records);

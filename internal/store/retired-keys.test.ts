@@ -15,7 +15,7 @@ async function storeWith(count: number) {
   return { store, kept: async () => (await readRetiredKeys(store)).map(({ operation }) => Number(operation)) };
 }
 
-it('keeps every key', async () => {
+it('retiring a key keeps all earlier retired keys, however many there are', async () => {
   const { store, kept } = await storeWith(40);
   await retireKeys(store, [key(40)], { now: 0, operation: '40' });
 
@@ -23,7 +23,7 @@ it('keeps every key', async () => {
   expect((await readRetiredKeys(store)).at(-1)?.secret.expose()).toBe(key(1).secret.expose());
 });
 
-it('prunes on request, keeps the key of a listed backup, and names the pruned keys again after a resume', async () => {
+it('pruning keeps the retired keys that a backup needs, and reports the pruned keys again after a resume', async () => {
   const { store, kept } = await storeWith(5);
   const keys = [{ provider: 'secretbox', name: 'key2', fingerprint: cipherFingerprint(key(2)), objects: 1 }];
   await addBackups(store, [{ name: 'b', path: '', takenAt: '', node: '', bytes: 0, sha256: '', rules: [], keys }]);

@@ -13,10 +13,10 @@ import { outcomeOf } from './effect-error.ts';
 
 const { bundle } = await aBundleDocument();
 
-/** What a machine says to an apply. */
+/** How a node responds to a config apply. */
 type Answer = 'ok' | 'refused' | 'lost';
 
-/** Somebody who acts on workers that answer so. */
+/** Builds an actor whose workers respond to an apply as `answers` specifies. */
 function anActor(answers: Readonly<Record<string, Answer>>, wallClock = 0, took: string[] = []): Actor {
   const machines = Object.keys(answers).map((name) => ({ name, address: name, role: 'worker', node: undefined }));
   const talos = { version: '1.14.1', configDigest: digestOf('before'), bootId: 'boot-1' };
@@ -57,7 +57,7 @@ function anActor(answers: Readonly<Record<string, Answer>>, wallClock = 0, took:
   } as unknown as Actor;
 }
 
-/** What is certain after several workers were told at once. */
+/** Applies a config to several workers at once, and returns the combined outcome. */
 async function told(answers: Readonly<Record<string, Answer>>): Promise<string> {
   const effect = { kind: 'apply-configs', machines: Object.keys(answers), stage: 'Accepting' } as const;
   return act(anActor(answers), effect).then(
@@ -76,7 +76,7 @@ describe('applying a config to several workers at once', () => {
     expect(await told(answers)).toBe(outcome);
   });
 
-  it('names the node whose config cannot be rendered', async () => {
+  it('fails with an error that names the node whose config cannot be rendered', async () => {
     const render: Actor['render'] = (_config, _changes, _stage, { where }) => {
       throw new Error(`${where}, line 3: no`);
     };
@@ -100,7 +100,7 @@ describe('applying a config to several workers at once', () => {
 describe('the last step of an abort', () => {
   const effect = { kind: 'abandon', uncordon: ['cp2'] } as const;
 
-  /** Somebody who has not seen cp2, and who writes down that the record was removed. */
+  /** Builds an actor whose observation lacks cp2, and that tracks whether the rotation record was removed. */
   function without(machinesIncomplete?: string) {
     const removed: string[] = [];
     const actor = anActor({ w1: 'ok' });
@@ -128,7 +128,7 @@ describe('the last step of an abort', () => {
     expect(removed).toEqual(['record']);
   });
 
-  it('keeps a record that belongs to another operation', async () => {
+  it('keeps a rotation record that belongs to another operation', async () => {
     const { actor, removed } = without();
 
     await act(actor, { kind: 'abandon', uncordon: [], keepsRecord: true });
@@ -146,10 +146,13 @@ describe('the last step of an abort', () => {
   });
 });
 
-describe('the evacuation of storage around a reboot', () => {
+describe('the storage evacuation step around a reboot', () => {
   const evacuationMarked = { caRotation: { evacuation: { machine: 'cp1' } } };
 
-  /** Somebody whose hook writes down what it is asked, and answers that it is at work; `spec` is of the operation. */
+  /**
+   * Builds an actor whose evacuation hook records its calls and reports that it is still working. `spec` is the
+   * operation's spec.
+   */
   function evacuating(spec: object, hasHook = true, since = 0) {
     const asked: unknown[] = [];
     const ask = async (call: unknown) => {
@@ -196,7 +199,7 @@ describe('the evacuation of storage around a reboot', () => {
     });
   });
 
-  it("dates a result after this process's first observation, to distinguish it from older results", async () => {
+  it("dates the hook's result after this process's first observation, so that it cannot pass for an old one", async () => {
     const { actor } = evacuating({ evacuationHook: '/opt/hook' }, true, Date.UTC(2026, 10, 5, 12));
 
     const { patch } = await act(actor, { kind: 'evacuate', machine: 'cp1' }, evacuationMarked);
@@ -229,7 +232,7 @@ describe('the evacuation of storage around a reboot', () => {
 });
 
 describe('a drain or a cordon', () => {
-  /** Somebody whose API servers each take so long before they fail, and how often one was asked for pods. */
+  /** Builds an actor whose API servers each fail after `tookMs`, and counts the requests for pods. */
   function slowly(tookMs: number) {
     const asked: string[] = [];
     const actor = anActor({ cp1: 'ok', cp2: 'ok' });
@@ -280,7 +283,7 @@ describe('a drain or a cordon', () => {
 });
 
 describe('a drain', () => {
-  it('does not evict a replacement pod that tolerates the cordon, which would never end', async () => {
+  it('does not evict a replacement pod that tolerates the cordon, because the drain would never end', async () => {
     const pod = (name: string, creationTimestamp: string) =>
       aPod(name, { metadata: { creationTimestamp }, spec: { tolerations: [{ operator: 'Exists' }] } });
     const items = [pod('before', '2026-11-05T11:58:59Z'), pod('after', '2026-11-05T11:59:00Z')];
@@ -308,7 +311,7 @@ describe('a drain', () => {
 describe('a node with a staged or trial config', () => {
   const effect = { kind: 'apply-config', machine: 'w1', stage: 'Accepting' } as const;
 
-  /** Somebody who acts on a worker that keeps this text for its next boot, and what was sent. */
+  /** Builds an actor whose worker has `kept` saved as the config for its next boot, and records what is sent to it. */
   function keeping(kept: string, isSaving?: true) {
     const took: string[] = [];
     const actor = anActor({ w1: 'ok' }, 0, took);
@@ -321,7 +324,7 @@ describe('a node with a staged or trial config', () => {
     return { took, actor: { ...actor, observed: { ...actor.observed, observation } } as unknown as Actor };
   }
 
-  it('gets no config, because an apply would overwrite the staged one or persist the trial', async () => {
+  it('is not sent a config, because an apply would overwrite the staged one or persist the trial', async () => {
     const { actor, took } = keeping('staged by somebody');
 
     await expect(act(actor, effect)).rejects.toThrow('nothing was sent: w1 has a staged or trial config');
@@ -329,7 +332,7 @@ describe('a node with a staged or trial config', () => {
     expect(took).toEqual([]);
   });
 
-  it('gets the config if its saved and running configs match', async () => {
+  it('is sent the new config once its saved and running configs match', async () => {
     const { actor, took } = keeping('before');
 
     await act(actor, effect);
@@ -350,7 +353,7 @@ describe('a node with a staged or trial config', () => {
 describe('the age of the observation before an apply', () => {
   const effect = { kind: 'apply-config', machine: 'w1', stage: 'Accepting' } as const;
 
-  /** The picture of a look that began so long ago. */
+  /** Builds an observation that began `agoMs` milliseconds ago. */
   function seen(agoMs: number) {
     const took: string[] = [];
     const actor = anActor({ w1: 'ok' }, agoMs, took);
@@ -361,7 +364,7 @@ describe('the age of the observation before an apply', () => {
     };
   }
 
-  it('prevents the apply if it is over a minute', async () => {
+  it('prevents the apply if the observation is more than a minute old', async () => {
     const { actor, took } = seen(60_001);
 
     await expect(act(actor, effect)).rejects.toThrow(
@@ -370,7 +373,7 @@ describe('the age of the observation before an apply', () => {
     expect(took).toEqual([]);
   });
 
-  it('allows the apply up to a minute', async () => {
+  it('allows the apply if the observation is at most a minute old', async () => {
     const { actor, took } = seen(60_000);
 
     await act(actor, effect);
@@ -382,13 +385,13 @@ describe('the age of the observation before an apply', () => {
 describe("a jump of this host's clock between the observation and the apply", () => {
   const effect = { kind: 'apply-config', machine: 'w1', stage: 'Accepting' } as const;
 
-  it('prevents the apply if it suggests that the host was suspended', async () => {
+  it('prevents the apply if the jump suggests that the host was suspended', async () => {
     await expect(act(anActor({ w1: 'ok' }, 3_600_000), effect)).rejects.toThrow(
       'this host was suspended for 3600 s, or its clock was set, since w1 was observed; nothing was sent',
     );
   });
 
-  it.each([-3_600_000, 5_000])('allows the apply if it is a correction of %i ms', async (wallClock) => {
+  it.each([-3_600_000, 5_000])('allows the apply if the jump is a clock correction of %i ms', async (wallClock) => {
     await expect(act(anActor({ w1: 'ok' }, wallClock), effect)).resolves.toBeUndefined();
   });
 });

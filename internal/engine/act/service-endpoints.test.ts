@@ -49,27 +49,35 @@ async function restart({ held = ['vip'], isPinned = false, listed = ALL, flag = 
 
 describe('a restart of the kubelet', () => {
   it.each([
-    ['first takes the holder of the virtual IP out of the Service', {}, REST],
+    ['first removes the node that holds the virtual IP from the kubernetes Service', {}, REST],
     [
-      'removes the holder from the Service again if an API server has just restored its address',
+      'removes the node from the kubernetes Service again if an API server has just restored its address',
       { restoredAt: [100, 300] },
       REST,
     ],
-    ['goes ahead if the address keeps coming back', { restoredAt: [100, 300, 500] }, ALL],
-    ['goes ahead if the change is denied', { isDenied: true }, ALL],
-    ['leaves another control plane in the Service', { held: [] }, ALL],
-    ['leaves a holder that will keep the virtual IP', { isPinned: true }, ALL],
-    ['leaves the last endpoint', { listed: ['cp1'] }, ['cp1']],
-    ['leaves a Service that nothing would restore', { flag: 'endpoint-reconciler-type: none' }, ALL],
+    [
+      'goes ahead if API servers keep restoring the node to the kubernetes Service',
+      { restoredAt: [100, 300, 500] },
+      ALL,
+    ],
+    ['goes ahead if removing the node from the kubernetes Service is denied', { isDenied: true }, ALL],
+    ['keeps the node in the kubernetes Service if it does not hold the virtual IP', { held: [] }, ALL],
+    ['keeps the node in the kubernetes Service if the virtual IP will not move', { isPinned: true }, ALL],
+    ['keeps the node in the kubernetes Service if it is the last endpoint', { listed: ['cp1'] }, ['cp1']],
+    [
+      'keeps the node in the kubernetes Service if the endpoint reconciler is disabled',
+      { flag: 'endpoint-reconciler-type: none' },
+      ALL,
+    ],
   ])('%s', async (_name, cluster, listed) => {
     expect((await restart(cluster)).atRestart).toEqual(listed);
   });
 
-  it('keeps the holder out until the virtual IP has moved, and no longer', async () => {
+  it('keeps the node out of the kubernetes Service only until its virtual IP has moved', async () => {
     expect(await restart({ restoredAt: [700, 1_500] })).toEqual({ atRestart: REST, atMove: REST, tookMs: 2_200 });
   });
 
-  it('ends after five seconds if the virtual IP stays', async () => {
+  it('stops waiting after five seconds if the virtual IP does not move', async () => {
     expect((await restart({ movesAfterMs: 60_000 })).tookMs).toBe(5_200);
   });
 });

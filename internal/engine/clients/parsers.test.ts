@@ -13,7 +13,7 @@ async function linesOf(text: string, bytes: number) {
 }
 
 describe('forEachLine', () => {
-  it('gives the same lines however the stream is cut, and leaves an unfinished one', async () => {
+  it('yields the same lines however the stream is chunked, and holds back an unfinished last line', async () => {
     const line = fc.string({ unit: 'grapheme' }).map((text) => text.replaceAll('\n', ''));
     const property = fc.asyncProperty(fc.array(line), fc.integer({ min: 1, max: 20 }), async (lines, bytes) => {
       const found = await linesOf(`${lines.map((each) => `${each}\n`).join('')}rest`, bytes);
@@ -58,11 +58,14 @@ describe('parseAuditEvent', () => {
     [{ id: '' }, 'unknown', false],
     [{ user: '' }, 'rejected', false],
     [{ user: '', uri: '/readyz' }, 'rejected', true],
-  ])('classifies %j', (line, credential, isOwn) => {
-    expect(parseAuditEvent(anAuditLine(line))).toMatchObject({ credential, isOwn });
-  });
+  ])(
+    'determines the credential type of the request %j, and whether it comes from Ichor or a component',
+    (line, credential, isOwn) => {
+      expect(parseAuditEvent(anAuditLine(line))).toMatchObject({ credential, isOwn });
+    },
+  );
 
-  it('removes control characters and bounds every text', () => {
+  it('removes control characters and limits the length of every text field', () => {
     const event = parseAuditEvent(anAuditLine({ user: 'a\u001b[2Jb\n\u202e\u2028', agent: 'x'.repeat(9_000) }));
     expect(event?.user).toBe('a[2Jb');
     expect(event?.agent).toHaveLength(200);
@@ -84,7 +87,7 @@ describe('parseAuditEvent', () => {
 });
 
 describe('parseApidLine', () => {
-  it('separates the roles from the mark of a certificate that Ichor issued', () => {
+  it("separates a certificate's roles from the marker that shows that Ichor issued it", () => {
     const line = anApidLine({ organizations: 'os:reader ichor:ca:ab12 os:etcd:backup', peer: '[2001:db8::1]:4000' });
     expect(parseApidLine(line)?.request).toMatchObject({
       ...{ user: 'os:etcd:backup+os:reader', credentialId: 'ichor:ca:ab12', address: '2001:db8::1' },
@@ -92,7 +95,7 @@ describe('parseApidLine', () => {
     });
   });
 
-  it('reads Talos before 1.14', () => {
+  it('parses the log format of Talos before 1.14', () => {
     expect(parseApidLine(anApidLine({ organizations: null }))?.request).toMatchObject({
       user: '(unknown)',
       address: '',

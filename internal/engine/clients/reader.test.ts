@@ -21,8 +21,8 @@ function setUp(api: 'kubernetes' | 'talos', since = 0) {
   return { node, read };
 }
 
-describe('the audit log', () => {
-  it('includes rotated files, counts each request once, and leaves components out', async () => {
+describe('the audit log reader', () => {
+  it('includes rotated files, counts each request once, and leaves out cluster components', async () => {
     const { node, read } = setUp('kubernetes');
     const received = anAuditLine({ stage: 'RequestReceived' });
     node.audit.set(
@@ -47,14 +47,17 @@ describe('the audit log', () => {
     ['cp1', '198.51.100.7', 'ichor', true],
     ['removed', '198.51.100.7', 'kubelet/v1', false],
     ['removed', '198.51.100.7', 'kubectl/v1', true],
-  ])('lists a request as the node %s from %s with the agent %s: %s', async (name, address, agent, isListed) => {
-    const { node, read } = setUp('kubernetes');
-    node.audit.set(CURRENT, anAuditLine({ user: `system:node:${name}`, addresses: [address], agent }));
+  ])(
+    'decides whether a request that authenticates as node %s from %s with user agent %s is an impostor: %s',
+    async (name, address, agent, isListed) => {
+      const { node, read } = setUp('kubernetes');
+      node.audit.set(CURRENT, anAuditLine({ user: `system:node:${name}`, addresses: [address], agent }));
 
-    expect((await read()).uses).toMatchObject(isListed ? [{ address, isOwn: false }] : []);
-  });
+      expect((await read()).uses).toMatchObject(isListed ? [{ address, isOwn: false }] : []);
+    },
+  );
 
-  it('resumes in the middle of a line and across a rotation', async () => {
+  it('resumes in the middle of a line and across a log rotation', async () => {
     const { node, read } = setUp('kubernetes');
     const [first = '', second = '', third = ''] = [1, 2, 3].map((step) => anAuditLine({ time: T0 + step }));
     node.audit.set(CURRENT, first + second.slice(0, 50));
@@ -77,7 +80,7 @@ describe('the audit log', () => {
     expect(node.asked).toEqual([CURRENT]);
   });
 
-  it("lists a pod's token as a token of its own if no kubelet requested it", async () => {
+  it('lists a pod-bound token as a standalone token if no kubelet requested it', async () => {
     const { node, read } = setUp('kubernetes');
     const lines = [
       anAuditLine({ user: 'system:node:w1', agent: 'kubelet/v1.37.2', issues: 'JTI=1' }),
@@ -99,7 +102,7 @@ describe('the audit log', () => {
     ['missing', undefined, 'no such file or directory'],
     ['in the legacy format', 'AUDIT: id="1"\n', 'no audit events in JSON format'],
     ['no longer written', anAuditLine({ time: T0 - 3_600_000 }), 'no events after 2026-03-01T11:00'],
-  ])('covers no time if it is %s', async (_, content, problem) => {
+  ])('reports that it covers no time span if the log is %s', async (_, content, problem) => {
     const { node, read } = setUp('kubernetes');
     if (content !== undefined) node.audit.set(CURRENT, content);
 
@@ -109,7 +112,7 @@ describe('the audit log', () => {
     expect(limitsOf(activity)[0]).toMatch(new RegExp(`of cp1 could not be read in full.*${problem}`));
   });
 
-  it('reports a custom policy, an old Kubernetes and a read that was stopped', async () => {
+  it('reports a custom audit policy, an old Kubernetes version and an interrupted read as limitations', async () => {
     const { node, read } = setUp('kubernetes');
     node.policy = 'rules: [{level: None}]';
     node.audit.set(CURRENT, anAuditLine({ id: '' }));
@@ -119,11 +122,11 @@ describe('the audit log', () => {
   });
 });
 
-describe('the apid log', () => {
+describe('the apid log reader', () => {
   const calls = (from: number, count: number) =>
     Array.from({ length: count }, (_, index) => anApidLine({ time: T0 + from + index })).join('');
 
-  it('resumes from its tail, and falls back to the whole log', async () => {
+  it('resumes from the tail of the log, and falls back to reading the whole log', async () => {
     const { node, read } = setUp('talos');
     for (const count of [10, 20, 900]) {
       node.apid = `half a line)\n${calls(0, count)}`;
@@ -135,7 +138,7 @@ describe('the apid log', () => {
     expect(node.asked).toEqual(['apid all', 'apid 500', 'apid 500', 'apid all']);
   });
 
-  it('keeps its clients after a gap, and covers only the time since', async () => {
+  it('keeps the clients that it saw before a gap in the log, but reports coverage only since the gap', async () => {
     const { node, read } = setUp('talos');
     node.apid = calls(0, 5);
     await read();
@@ -145,7 +148,7 @@ describe('the apid log', () => {
   });
 });
 
-it('bounds the number of callers and says so', () => {
+it('the ledger limits the number of callers, and reports how many requests it left out', () => {
   const ledger = new Ledger({ since: 0 });
   const caller = { api: 'kubernetes', credential: 'token', agent: '', address: '', isOwn: false } as const;
   for (let index = 0; index < MAX_CALLERS + 7; index += 1)

@@ -48,7 +48,7 @@ describe.each([
     ['it has just started', { startedAt: 50_000 }],
     ['it is missing from the Service', { serving: [CP2.address] }],
     ['the Service is empty', { serving: [] }],
-  ])('is unknown if %s', async (_why, overrides) => {
+  ])('has unknown readiness if %s', async (_why, overrides) => {
     await expect(read(overrides)).rejects.toThrow('no route');
   });
 });

@@ -11,7 +11,7 @@ function aNode(leaseRenewedAt: number | undefined): NodeView {
   return { uid: 'uid-1', leaseRenewedAt } as NodeView;
 }
 
-describe('heartbeats', () => {
+describe('the heartbeat tracker', () => {
   it("uses this host's clock while a Lease has been seen only once", () => {
     expect(createHeartbeats(at([5])).nodeTime(aNode(900_000), 1_000_000)).toBe(1_000_000);
   });

@@ -3,7 +3,9 @@ import { aPod, aWorkload } from '../../../test/builders/kube-objects.ts';
 import { aCondition, anOperation } from '../../../test/builders/rotation.ts';
 import { type KubernetesInput, observeKubernetes } from './kubernetes.ts';
 
-/** What is said of a workload with a pod that was made an hour ago, where the new root CA was published ten seconds ago, at 11:59:50. */
+/**
+ * Observes a workload whose pod was created an hour ago. The new root CA was published ten seconds ago, at 11:59:50.
+ */
 async function staleWith(restartedAt: string | undefined, updatedReplicas = 3, madeAt = '2026-11-05T11:00:00Z') {
   const annotations = restartedAt === undefined ? {} : { 'kubectl.kubernetes.io/restartedAt': restartedAt };
   const db = aWorkload('db', { spec: { template: { metadata: { annotations } } }, status: { updatedReplicas } });
@@ -42,7 +44,7 @@ describe('a workload with pods that seem to be older than the new root CA', () =
   );
 
   it.each(['2026-11-05T11:59:50Z', '2026-11-05T12:03:00Z'])(
-    'is done once a restart requested at %s has finished, whatever the pod timestamps say',
+    'needs no further restart once the one requested at %s has finished, regardless of pod timestamps',
     async (at) => {
       expect(await staleWith(at)).toEqual([]);
     },

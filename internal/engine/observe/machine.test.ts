@@ -11,7 +11,7 @@ import { createManualClock } from '../../../test/builders/manual-clock.ts';
 import { createHeartbeats } from './heartbeats.ts';
 import { type MachineInput, observeMachine, runningApiServers } from './machine.ts';
 
-/** A container of the CRI as Talos shows it. */
+/** Builds a CRI container as Talos reports it. */
 function aContainer(pod: string, name: string, overrides: Partial<ContainerStatus> = {}): ContainerStatus {
   const id = `${pod}:${name}:0123456789ab`;
   return { id, podId: pod, name, image: name, pid: 7, status: 'CONTAINER_RUNNING', sandbox: false, ...overrides };
@@ -36,7 +36,7 @@ describe('the kube-apiservers that run on a control plane', () => {
 const READY = '[+]ping ok\nreadyz check passed\n';
 const NOT_READY = '[-]etcd failed: reason withheld\nreadyz check failed\n';
 
-/** A control plane whose kube-apiserver of before ends, and whose new one begins, while its Talos API answers. */
+/** Observes a control plane whose old kube-apiserver exits, and whose new one starts, during the Talos API calls. */
 async function lookAt(
   talos: 'answers' | 'is away',
   overrides: Partial<Record<keyof TalosMachine, unknown>> = {},
@@ -99,11 +99,11 @@ async function lookAt(
 }
 
 describe('observing a control plane', () => {
-  it('measures the age of its Lease before calling its Talos API, which may be slow', async () => {
+  it("measures the age of the node's Lease before calling the Talos API, which may be slow", async () => {
     const clock = createManualClock(Date.UTC(2026, 10, 5, 12));
     const heartbeats = createHeartbeats(clock);
     const renewed = (second: number) => toNodeView(aNode('cp1'), Date.UTC(2026, 10, 5, 11, 59, second), 40_000);
-    // Seen to change: from now on its age is measured by our clock.
+    // After this observed renewal, the Lease's age is measured with this host's clock.
     heartbeats.nodeTime(renewed(30), clock.now());
     heartbeats.nodeTime(renewed(50), clock.now());
     await clock.advance(20_000);
@@ -118,7 +118,7 @@ describe('observing a control plane', () => {
     expect(seen.node).toMatchObject({ known: true, value: { ready: true, readyMessage: 'Ready' } });
   });
 
-  it('checks kube-apiserver readiness after listing the containers, so that the result applies to them', async () => {
+  it('checks kube-apiserver readiness only after listing its containers, so that both readings agree', async () => {
     const { seen } = await lookAt('answers');
 
     expect(seen.talos.known && seen.talos.value.apiServers).toEqual(['0123456789ab']);
@@ -158,7 +158,10 @@ describe('the saved config of a node', () => {
     throw new TalosError({ kind, machine: 'cp1', call: 'a call', outcome: 'not-done', detail: 'no such file' });
   };
 
-  /** What is seen where the machine shows no file, as one of metal with Talos 1.14 (it mounts STATE where nobody else looks). */
+  /**
+   * Reads the saved config of a node that hides its config file, as Talos 1.14 does on bare metal by mounting STATE
+   * privately.
+   */
   async function keptWithout(persistent: () => Promise<unknown>) {
     const { seen } = await lookAt('answers', {
       readFile: failing('refused'),
@@ -190,7 +193,7 @@ describe('the saved config of a node', () => {
     expect(await keptWithout(failing('not-found'))).toBeUndefined();
   });
 
-  it('makes the node unknown if the read fails as unreachable', async () => {
+  it('leaves the state of the node unknown if reading the config fails because the node is unreachable', async () => {
     expect(await keptWithout(failing('unreachable'))).toBe('unreachable: a call on cp1: no such file');
   });
 });
@@ -210,7 +213,7 @@ describe('the start time of a service', () => {
     expect(await startOf([event('Running', 1), event('Running', 2)])).toBe(1);
   });
 
-  it('is unknown if it is older than the events that Talos keeps', async () => {
+  it('is unknown if the service started before the oldest event that Talos keeps', async () => {
     const flapping = Array.from({ length: 64 }, (_, at) => event('Running', at));
 
     expect(await startOf(flapping)).toBeUndefined();

@@ -11,7 +11,7 @@ import type { Connections, HttpsOutcome } from '../ports.ts';
 import { locate, observeRefusals, type RefusalInput, unreachableEndpoints } from './refusals.ts';
 import { REPORTS, reportsOnlyNew } from './reported.ts';
 
-/** What apid (50000) and trustd (50001) of one control plane say to the old Talos CA. */
+/** Probes apid (50000) and trustd (50001) of one control plane with the old Talos CA. */
 async function said(
   found: { apid?: Partial<TlsProbe>; trustd?: Partial<TlsProbe> },
   old?: CertificateAndKey,
@@ -57,7 +57,7 @@ describe('the check that old credentials are refused', () => {
 });
 
 describe('the result of probing with an old Talos credential', () => {
-  it('is refused if neither side trusts the old CA', async () => {
+  it('is "refused" if neither side trusts the old CA', async () => {
     expect(await said({})).toEqual(['refused: tlsv1 alert unknown ca', 'refused: UNABLE_TO_GET_ISSUER_CERT_LOCALLY']);
   });
 
@@ -74,7 +74,7 @@ describe('the result of probing with an old Talos credential', () => {
     },
   );
 
-  it('is refused if the certificate is rejected as expired and the old CA has expired', async () => {
+  it('is "refused" if the certificate is rejected as expired and the old CA has expired', async () => {
     const expired = await aCa('talos', { now: MADE_AT - 20 * 365 * 86_400_000 });
 
     expect(await said({ apid: { reason: 'expired', detail: 'alert certificate expired' } }, expired)).toEqual([
@@ -83,14 +83,14 @@ describe('the result of probing with an old Talos credential', () => {
     ]);
   });
 
-  it('is accepted where trustd serves a certificate of the old CA for another name', async () => {
+  it('is "accepted" if trustd still serves a certificate from the old CA, even for another name', async () => {
     const [, trustd] = await said({ trustd: { reason: 'wrong-name', detail: 'ERR_TLS_CERT_ALTNAME_INVALID' } });
 
     expect(trustd).toBe('accepted: it serves a certificate of the old CA (ERR_TLS_CERT_ALTNAME_INVALID)');
   });
 });
 
-/** What a kubelet's port says to the old Kubernetes CA, of one worker. */
+/** Probes one worker's kubelet port with the old Kubernetes CA. */
 async function kubeletSaid(outcome: HttpsOutcome): Promise<RefusalProof | undefined> {
   const { bundle } = await aBundleDocument();
   const [old, next] = [await aCa('kubernetes'), await aCa('kubernetes')];
@@ -117,7 +117,7 @@ describe('the result of probing a kubelet with an old credential', () => {
     [429, 'unknown'],
     [500, 'unknown'],
     [503, 'unknown'],
-  ])('for HTTP %i is %s', async (status, outcome) => {
+  ])('maps HTTP status %i to the outcome %s', async (status, outcome) => {
     expect(await kubeletSaid({ kind: 'answered', status })).toEqual({
       target: 'kubernetes',
       what: 'old client certificate at kubelet of w1 (10.0.0.9:10250)',
@@ -167,7 +167,7 @@ describe('probing kube-apiserver with an old credential', () => {
     });
   });
 
-  it('is skipped if the config was not read, because another port would prove nothing', async () => {
+  it('is skipped if the machine config could not be read, because the port is then unknown', async () => {
     expect(await tried(undefined)).toEqual({
       asked: [10_250],
       said: [

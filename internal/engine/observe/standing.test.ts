@@ -28,7 +28,10 @@ async function issuing(role: 'controlplane' | 'worker', shape: 'legacy' | 'typed
   return { config: openMachineConfig(config, 'cp1'), text: config, state, before, after, replaced };
 }
 
-/** A worker that trusts what is in `acceptedCAs`: Talos asks for no `machine.ca` there, and 1.14 writes a list alone for Kubernetes. */
+/**
+ * Builds a worker that has only `acceptedCAs`. Talos does not require `machine.ca` on workers, and Talos 1.14 writes
+ * only the list for Kubernetes.
+ */
 async function workerWithList(target: 'talos' | 'kubernetes', accepts: 'both' | 'other') {
   const [ours, theirs] = await Promise.all([someMaterial('key1'), someMaterial('key2')]);
   const [our, other] = [ours[target].certificate, theirs[target].certificate];
@@ -59,7 +62,7 @@ async function workerWithList(target: 'talos' | 'kubernetes', accepts: 'both' | 
 
 describe('a machine config outside a rotation', () => {
   it.each(['typed', 'legacy'] as const)(
-    'is Foreign if a control plane accepts a CA that an operation replaced (%s config)',
+    'is classified as Foreign if a control plane accepts a CA that an earlier rotation replaced (%s config)',
     async (shape) => {
       const { config, state, before, replaced } = await issuing('controlplane', shape);
       const why = (print: Fingerprint) =>
@@ -103,7 +106,7 @@ describe('a machine config outside a rotation', () => {
   );
 
   it.each(['talos', 'kubernetes'] as const)(
-    'is Foreign if its list of accepted CAs lacks the %s CA',
+    'is classified as Foreign if its list of accepted CAs lacks the %s CA',
     async (target) => {
       const { config, state, other, ours } = await workerWithList(target, 'other');
 
@@ -115,7 +118,7 @@ describe('a machine config outside a rotation', () => {
   );
 
   it.each(['controlplane', 'worker'] as const)(
-    'is Foreign if the issuing CA field holds two certificates, which would block a rotation (%s)',
+    'is classified as Foreign if the issuing CA field holds two certificates, which would block a rotation (%s)',
     async (role) => {
       const [ours, theirs] = await Promise.all([someMaterial('key1'), someMaterial('key2')]);
       const one = ours.talos.certificate;
@@ -148,7 +151,7 @@ describe('a machine config outside a rotation', () => {
     );
   });
 
-  it('gives the kube-apiserver port on control planes only', async () => {
+  it('yields a kube-apiserver port only if it belongs to a control plane', async () => {
     const reader = createConfigReader();
     const read = async (role: 'controlplane' | 'worker') => {
       const { text, state } = await issuing(role, 'typed');
@@ -172,7 +175,7 @@ describe('a machine config outside a rotation', () => {
 });
 
 describe('replacedBy', () => {
-  it('names only the old CAs of completed operations', () => {
+  it('returns only the CAs that completed operations have replaced', () => {
     const done = anOperation({ stage: 'Done', targets: ['talos', 'etcd'] });
     const running = anOperation({ stage: 'Dropping', targets: ['kubernetes'] });
     const old = done.status.caRotation.certificates.map((each) => each.old);

@@ -11,7 +11,9 @@ const SEEN = aCluster({ controlPlanes: 1, workers: 1 });
 const LISTED = SEEN.map(({ name, address, role }) => ({ name, address, role, node: undefined })) as ListedMachine[];
 const NAMED = { cp1: ['10.0.0.1'], w1: ['10.0.0.1'] };
 
-/** Looks where discovery names `members`, and machines answer at some addresses with their boot, or refuse us. */
+/**
+ * Sets up an observation in which discovery lists `members`, and given addresses return a boot ID or reject the client.
+ */
 function aLook(members: Readonly<Record<string, readonly string[]>>, answers: Readonly<Record<string, string>> = {}) {
   const asked: string[] = [];
   const clock = createManualClock();
@@ -47,14 +49,14 @@ describe('machines without a Node', () => {
     expect(await aLook(NAMED).look()).toEqual({ known: true, value: [] });
   });
 
-  it('exclude an outdated discovery entry whose address belongs to a listed node', async () => {
+  it('do not include an outdated discovery entry whose address belongs to a known Node', async () => {
     const { look, asked } = aLook({ ...NAMED, gone: ['10.0.0.1'] });
 
     expect(await look()).toEqual({ known: true, value: [] });
     expect(asked).toEqual([]);
   });
 
-  it('exclude a listed node at another address, recognized by its boot ID', async () => {
+  it('do not include a known Node at another address, which is recognized by its boot ID', async () => {
     const { look } = aLook({ ...NAMED, other: ['192.168.7.1'] }, { '192.168.7.1': 'boot-1' });
 
     expect(await look()).toEqual({ known: true, value: [] });
@@ -102,7 +104,7 @@ describe('machines without a Node', () => {
     expect(await look()).toMatchObject({ value: [{ name: 'w9', answers: false }] });
   });
 
-  it('are unknown if discovery lacks the listed nodes, as when it is disabled', async () => {
+  it('cannot be determined if Talos discovery lacks even the known Nodes, as when discovery is disabled', async () => {
     expect(await aLook({}).look()).toEqual({
       known: false,
       why: 'failed',
@@ -110,7 +112,7 @@ describe('machines without a Node', () => {
     });
   });
 
-  it('are reported if discovery names one, even if it lacks the listed nodes', async () => {
+  it('are reported if Talos discovery lists one, even if discovery lacks the known Nodes', async () => {
     const { look } = aLook({ w9: ['10.0.0.9'] }, { '10.0.0.9': 'boot-9' });
 
     expect(await look()).toEqual({ known: true, value: [{ name: 'w9', address: '10.0.0.9', answers: true }] });

@@ -25,8 +25,8 @@ function serving(pods: PodObject[]): { client: KubeClient; paths: string[] } {
   return { client: { request } as KubeClient, paths };
 }
 
-describe('stale workloads', () => {
-  it('cost one pod list per stage and two calls per reconcile, however many there are', async () => {
+describe('workloads whose pods may lack the new CA', () => {
+  it('are tracked with one pod list per stage and two API calls per reconcile, however many there are', async () => {
     const { client, paths } = serving(Array.from({ length: 300 }, (_, index) => daemon(`app-${index}`)));
     const memory = {};
 
@@ -37,7 +37,7 @@ describe('stale workloads', () => {
     expect(paths).toHaveLength(21);
   });
 
-  it('are listed again only in a namespace that got the bundle later', async () => {
+  it('are listed again only in a namespace that got the root CA bundle later', async () => {
     const { client, paths } = serving([]);
     const memory = {};
 
@@ -47,7 +47,7 @@ describe('stale workloads', () => {
     expect(paths).toEqual(['/api/v1/pods', '/api/v1/namespaces/late/pods']);
   });
 
-  it('are ordered network, DNS, CSR approver, the rest', async () => {
+  it('are ordered for restart: network first, then DNS, the CSR approver and the rest', async () => {
     const { client } = serving([
       daemon('a', { metadata: { labels: { app: 'coredns-dashboard' } } }),
       daemon('b', { metadata: { labels: { 'app.kubernetes.io/name': 'kubelet-serving-cert-approver' } } }),

@@ -44,15 +44,15 @@ function aSession(reachable: readonly string[], workers: readonly NetworkNode[] 
   return { session, clock, open, reboots, peak, begin, read };
 }
 
-describe('the route to a node', () => {
-  it('prefers another address of the node to a control plane, and verifies its name', async () => {
+describe("the route to a node's Talos API", () => {
+  it("prefers the node's other address to proxying through a control plane, and verifies the node's name", async () => {
     const { read, session } = aSession(['w1.public', 'cp1.internal']);
 
     expect(await read()).toMatchObject({ address: 'w1.public', servername: 'w1.internal', verifyName: true });
     expect(session.via(W1)).toBeUndefined();
   });
 
-  it('moves to another control plane while the first one reboots', async () => {
+  it('switches to another control plane while the one that proxies it reboots', async () => {
     const { read, open, begin, session } = aSession(['cp1.internal', 'cp2.internal']);
     expect(await read()).toMatchObject({ address: 'cp1.internal', node: 'w1.internal', verifyName: true });
 
@@ -100,7 +100,7 @@ describe('the route to a node', () => {
     expect(await read()).toMatchObject({ address: 'w1.internal' });
   });
 
-  it('is reported with every route that was tried if all fail', async () => {
+  it('fails with an error that lists every route tried if none works', async () => {
     await expect(aSession([]).read()).rejects.toThrow(
       'no route to host; also tried at w1.public, through cp1, through cp2',
     );

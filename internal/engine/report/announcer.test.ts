@@ -19,9 +19,9 @@ interface Setup {
   readonly announcer: Announcer;
   readonly clock: ManualClock;
   readonly sent: Sent[];
-  /** What was said of events that no server took. */
+  /** The messages about events that no API server accepted. */
   readonly lost: string[];
-  /** What each server does with an event; by default it takes it. */
+  /** How each API server handles an event. By default it accepts the event. */
   readonly servers: Record<string, () => Promise<void>>;
 }
 

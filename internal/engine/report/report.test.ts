@@ -23,9 +23,9 @@ describe('the status during a retry of a drain', () => {
 
   it.each([
     ['the drain is not late', 'Paused', {}],
-    ['it was not blocked before', 'InProgress', { isRetry: true }],
-    ['it was blocked on something else', 'Paused', { isRetry: true, reason: 'EvacuationHookRefused' }],
-  ])('is in progress if %s', (_when, phase, decision) => {
+    ['the operation was not blocked before', 'InProgress', { isRetry: true }],
+    ['the operation was blocked for another reason', 'Paused', { isRetry: true, reason: 'EvacuationHookRefused' }],
+  ])('has the phase InProgress if %s', (_when, phase, decision) => {
     const status = statusAfter(phase, decision);
 
     expect([status.phase, status.remedies]).toEqual(['InProgress', undefined]);

@@ -73,7 +73,7 @@ async function read(states, { kind = 'Deployment', pod = {}, spec = {}, status =
   return found.restart ? 'wait' : found.evict ? `evict ${found.evict.name}` : 'rollout';
 }
 
-describe('a healthy workload', () => {
+describe('a healthy workload that needs a restart', () => {
   it.each([
     ['a ReadWriteOnce volume', { pod: claim('once') }],
     ['a host port and no other node', { pod: PORT }],
@@ -84,7 +84,7 @@ describe('a healthy workload', () => {
       'a host port, as a DaemonSet that surges',
       { kind: 'DaemonSet', pod: PORT, spec: { updateStrategy: { rollingUpdate: { maxSurge: '10%' } } } },
     ],
-  ])('is evicted if it has %s', async (_what, options) => {
+  ])('is restarted by eviction if it has %s', async (_what, options) => {
     expect(await read(['ready'], options)).toBe('evict ready-0');
   });
 
@@ -100,7 +100,7 @@ describe('a healthy workload', () => {
     expect(await read(['ready'], options)).toBe('rollout');
   });
 
-  it('keeps its only pod if the node is cordoned', async () => {
+  it('does not have its only pod evicted if the node is cordoned', async () => {
     const taints = [{ key: 'node.kubernetes.io/unschedulable', effect: 'NoSchedule' }];
 
     expect(await read(['ready'], { pod: PORT, taints })).toMatch(/^held: its only ready pod is on w1/);
@@ -117,12 +117,22 @@ describe('a workload that was partly unready before its restart', () => {
     ['has a ready pod evicted first if another is ready', ['crashing', 'ready', 'ready'], {}, 'evict ready-1'],
     ['keeps its only ready pod if the others fail', ['ready', 'crashing'], {}, CRASHING],
     ['is waited for if a pod may still be starting', ['ready', 'starting -60'], {}, 'wait'],
-    ['is held if a recent replacement is stuck', ['ready', 'pending 5', 'ready'], { seconds: 60 }, PENDING],
-    ['is held by its budget', ['ready', 'pending'], { budgets }, expect.stringMatching(/^held: PodDisruptionBudget/)],
-    ['is held if it is a StatefulSet', ['ready', 'pending', 'ready'], { kind: 'StatefulSet' }, PENDING],
-    ['is evicted if it is a DaemonSet', ['ready', 'crashing'], { kind: 'DaemonSet' }, 'evict ready-0'],
     [
-      'is held if it is a DaemonSet whose new revision fails',
+      'is not restarted if a recent replacement pod is stuck',
+      ['ready', 'pending 5', 'ready'],
+      { seconds: 60 },
+      PENDING,
+    ],
+    [
+      'is not restarted while its PodDisruptionBudget is exhausted',
+      ['ready', 'pending'],
+      { budgets },
+      expect.stringMatching(/^held: PodDisruptionBudget/),
+    ],
+    ['is not restarted if it is a StatefulSet', ['ready', 'pending', 'ready'], { kind: 'StatefulSet' }, PENDING],
+    ['is restarted by eviction if it is a DaemonSet', ['ready', 'crashing'], { kind: 'DaemonSet' }, 'evict ready-0'],
+    [
+      'is not restarted if it is a DaemonSet whose new revision fails',
       ['ready', 'crashing'],
       { kind: 'DaemonSet', status: { updatedNumberScheduled: 1 } },
       CRASHING,
@@ -150,7 +160,12 @@ describe('a restart by evictions', () => {
     read(states, { seconds, request: { at: NOW, pods: new Set(['ready-0']), ready: 2 }, ...more });
 
   it.each([
-    ['waits for a slow replacement, whatever a surplus pod does', ['ready', 'starting 0', 'pending 0'], 600, 'wait'],
+    [
+      'waits for a replacement pod that starts slowly, even if a surplus pod is Pending',
+      ['ready', 'starting 0', 'pending 0'],
+      600,
+      'wait',
+    ],
     ['continues when as many pods are ready as before', ['ready', 'ready 0', 'pending 0'], 10, 'evict ready-0'],
     ['stops if the replacement fails', ['ready', 'crashing 0'], 120, 'held: its pod crashing-1 is in CrashLoopBackOff'],
     ['ends although a pod is still Pending', ['pending 0', 'ready 0', 'ready 0'], 10, 'done'],
@@ -158,7 +173,7 @@ describe('a restart by evictions', () => {
     expect(await midway(states, seconds)).toBe(expected);
   });
 
-  it('marks the new pods that would count as stale by their age', async () => {
+  it('marks replacement pods whose creation time would otherwise make them look older than the change', async () => {
     expect(await midway(['pending 200', 'ready 5', 'ready 130'], 200, { skewMs: 120_000 })).toBe('mark ready-1');
   });
 });
@@ -173,7 +188,10 @@ describe('a rollout that Ichor requested', () => {
     [['ready', 'crashing 0'], 120, {}, 'held: its pod crashing-1 is in CrashLoopBackOff'],
     [['ready', 'starting 0'], 590, {}, 'wait'],
     [['ready'], 30, { updatedReplicas: 0, conditions: [quota] }, 'held: it cannot create a pod: exceeded quota'],
-  ])('with the pods %j after %i s and %j leads to %s', async (states, seconds, status, expected) => {
-    expect(await read(states, { ...surging, seconds, status: { ...surging.status, ...status } })).toBe(expected);
-  });
+  ])(
+    'is judged from its pods %j, its age of %i s and its status %j as: %s',
+    async (states, seconds, status, expected) => {
+      expect(await read(states, { ...surging, seconds, status: { ...surging.status, ...status } })).toBe(expected);
+    },
+  );
 });

@@ -13,7 +13,7 @@ function pod(name, uid, metadata = {}, of = 'db') {
   });
 }
 
-/** Reads a StatefulSet of two pods whose status says that all is well, and whose restart was requested and undone. */
+/** Builds a StatefulSet of two pods with a healthy status, whose restart annotation was set and then removed. */
 function cluster() {
   const request = { at: NOW, generation: 1, pods: new Set(['old-0', 'old-1']), system: undefined };
   const requests = new Map([[OWNER, request]]);
@@ -28,11 +28,11 @@ function cluster() {
   };
 }
 
-describe('a restart that was undone', () => {
+describe('a workload restart whose annotation something else removed', () => {
   const old = pod('db-1', 'old-1');
   const replaced = [pod('db-0', 'new-0'), pod('db-1', 'new-1')];
 
-  it('continues with a pod from before the request, although its successor has the same name', async () => {
+  it('evicts the next old pod, recognized by UID because StatefulSet pods keep their names', async () => {
     expect(await cluster()([pod('db-0', 'new-0'), old])).toMatchObject({
       evict: { name: 'db-1', uid: 'old-1' },
       budgets: ['default/all'],
@@ -49,12 +49,12 @@ describe('a restart that was undone', () => {
     expect(workload?.restart?.message).toBe('1 of 2 pods are ready');
   });
 
-  it('is held by an exhausted budget', async () => {
+  it('is blocked by an exhausted PodDisruptionBudget', async () => {
     const workload = await cluster()([pod('db-0', 'old-0'), old], { disruptionsAllowed: 0 });
     expect(workload?.heldBy).toContain('PodDisruptionBudget all');
   });
 
-  it('ends when the budget counts the new pods, or after 30 seconds', async () => {
+  it('ends when the PodDisruptionBudget counts the new pods, or after 30 seconds', async () => {
     const read = cluster();
     expect(await read(replaced, { disruptionsAllowed: 0 })).toHaveProperty('restart');
     expect(await read(replaced, { disruptionsAllowed: 0, seconds: 30 })).toBeUndefined();

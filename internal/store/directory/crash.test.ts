@@ -46,7 +46,7 @@ function openOnce(...[bytes, options]: Parameters<typeof openBundle>): Promise<B
   return known;
 }
 
-/** Process `pid`; every other one is dead. */
+/** Simulates a host on which only process `pid` is alive. */
 function onlyProcess(pid: number): Processes {
   const self = { host: 'h', pid, bootId: 'b', pidNamespace: 'n', startedAt: String(pid) };
   return { self: () => self, liveness: (other) => (other.pid === pid ? 'alive' : 'dead') };
@@ -78,7 +78,7 @@ async function openStore(files: MemoryFiles, pid: number): Promise<EmbeddedStore
   });
 }
 
-/** What a caller was promised so far. */
+/** The writes that the store has confirmed to its caller so far. */
 interface Promised {
   record: boolean;
   replaced: boolean;
@@ -87,7 +87,7 @@ interface Promised {
   audited: number;
 }
 
-/** Everything that a rotation asks of the store, written so that it can be run again from any point. */
+/** Makes every store call of a rotation. It can be run again after an interruption at any point. */
 async function rotate(store: EmbeddedStore, promised: Promised): Promise<void> {
   await store.acquireLock({ purpose: 'rotation' });
   let operation = await store.readOperation('rotate-1');
@@ -120,7 +120,7 @@ async function rotate(store: EmbeddedStore, promised: Promised): Promise<void> {
   await store.releaseLock();
 }
 
-/** What must be true of the disk at any moment, with what was promised before. */
+/** Asserts what must be true of the disk at any moment, given the writes that the store has confirmed. */
 async function expectNothingLost(disk: MemoryDisk, promised: Promised, pid: number): Promise<void> {
   const store = await openStore(createMemoryFiles(disk), pid);
   const state = await store.readState();
@@ -130,7 +130,7 @@ async function expectNothingLost(disk: MemoryDisk, promised: Promised, pid: numb
   if (promised.replaced) expect(isNew).toBe(true);
   if (promised.record && !isNew)
     expect(state.record?.targets.etcd?.key.equals(record.targets.etcd?.key ?? original.bundle.etcd.key)).toBe(true);
-  // As long as the record is there, the bundle that it replaces is as well.
+  // While the record exists, the bundle that it replaces must exist too.
   if (isNew && state.record !== undefined) {
     expect(state.previous && exportFingerprint(state.previous)).toBe(exportFingerprint(original.bundle));
   }
@@ -170,7 +170,7 @@ const nothingPromised = (): Promised => ({
   audited: 0,
 });
 
-/** The steps of a whole rotation by number. Those of the locks are gone through in the tests of the locks. */
+/** The numbered file system steps of a complete rotation. The lock's steps are left to the lock tests. */
 async function stepsOfRotation(): Promise<{ step: number; what: string }[]> {
   const files = createMemoryFiles(newDisk());
   await rotate(await openStore(files, 100), nothingPromised());
@@ -224,14 +224,14 @@ describe('a store whose file system fails', () => {
           (cause: unknown) => cause,
         );
 
-        // Clearing a temporary file may fail without harm; then nothing needs to be said.
+        // A failure to remove a temporary file is harmless, and causes no error.
         if (error !== undefined) expect(kinds).toContain((error as StoreError).kind);
         expect(files.fired).toBe(true);
         await expectNothingLost(copyDisk(disk), promised, 200);
         files.mend();
         await store.releaseLock();
         await rotate(store, promised);
-        // Whoever takes the lock next clears what a failed write could not clear.
+        // The next process to take the lock removes what the failed write left behind.
         await rotate(await openStore(createMemoryFiles(disk), 300), promised);
         expectFinished(disk);
       }

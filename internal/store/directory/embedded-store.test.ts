@@ -74,7 +74,7 @@ describe("the bundle that topf.yaml's secretsPath names", () => {
     expect(await used()).toBe(at('private/home.yaml'));
   });
 
-  it('gives way to a bundle that was imported into the directory', async () => {
+  it('is ignored if another bundle was imported into the directory', async () => {
     name('private/home.yaml');
     writeFileSync(at('imported-from.json'), '{}');
 
@@ -138,7 +138,7 @@ describe('a bundle in a store', () => {
     );
   });
 
-  it('is unchanged by a repeated replacement, or by one that expects another fingerprint', async () => {
+  it('is unchanged if a replacement is repeated, or expects a different current bundle', async () => {
     const store = await openLocked();
     const { bundle } = await store.readBundle();
     const talos = await aNewCa('talos');
@@ -195,7 +195,7 @@ describe('a bundle in a store', () => {
 });
 
 describe('a rotation record in a store', () => {
-  it('is not overwritten by the record of another operation, nor by other keys for the same one', async () => {
+  it('is not overwritten by another operation, nor with different keys by the same operation', async () => {
     const store = await openLocked();
     const { bundle } = await store.readBundle();
     const record = createRotationRecord(bundle, { etcd: await aNewCa('etcd') }, { operation: 'uid-1' });
@@ -226,9 +226,9 @@ describe('a rotation record in a store', () => {
     await expect(second.acquireLock({ purpose: 'another' })).rejects.toThrow(
       /: process \d+ on .* has held the lock since .* \(a test\)\. Wait for it or stop it/,
     );
-    // It lives: there is no word of taking the lock over.
+    // The owner is alive, so the error does not suggest taking over the lock.
     await expect(second.acquireLock({ purpose: 'another', takeOver: true })).rejects.toThrow(/Wait for it or stop it$/);
-    // Somebody takes the lock over, as from a host that is gone.
+    // Another process takes over the lock, as it would from a host that is gone.
     writeFileSync(at('lock/owner/99'), '{}');
 
     await expect(store.removeRecord()).rejects.toMatchObject({ kind: 'lock-lost', outcome: 'not-done' });
@@ -267,7 +267,7 @@ describe('the lock of a store', () => {
 });
 
 describe('operations in a store', () => {
-  it('are created once, updated by version, and kept until their last finalizer is removed', async () => {
+  it('are created once, updated only at the current version, and kept until their last finalizer goes', async () => {
     const store = await open();
     const made = await store.createOperation({ name: 'rotate-1', spec, finalizers: ['f'] });
     await expect(store.createOperation({ name: 'rotate-1', spec })).rejects.toMatchObject({ kind: 'exists' });
@@ -341,7 +341,7 @@ describe('operations in a store', () => {
     expect(Object.keys((await stores[1]?.readOperation('rotate-1'))?.metadata.annotations ?? {}).length).toBe(20);
   });
 
-  it('are rejected if the name is invalid or the file is damaged, naming the file and the field', async () => {
+  it('cause an error that names the file and the field if their name is invalid or their file is damaged', async () => {
     const store = await open();
     await store.createOperation({ name: 'rotate-1', spec });
     writeFileSync(
@@ -380,7 +380,7 @@ describe('the audit trail', () => {
 });
 
 describe('credentials in a store', () => {
-  it('give the endpoints of the current context of the talosconfig', async () => {
+  it('supply the endpoints from the current context of the talosconfig', async () => {
     const store = await open();
     await expect(store.endpoints()).rejects.toThrow('talosconfig: not found');
     writeFileSync(
@@ -394,7 +394,7 @@ describe('credentials in a store', () => {
     expect(await store.readCredential('kubeconfig.new')).toBe('x');
   });
 
-  it('give endpoints without the default Talos API port or brackets', async () => {
+  it('supply endpoints without the default Talos API port or IPv6 brackets', async () => {
     const store = await open();
     const endpoints =
       '["10.0.0.1:50000", "[fd00::1]:50000", "fd00::2", "[fd00::3]", "cp.example:50000", "lb.example:443"]';
@@ -406,7 +406,7 @@ describe('credentials in a store', () => {
       'fd00::2',
       'fd00::3',
       'cp.example',
-      // Another port leads to something that forwards: it stays in the message of the failure.
+      // A non-default port belongs to a forwarder, so it is kept and appears in error messages.
       'lb.example:443',
     ]);
   });
@@ -465,7 +465,7 @@ describe('the directory of a store', () => {
     },
   );
 
-  it('gets only files that no other user can read', async () => {
+  it('receives only files that no other user can read when Ichor writes to it', async () => {
     const store = await openLocked();
     const { bundle } = await store.readBundle();
     await store.createOperation({ name: 'rotate-1', spec });

@@ -16,7 +16,9 @@ beforeEach(() => {
   names = 0;
 });
 
-/** Process `pid` on host `host`; which ones are dead is in `dead`, and of another host nothing is known. */
+/**
+ * Simulates process `pid` on `host`. `dead` lists the dead processes, and those on other hosts have unknown liveness.
+ */
 function processes(pid: number, host = 'h'): Processes {
   const liveness = (other: { pid: number; host: string }): Liveness =>
     other.host !== host ? 'unknown' : dead.has(other.pid) ? 'dead' : 'alive';
@@ -59,7 +61,7 @@ describe('the directory lock', () => {
     expect((await take(2)).takenFrom).toBeUndefined();
   });
 
-  it('is taken over from a dead owner, which then no longer holds it', async () => {
+  it('is taken over from a dead owner, whose handle then reports that the lock is lost', async () => {
     const first = await take(1);
     dead.add(1);
 
@@ -117,7 +119,7 @@ describe('the directory lock', () => {
         (async () => {
           const lock = await tryLock(means(1, { files }), FOLDER, { purpose: 'p' });
           if (isHeldLock(lock)) await lock.release();
-          // Steps of clearing up swallow their errors; the process is dead all the same.
+          // Cleanup steps ignore their errors, so make one more call to detect that the process has died.
           await files.read(FOLDER);
         })(),
       ).rejects.toBeInstanceOf(ProcessDied);

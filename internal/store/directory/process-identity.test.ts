@@ -35,7 +35,7 @@ describe('process liveness', () => {
     expect(processes.liveness({ ...self, startedAt: '' })).toBe('unknown');
   });
 
-  it('without /proc is dead for an unused PID, and unknown for one in use', async () => {
+  it('is dead for an unused PID and unknown for a PID in use, on a system without /proc', async () => {
     const elsewhere = createProcesses('/no such folder');
     const child = spawn(process.execPath, ['--version'], { stdio: 'ignore' });
     const pid = child.pid ?? 0;

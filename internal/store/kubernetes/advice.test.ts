@@ -6,7 +6,7 @@ import { nextStepCommands, statusAdvice } from './advice.ts';
 const adviceOf = (status) =>
   statusAdvice({ namespace: 'ichor', name: 'prod' }, 'rotate', { ...pendingStatus(), ...status })?.split('\n');
 
-it('gives the reason first, and each remedy as commands that name the cluster', () => {
+it('status.advice gives the reason first, then each remedy as commands that name the cluster', () => {
   const args = ['operation', 'resume', '--exclude-node', "w'1"];
   const remedies = [
     { action: 'power-on', description: 'Power it on.' },
@@ -27,7 +27,7 @@ it('gives the reason first, and each remedy as commands that name the cluster', 
   ]);
 });
 
-it('names the annotation of a hand-off with its token', () => {
+it('status.advice at a hand-off includes the annotation to set, with its token', () => {
   const caRotation = { certificates: [{ name: 'talos', old: 'a'.repeat(64), new: 'b'.repeat(64) }] };
 
   expect(adviceOf({ reason: 'AwaitingCredentials', remedies: [], caRotation }).at(-1)).toBe(
@@ -35,7 +35,7 @@ it('names the annotation of a hand-off with its token', () => {
   );
 });
 
-it('tells the user to export the bundle before the ways to acknowledge a hand-off', () => {
+it('status.advice tells the user to export the bundle before it explains how to acknowledge a hand-off', () => {
   const remedies = [{ action: 'run', description: 'Switch.', args: ['cluster', 'credentials', '--acknowledge'] }];
 
   expect(adviceOf({ reason: 'AwaitingCredentials', remedies }).slice(1, 5)).toEqual([
@@ -46,7 +46,7 @@ it('tells the user to export the bundle before the ways to acknowledge a hand-of
   ]);
 });
 
-it('gives no advice while the operation needs no action from the user', () => {
+it('there is no status.advice while the operation needs no action from the user', () => {
   expect(adviceOf({})).toBeUndefined();
 });
 
@@ -61,7 +61,7 @@ it.each([
     { args: ['config', 'apply', '--approve-node', 'w1,w2', '--exclude-node', 'w3'] },
     { type: 'repair', repair: { nodes: [{ name: 'w1' }, { name: 'w2' }] }, excludeNodes: ['w3'] },
   ],
-])('turns a next step into a manifest that keeps its options: %j', (step, expected) => {
+])('the manifest for a recommended next operation keeps the options of that operation: %j', (step, expected) => {
   const [ichor, kubectl] = nextStepCommands({ namespace: 'ichor', name: 'prod' }, step);
   const { spec } = JSON.parse(kubectl.match(/^echo '(.*)' \| kubectl -n ichor create -f -$/)[1]);
 

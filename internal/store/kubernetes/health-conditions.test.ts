@@ -13,7 +13,7 @@ it.each([
   ['Paused', 'MachineUnknown', ['Stalled=True']],
   ['Completed', 'Completed', []],
 ])(
-  'an operation that is %s with the reason %s has the conditions %j, whatever it had before',
+  'an operation in phase %s with the reason %s has the conditions %j, regardless of its earlier conditions',
   (phase, reason, expected) => {
     const status = { ...pendingStatus(), observedGeneration: 1, phase, reason };
 

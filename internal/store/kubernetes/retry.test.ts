@@ -13,9 +13,12 @@ async function failWith(kind: KubeErrorKind): Promise<{ calls: number; minutes: 
   return { calls: request.mock.calls.length, minutes: Math.round(clock.monotonic() / 60_000) };
 }
 
-it.each(['unreachable', 'webhook', 'discovery'] as const)('retries %s for the whole window', async (kind) => {
-  expect((await failWith(kind)).minutes).toBe(10);
-});
+it.each(['unreachable', 'webhook', 'discovery'] as const)(
+  'retries a Kubernetes call that fails with the error kind %s until the retry window ends',
+  async (kind) => {
+    expect((await failWith(kind)).minutes).toBe(10);
+  },
+);
 
 it.each([
   ['forbidden', 1],
@@ -23,6 +26,9 @@ it.each([
   ['not-found', 1],
   ['conflict', 1],
   ['unauthorized', 2],
-] as const)('gives up on %s after %i calls', async (kind, calls) => {
-  expect(await failWith(kind)).toEqual({ calls, minutes: 0 });
-});
+] as const)(
+  'gives up on a Kubernetes call that fails with the error kind %s after %i attempts',
+  async (kind, calls) => {
+    expect(await failWith(kind)).toEqual({ calls, minutes: 0 });
+  },
+);
