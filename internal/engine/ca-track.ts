@@ -6,7 +6,7 @@ import { changesOf, isBundleReplaced } from './material.ts';
 import { rememberAbandoned } from './repair/abandoned.ts';
 import type { EngineTrack } from './track.ts';
 
-/** The certificate authorities. The common observation already reads them. */
+/** The track that rotates the CAs. It needs no readings beyond the common observation. */
 export const caTrack: EngineTrack = {
   readsWorkers: true,
   async renderer({ observed, render }, { stage, targets }) {
@@ -26,7 +26,8 @@ export const caTrack: EngineTrack = {
     await actor.ports.store.removeRecord();
   },
   report({ observation: { store } }, caRotation) {
-    // Fixed when the record is first read, so that a record with other CAs is noticed later.
+    // The CAs are pinned in the status when the record is first read, so that a record with other CAs is detected
+    // later.
     if (store.material === undefined || caRotation.certificates.length > 0) return {};
     const entries = Object.entries(store.material) as [CaTarget, TargetMaterial][];
     const certificates = entries.map(([name, material]) => ({

@@ -12,7 +12,7 @@ import type { HttpsOutcome, HttpsProbe } from './ports.ts';
 /** How long one HTTPS probe may take. */
 const PROBE_MS = 5_000;
 
-/** Real sockets. A connection without a proxy of its own follows `HTTPS_PROXY` and `NO_PROXY`. */
+/** Creates connections over real sockets. One without its own proxy setting follows `HTTPS_PROXY` and `NO_PROXY`. */
 export function createConnections(env: NodeJS.ProcessEnv = process.env): ConnectionsWithLogs {
   const proxied = <T extends Pick<Destination, 'proxy'>>(options: T, target: Address): T => ({
     ...options,
@@ -69,8 +69,8 @@ async function get(socket: Socket, probe: HttpsProbe, signal: AbortSignal): Prom
 }
 
 /**
- * Numbers of the alerts that say that our certificate is not accepted: bad certificate, certificate unknown, unknown CA,
- * access denied (RFC 8446, 6.2). Others do not: a kubelet that waits for its own serving certificate
+ * The TLS alerts that mean that the server rejected our certificate: bad certificate, certificate unknown, unknown CA
+ * and access denied (RFC 8446, 6.2). Other alerts do not. For example, a kubelet that waits for its serving certificate
  * (`serverTLSBootstrap`) ends every handshake with an internal error.
  */
 const REFUSALS: readonly number[] = [42, 46, 48, 49];
@@ -78,7 +78,8 @@ const REFUSALS: readonly number[] = [42, 46, 48, 49];
 function endOf(error: Error): HttpsOutcome {
   const message = error.message.trim();
   const code = 'code' in error ? String(error.code) : '';
-  // Node gives an alert within the handshake as EPROTO, one after it by its name; OpenSSL's text has the number of both.
+  // Node.js reports an alert during the handshake as EPROTO, and a later alert by name. OpenSSL's message has the alert
+  // number in both cases.
   const alert = /SSL alert number (\d+)/.exec(message)?.[1];
   if (REFUSALS.includes(Number(alert))) return { kind: 'untrusted-client', message };
   return { kind: code === 'EPROTO' || code.startsWith('ERR_SSL_') ? 'failed' : 'unreachable', message };

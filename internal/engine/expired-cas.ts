@@ -35,7 +35,7 @@ export function expiryText({ bundle }: ClusterState, targets: readonly CaTarget[
   return targets.map((target) => `the ${target} CA expired at ${when(target)}`).join(', and ');
 }
 
-/** The words of the ichor command that replaces them. */
+/** The arguments of the ichor command that replaces these expired CAs. */
 export function replacingWords(targets: readonly CaTarget[]): string {
   return `cluster rotate --only ${targets.join()}`;
 }

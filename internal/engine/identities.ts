@@ -14,24 +14,24 @@ import type { ClusterState } from './ports.ts';
 /** Our own client certificates last this long and are renewed after half of it. */
 const VALIDITY_MS = 12 * 3_600_000;
 
-/** Makes our own short-lived client certificates; a simulated world gives them out of a stock. */
+/** Issues Ichor's short-lived client certificates. The simulator supplies pregenerated ones. */
 export type IssueLeaf = typeof issueLeaf;
 
-/** Who we are towards the machines: certificates of our own, issued from the CAs that the store holds. */
+/** The client certificates with which Ichor authenticates to the nodes, issued from the CAs in the store. */
 export interface Identities {
   /**
-   * To be tried in this order; each trusts the old and the new CA. Every look gets its own, so that it opens its own
-   * connections: an open one is never verified again, and what came over it says nothing of who is accepted now.
+   * The Talos identities, in the order to try them. Each trusts both the old and the new CA. Every observation gets new
+   * objects so that it opens new connections: an open connection is never verified again, so it does not show which
+   * certificates a node accepts now.
    */
   talos(state: ClusterState, preferNew: boolean): Promise<readonly Identity[]>;
-  /** Makes a leaf for a proof. */
+  /** Issues a leaf certificate for a probe. */
   readonly issue: IssueLeaf;
 }
 
 /**
- * Issues administrators' certificates from the bundle's own CA (so a lost or
- * expired talosconfig is no dead end) and, during a rotation, from the new one.
- * They are kept in memory only.
+ * Issues admin certificates from the bundle's CA and, during a rotation, from the new CA. Ichor therefore works even if
+ * the talosconfig is lost or expired. The certificates are kept in memory only.
  */
 export function createIdentities(clock: Clock, issue: IssueLeaf = issueLeaf): Identities {
   const issued = new Map<
@@ -43,7 +43,7 @@ export function createIdentities(clock: Clock, issue: IssueLeaf = issueLeaf): Id
     const { fingerprint } = ca.certificate;
     const now = clock.now();
     const known = issued.get(fingerprint);
-    // One that was issued by a clock that was ahead, and has been set back since, is not valid yet on any machine.
+    // If the clock was set back after a certificate was issued, the nodes reject that certificate as not yet valid.
     if (known !== undefined && now >= known.from && now < known.renewAt) return known.credentials;
     const credentials = await issue(ca, { ...talosAdminProfile({ now }), validityMs: VALIDITY_MS });
     issued.set(fingerprint, { credentials, from: now, renewAt: now + VALIDITY_MS / 2 });
@@ -60,7 +60,7 @@ export function createIdentities(clock: Clock, issue: IssueLeaf = issueLeaf): Id
         ordered.map(async (ca) => ({ trust, credentials: await credentialsOf(ca) })),
       );
       const identities = made.flatMap((each) => (each.status === 'fulfilled' ? [each.value] : []));
-      // The old CA may expire on the way; from Issuing on the new one opens every door.
+      // The old CA may expire during the rotation. From Issuing on, every node accepts the new one.
       const failed = made.find((each) => each.status === 'rejected');
       if (identities.length === 0 && failed !== undefined) throw expiryError(ordered, clock.now()) ?? failed.reason;
       return identities;
@@ -93,7 +93,7 @@ export function authoritiesOf(state: ClusterState, target: CaTarget): readonly C
   return found;
 }
 
-/** Asked for by every machine of a look; forgotten together with the state. */
+/** Cached per cluster state, because an observation needs the CAs for every node. */
 const authorities = new WeakMap<ClusterState, Map<CaTarget, readonly Certificate[]>>();
 
 function findAuthorities({ previous, bundle, record, lost }: ClusterState, target: CaTarget): readonly Certificate[] {

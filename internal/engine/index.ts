@@ -1,8 +1,8 @@
-// Public: what the CLI, the simulator and the other home build on.
+// Public API for the CLI, the simulator and the controller.
 
 export { StaleOperationError } from '../store/index.ts';
 export { createConnections } from './connections.ts';
-// Internal: for parts that look at a cluster without an operation, and for tests.
+// Internal API for tests, and for code that observes a cluster without an operation.
 export { createIdentities } from './identities.ts';
 export { type ListedMachine, listMachines } from './machines.ts';
 export { kubeletsSignedBy } from './observe/kubelet-serving.ts';

@@ -71,7 +71,10 @@ export async function renderJoinConfig(input: ObserveInput, config: string, wher
   throw isOfStore ? new NodesChangedError(message, foreign) : new EffectRefusedError(message);
 }
 
-/** The same for a store that was imported in mid-rotation, before the rotation that replaces the lost one has started. */
+/**
+ * Renders a join config from a store that was imported in mid-rotation, before the rotation that replaces the lost one
+ * has started.
+ */
 export async function renderImportedConfig(store: EngineStore, config: string, where: string): Promise<JoinConfig> {
   const { role } = readMachineConfig(config, where);
   await refuseOtherBundle(store, config, { where, except: [] });

@@ -34,7 +34,7 @@ export function withStrayCas(
   }, render);
 }
 
-/** The same for stray service-account keys. */
+/** Extends the config of a stage to the stray service-account keys of a lost rotation, like {@link withStrayCas}. */
 export function withStraySigners({ lost, bundle }: ClusterState, stage: SignerStage, render: Renderer): Renderer {
   const strays = lost?.strays['service-account'] ?? [];
   if (strays.length === 0) return render;
@@ -71,7 +71,7 @@ export async function settleLostRotation(actor: Actor): Promise<void> {
     const planes = observed.machines.filter(({ role }) => role === 'controlplane');
     for (const owner of lost.owners) await session.anyKube(planes, (client) => testSecretsOf(owner).removeAll(client));
   }
-  // A worker that was left out still has them, and a repair must know them.
+  // An excluded worker still has the stray CAs, so a later repair must be able to recognize them.
   const strays = CA_TARGETS.filter((target) => done.includes(target)).flatMap((target) =>
     (lost.strays[target] ?? []).map((ca) => undated(target, undefined, ca, 'abandoned')),
   );

@@ -7,27 +7,25 @@ import { explicitAddress, type NetworkNode } from './reach/network.ts';
 import type { MachineRef, Session } from './session.ts';
 import { readingOf } from './unknown.ts';
 
-/** One machine of the live list. */
+/** A node in the current node list. */
 export interface ListedMachine extends NetworkNode {
   readonly node: NodeView | undefined;
 }
 
-/** The live list of machines. */
+/** The cluster's current nodes. */
 export interface MachineList {
   readonly machines: readonly ListedMachine[];
   readonly strays: readonly StrayNode[];
   /** Why the Nodes could not be listed. */
   readonly incomplete: string | undefined;
-  /** The cause of that is a wrong clock. */
+  /** Set if a wrong clock is why the Nodes could not be listed. */
   readonly clocksDiffer?: true;
 }
 
 /**
- * Lists the machines from Kubernetes, asked through each control plane in turn
- * until one answers. Discovery may be off, reduced or stale (P10): it is only asked
- * whom this list lacks (`unlisted.ts`), and the gates compare the control planes with
- * etcd's members. Where no API server answers, the machines of the last list are kept
- * and the list counts as incomplete.
+ * Lists the nodes from Kubernetes, trying each control plane until one answers. Talos discovery may be disabled,
+ * partial or stale, so it is used only to find nodes that this list lacks (`unlisted.ts`). The gates also compare the
+ * control planes with etcd's members. If no API server answers, the previous list is kept and marked incomplete.
  */
 export async function listMachines(
   session: Session,

@@ -20,7 +20,10 @@ export interface CaChange {
   readonly new: CertificateAndKey;
 }
 
-/** What the record replaces: the new CA out of the record, the old one out of the bundle that held it. */
+/**
+ * The CAs that the rotation record replaces. Each new CA comes from the record, and each old one from the bundle that
+ * held it.
+ */
 export function changesOf(state: ClusterState): readonly CaChange[] {
   const known = changes.get(state);
   if (known !== undefined) return known;
@@ -29,7 +32,7 @@ export function changesOf(state: ClusterState): readonly CaChange[] {
   return found;
 }
 
-/** Asked for a dozen times in every look, of every machine; forgotten together with the state. */
+/** Cached per cluster state, because each observation needs the changes a dozen times for every node. */
 const changes = new WeakMap<ClusterState, readonly CaChange[]>();
 
 function findChanges({ record, bundle, previous }: ClusterState): CaChange[] {
@@ -58,8 +61,8 @@ export function isBundleReplaced(state: ClusterState): boolean {
 }
 
 /**
- * Whose cordons are this operation's to undo: its own, and those of the one that wrote the
- * record, where it goes on with that of one that was removed by force.
+ * The UIDs of the operations whose cordons this operation may remove: its own and, if it resumes the record of a
+ * force-deleted operation, that operation's.
  */
 export function ownersOf(
   { record, lost }: Pick<ClusterState, 'record' | 'lost'>,
@@ -109,7 +112,10 @@ function withoutSuccessor({ bundle, record }: ClusterState, operation: TalosOper
     });
 }
 
-/** Lints are kept for a minute: they read every key anew, and only time can change what they say of the same material. */
+/**
+ * Checks the CAs for problems. The result is cached for a minute, because the checks parse every key and only the
+ * passing of time can change the result for the same CAs.
+ */
 function problemsOf(state: ClusterState, changes: readonly CaChange[], now: number): readonly string[] {
   if (state.record === undefined) return [];
   const key = `${Math.floor(now / 60_000)} ${changes.map((change) => change.old.certificate.fingerprint).join(' ')}`;
@@ -120,5 +126,5 @@ function problemsOf(state: ClusterState, changes: readonly CaChange[], now: numb
   return problems;
 }
 
-/** Forgotten together with the record, which a store reads again when its file changes. */
+/** Cached per rotation record object. A store returns a new object when the record's file changes. */
 const linted = new WeakMap<object, { readonly key: string; readonly problems: readonly string[] }>();

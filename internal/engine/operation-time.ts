@@ -2,21 +2,19 @@ import { rolloutOf, type TalosOperation } from '../../api/v1alpha1/index.ts';
 import type { Clock } from '../../pkg/clock/index.ts';
 import type { MachineObservation } from '../rotation/observation.ts';
 
-/** What time it is for an operation: what its settles and deadlines are measured with. */
+/** The clock that an operation's settle times and deadlines are measured with. */
 export interface OperationTime {
   /** Milliseconds since the epoch. Within one process it passes as the monotonic clock does. */
   now(operation: TalosOperation): number;
-  /** What it was when this process looked at the operation first. */
+  /** The operation's time when this process first observed the operation. */
   since(operation: TalosOperation): number;
 }
 
 /**
- * Settles and deadlines stand in the status as times of the wall clock, so that
- * they outlive a process. A wall clock is corrected in both directions: back by
- * an hour, and two minutes of waiting become an hour and two minutes; forward,
- * and they are over at once. From the first look at an operation on its time
- * therefore passes with the monotonic clock. It begins where the wall clock
- * stands, and never before what the status already says has happened.
+ * Creates the clock for operations. The status stores settle times and deadlines as wall-clock times, so that they
+ * survive a restart. But the wall clock can be corrected: setting it back an hour would prolong a wait by an hour, and
+ * setting it forward would end the wait at once. So after an operation is first observed, its time advances with the
+ * monotonic clock. It starts at the wall-clock time, but never before the latest event in the status.
  */
 export function createOperationTime(clock: Clock): OperationTime {
   const begun = new Map<string, { readonly time: number; readonly passed: number }>();
@@ -37,7 +35,7 @@ export function createOperationTime(clock: Clock): OperationTime {
   };
 }
 
-/** The latest moment that the status tells of. Deadlines are left out: they lie ahead. */
+/** The time of the latest event in the status. Deadlines are left out, because they are in the future. */
 function lastWritten({ status }: TalosOperation): number {
   const { caRotation, conditions, history } = status;
   const times = [
@@ -55,7 +53,7 @@ function lastWritten({ status }: TalosOperation): number {
   return Math.max(...times.map((time) => (time === undefined ? 0 : Date.parse(time))), 0);
 }
 
-/** A clock that is corrected by less has not jumped. */
+/** A smaller correction of the wall clock does not count as a jump. */
 const JUMP_MS = 5_000;
 
 /** The jump to store, so that the next process, which starts from the wall clock, does not count it as time waited. */
@@ -66,7 +64,10 @@ export function clockJump({ status }: TalosOperation, aheadMs: number): { clockJ
 /** A kubelet's Lease shows a node's clock to about ten seconds. */
 const LEASE_RESOLUTION_MS = 15_000;
 
-/** The stored jump, or the lead of this host's clock over every node's, which shows a jump while no process ran. */
+/**
+ * The error of this host's clock: the stored jump, or its lead over every node's clock. Such a lead reveals a jump that
+ * happened while no process was running.
+ */
 export function clockErrorMs({ status }: TalosOperation, machines: readonly MachineObservation[]): number {
   const ready = machines.flatMap(({ node }) => (node.known && node.value?.ready ? [-node.value.clockAheadMs] : []));
   const leadMs = ready.length === 0 ? 0 : Math.min(...ready);

@@ -45,7 +45,7 @@ export async function perform(shell: Shell, observed: Observed, decision: Act): 
   await recordChanges({ ...shell, observed }, shell.memory);
   const calls = callsOf(observation, effect, deadline);
   const before = rolloutOf(observation.operation.status);
-  // Whatever must survive a crash is durable before the effect leaves.
+  // Store everything that must survive a crash before the effect starts.
   const mark: StatusPatch = {
     ...decision.mark,
     ...(calls.length === 0 ? {} : { inFlight: [...before.inFlight, ...calls] }),
@@ -112,14 +112,17 @@ interface Failure {
   readonly clearsCalls: boolean;
 }
 
-/** A reboot that was refused is requested again, behind every gate. */
+/** Clears the marker of a refused reboot, so that the reboot is requested again once every gate has passed. */
 const REBOOT_MARKER_GONE: StatusPatch = {
   etcdRebooting: undefined,
   etcdRebootBootID: undefined,
   etcdRebootSince: undefined,
 };
 
-/** A refused call leaves nothing behind; one whose outcome is unknown stays noted as in flight. */
+/**
+ * Records a failed effect. A refused call is cleared from the status, and one with an unknown outcome stays recorded as
+ * in flight.
+ */
 async function failed(
   shell: Shell,
   observation: Observation,

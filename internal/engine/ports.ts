@@ -37,7 +37,9 @@ export interface HttpsProbe {
 export type HttpsOutcome =
   | { readonly kind: 'answered'; readonly status: number }
   | { readonly kind: 'untrusted-client'; readonly message: string }
-  /** It answered, and the handshake failed for another reason, which says nothing of our certificate. */
+  /**
+   * The server responded, but the handshake failed for a reason that does not show whether it accepts our certificate.
+   */
   | { readonly kind: 'failed'; readonly message: string }
   | { readonly kind: 'unreachable'; readonly message: string };
 
@@ -63,7 +65,7 @@ export interface Connections {
 export interface EngineStore extends DocumentStore {
   /** The path of a cluster directory. */
   readonly directory?: string;
-  /** Where the cluster's machines were last known: addresses from the talosconfig. */
+  /** The last known addresses of the cluster's nodes, from the talosconfig. */
   endpoints(): Promise<readonly string[]>;
   /** Explicit addresses and proxies, if the user set any. */
   access?(): Promise<ClusterAccess>;
@@ -74,19 +76,19 @@ export interface EngineStore extends DocumentStore {
   /** The other registered clusters that can be listed. Only those in the same namespace have a name. */
   otherClusters?(): Promise<readonly { readonly name?: string; readonly store: EngineStore }[]>;
   readState(): Promise<ClusterState>;
-  /** Durable, read back and compared before it resolves; refuses where another operation's record stands. */
+  /** Writes the record durably and reads it back to verify it. Refuses to overwrite another operation's record. */
   writeRecord(record: RotationRecord): Promise<void>;
   /** Idempotent. */
   removeRecord(): Promise<void>;
   /** One atomic replacement; the old bundle is kept beside it. Idempotent: a bundle that holds the replacements already is left alone. */
   replaceBundle(expected: Fingerprint | string, replacements: BundleReplacements): Promise<void>;
-  /** What becomes of the kept bundle. Idempotent. */
+  /** Archives or removes the replaced bundle. Idempotent. */
   settlePrevious(choice: OperationSpec['previousBundle']): Promise<void>;
   readOperation(name: string): Promise<TalosOperation | undefined>;
   listOperations(): Promise<readonly TalosOperation[]>;
   /**
-   * Writes status, annotations and finalizers if the resource version still matches.
-   * Returns what is stored now. Errors: `StaleOperationError` where somebody else wrote in between.
+   * Writes the status, annotations and finalizers if the resource version still matches, and returns the stored
+   * operation. Errors: `StaleOperationError` if another writer changed it first.
    */
   updateOperation(operation: TalosOperation, change: OperationChange): Promise<TalosOperation>;
   appendAudit(entry: AuditEntry): Promise<void>;
@@ -104,12 +106,14 @@ export interface OperationChange {
   readonly dropHandoff?: boolean;
 }
 
-/** Everything that the shell reaches the world through. */
+/** The engine's external dependencies. All of its I/O goes through these. */
 export interface Ports {
   readonly clock: Clock;
   readonly connections: Connections;
   readonly store: EngineStore;
-  /** Asks the program that moves what a machine stores away before its reboot; absent where no programs are run. */
+  /**
+   * Runs the hook that moves a node's stored data elsewhere before its reboot. Absent if this process runs no hooks.
+   */
   readonly evacuation?: EvacuationHook;
   /** Replaces the generators and renderers of a key rotation. */
   readonly keyTools?: KeyTools;
@@ -128,23 +132,26 @@ export interface Ports {
 }
 
 /**
- * The storage evacuation hook, called around the reboot of a control plane: `evacuate` before the cordon,
- * `readmit` when the machine is back and etcd whole, before pods are let back; also when the rotation is abandoned.
- * It may be asked the same again at any time, also while an earlier call of a process that was killed still runs.
+ * The storage evacuation hook, called around the reboot of a control plane. `evacuate` is called before the cordon.
+ * `readmit` is called before the uncordon, once the node is back and etcd is healthy, and also when the rotation is
+ * aborted. A call may be repeated at any time, even while a call from a killed process is still running.
  */
 export interface EvacuationHook {
-  /** Answers within a bounded time: what takes longer is `NotYet`, and asked again. Never rejects for what the program does. */
+  /**
+   * Returns within a bounded time. A hook that takes longer gives `NotYet` and is called again. A failure of the hook
+   * never rejects the promise.
+   */
   ask(call: HookCall): Promise<Omit<HookAnswer, 'at'>>;
 }
 
-/** One question to the evacuation hook. */
+/** One call to the evacuation hook. */
 export interface HookCall {
   /** Absolute path. */
   readonly program: string;
   readonly call: 'evacuate' | 'readmit';
-  /** As the rotation names it. */
+  /** The node's name in the rotation. */
   readonly machine: string;
-  /** Of its Talos API. */
+  /** The address of the node's Talos API. */
   readonly address: string;
   /** Its Node in Kubernetes. */
   readonly node: string;

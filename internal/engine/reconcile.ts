@@ -17,30 +17,30 @@ import { pacedRecheck, type Resting, stillWaiting, watchedFor } from './waiting.
 
 export type { Reconciled };
 
-/** How one engine is made. */
+/** The options for creating an engine. */
 export interface EngineOptions {
   readonly ports: Ports;
   readonly settings?: Settings;
-  /** Makes a new certificate authority; Talos's profile unless given. */
+  /** Generates a new CA. The default uses Talos's profile. */
   readonly newCa?: typeof newCa;
-  /** Makes our own client certificates; signed on the spot unless given. */
+  /** Issues Ichor's client certificates. The default signs each one on demand. */
   readonly issueLeaf?: IssueLeaf;
   /** Reads machine configurations; one reader can be shared by many engines. */
   readonly configs?: ConfigReader;
-  /** Renders machine configurations; a simulated world remembers what it has rendered before. */
+  /** Renders machine configs. The simulator supplies a caching version. */
   readonly render?: Render;
-  /** Reads what machines hand out; a simulated world remembers what it has read before. */
+  /** Parses the data that nodes return. The simulator supplies caching versions. */
   readonly readers?: Readers;
 }
 
-/** Looks at operations, decides, and does at most one effect at a time. */
+/** Observes an operation, decides on the next step, and performs at most one effect at a time. */
 export interface Engine {
   /** `undefined` where the operation does not exist (any more). */
   reconcile(name: string): Promise<Reconciled | undefined>;
   close(): void;
 }
 
-/** An engine over the given ports; it keeps connections and nothing else that could not be read again. */
+/** Creates an engine over the given ports. Apart from connections, it keeps only state that can be read again. */
 export function createEngine(options: EngineOptions): Engine {
   const { ports } = options;
   const session = createSession(ports, options.readers);

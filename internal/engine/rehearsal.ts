@@ -31,7 +31,7 @@ const REHEARSED: ReadonlySet<Effect['kind']> = new Set([
 /** More than the effects of Pending and the retries of one that fails. */
 const MAX_STEPS = 16;
 
-/** What a start is rehearsed with. */
+/** The input for a dry run of an operation's start. */
 export interface Rehearsal extends Pick<Ports, 'clock'> {
   /** A scratch store that holds the operation. It gets throwaway secrets. */
   readonly store: Ports['store'];

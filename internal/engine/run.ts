@@ -2,12 +2,12 @@ import { StaleOperationError } from '../store/index.ts';
 import type { Ports } from './ports.ts';
 import type { Engine, Reconciled } from './reconcile.ts';
 
-/** How an operation is followed. */
+/** The options for running an operation. */
 export interface RunOptions {
   readonly engine: Engine;
   readonly clock: Ports['clock'];
   readonly name: string;
-  /** Called after every look; `true` ends the run, as for a hand-off that a person has to take. */
+  /** Called after every reconcile. Returning `true` ends the run, for example at a hand-off that needs the user. */
   readonly onLook?: (reconciled: Reconciled) => boolean | Promise<boolean>;
   readonly signal?: AbortSignal;
 }
@@ -15,7 +15,7 @@ export interface RunOptions {
 /** Why a run ended. */
 export type RunEnd = 'done' | 'gone' | 'stopped' | 'detached';
 
-/** Reconciles one operation until it is over, gone, or somebody asks to stop. Ends only between effects. */
+/** Reconciles one operation until it ends or is deleted, or the caller asks to stop. Returns only between effects. */
 export async function runOperation(options: RunOptions): Promise<RunEnd> {
   const { engine, clock, name, signal } = options;
   for (;;) {
@@ -38,7 +38,7 @@ async function look(engine: Engine, name: string): Promise<Reconciled | 'stale' 
   try {
     return await engine.reconcile(name);
   } catch (error) {
-    // Somebody paused, deleted or acknowledged it in between: look at what it is now.
+    // Someone paused, deleted or acknowledged the operation in the meantime, so read it again.
     if (error instanceof StaleOperationError) return 'stale';
     throw error;
   }

@@ -38,15 +38,15 @@ export interface Session {
   readonly connections: Connections;
   readonly network: Network;
   /**
-   * Says where the API server of a machine listens, as its configuration has it now: it is reached there from now on.
-   * Where nobody has said it yet, `kube` reads it from the machine.
+   * Sets the port of a node's API server from its current config, for all later calls. If no port has been set, `kube`
+   * reads it from the node.
    */
   listensOn(machine: MachineRef, port: number): void;
   /** Starts an observation with the identities to try, in order; clients change to them with their next call. */
   use(identities: readonly Identity[]): void;
   /** Forgets everything about a machine, as after a reboot. */
   forget(machine: MachineRef): void;
-  /** What held the pods of the last drain, by `namespace/name`. */
+  /** What blocked the eviction of each pod in the last drain, by `namespace/name`. */
   readonly drainHeld: Map<string, string>;
   readonly restarts: RestartRequests;
   close(): void;
@@ -54,7 +54,7 @@ export interface Session {
 
 const READERS: Readers = { kubeconfig: fromKubeconfig, apiServerPort: readApiServerPort };
 
-/** Opens nothing before the first call. */
+/** Creates a session. It opens no connection before the first call. */
 export function createSession(
   ports: Pick<Ports, 'connections' | 'clock'> & { readonly store?: AccessStore },
   readers: Readers = READERS,

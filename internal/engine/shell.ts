@@ -19,9 +19,9 @@ export interface Reconciled {
   readonly decision: Decision;
   /** What the decision was based on. During a wait it may be five seconds old, or 90 if the wait is for a person. */
   readonly observation: Observation;
-  /** As it is stored now. */
+  /** The operation as it is now stored. */
   readonly operation: TalosOperation;
-  /** How soon to look again; `undefined` when it is over. */
+  /** How soon to reconcile again; `undefined` if the operation has ended. */
   readonly recheckAfterMs: number | undefined;
 }
 

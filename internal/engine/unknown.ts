@@ -3,7 +3,7 @@ import { isClockError, isWrongNameError } from '../../pkg/talos/errors.ts';
 import { isTalosError, isValidityError } from '../../pkg/talos/index.ts';
 import type { Reading, UnknownWhy } from '../rotation/observation.ts';
 
-/** Runs a reading; a failure becomes an unknown with its reason, never an exception. */
+/** Runs `read`. A failure gives an unknown reading with its reason, and never throws. */
 export async function readingOf<T>(read: () => Promise<T>): Promise<Reading<T>> {
   try {
     return { known: true, value: await read() };

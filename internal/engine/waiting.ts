@@ -9,22 +9,22 @@ import type { Observed, ObserveInput } from './observe/observe.ts';
 /** How often all nodes are read while only a person can end the wait. The operation is still read at every reconcile. */
 const USERS_TURN_READING_MS = 90_000;
 
-/** What the last whole look has left us to wait for. */
+/** The wait that the last full observation led to. */
 export interface Waiting {
   readonly observed: Observed;
-  /** The machines that can end it. */
+  /** The nodes that can end the wait. */
   readonly machines: readonly string[];
 }
 
-/** A decision that does nothing, and what it was made of. */
+/** A decision without an effect, and the observation that it was based on. */
 export interface Resting {
   readonly decision: Exclude<Decision, { kind: 'act' }>;
   readonly observation: Observation;
 }
 
 /**
- * The machines that are looked at alone after this decision, for as long as one waits for any of them: those that the
- * wait names, or those that were told something and restart what they run. Nothing where the next look is a whole one.
+ * The only nodes to observe after this decision, while the operation waits for any of them: those that the wait names,
+ * or those that just got a config and are restarting components. `undefined` if a full observation is needed.
  */
 export function watchedFor(decision: Decision): readonly string[] | undefined {
   if (decision.kind === 'wait') return USERS_TURN.has(decision.reason) ? [] : decision.watch;
@@ -69,7 +69,10 @@ export async function stillWaiting(
   return decision.watch?.every((name) => machines.includes(name)) ? { decision, observation } : undefined;
 }
 
-/** How long ago the look began, milliseconds, by the clock that says more: a monotonic one stands still while the host sleeps. */
+/**
+ * The age of an observation in milliseconds. It is the larger of the two clocks' results, because the monotonic clock
+ * stops while the host is suspended.
+ */
 function ageOf({ startedAt, aheadMs }: Observed, { ports, memory, operation }: StillWaitingInput): number {
   return Math.max(memory.time.now(operation) - startedAt, ports.clock.now() - aheadMs - startedAt);
 }

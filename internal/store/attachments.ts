@@ -13,7 +13,10 @@ import { EXPORTED_DOCUMENTS } from './merge-documents.ts';
 export type Attachments = ReadonlyMap<string, string>;
 
 const KEYS = 'PRIVATE KEY ATTACHMENTS';
-/** Earlier releases reject an unknown name among the keys, and take a block with another label for a comment. */
+/**
+ * The history has a block of its own. Earlier releases reject an unknown file name in the block of keys, but ignore a
+ * block with another label.
+ */
 const HISTORY = 'HISTORY';
 
 const BLOCK = new RegExp(

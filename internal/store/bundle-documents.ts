@@ -15,7 +15,7 @@ export interface BundleFile {
 
 /** The documents of a store, together with those that are attached to its bundle. */
 export interface BundleDocuments extends DocumentStore {
-  /** Without the attached ones. */
+  /** The stored documents alone, without those attached to the bundle. */
   readonly stored: DocumentStore;
   /** Stores the attached documents and removes them from the bundle file. Call it before the bundle is replaced. */
   takeAttachments(): Promise<void>;
@@ -28,7 +28,7 @@ export interface BundleDocuments extends DocumentStore {
 export function bundleDocuments(files: DocumentStore, file: BundleFile): BundleDocuments {
   const readBundle = (): Promise<BundleDocument | undefined> =>
     file.read().catch((error: unknown) => {
-      // Whatever needs the bundle reports this.
+      // Ignored here, because any caller that needs the bundle reports this error.
       if (error instanceof BundleError || error instanceof StoreError || isKubeError(error, 'forbidden'))
         return undefined;
       throw error;

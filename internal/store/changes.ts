@@ -18,7 +18,7 @@ import { readRepairRecord } from './repair-record.ts';
 import { bundleEncryptionKeys, readCurrentKeys, readCurrentLayout, readReplacedKeys } from './retired-keys.ts';
 import type { ClusterStore } from './store.ts';
 
-/** What the history of a store is read from. */
+/** The parts of a store that its history is read from. */
 export type HistoryStore = DocumentStore &
   Pick<ClusterStore, 'readState' | 'listOperations'> &
   Partial<Pick<ClusterStore, 'readArchive'>>;
@@ -64,7 +64,10 @@ export async function readBundleValues(
   return { ...values, ...(key && { 'etcd-encryption': key }) };
 }
 
-/** Evidence outlives its operation. One that still exists says more. */
+/**
+ * The changes in stored evidence, which outlives its operation. An operation that still exists takes precedence,
+ * because it has more detail.
+ */
 async function inEvidence(store: DocumentStore, existing: readonly string[]): Promise<SecretChange[]> {
   const names = (await store.listDocuments()).flatMap((name) => /^evidence-(.+)\.yaml$/.exec(name)?.[1] ?? []);
   const found: SecretChange[] = [];

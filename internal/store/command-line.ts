@@ -1,6 +1,6 @@
 import { shellQuote } from '../../pkg/files/index.ts';
 
-/** Stands for recipients that only the user knows: an age file does not name them. */
+/** A placeholder for the age recipients, which only the user knows because an age file does not list them. */
 export const ALL_RECIPIENTS = 'ALL_AGE_RECIPIENTS';
 
 /** An ichor command that can be pasted, with the options that select a store. An import names a directory of its own. */

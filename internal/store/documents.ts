@@ -17,9 +17,9 @@ export const HISTORY_DOCUMENT = 'cluster-history.yaml';
 
 /** What a write expects to find. A document that already holds the new text satisfies both. */
 export interface WriteCondition {
-  /** No document. Errors: `exists`. */
+  /** The document must not exist yet. Errors: `exists`. */
   readonly create?: boolean;
-  /** This text. Errors: `conflict`. */
+  /** The document must currently hold this text. Errors: `conflict`. */
   readonly replaces?: string;
 }
 

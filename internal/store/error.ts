@@ -1,16 +1,16 @@
-/** What went wrong in a store; a caller may decide by it. */
+/** The kind of a store failure, for callers to branch on. */
 export type StoreErrorKind =
-  /** A file that must be there is not. */
+  /** A required file does not exist. */
   | 'missing'
-  /** A file says something that cannot be understood. */
+  /** A file's content is invalid. */
   | 'malformed'
-  /** Something of that name, or another record, is there already. */
+  /** An object with that name, or another rotation record, already exists. */
   | 'exists'
-  /** The lock is held by somebody who lives, or may live. */
+  /** The lock is held by a process that is or may be alive. */
   | 'locked'
-  /** The lock was ours and is not any more: stop acting. */
+  /** This process has lost the lock and must stop acting. */
   | 'lock-lost'
-  /** A write that needs the lock was asked for without it. */
+  /** A write that needs the lock was attempted without it. */
   | 'not-locked'
   /** What is stored is not what the caller expects; nothing was changed. */
   | 'conflict'
@@ -19,13 +19,13 @@ export type StoreErrorKind =
   | 'disk-full'
   | 'read-only'
   | 'denied'
-  /** Anything else that the file system says. */
+  /** Any other file system error. */
   | 'io';
 
 /** Whether a write that failed left everything as it was, or may have been done. */
 export type WriteOutcome = 'not-done' | 'unknown';
 
-/** Anything that a store refuses or fails at. The message names the file and what to do; it never holds a secret. */
+/** A failure or refusal of a store. The message names the file and says what to do. It never holds a secret. */
 export class StoreError extends Error {
   override readonly name = 'StoreError';
   readonly kind: StoreErrorKind;
@@ -45,7 +45,7 @@ export class StoreError extends Error {
   }
 }
 
-/** There is no `secrets.yaml` at this path: it is no folder of a cluster, or the wrong one. */
+/** The error for a path without a `secrets.yaml`, which is not a cluster directory or is the wrong one. */
 export function missingBundle(path: string): StoreError {
   return new StoreError(
     'missing',
@@ -54,7 +54,7 @@ export function missingBundle(path: string): StoreError {
   );
 }
 
-/** An operation was written by somebody else between our read and our write: look again. */
+/** Another writer changed the operation between our read and our write. The caller must read it again. */
 export class StaleOperationError extends Error {
   override readonly name = 'StaleOperationError';
 
@@ -77,7 +77,7 @@ const ADVICE: Readonly<Partial<Record<StoreErrorKind, string>>> = {
   denied: 'permission denied. Run Ichor as the owner of the directory',
 };
 
-/** Turns an error of the file system into ours. `doing` completes the sentence "could not …". */
+/** Converts a file system error to a StoreError. `doing` completes the sentence "could not …". */
 export function fromFileSystem(
   cause: unknown,
   path: string,

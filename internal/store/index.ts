@@ -1,7 +1,7 @@
 // Public.
 export type { ClusterAccess } from './access.ts';
 export { type EmbeddedStore, type EmbeddedStoreOptions, openEmbeddedStore } from './directory/embedded-store.ts';
-// Internal: for tests and the simulated world.
+// Internal: for tests and the simulator.
 export { createNodeFileSystem, type FileFacts, type StoreFileSystem } from './directory/file-system.ts';
 export { keepOutOfGit } from './directory/git-guard.ts';
 export {

@@ -60,8 +60,9 @@ export async function readLostRotation(store: Pick<DocumentStore, 'readDocument'
 }
 
 /**
- * The same without the strays that the bundle or a rotation record holds. A rotation to the lost one's source brings
- * the same secrets again, and must not remove them. The source of a split rotation since then replaces the lost one's.
+ * Reads the lost rotation, without the stray secrets that the bundle or a rotation record holds. A rotation to the lost
+ * rotation's source brings those secrets back, and must not remove them. If a split rotation has run since, its source
+ * replaces the lost rotation's.
  */
 export async function readStraysFor(
   store: DocumentStore,
@@ -102,7 +103,10 @@ export async function markReplaced(store: DocumentStore, lost: LostRotation, don
   return store.writeDocument(LOST_ROTATION_DOCUMENT, lostRotationText(rest));
 }
 
-/** After a leak, the source of an earlier lost rotation is no longer advised. A lost response keeps its own. Idempotent. */
+/**
+ * After a leak, stops recommending the source bundle of an earlier lost rotation. A lost leak response keeps its
+ * source. Idempotent.
+ */
 export async function forgetLostSource(store: DocumentStore): Promise<void> {
   const lost = await readLostRotation(store);
   if (lost?.to === undefined || lost.compromised) return;

@@ -12,7 +12,10 @@ import { addRetiredKeys, RETIRED_KEYS_DOCUMENT, readRetiredKeys } from './retire
 
 type Merge = (store: DocumentStore, source: DocumentStore, bundle: SecretsBundle) => Promise<void>;
 
-/** Each writes only its own document. The retired keys come first, because they take the keys of a displaced patch. */
+/**
+ * The merge for each document, which writes only that document. The retired keys come first, because they receive the
+ * keys of a displaced patch.
+ */
 const MERGES: Readonly<Record<string, Merge>> = {
   async [RETIRED_KEYS_DOCUMENT](store, source, bundle) {
     const { displaced } = await choosePatch(store, source, bundle);
@@ -37,7 +40,7 @@ const MERGES: Readonly<Record<string, Merge>> = {
   },
 };
 
-/** The documents that travel with the bundle. */
+/** The documents that are exported with the bundle. */
 export const EXPORTED_DOCUMENTS: readonly string[] = Object.keys(MERGES);
 
 /**
@@ -54,7 +57,7 @@ export async function mergeDocuments(
   for (const name of names) await MERGES[name]?.(store, source, bundle);
 }
 
-/** The documents of a store that travel with the bundle. Of the history, only these changes do. */
+/** Reads the documents that are exported with the bundle. The exported history holds only the given changes. */
 export async function readExportedDocuments(store: DocumentStore, changes: History): Promise<Map<string, string>> {
   const found = new Map<string, string>();
   for (const name of EXPORTED_DOCUMENTS.filter((each) => each !== HISTORY_DOCUMENT)) {

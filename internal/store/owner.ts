@@ -17,8 +17,9 @@ export function recordOwner(store: DocumentStore, bundle: SecretsBundle, cluster
 }
 
 /**
- * Whether a bundle is of the cluster that had the secrets `owner`: they share one, or a history leads from one to the
- * other. `documents` came with the bundle. Those of an earlier release have no history, but retire that cluster's key.
+ * Whether a bundle belongs to the cluster that had the secrets `owner`: they share a secret, or a history links them.
+ * `documents` came with the bundle. An earlier release's documents have no history, but list that cluster's key as
+ * retired.
  */
 export async function isConnected(
   owner: Values,

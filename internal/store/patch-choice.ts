@@ -8,8 +8,9 @@ import { bundleEncryptionKeys, DISPLACED, patchRules, type RetiredKey, readRepla
 type Reader = Pick<DocumentStore, 'readDocument'>;
 
 /**
- * Which encryption patch counts when an export meets a store. A patch is out if the other side has replaced its key,
- * unless the bundle holds that key. Otherwise the export's wins. `displaced` lists the keys that only the other one has.
+ * Chooses between the encryption patches of an export and a store. A patch loses if the other side has replaced its
+ * key, unless the bundle holds that key. Otherwise the export's patch wins. `displaced` lists the keys that only the
+ * losing patch has.
  */
 export async function choosePatch(
   store: Reader,

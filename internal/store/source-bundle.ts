@@ -78,7 +78,7 @@ export async function notePartialRotation(
   });
 }
 
-/** Nothing once the bundle has changed again. */
+/** Reads what remains of a partial rotation. `undefined` once the bundle has changed again. */
 export async function readPartialRotation(store: Reader, bundle: SecretsBundle): Promise<PartialRotation | undefined> {
   return PartialRotation.safeParse(await readCurrent(store, bundle)).data;
 }

@@ -9,14 +9,14 @@ import type { LostRotation } from './lost-rotation.ts';
 /** Everything about one cluster that must outlive the process. */
 export interface ClusterState {
   readonly bundle: SecretsBundle;
-  /** The bundle that the record's rotation replaced; there from the replacement until it is settled. */
+  /** The bundle that the current rotation replaced. Present from the replacement until it is archived or removed. */
   readonly previous: SecretsBundle | undefined;
   readonly record: RotationRecord | undefined;
-  /** Only a directory has one. */
+  /** A rotation whose store was lost. Only a cluster directory can have one. */
   readonly lost?: LostRotation;
 }
 
-/** One line of the audit trail: before and after every change of the world. Never holds a secret. */
+/** One line of the audit trail, written before and after every change. It never holds a secret. */
 export interface AuditEntry {
   /** ISO 8601. */
   readonly time: string;
@@ -24,7 +24,7 @@ export interface AuditEntry {
   readonly stage: string;
   readonly effect: string;
   readonly machine?: string;
-  /** Where it is for several at once. */
+  /** Set if the entry covers several nodes at once. */
   readonly machines?: readonly string[];
   readonly phase: 'before' | 'after';
   readonly outcome?: 'ok' | 'refused' | 'unknown';
@@ -39,13 +39,13 @@ export interface NewOperation {
   readonly annotations?: Readonly<Record<string, string>>;
 }
 
-/** What may be changed of an operation in one write. */
+/** The changes that one write may make to an operation. */
 export interface OperationChange {
-  /** What may be changed of an operation that has begun; the rest was frozen with it. */
+  /** The spec fields that may change after an operation has started. The others are immutable. */
   readonly spec?: Partial<Omit<OperationSpec, 'type' | 'caRotation'>>;
   readonly status?: OperationStatus;
   readonly finalizers?: readonly string[];
-  /** Added to what is there. */
+  /** Merged into the existing annotations. */
   readonly annotations?: Readonly<Record<string, string>>;
   /** `true` removes the hand-off annotation. */
   readonly dropHandoff?: boolean;
@@ -58,27 +58,30 @@ export interface RejectedOperation {
   readonly status: Pick<OperationStatus, 'reason' | 'message' | 'remedies'>;
 }
 
-/** The credentials of people that a cluster folder holds; `.new` stands beside the old one during the hand-off. */
+/** The users' credential files in a cluster directory. During the hand-off, a `.new` file exists beside the old one. */
 export type CredentialName = 'talosconfig' | 'talosconfig.new' | 'kubeconfig' | 'kubeconfig.new';
 
 /**
- * What is kept of one cluster. Every write is durable when its promise resolves, and either done whole or not at all.
- * Errors: `StoreError`, which says whether the write is certainly not done; `StaleOperationError`; `BundleError` for
- * files that cannot be understood.
+ * The stored state of one cluster. Every write is atomic, and is durable when its promise resolves.
+ * Errors: `StoreError`, which says whether the write certainly did not happen; `StaleOperationError`; `BundleError` for
+ * invalid files.
  */
 export interface ClusterStore extends DocumentStore {
   /** The path of a cluster directory. */
   readonly directory?: string;
-  /** The addresses in the current context of the talosconfig: where the machines were last known. */
+  /** The last known node addresses, from the current context of the talosconfig. */
   endpoints(): Promise<readonly string[]>;
   /** The RotationPolicies that select the cluster. A directory has none. */
   policies?(): Promise<readonly GoverningPolicy[]>;
 
-  /** The bundle with its text. Never made anew: a missing or damaged one is an error. */
+  /** Reads the bundle with its text. A missing or damaged bundle is an error, and is never regenerated. */
   readBundle(): Promise<BundleDocument>;
-  /** Bundle, record and kept bundle, as they fit together. */
+  /** Reads a consistent set of the bundle, the rotation record and the previous bundle. */
   readState(): Promise<ClusterState>;
-  /** Read back and compared before it resolves. Refused (`exists`) where a record stands that is not this one. Needs the lock. */
+  /**
+   * Writes the record and reads it back to verify it. Fails with `exists` if a different record is stored. Needs the
+   * lock.
+   */
   writeRecord(record: RotationRecord): Promise<void>;
   /** Idempotent. Needs the lock. */
   removeRecord(): Promise<void>;
@@ -108,18 +111,22 @@ export interface ClusterStore extends DocumentStore {
   /** Errors: `exists`. */
   createOperation(operation: NewOperation): Promise<TalosOperation>;
   /**
-   * Writes the change if the stored operation still has the resource version (and the uid) of `operation`, and returns
-   * what is stored now. One that is being deleted is gone as soon as its last finalizer is. Errors: `StaleOperationError`.
+   * Writes the change if the stored operation still has the resource version and UID of `operation`, and returns the
+   * stored result. An operation that is being deleted disappears with its last finalizer.
+   * Errors: `StaleOperationError`.
    */
   updateOperation(operation: TalosOperation, change: OperationChange): Promise<TalosOperation>;
-  /** Marks it for deletion; one without finalizers is gone at once. Idempotent; nothing for one that is not there. */
+  /**
+   * Marks an operation for deletion, or deletes it at once if it has no finalizers. Idempotent. Returns `undefined` if
+   * it does not exist.
+   */
   deleteOperation(name: string): Promise<TalosOperation | undefined>;
 
   /** Rejects (`lock-lost`) if this store took the lock and no longer has it. */
   checkLock(): Promise<void>;
 
   appendAudit(entry: AuditEntry): Promise<void>;
-  /** Oldest first. A line that a crash tore is left out and counted. */
+  /** Reads the audit trail, oldest first. A line that a crash truncated is skipped and counted. */
   readAudit(): Promise<{ readonly entries: readonly AuditEntry[]; readonly torn: number }>;
 
   readCredential(name: CredentialName): Promise<string | undefined>;

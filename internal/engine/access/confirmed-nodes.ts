@@ -27,7 +27,7 @@ export async function observeUnconfirmed(input: ObserveInput, observed: Observed
     const unconfirmed = await holdersOfRevoked(input, observed);
     return unconfirmed.length === 0 ? observed : { ...observed, observation: { ...observation, unconfirmed } };
   }
-  // Without a list of Nodes, the user's own endpoints stand in for it.
+  // If the Nodes could not be listed, the endpoints that the user configured are used instead.
   const isEndpoint = (name: string): boolean =>
     observed.machines.some((each) => each.name === name && each.address === name && each.node === undefined);
   const others = observation.machines

@@ -36,10 +36,12 @@ export interface InventoryInput {
   readonly operation?: Pick<TalosOperation, 'spec' | 'status'>;
 }
 
-/** Runs one check. A failure is noted and gives `undefined`. */
+/** Runs one check. If the check fails, the failure is recorded and the result is `undefined`. */
 type Check = <T>(kinds: readonly AccessKind[], what: string, read: () => Promise<T>) => Promise<T | undefined>;
 
-/** Lists the access that the bundle doesn't explain. Only reads. Errors: those of the store. */
+/**
+ * Lists the access to the cluster that does not come from the bundle's secrets. Read-only. Errors: those of the store.
+ */
 export async function readAccess(input: InventoryInput): Promise<AccessList> {
   const { session, store, machines, strays, operation } = input;
   const planes = machines.filter(({ role }) => role === 'controlplane');
@@ -57,7 +59,7 @@ export async function readAccess(input: InventoryInput): Promise<AccessList> {
   const { bundle, record } = await store.readState();
   const authorities = [bundle.kubernetes, record?.targets.kubernetes].flatMap((ca) => ca?.certificate ?? []);
   const evidence = { holds: heldByNodes(session, machines), authorities };
-  // What cannot be checked on a node that the operation does without is listed, and blocks nothing.
+  // A check that fails on an excluded node is listed, but does not block the operation.
   const trustOf = (machine: ListedMachine): Promise<NodeTrust[] | undefined> => {
     const standing = operation ? participationOf(operation, machine) : 'member';
     const kinds: AccessKind[] = standing === 'member' ? ['trusted-ca', 'service-account-key'] : [];

@@ -39,7 +39,7 @@ export async function tokenSecrets(client: KubeClient): Promise<AccessItem[]> {
   }));
 }
 
-/** Talos issues these a new certificate after every rotation. */
+/** Lists the Talos ServiceAccounts. Talos issues them a new certificate after every rotation. */
 export async function talosServiceAccounts(client: KubeClient): Promise<AccessItem[]> {
   const list = listAll<KubeObject & { readonly spec?: { readonly roles?: unknown } }>(client, {
     path: '/apis/talos.dev/v1alpha1/serviceaccounts',
@@ -61,7 +61,7 @@ interface SigningRequest extends KubeObject {
   readonly status?: { readonly certificate?: string };
 }
 
-/** What tells a node's own certificate from someone else's. */
+/** The evidence that distinguishes a node's own certificate from one that someone else requested in its name. */
 export interface NodeEvidence {
   readonly holds: HeldByNode;
   /** The Kubernetes CAs in use. A node's earlier certificate from another CA no longer works. */
@@ -103,7 +103,7 @@ function leafOf(pem: string): Certificate | undefined {
   try {
     return parseCertificates(pem, 'an issued certificate')[0];
   } catch {
-    // It is listed anyway, so that an odd certificate can't hide itself or the others.
+    // An unreadable certificate is still listed, so it cannot hide itself or the others.
     return undefined;
   }
 }

@@ -35,7 +35,7 @@ export async function act(
 ): Promise<Performed> {
   switch (effect.kind) {
     case 'update-status':
-      // The status write is the whole effect.
+      // This effect only changes the status, which the caller writes.
       return;
     case 'enter-stage':
       await rememberConfirmed(actor);

@@ -9,10 +9,10 @@ import type { Ports } from '../ports.ts';
 import type { Session } from '../session.ts';
 import { EffectRefusedError } from './effect-error.ts';
 
-/** How a configuration is brought to a stage. */
+/** Renders a machine config for a stage of the rotation. */
 export type Render = typeof renderStage;
 
-/** Who acts, on which picture of the cluster. */
+/** The context in which an effect runs, including the observation that it was decided from. */
 export interface Actor {
   readonly ports: Ports;
   readonly session: Session;
@@ -20,7 +20,9 @@ export interface Actor {
   readonly observed: Observed;
   /** Uid of the operation. */
   readonly owner: string;
-  /** Until when a call that changes a machine may be under way, milliseconds since the epoch; noted before the effect. */
+  /**
+   * The deadline for calls that change a node, in milliseconds since the epoch. It is stored before the effect starts.
+   */
   readonly deadline: number;
   /** The clock that this deadline is measured with. */
   readonly time: OperationTime;

@@ -10,8 +10,8 @@ import type { Actor } from './actor.ts';
 import { EffectRefusedError } from './effect-error.ts';
 
 /**
- * For each CA that the user supplied, the nodes whose owner has made them accept it already. An abort must leave it
- * there. A CA that an earlier rotation left on the nodes is not the owner's.
+ * For each CA that the user supplied, finds the nodes that the cluster's owner has already configured to accept it. An
+ * abort must leave the CA on those nodes. A CA that an earlier rotation left behind does not count.
  */
 export async function alreadyAccepted(
   { ports, session, observed }: Actor,

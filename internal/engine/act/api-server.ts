@@ -10,7 +10,7 @@ const LEAVE_DEADLINE_MS = 3_000;
 
 const POLL_MS = 250;
 
-/** What is known about a stop when the next effect may follow. */
+/** The state of an API server's shutdown at the moment when the next effect may start. */
 export interface Stopping {
   readonly outcome: EffectOutcome;
   readonly message: string;
@@ -50,7 +50,7 @@ export async function stopApiServer(actor: Actor, stop: ApiServerStop): Promise<
 async function send(actor: Actor, { machine, container }: ApiServerStop, until: number): Promise<void> {
   await actor.session.talos(machineOf(actor, machine), async (client) => {
     const found = (await client.containers()).find(({ id }) => id.endsWith(`:${container}`));
-    // After a slow listing, the effect that was to follow has already begun.
+    // If listing the containers took too long, the next effect has already begun, so it is too late to stop one.
     if (actor.ports.clock.monotonic() >= until) return;
     // The ID makes a late or repeated call harmless to the next API server.
     if (found !== undefined) await client.stopContainer(found.id, { deadlineMs: timeLeft(actor, machine) });

@@ -5,8 +5,8 @@ import { type Actor, machineOf } from './actor.ts';
 import { timeLeft } from './apply.ts';
 
 /**
- * Asks each node to restart apid. The reply may be lost as apid stops, so only the next observations say whether it
- * worked. An error is kept in case it did not.
+ * Asks each node to restart apid. The reply may be lost as apid stops, so only later observations show whether the
+ * restart worked. Any error is kept in case it did not.
  */
 export async function restartApid(
   actor: Actor,

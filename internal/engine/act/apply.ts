@@ -14,8 +14,9 @@ import { refuseOldSecrets } from './guard.ts';
 export type ApplyHow = Pick<ApplyRequest, 'mode' | 'tryTimeoutMs'>;
 
 /**
- * A configuration that was staged, or the one to which a machine goes back after a trial, is the only
- * copy of somebody's edit: an apply writes over the one, and makes the tried one last (docs/reference/talos-observed.md).
+ * Refuses to change a node whose saved config differs from its running one. A staged config, or the config that a trial
+ * rolls back to, is the only copy of someone's edit. An apply would overwrite the staged config, or make the trial
+ * permanent (docs/reference/talos-observed.md).
  */
 export function refuseOtherKept(actor: Actor, machine: ListedMachine): void {
   const seen = actor.observed.observation.machines.find((each) => each.name === machine.name);
@@ -25,8 +26,8 @@ export function refuseOtherKept(actor: Actor, machine: ListedMachine): void {
 }
 
 /**
- * Takes the new certificate authorities back. Going back to the beginning is the
- * last stage of the opposite rotation: what was new is dropped, what was old stays.
+ * Removes the new CAs from a node's config. A rollback is rendered as the last stage of the opposite rotation, which
+ * drops the new CAs and keeps the old ones.
  */
 export async function revertConfig(actor: Actor, machine: ListedMachine, to: 'Accepting' | 'Before'): Promise<void> {
   const changes = changesOf(actor.observed.state);
@@ -59,7 +60,7 @@ export async function changeConfig(
     if (digestOf(before) !== configDigest) {
       throw new EffectRefusedError(`the configuration of ${machine.name} changed after it was read; nothing was sent`);
     }
-    // The boot on record is what later proves that its etcd has started since.
+    // The recorded boot ID is later used to verify that the node's etcd has restarted since this apply.
     if ((await client.bootId()) !== bootId) {
       throw new EffectRefusedError(`${machine.name} has rebooted since it was last read; nothing was sent`);
     }
@@ -89,9 +90,9 @@ export async function callOptions(actor: Actor, machine: string): Promise<{ read
 }
 
 /**
- * What is left of the time that was noted before the call; after it nothing of ours may still land.
- * A monotonic clock stands still while this host sleeps, and the world does not: what was
- * seen before a lid was closed is no reason for a call after it was opened.
+ * Returns the time left until the stored deadline, after which none of our calls may take effect. The monotonic clock
+ * stops while this host is suspended, but the cluster keeps changing, so an observation from before a suspend must not
+ * lead to a call after it.
  */
 export function timeLeft(actor: Actor, machine: string): number {
   const now = actor.time.now(actor.observed.observation.operation);
@@ -112,21 +113,21 @@ export function timeLeft(actor: Actor, machine: string): number {
   return left;
 }
 
-/** A clock that is corrected by less is no sleep. */
+/** A smaller jump of the wall clock counts as a clock correction, not as a suspend of this host. */
 const LONGEST_SLEEP_MS = 5_000;
 
 /**
- * A look at a cluster that is well takes a second or two. What began a minute ago (a file that was slow to read, a process
- * that was stopped and continued) tells of an etcd that may have lost a member since.
+ * The maximum age of an observation that may lead to a change. Observing a healthy cluster takes a second or two. After
+ * a minute (a slow file read, or a suspended process), etcd may have lost a member.
  */
 const OLDEST_LOOK_MS = 60_000;
 
-/** Less than this is no time for a call. */
+/** A call is not started with less time than this before its deadline. */
 const LEAST_TIME_MS = 1_000;
 
 type RenderOptions = Parameters<Render>[3];
 
-/** A configuration that may not be touched was not: nothing is in flight after that. */
+/** Renders a config. If the config cannot be changed safely, the effect is refused and no call is in flight. */
 function rendered(render: () => string): string {
   try {
     return render();

@@ -4,7 +4,9 @@ import { isTalosError } from '../../../pkg/talos/index.ts';
 /** Whether a failed effect certainly changed nothing, or may have. */
 export type EffectOutcome = 'ok' | 'refused' | 'unknown';
 
-/** An effect was not done for a reason of ours: what was found is not what the decision was made on. */
+/**
+ * Ichor refused to perform an effect, because the current state differs from the one that the decision was based on.
+ */
 export class EffectRefusedError extends Error {
   constructor(message: string) {
     super(message);
@@ -12,7 +14,7 @@ export class EffectRefusedError extends Error {
   }
 }
 
-/** What is certain after a failed effect; whatever we cannot classify may have been done. */
+/** Classifies a failed effect. An error that cannot be classified means that the effect may have happened. */
 export function outcomeOf(error: unknown): EffectOutcome {
   if (error instanceof EffectRefusedError) return 'refused';
   if (isTalosError(error) || isKubeError(error)) return error.outcome === 'not-done' ? 'refused' : 'unknown';

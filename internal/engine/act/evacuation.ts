@@ -4,7 +4,9 @@ import type { HookAnswer } from '../ports.ts';
 import type { Actor } from './actor.ts';
 import { EffectRefusedError } from './effect-error.ts';
 
-/** Asks the evacuation hook once. Whatever it answers is an answer: what follows from it is decided at the next look. */
+/**
+ * Calls the evacuation hook once. No result counts as a failure here: the next reconcile decides what to do with it.
+ */
 export async function askHook(
   actor: Actor,
   { name, address, node }: ListedMachine,
@@ -21,7 +23,8 @@ export async function askHook(
     node: node?.name ?? name,
     operation: operation.metadata.name,
   });
-  // Later than this process began, by however little: that tells it from what another one heard in that moment.
+  // Date the result after this process's first observation, to distinguish it from a result that another process got at
+  // that moment.
   const at = Math.max(actor.time.now(operation), actor.time.since(operation) + 1);
   return { outcome, found, at: new Date(at).toISOString() };
 }

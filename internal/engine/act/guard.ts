@@ -33,7 +33,7 @@ export function refuseOldSecrets(sender: Sender, before: string, after: string, 
   );
 }
 
-/** The same for a bootstrap token, which is valid while it has a Secret, whatever the configs hold. */
+/** Refuses a leaked or replaced bootstrap token. A token is valid while it has a Secret, whatever the configs hold. */
 export function refuseOldToken(sender: Sender, bootstrapToken: Secret<'token'>): Promise<void> {
   const after = secretsInReplacements({ join: { bootstrapToken } });
   return refuse(sender, [], after, "the bundle's bootstrap token was not restored: that");
@@ -62,7 +62,10 @@ async function refuse(
   );
 }
 
-/** The cluster's copy is asked only where the store's history is silent, and never stops a response to a leak. */
+/**
+ * The cluster's copy of the history is consulted only if the store's history has no answer. It never stops a response
+ * to a leak.
+ */
 async function revivals({ ports, session, observed }: Sender, switches: readonly Switch[]): Promise<Switch[]> {
   if (switches.length === 0) return [];
   const { operation, machines } = observed.observation;

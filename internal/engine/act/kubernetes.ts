@@ -3,7 +3,10 @@ import { viaAny } from '../observe/kubernetes.ts';
 import type { Actor } from './actor.ts';
 import { EffectRefusedError } from './effect-error.ts';
 
-/** Deletes extension-apiserver-authentication by name, with the UID that was read: one that was written meanwhile stays. */
+/**
+ * Deletes the ConfigMap extension-apiserver-authentication if it still has the observed UID, so a recreated one is
+ * kept.
+ */
 export async function resetAuthentication(actor: Actor, uid: string): Promise<void> {
   await viaPlanes(actor, (client) => deleteAggregatorAuth(client, uid));
 }

@@ -5,13 +5,13 @@ import type { Actor } from './actor.ts';
 import { callOptions, timeLeft } from './apply.ts';
 import { EffectRefusedError } from './effect-error.ts';
 
-/** Keeps new pods off the machine, in the boot that was observed: a program that took our lock may have rebooted it since. */
+/** Cordons a node if it is still in the observed boot. A process that took over our lock may have rebooted it since. */
 export async function cordon(actor: Actor, machine: ListedMachine): Promise<void> {
   const request = { node: nodeOf(machine), owner: actor.owner, bootId: machine.node?.bootId };
   await viaOthers(actor, machine, (client) => cordonNode(client, request));
 }
 
-/** Asks once for every pod that a drain evicts; what holds the others is kept for the next message. */
+/** Requests one eviction for each pod to drain, and remembers what blocked any of them for the next status message. */
 export async function drain(actor: Actor, machine: ListedMachine): Promise<void> {
   timeLeft(actor, machine.name);
   const { observation, aheadMs } = actor.observed;
@@ -29,12 +29,14 @@ export async function drain(actor: Actor, machine: ListedMachine): Promise<void>
   }
 }
 
-/** Best effort: etcd hands over by itself when it stops, only later. */
+/**
+ * Moves etcd leadership off the node. This is best effort: etcd also transfers leadership when it stops, only later.
+ */
 export async function forfeitLeadership(actor: Actor, machine: ListedMachine): Promise<void> {
   await actor.session.talos(machine, (client) => client.etcd.forfeitLeadership());
 }
 
-/** Goes straight to the machine. The marker was written before. */
+/** Sends the reboot request directly to the node. The reboot marker is already stored in the status. */
 export async function reboot(actor: Actor, machine: ListedMachine): Promise<void> {
   const expected = actor.observed.observation.machines.find((each) => each.name === machine.name);
   await actor.session.talos(machine, async (client) => {
@@ -48,7 +50,7 @@ export async function reboot(actor: Actor, machine: ListedMachine): Promise<void
   actor.session.forget(machine);
 }
 
-/** Lets pods back, if it was us who kept them off. */
+/** Uncordons the node if Ichor cordoned it. */
 export async function uncordon(actor: Actor, machine: ListedMachine): Promise<void> {
   const node = nodeOf(machine);
   await viaOthers(actor, machine, async (client) => {
@@ -62,7 +64,7 @@ function nodeOf(machine: ListedMachine): string {
   return machine.node?.name ?? machine.name;
 }
 
-/** Through an API server on another machine where there is one: this one is about to go. */
+/** Runs the work through another node's API server if there is one, because this node is about to reboot. */
 async function viaOthers<T>(actor: Actor, machine: ListedMachine, work: Parameters<typeof viaAny<T>>[1]): Promise<T> {
   const planes = actor.observed.machines.filter((each) => each.role === 'controlplane');
   const ask = [
@@ -71,7 +73,7 @@ async function viaOthers<T>(actor: Actor, machine: ListedMachine, work: Paramete
   ];
   let isFirst = true;
   const reading = await viaAny({ session: actor.session, ask }, (client) => {
-    // Each API server that is asked in place of another is asked later: somebody else may be at work by then.
+    // Check the deadline again before each fallback API server, because another process may have taken over by then.
     if (!isFirst) timeLeft(actor, machine.name);
     isFirst = false;
     return work(client);

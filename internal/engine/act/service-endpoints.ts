@@ -26,8 +26,8 @@ export interface Withdrawal {
 }
 
 /**
- * Takes a running API server out of the `kubernetes` Service. `undefined` if that is not safe or not possible, since
- * the next step is safe without it. See docs/adr/0005-a-new-api-server-is-required.md.
+ * Takes a running API server out of the `kubernetes` Service. Returns `undefined` if that is unsafe or impossible,
+ * which is acceptable because the next step is safe without it. See docs/adr/0005-a-new-api-server-is-required.md.
  */
 export async function withdrawFromService(actor: Actor, machine: ListedMachine): Promise<Withdrawal | undefined> {
   const { session, observed } = actor;

@@ -17,7 +17,7 @@ import { EffectRefusedError } from './effect-error.ts';
 /** Stores the new CAs, generated or from the source bundle. After this the targets are fixed. */
 export async function writeRecord(actor: Actor, targets: readonly CaTarget[]): Promise<void> {
   const { state } = actor.observed;
-  // One set of keys for the whole operation: a record that is there is taken up, never made anew.
+  // An operation uses one set of keys, so an existing record is reused and never regenerated.
   if (state.record !== undefined) return;
   const now = actor.ports.clock.now();
   const given = await givenBundle(actor);

@@ -36,7 +36,7 @@ export function createApidLog(ledger: Ledger, since: number): NodeLog {
 
   return {
     async read(source, { now, signal }) {
-      // Without a call of its own, Ichor could not tell an idle node from a log that doesn't work.
+      // Make a call that apid must log. Otherwise an idle node would look the same as a broken log.
       if (position === undefined) await source.version({ signal });
       let lines = position === undefined ? [] : await fetchLines(source, TAIL_LINES, signal);
       if (!lines.includes(position)) lines = await fetchLines(source, undefined, signal);

@@ -10,7 +10,7 @@ export interface Request extends Caller {
 
 /** Which requests a ledger lists. */
 export interface LedgerOptions {
-  /** Earlier requests only date their credentials. */
+  /** Requests before this time are used only to determine how old a credential is. */
   readonly since: number;
   /** Also list Ichor and the cluster's components. */
   readonly includeOwn?: boolean | undefined;
@@ -22,11 +22,11 @@ type Writable<T> = { -readonly [Key in keyof T]: T[Key] };
 export class Ledger {
   readonly #options: LedgerOptions;
   readonly #clients = new Map<string, Writable<Use>>();
-  /** Apart from the clients, so that pods and kubelets can't use up their room. */
+  /** Routine callers are stored separately, so that pods and kubelets cannot fill the limited list of clients. */
   readonly #routine = new Map<string, Writable<Use>>();
   readonly #credentials = new Map<string, { firstSeen: number; issuedAt?: number }>();
   #overflow: Activity['overflow'];
-  /** Finds the requests that only pose as a component's. They count as a client's. */
+  /** Detects a request that pretends to come from a cluster component. Such a request counts as a client's. */
   isImpostor: (request: Request) => boolean = () => false;
 
   constructor(options: LedgerOptions) {

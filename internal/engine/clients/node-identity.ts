@@ -2,12 +2,13 @@ import { BlockList, isIP } from 'node:net';
 import { type Caller, nodeOfUser } from '../../rotation/clients/model.ts';
 import type { NetworkNode } from '../reach/network.ts';
 
-/** What Talos and the kubelet call themselves. */
+/** Matches the user agents of Talos and the kubelet. */
 const NODE_AGENT = /^(kubelet|Talos|machined)[./]/;
 
 /**
- * Makes a test for a request that uses a node's identity from an address that is not that node's. The address of a Node
- * that no longer exists is unknown, so there only the program tells: an autoscaler leaves many of those in the log.
+ * Returns a predicate for requests that use a node's identity from an address that is not that node's. A deleted Node
+ * has no known address, so its requests are judged by user agent alone. An autoscaler leaves many such requests in the
+ * log.
  */
 export function usedElsewhere(
   nodes: readonly Pick<NetworkNode, 'name' | 'address' | 'otherAddresses' | 'role'>[],

@@ -22,7 +22,7 @@ export const LOOKBACK_MS = 3_600_000;
 /** The pause between two reads. Each transfers the current audit file again, compressed. */
 const PAUSE_MS = { usual: 60_000, waitingAtMost: 30_000, waitingAtLeast: 2_000 };
 
-/** Unless somebody needs a recent list, a slow read is followed by a longer pause: this many times its duration. */
+/** After a slow read, the pause is `factor` times the read's duration, unless a recent list of clients is needed. */
 const SLOW_READ = { factor: 30, atMostMs: 600_000 };
 
 /** How long the last read may delay the completion. */
@@ -40,7 +40,7 @@ interface Run {
   reading?: Promise<void> | undefined;
   /** When the last read ended, by the monotonic clock. */
   readAt: number;
-  /** How long it took. */
+  /** How long the last read took. */
   tookMs: number;
 }
 
@@ -60,7 +60,7 @@ export class ClientWatch {
   /** Takes the readings that the report needs at the start and at the end. */
   async beforeStage(input: Input, observed: Observed, stage: OperationStage): Promise<Observed> {
     const { operation, access } = observed.observation;
-    // Without it, the report says that the lists could not be compared.
+    // If the access list is missing, the report says that the lists could not be compared.
     if (access !== undefined)
       await writeAccessBaseline(input.ports.store, operation.metadata.uid, access).catch(() => {});
     if (stage !== 'Done') return observed;
@@ -114,7 +114,7 @@ function read(
   { ports, identities, memory, session }: Input,
   { state, observation }: Observed,
 ): Promise<void> {
-  // A log that cannot be read holds the wait for clients, so only the members count.
+  // An unreadable log blocks the wait for clients, so only the nodes that take part in the rotation are read.
   const machines = memory.machines.filter((each) => participationOf(observation.operation, each) === 'member');
   const startedAt = ports.clock.monotonic();
   const work = async (): Promise<void> => {

@@ -14,10 +14,10 @@ import type { Session } from '../session.ts';
 
 const COPY = clusterCopy('ichor-history', 'changes.json');
 
-/** For each secret, a store publishes this many changes, and keeps as many of those that it finds. */
+/** For each secret, a store publishes at most this many of its own changes, and keeps as many that others published. */
 const SHARE = 25;
 
-/** More than a full copy takes. A longer text is not parsed. */
+/** Larger than any valid copy of the history. A longer text is not parsed. */
 const MAX_LENGTH = 512 * 1024;
 
 /** The changes in the text of a copy. One that is missing, damaged or oversized is empty. */
@@ -45,7 +45,7 @@ export async function readPublished(client: KubeClient): Promise<SecretChange[]>
   return parsePublished(await COPY.read(client));
 }
 
-/** The same through any API server that is ready. Empty if there is none. */
+/** Reads the cluster's copy of the history through any ready API server. Empty if none is ready. */
 export async function publishedIn(
   session: Pick<Session, 'anyKube'>,
   machines: readonly MachineObservation[],

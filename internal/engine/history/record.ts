@@ -45,7 +45,10 @@ export async function recordAbort(actor: Recorder): Promise<void> {
   await record(actor, begun.map(ended));
 }
 
-/** Returns whether the cluster has its copy. A rotation goes on without it: its next step may bring Kubernetes back. */
+/**
+ * Returns whether the cluster's copy of the history was written. The rotation continues either way, because its next
+ * step may restore Kubernetes.
+ */
 async function record({ ports, session, observed }: Recorder, changes: History): Promise<boolean> {
   const history = await keepChanges(ports.store, changes);
   if (history.length === 0) return true;

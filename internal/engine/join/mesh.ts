@@ -13,7 +13,7 @@ interface MeshQuery {
   readonly clusterId: string;
   /** The addresses of its Node and its etcd member. */
   readonly addresses: readonly string[];
-  /** Whether it has yet to try the new identity. */
+  /** Whether the node has yet to try the new cluster identity. */
   readonly isDue: boolean;
 }
 

@@ -21,7 +21,7 @@ import { ownUnsaved } from './unsaved.ts';
 
 type ConfigCache = Map<string, { readonly digest: string; readonly value: Omit<NodeJoin, 'loaded'> }>;
 
-/** Lives as long as the run's memory. */
+/** Cached for one run of the engine. */
 const caches = new WeakMap<Memory, ConfigCache>();
 
 /** Adds the join secrets of every node, the record and the probes to an observation. */

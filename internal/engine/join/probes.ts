@@ -9,14 +9,14 @@ import type { ClusterState } from '../ports.ts';
 import { probeBearerToken } from '../reach/bearer-probe.ts';
 import type { Session } from '../session.ts';
 
-/** What the tokens are tried with. Every node already has the new values. */
+/** The input for probing the join tokens. Every node already has the new tokens. */
 export interface ProbeInput {
   readonly session: Session;
   readonly state: ClusterState;
   readonly record: JoinRotationRecord;
-  /** The control planes that may be shown the new tokens. */
+  /** The control planes to which the new tokens may be sent. */
   readonly planes: readonly MachineObservation[];
-  /** Whether what a node reports may stand in for a port that this host cannot reach. */
+  /** Whether a node's own report may replace the probe of a port that this host cannot reach. */
   readonly allowIndirect: boolean;
 }
 
@@ -24,7 +24,7 @@ interface Trial {
   readonly target: JoinTarget;
   readonly field: 'talosToken' | 'bootstrapToken';
   readonly service: string;
-  /** What stands in for the probe. */
+  /** The evidence that is used if the probe is not possible. */
   readonly evidence: string;
   port(node: MachineObservation): number;
   probe(input: ProbeInput, place: { host: string; port: number; token: Secret<'token'> }): Promise<TokenProbe>;

@@ -47,7 +47,7 @@ export const joinTrack: EngineTrack = {
   report({ operation, observation, patch }) {
     const current = operation.status.joinRotation ?? { secrets: [] };
     const record = recordOf({ observation });
-    // Fixed when the operation starts, so that a record with other secrets is noticed later.
+    // The secrets are pinned in the status at the start, so that a record with other secrets is detected later.
     const secrets = joinTargets(observation).flatMap((name) => {
       const [old, next] = [record?.old[name], record?.new[name]];
       return old === undefined || next === undefined ? [] : [{ name, old, new: next }];

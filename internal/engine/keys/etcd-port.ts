@@ -5,7 +5,7 @@ import { authoritiesOf, type IssueLeaf } from '../identities.ts';
 import { locate } from '../observe/refusals.ts';
 import type { Scanner } from './scan.ts';
 
-/** What etcd's own port is reached with. */
+/** What is needed to connect to etcd's client port. */
 export interface EtcdDialer extends Scanner {
   readonly identities: { readonly issue: IssueLeaf };
 }

@@ -30,7 +30,7 @@ export interface StorageFindings {
   readonly warnings: readonly string[];
 }
 
-/** What etcd and its objects are inspected with. */
+/** What is needed to inspect etcd and its objects. */
 export interface Inspector extends EtcdDialer {
   readonly ports: EtcdDialer['ports'] & { readonly clock: Clock };
 }
@@ -166,7 +166,7 @@ export async function checkStorage(actor: KeyActor): Promise<EffectResult> {
   };
 }
 
-/** Only adds a cause to a wait, so a failure of the scan must not replace that wait's own message. */
+/** The scan only explains an ongoing wait, so a failed scan must not replace that wait's message. */
 export async function findUnreadable(actor: KeyActor): Promise<EffectResult> {
   try {
     const message = describeUnreadable(await scan(actor));

@@ -46,7 +46,7 @@ export function hasOnlyAescbc(bundle: SecretsBundle): boolean {
   return bundle.aescbcEncryptionSecret !== undefined && bundle.secretboxEncryptionSecret === undefined;
 }
 
-/** What a control plane's config is rendered with. */
+/** The input for rendering a control plane's config during a key rotation. */
 export interface KeyRendering extends RenderOptions {
   readonly context: KeyContext;
   readonly material: KeyMaterial;
@@ -71,7 +71,7 @@ export function renderKeys(
   const target = 'service-account';
   const stage = signerStage(context, position);
   if (swapsSigner(context)) return setSigner(text, stage === 'Before' ? old : next, options);
-  // Going back is the last stage of the opposite rotation.
+  // A rollback is rendered as the last stage of the opposite rotation.
   return stage === 'Before'
     ? renderStage(text, [{ target, old: next, new: old }], 'Dropping', options)
     : renderStage(text, [{ target, old, new: next }], stage, options);

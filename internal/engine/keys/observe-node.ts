@@ -31,7 +31,7 @@ export interface NodeCache {
   quota?: { readonly of: string; readonly bytes: number | undefined };
 }
 
-/** What a node's keys are read with. */
+/** The input for reading a node's keys. */
 export interface NodeInput {
   readonly session: Session;
   readonly clock: Clock;

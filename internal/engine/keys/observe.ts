@@ -17,7 +17,7 @@ import { type NodeCache, observeNodeKeys } from './observe-node.ts';
 import { readOldTokens } from './observe-tokens.ts';
 import { KEY_TOOLS } from './tools.ts';
 
-/** Lives as long as the run's memory. */
+/** Cached for one run of the engine. */
 const caches = new WeakMap<Memory, Map<string, NodeCache>>();
 
 /** Adds the keys of the control planes and the key rotation record to an observation. */
@@ -91,7 +91,10 @@ function cacheOf(memory: Memory, node: string): NodeCache {
   return cache;
 }
 
-/** Listing every pod is costly, so it happens for the plan, and once only tokens keep the old keys in place. */
+/**
+ * Listing every pod is costly, so it is done only for the plan, and when old tokens are the last reason to keep the old
+ * keys.
+ */
 function needsTokens({ status: { keyRotation } }: TalosOperation): boolean {
   if (keyRotation === undefined) return true;
   const { step, targets, convergedAt, storageVerifiedAt } = keyRotation;

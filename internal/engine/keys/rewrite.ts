@@ -11,7 +11,10 @@ import { type KeyActor, nowOf, passed, routeOf, viaAnyServer } from './actor.ts'
 
 type Rewrite = NonNullable<KeyRotationStatus['rewrite']>;
 
-/** Between two slices the position is saved, the gates are checked and a pause takes effect. */
+/**
+ * Objects are rewritten in slices of this duration. Between slices, Ichor saves its position, checks the gates and can
+ * pause.
+ */
 const SLICE_MS = 5_000;
 
 /** etcd commits every 100 ms, and only then reports its new size. */
@@ -74,7 +77,7 @@ export function failedOf({ failures }: RewriteProgress): Rewrite['failed'] {
   }));
 }
 
-/** The next round finds a changed object in order, so only the evidence keeps its name. */
+/** The next round will find nothing wrong with a changed object, so its name is recorded in the evidence. */
 function changesRecorded(actor: KeyActor, failed: Rewrite['failed']): StatusPatch {
   const changed = failed.filter(({ kind }) => kind === 'Changed');
   if (changed.length === 0) return {};

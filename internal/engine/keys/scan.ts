@@ -12,7 +12,7 @@ import { readCurrentKeys, readRetiredKeys } from '../../store/retired-keys.ts';
 import type { EngineStore } from '../ports.ts';
 import type { Session } from '../session.ts';
 
-/** What etcd is read with, by the engine and by a plan. */
+/** What the engine and the plan need to scan etcd. */
 export interface Scanner {
   readonly session: Session;
   readonly context: KeyContext;
@@ -51,7 +51,10 @@ export async function knownKeys({ context, ports: { store } }: Scanner): Promise
   ]).filter(isLocalKey);
 }
 
-/** Reads a snapshot, which needs no access to etcd's own port. By default it is the leader's, who has every write. */
+/**
+ * Reads an etcd snapshot, which needs no access to etcd's port. It comes from the leader by default, which has every
+ * write.
+ */
 export function withSnapshot<T>(
   { session, context }: Scanner,
   read: (chunks: AsyncIterable<Uint8Array>) => Promise<T>,
@@ -61,7 +64,7 @@ export function withSnapshot<T>(
   return session.talos(node, ({ etcd }) => read(etcd.snapshot({ deadlineMs: SNAPSHOT_DEADLINE_MS })));
 }
 
-/** A census of etcd. */
+/** The result of counting the objects in etcd by encryption key. */
 export interface Scan extends Census {
   /** The groups of this cluster whose key no current control plane has. */
   readonly unreadable: readonly CensusGroup[];

@@ -2,7 +2,7 @@ import { type LeakedSecret, LeakedSecrets, MAX_LEAKED_SECRETS } from '../../../a
 import type { KubeClient } from '../../../pkg/kube/index.ts';
 import { clusterCopy } from '../cluster-copy.ts';
 
-/** An export from before a leak lacks the list of leaked secrets, so the cluster keeps a copy of it. */
+/** An export from before a leak lacks the list of leaked secrets, so the cluster keeps a copy of the list. */
 const COPY = clusterCopy('ichor-leaked-secrets', 'secrets.json');
 
 /** The leaked credentials can write the copy, so it may fill only this much of a store's list. */

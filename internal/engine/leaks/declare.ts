@@ -34,7 +34,8 @@ export async function leakedSecrets(
 ): Promise<HeldSecret[]> {
   const { bundle, previous = bundle, lost } = await store.readState();
   const targets = targetsOfOperation(response);
-  // An import in the middle of a response holds some of its new secrets. Those of a source are kept.
+  // An import during the response to a leak holds some of that response's new secrets. Those from a source bundle are
+  // kept.
   const isRecovery = lost?.compromised === true && leaked.length > 0;
   if (isRecovery && response.spec.rotation?.to) return [];
   const state = { leaked, bundle: secretsInBundle(previous), now: clock.now() };

@@ -16,7 +16,7 @@ import type { HeldSecret } from '../../rotation/leaks.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
 import type { Session } from '../session.ts';
 
-/** By config digest. An entry takes about two kilobytes. */
+/** Caches the secrets of each config by its digest. An entry takes about two kilobytes. */
 const known = new Map<string, readonly HeldSecret[]>();
 const REMEMBERED = 5_000;
 

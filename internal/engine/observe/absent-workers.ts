@@ -2,7 +2,7 @@ import type { Clock } from '../../../pkg/clock/index.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
 import type { ListedMachine } from '../machines.ts';
 
-/** Observes a worker that the operation can do without. */
+/** Observes a worker that the operation does not depend on. */
 export type SparingReader = (
   machine: ListedMachine,
   read: () => Promise<MachineObservation>,

@@ -40,14 +40,15 @@ async function readHealth(client: KubeClient): Promise<ApiServerReading> {
 type PodReport = Pick<StaticPodStatus, 'ready' | 'containerId' | 'startedAt'>;
 
 /**
- * The status that Talos has read from the kubelet. Talos trusts only the issuing CA there, so it has none for a kubelet
- * with a signed serving certificate from Issuing until that certificate is replaced in Dropping.
+ * Reads the pod status that Talos got from the kubelet. Talos trusts only the issuing CA for that call. If the kubelet
+ * has a signed serving certificate, the status is therefore missing from Issuing until that certificate is replaced in
+ * Dropping.
  */
 export async function readStaticPodStatus(client: TalosMachine, node: string): Promise<PodReport | undefined> {
   return (await client.get(STATIC_POD_STATUS, { id: `kube-system/kube-apiserver-${node}` }))?.spec;
 }
 
-/** The same status, as the kubelet has written it to Kubernetes. */
+/** Reads the kube-apiserver pod's status from its mirror pod in Kubernetes. */
 async function readMirrorPod(client: KubeClient, node: string): Promise<PodReport> {
   const { status } = await client.request<PodObject>({
     method: 'GET',

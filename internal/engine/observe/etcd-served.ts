@@ -5,12 +5,12 @@ import { readingOf } from '../unknown.ts';
 import { signedBy } from './machine.ts';
 import { locate } from './refusals.ts';
 
-/** What etcd's certificates are read with. */
+/** The input for reading the certificates that etcd serves. */
 export interface ServedInput {
   readonly session: Session;
   readonly machine: MachineObservation;
   readonly authorities: readonly Certificate[];
-  /** Whether the node's files may stand in for a port that this host cannot reach. */
+  /** Whether the node's certificate files may replace the probe of a port that this host cannot reach. */
   readonly allowIndirect: boolean;
 }
 

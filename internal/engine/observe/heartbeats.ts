@@ -1,16 +1,19 @@
 import type { Clock } from '../../../pkg/clock/index.ts';
 import type { NodeView } from '../../../pkg/kube/index.ts';
 
-/** How old the last sign of life of a Node is, whatever its clock says. */
+/** Measures the age of each Node's last heartbeat, even if the node's clock is wrong. */
 export interface Heartbeats {
-  /** Time at which the Node's own clock would be now, to judge its Lease by; milliseconds since the epoch. `now` is ours. */
+  /**
+   * The estimated current time on the node's clock, in milliseconds since the epoch, to compare with its Lease. `now`
+   * is this host's time.
+   */
   nodeTime(node: NodeView, now: number): number;
 }
 
 /**
- * Leases carry the time of the machine's clock, which may be minutes off ours. A
- * Lease that was seen to change was renewed since the look before: from then on
- * its age is measured by our monotonic clock alone. Before that, our wall clock has to do.
+ * A Lease carries the time of the node's clock, which may be minutes off this host's. A Lease that changes between two
+ * observations was renewed between them, so from then on its age is measured with the monotonic clock. Until then, this
+ * host's wall clock is used.
  */
 export function createHeartbeats(clock: Pick<Clock, 'monotonic'>): Heartbeats {
   const seen = new Map<string, { readonly renewedAt: number; readonly changedAt: number | undefined }>();
@@ -29,8 +32,9 @@ export function createHeartbeats(clock: Pick<Clock, 'monotonic'>): Heartbeats {
 }
 
 /**
- * How far the Node's clock is ahead of ours, ms. `nodeTime` is what {@link Heartbeats} made of the same two: the same as `now`
- * while the Lease has not been seen to change, when only one that lies in the future tells anything.
+ * How far the node's clock is ahead of this host's, in milliseconds. `nodeTime` is the estimate of {@link Heartbeats}
+ * for the same node and `now`. It equals `now` until the Lease is seen to change, and until then only a Lease dated in
+ * the future reveals an offset.
  */
 export function clockAheadMs({ leaseRenewedAt }: NodeView, nodeTime: number, now: number): number {
   return Math.max(nodeTime, leaseRenewedAt ?? nodeTime) - now;

@@ -4,8 +4,8 @@ import type { Connections } from '../ports.ts';
 import { signedBy } from './machine.ts';
 
 /**
- * Names of the machines whose kubelet serves a certificate that this Kubernetes CA signed (`rotate-server-certificates`),
- * and not one that it made itself. Shows no certificate and trusts none; who cannot be reached is not among them.
+ * The names of the nodes whose kubelet serves a certificate signed by this Kubernetes CA (`rotate-server-certificates`)
+ * instead of a self-signed one. The probe presents no certificate and trusts none. Unreachable nodes are left out.
  */
 export async function kubeletsSignedBy(
   ca: Certificate,

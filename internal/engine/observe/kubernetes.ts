@@ -27,7 +27,7 @@ import { bundleOf, readRootCaBundle } from './root-ca.ts';
 import { readServingRequests } from './serving-certificate.ts';
 import { readStaleWorkloads, type WorkloadMemory } from './workloads.ts';
 
-/** What the cluster-wide reading is made from. */
+/** The input for reading the cluster-wide Kubernetes state. */
 export interface KubernetesInput {
   readonly session: Session;
   /** Control planes to ask, those that are ready first. */
@@ -36,7 +36,7 @@ export interface KubernetesInput {
   readonly machines: readonly string[];
   readonly needs: Needs;
   readonly operation: TalosOperation;
-  /** How much the wall clock is ahead of the operation's time, milliseconds; 0 where it is behind. */
+  /** How far the wall clock is ahead of the operation's time, in milliseconds; 0 if it is behind. */
   readonly aheadMs: number;
   /** The operation's time. */
   readonly now: number;
@@ -85,7 +85,7 @@ export async function observeKubernetes(input: KubernetesInput): Promise<Kuberne
   };
 }
 
-/** The first answer of any control plane; the last failure where none answers. */
+/** Returns the first answer from any control plane, or fails with the last error if none answers. */
 export async function viaAny<T>(
   input: Pick<KubernetesInput, 'session' | 'ask'>,
   work: (client: KubeClient) => Promise<T>,
@@ -93,7 +93,10 @@ export async function viaAny<T>(
   return readingOf(() => input.session.anyKube(input.ask, work));
 }
 
-/** Who signed what programs in the cluster present to the Talos API; the keys beside it stay where they are. */
+/**
+ * Finds which CA signed the certificates that in-cluster programs use for the Talos API. Their private keys are not
+ * used.
+ */
 async function readAccess(
   client: KubeClient,
   { operation, talosCas: authorities }: KubernetesInput,
@@ -106,7 +109,7 @@ async function readAccess(
   });
 }
 
-/** The holder of the Lease is the host name and a UUID; the name of a Node may be longer than that of its host. */
+/** The Lease holder is a hostname followed by a UUID. A Node's name may be longer than its hostname. */
 async function readControllerManager(client: KubeClient, machines: readonly string[]): Promise<string | undefined> {
   const lease = await readLease(client, { namespace: 'kube-system', name: 'kube-controller-manager' });
   const host = lease?.holder.replace(/_[^_]*$/, '') ?? '';
@@ -170,7 +173,7 @@ async function readDraining(client: KubeClient, node: string, { session, operati
 
 /** The mirror pods of a retired or stray Node never become Ready, so only those of the machines count. */
 async function readUnready(client: KubeClient, machines: readonly string[]): Promise<string[]> {
-  // DaemonSets alone have thousands of pods there, and this is read in every look.
+  // Select by label: DaemonSets alone can have thousands of pods in kube-system, and every observation reads this list.
   const labelSelector = `k8s-app in (${[...CONTROL_PLANE_APPS].join(',')})`;
   const pods = await listPods(client, { namespace: 'kube-system', labelSelector });
   return pods

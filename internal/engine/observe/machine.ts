@@ -37,17 +37,17 @@ import { lacksServingCertificate, usesServerTlsBootstrap } from './serving-certi
 import type { ConfigReader, ReplacedCas } from './standing.ts';
 import { readVirtualIp } from './virtual-ip.ts';
 
-/** Everything that the observation of one machine is made from. */
+/** The input for observing one node. */
 export interface MachineInput {
   readonly session: Session;
   readonly state: ClusterState;
   readonly machine: ListedMachine;
   readonly configs: ConfigReader;
-  /** What earlier operations have taken out of service. */
+  /** The CAs that earlier operations have replaced. */
   readonly replaced: ReplacedCas;
   readonly heartbeats: Heartbeats;
   readonly now: number;
-  /** Uids of operations whose cordons are ours: the Nodes carry them. */
+  /** The UIDs of the operations whose cordons count as ours. A cordoned Node carries such a UID. */
   readonly owners: readonly string[];
   /** Set if the operation reboots control planes. */
   readonly risks?: RebootRiskReader | undefined;
@@ -57,7 +57,7 @@ export interface MachineInput {
 export async function observeMachine(input: MachineInput): Promise<MachineObservation> {
   const { session, machine, risks } = input;
   const isPlane = machine.role === 'controlplane';
-  // At once: a Talos API that is slow would make its Lease older than it was when it was read.
+  // Evaluate the Node first. After a slow Talos API call, its Lease would look older than it was when it was read.
   const node = machine.node === undefined ? undefined : toNode(machine.node, input);
   const talos = await readingOf(() => session.talos(machine, (client) => readTalos(client, input)));
   if (talos.known && talos.value.apiServerPort !== undefined) session.listensOn(machine, talos.value.apiServerPort);
@@ -70,7 +70,8 @@ export async function observeMachine(input: MachineInput): Promise<MachineObserv
     role: machine.role,
     talos,
     ...(rebootRisks && { rebootRisks }),
-    // Asked after it was seen which one runs: before, the one that is about to end would answer for the new one.
+    // Check readiness after listing the containers. Otherwise an API server that is about to exit could answer for the
+    // new one.
     ...(isPlane
       ? {
           apiServer: talos.known
@@ -170,10 +171,13 @@ function toService(service: ServiceStatus | undefined): ServiceReading {
   };
 }
 
-/** As many events as Talos keeps of a service: what a full list begins with may be anything. */
+/** The number of events that Talos keeps per service. A full list may have lost its earliest events. */
 const KEPT_EVENTS = 64;
 
-/** The last event `Running` that follows another state: each change of its health adds one more (docs/reference/talos-observed.md). */
+/**
+ * When a service started: the last `Running` event that follows another state. Each health change adds a further
+ * `Running` event (docs/reference/talos-observed.md).
+ */
 function startOf(events: ServiceStatus['events']): number | undefined {
   const isStart = (at: number): boolean =>
     at === 0 ? events.length < KEPT_EVENTS : events[at - 1]?.state !== 'Running';
@@ -186,10 +190,15 @@ async function readPlane(client: TalosMachine): Promise<Pick<TalosReading, 'etcd
   return { etcd, apiServers: apiServersAmong(containers), ...(apiServerPods.length > 0 && { apiServerPods }) };
 }
 
-/** Name of the static pod before the name of the Node; clusters that are hosted on this one have containers of the same name. */
+/**
+ * The static pod's name, without the Node name that follows it. The pod name is needed because hosted clusters run
+ * containers that are also called kube-apiserver.
+ */
 const API_SERVER_POD = 'kube-system/kube-apiserver-';
 
-/** Container ids of the kube-apiservers that run on a control plane; two while the one of before is still ending. */
+/**
+ * The IDs of the kube-apiserver containers on a control plane. There are two while the previous one is still exiting.
+ */
 export async function runningApiServers(client: TalosMachine): Promise<string[]> {
   return apiServersAmong(await client.containers());
 }
@@ -284,14 +293,14 @@ export function signedBy(leaf: Certificate, authority: Certificate): boolean {
   return isSigned;
 }
 
-/** A signature that was verified once stays so; forgotten together with the certificate. */
+/** Caches the results of signature checks per certificate, because they never change. */
 const verdicts = new WeakMap<Certificate, Map<Fingerprint, boolean>>();
 
 function fingerprints(certificates: readonly Certificate[] | undefined): Fingerprint[] {
   return (certificates ?? []).map((certificate) => certificate.fingerprint);
 }
 
-/** Puts a field there that has a value; what a machine does not have is absent. */
+/** Sets a field only if there is a value, so that a certificate that the node lacks stays absent. */
 function set<K extends keyof PkiReading>(
   reading: Writable<PkiReading>,
   key: K,

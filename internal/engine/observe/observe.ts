@@ -42,7 +42,7 @@ export interface Memory {
   readonly workloads: WorkloadMemory;
 }
 
-/** Nothing remembered yet. */
+/** Creates an empty memory for a new run. */
 export function createMemory(clock: Clock, configs: ConfigReader = createConfigReader()): Memory {
   return {
     machines: [],
@@ -58,7 +58,7 @@ export function createMemory(clock: Clock, configs: ConfigReader = createConfigR
   };
 }
 
-/** Everything that an observation is made with. */
+/** The input for an observation. */
 export interface ObserveInput {
   readonly ports: Ports;
   readonly session: Session;
@@ -69,16 +69,19 @@ export interface ObserveInput {
   readonly source?: SecretsBundle | undefined;
 }
 
-/** One immutable picture of the cluster, together with the state that it was compared with. */
+/** An immutable observation of the cluster, together with the stored state that it was compared with. */
 export interface Observed {
   readonly observation: Observation;
   readonly state: ClusterState;
   readonly machines: readonly ListedMachine[];
-  /** Whose cordons count as the operation's own. */
+  /** The UIDs of the operations whose cordons count as this operation's own. */
   readonly owners: readonly string[];
-  /** How much the wall clock was ahead of the operation's time when the look began, milliseconds; below 0 where it was behind. */
+  /**
+   * How far the wall clock was ahead of the operation's time when the observation began, in milliseconds. Negative if
+   * behind.
+   */
   readonly aheadMs: number;
-  /** The operation's time when the look began: nothing in the picture is older. */
+  /** The operation's time when the observation began. No reading in it is older. */
   readonly startedAt: number;
   /** Reads one of the machines once more. */
   readonly lookAgain: (machine: string) => Promise<MachineObservation | undefined>;
@@ -90,7 +93,7 @@ export interface Scope {
   readonly needs?: Needs;
 }
 
-/** Looks at the store and at every machine, each over its own APIs, and at what the next decision needs beyond that. */
+/** Reads the store, every node over its own APIs, and whatever else the next decision needs. */
 export async function observe(input: ObserveInput, scope?: Scope): Promise<Observed> {
   const { ports, session, memory, operation } = input;
   const startedAt = memory.time.now(operation);
@@ -181,7 +184,10 @@ export async function observe(input: ObserveInput, scope?: Scope): Promise<Obser
   };
 }
 
-/** Old credentials are tried last: some twenty handshakes a look are too many while the API servers still settle. */
+/**
+ * Old credentials are probed last, because the probes add about twenty handshakes to each observation, which is too
+ * many while the API servers are still settling.
+ */
 function isSettled({ status }: TalosOperation, needs: { readonly authentication: boolean }): boolean {
   return (
     !needs.authentication ||

@@ -17,13 +17,13 @@ import { type CaChange, changesOf } from '../material.ts';
 import type { ClusterState, Connections } from '../ports.ts';
 import { REPORTS, reportsOnlyNew, type ServiceReport } from './reported.ts';
 
-/** What the proofs are made with. */
+/** The input for verifying that old credentials are refused. */
 export interface RefusalInput {
   readonly connections: Connections;
   readonly clock: Clock;
   readonly state: ClusterState;
   readonly machines: readonly Located[];
-  /** What the nodes report. It stands in for a port that this host cannot reach. */
+  /** What the nodes report. It replaces the probe of a port that this host cannot reach. */
   readonly reported?: readonly MachineObservation[];
   readonly issueLeaf: IssueLeaf;
 }
@@ -37,11 +37,11 @@ interface Attempt {
   readonly place: Place;
 }
 
-/** What listens on a port of every machine, or of every control plane, and how it must refuse. */
+/** A service that listens on every node or on every control plane, and how it must refuse an old credential. */
 interface Endpoint {
   readonly what: string;
   readonly on: 'all' | 'controlplane';
-  /** `configured`: that of kube-apiserver in the machine's configuration. */
+  /** `configured` means the kube-apiserver port in the node's config. */
   readonly port: number | 'configured';
   readonly alpn: readonly string[];
   readonly report: ServiceReport;
@@ -61,10 +61,9 @@ interface Trials {
 }
 
 /**
- * Tries a leaf of every old CA at every endpoint that once accepted it, each over
- * a connection of its own. TLS 1.3 refuses a client certificate only after the
- * handshake, so every trial reads; Kubernetes refuses in HTTP, so those send a
- * request. An endpoint that cannot be reached proves nothing and is said.
+ * Tries a certificate from each old CA at every endpoint that once accepted it, each over a new connection. TLS 1.3
+ * rejects a client certificate only after the handshake, so every probe also reads. Kubernetes rejects it in HTTP, so
+ * those probes send a request. An unreachable endpoint proves nothing and is reported as such.
  */
 export async function observeRefusals(input: RefusalInput): Promise<RefusalProof[]> {
   const proofs = await Promise.all(changesOf(input.state).map((change) => tryEverywhere(input, change)));
@@ -76,7 +75,7 @@ async function tryEverywhere(input: RefusalInput, change: CaChange): Promise<Ref
   const old = await input.issueLeaf(change.old, {
     ...trials.profile({ now: input.clock.now() }),
     validityMs: 3_600_000,
-    // Being expired or unfit may be why it was replaced: what it signs must be refused all the same.
+    // The old CA may have been replaced because it is expired or invalid. Its certificates must still be refused.
     anySigner: true,
   });
   const { connections, clock } = input;
@@ -97,7 +96,10 @@ async function tryEverywhere(input: RefusalInput, change: CaChange): Promise<Ref
   return (await Promise.all(runs)).map((proof) => ({ target: change.target, ...proof }));
 }
 
-/** At the usual port something else may listen, and its answer would prove nothing. */
+/**
+ * The result for an endpoint whose port is unknown. The default port is not probed, because another service may listen
+ * there.
+ */
 function unlocated({ what }: Endpoint, { name, address }: Located): RefusalProof {
   return {
     what: `old client certificate at ${what} of ${name} (${address})`,
@@ -110,22 +112,22 @@ function machinesWith<M extends Located>({ on }: Endpoint, machines: readonly M[
   return machines.filter((machine) => on === 'all' || machine.role === 'controlplane');
 }
 
-/** Where the endpoint is on this machine; undefined where its configuration was not read. */
+/** The address of the endpoint on this node; `undefined` if that depends on a config that could not be read. */
 function placeOn({ what, alpn, port: given, report }: Endpoint, node: Located): Place | undefined {
   const machine = report === REPORTS.etcd ? { ...node, address: node.etcdAddress ?? node.address } : node;
   const port = given === 'configured' ? machine.apiServerPort : given;
   return port === undefined ? undefined : { what, alpn, port, machine };
 }
 
-/** Which machine, and where. */
+/** A node and the addresses of its services. */
 export interface Located extends Pick<ListedMachine, 'name' | 'address' | 'role'> {
-  /** Where its kube-apiserver listens; undefined where its configuration was not read. */
+  /** The port of the node's kube-apiserver; `undefined` if its config was not read. */
   readonly apiServerPort: number | undefined;
   /** Where its etcd listens, if not on `address`. */
   readonly etcdAddress?: string;
 }
 
-/** Where a machine is, as far as it was seen. */
+/** Takes a node's addresses and ports from its observation. */
 export function locate({ name, address, role, talos }: MachineObservation): Located {
   const { apiServerPort, etcd } = talos.known ? talos.value : {};
   const advertised = (etcd?.known === true && etcd.value.addresses) || [];
@@ -133,7 +135,10 @@ export function locate({ name, address, role, talos }: MachineObservation): Loca
   return { name, address, role, apiServerPort, ...(etcdAddress !== undefined && { etcdAddress }) };
 }
 
-/** What the reachability of endpoints is asked with; a machine whose configuration was not read is not asked on the port that it sets. */
+/**
+ * The input for checking which endpoints are reachable. A port that a node's config sets is skipped if that config was
+ * not read.
+ */
 export interface ReachabilityInput {
   readonly connections: Connections;
   readonly machines: readonly Located[];
@@ -148,9 +153,8 @@ export interface UnreachableEndpoint {
 }
 
 /**
- * The endpoints of these targets that this host cannot reach now. Shows no certificate and trusts none: whatever
- * speaks TLS there is reachable. For the plan, so that nobody learns of a closed port
- * in Finalizing.
+ * The endpoints of these targets that this host cannot reach now. The probe presents no certificate and trusts none, so
+ * any TLS server counts as reachable. The plan uses this, so that users learn of a closed port before Finalizing.
  */
 export async function unreachableEndpoints({
   connections,
@@ -164,7 +168,7 @@ export async function unreachableEndpoints({
       if (place === undefined) continue;
       const { address: host } = place.machine;
       const { port, alpn } = place;
-      // Two targets may ask at the same port.
+      // Two targets may use the same port.
       if (asked.has(`${host} ${port}`)) continue;
       const probe = connections.probeTls({ host, port, alpn, trust: [] });
       asked.set(
@@ -177,7 +181,7 @@ export async function unreachableEndpoints({
   return found.filter((each) => each !== undefined);
 }
 
-/** No connection came about, or nothing was served over it: a port that is closed, or filtered on the way. */
+/** Whether the connection failed or the server sent nothing, as with a closed or filtered port. */
 function isUnreachable({ verdict, chain }: TlsProbe): boolean {
   return verdict === 'unreachable' || (verdict === 'timeout' && chain.length === 0);
 }
@@ -211,8 +215,8 @@ const TRIALS: Readonly<Record<CaTarget, Trials>> = {
   etcd: {
     profile: etcdClientProfile,
     where: [
-      // gRPC alone: Talos gives HTTP/1.1 a port of its own (`--listen-client-http-urls`), and a client that offers no
-      // HTTP/2 is hung up on here, whoever it is.
+      // Offer only HTTP/2. Talos serves etcd's HTTP/1.1 on another port (`--listen-client-http-urls`), and this port
+      // disconnects any client that does not offer HTTP/2.
       { what: 'etcd', report: REPORTS.etcd, on: 'controlplane', port: 2379, alpn: ['h2'], trial: clientRefused },
       { what: 'etcd peers', report: REPORTS.etcd, on: 'controlplane', port: 2380, alpn: [], trial: clientRefused },
     ],
@@ -245,7 +249,10 @@ async function clientRefused(attempt: Attempt): Promise<RefusalProof> {
   return proofOf(attempt, { what, outcome, refusal: 'untrusted-client' });
 }
 
-/** We must refuse the server when we trust the old CA alone: it serves nothing of the old one. */
+/**
+ * A client that trusts only the old CA must reject the server, which shows that it no longer serves a certificate from
+ * that CA.
+ */
 async function serverRefused(attempt: Attempt): Promise<RefusalProof> {
   const { connections, change, place } = attempt;
   const { port, alpn, machine } = place;
@@ -269,15 +276,15 @@ function requestRefused(path: string, headers: Readonly<Record<string, string>> 
 }
 
 /**
- * 401: not authenticated. Who is busy, starts or ends (429, 5xx) may say so before it asks who we are. Anything else
- * means that the certificate said it.
+ * 401 means that the certificate was refused. A server that is busy, starting or stopping (429, 5xx) may respond before
+ * it authenticates the client. Any other status means that the certificate was accepted.
  */
 function verdictOf(status: number): RefusalProof['outcome'] {
   if (status === 401) return 'refused';
   return status === 429 || status >= 500 ? 'unknown' : 'accepted';
 }
 
-/** How one handshake ended, and how it had to. */
+/** The actual and the expected result of one handshake. */
 interface Handshake {
   readonly what: string;
   readonly outcome: TlsProbe;
@@ -288,10 +295,11 @@ function proofOf({ change, clock }: Attempt, { what, outcome, refusal }: Handsha
   const { verdict, reason, detail } = outcome;
   if (verdict === 'accepted') return { what, outcome: 'accepted', message: 'the connection was accepted' };
   if (verdict === refusal && reason === 'wrong-name') {
-    // Names are looked at last, when the CA was found good.
+    // The name is verified last, so a name mismatch means that the CA was accepted.
     return { what, outcome: 'accepted', message: `it serves a certificate of the old CA (${detail})` };
   }
-  // Go and OpenSSL may look at the time before the CA: with a clock that is wrong this says nothing of trust.
+  // Go and OpenSSL may check the validity period before the CA. With a wrong clock, such a rejection says nothing about
+  // trust.
   const isForItsTime =
     (reason === 'expired' || reason === 'not-yet-valid') && clock.now() < change.old.certificate.notAfter;
   if (verdict === refusal && !isForItsTime) return { what, outcome: 'refused', message: detail };

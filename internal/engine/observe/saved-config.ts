@@ -28,8 +28,8 @@ export async function readStoredConfig(client: TalosMachine): Promise<string | u
 }
 
 /**
- * Finds the config that the node boots with next. Where the file is hidden, the `persistent` resource stands in for it.
- * An apply writes that resource before the active one, so it is read after `active`.
+ * Finds the config for the node's next boot. If the file is hidden, the `persistent` resource is used instead. An apply
+ * writes that resource before the active one, so it is read after `active`.
  */
 export async function readSavedConfig(
   client: TalosMachine,

@@ -26,7 +26,7 @@ export interface SecretDriftReport {
   readonly unread: ReadonlyMap<string, string>;
   /** By control plane, the fingerprints of its encryption keys and KMS providers, in the order of its config. */
   readonly ciphers: ReadonlyMap<string, readonly string[]>;
-  /** By control plane, what it reads Secrets with. The first one writes. */
+  /** For each control plane, the keys that it can decrypt Secrets with. It encrypts with the first one. */
   readonly forSecrets: ReadonlyMap<string, readonly KeyIdentity[]>;
 }
 

@@ -3,7 +3,10 @@ import { type Certificate, scanCertificates } from '../../../pkg/pki/index.ts';
 import { isTalosError, type TalosMachine } from '../../../pkg/talos/index.ts';
 import type { ServingRequest } from '../../rotation/observation.ts';
 
-/** Spares other nodes two reads. A false match is harmless: such a kubelet has a self-signed certificate. */
+/**
+ * Lets nodes without these settings skip two reads. A false match is harmless: such a kubelet has a self-signed
+ * certificate.
+ */
 const MAY_BOOTSTRAP = /serverTLSBootstrap|rotate-server-certificates/;
 
 const BOOTSTRAPS = /^[^#\n]*(serverTLSBootstrap|rotate-server-certificates)["']?\s*:\s*["']?true/m;

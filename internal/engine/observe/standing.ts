@@ -18,7 +18,7 @@ import { type CaChange, changesOf } from '../material.ts';
 import type { ClusterState } from '../ports.ts';
 import { whySecretIsMissed } from './unknown-places.ts';
 
-/** A machine's configuration, as far as the engine compares it. */
+/** The parts of a machine config that the engine compares. */
 export interface ReadConfig {
   /** SHA-256 of its bytes, lower-case hex. */
   readonly digest: string;
@@ -31,17 +31,17 @@ export interface ReadConfig {
   readonly virtualIps: readonly VirtualIp[];
   /** The host of the cluster endpoint. */
   readonly endpointHost?: string;
-  /** Every CA that it makes etcd trust. */
+  /** Every CA that this config makes etcd trust. */
   readonly etcdCas: readonly Fingerprint[];
 }
 
-/** What configurations are compared with. */
+/** The stored state that machine configs are compared with. */
 export interface Expected {
   readonly state: ClusterState;
   readonly replaced: ReplacedCas;
 }
 
-/** CAs that operations have taken out of service: by fingerprint, the name of the operation. */
+/** Maps the fingerprint of each replaced CA to the name of the operation that replaced it. */
 export type ReplacedCas = ReadonlyMap<Fingerprint, string>;
 
 /** The CAs that the completed ones of these operations have replaced. */
@@ -55,15 +55,20 @@ export function replacedBy(operations: readonly TalosOperation[]): ReplacedCas {
   );
 }
 
-/** Reads configurations, each text once: parsing is most of what a look at a quiet cluster costs. */
+/**
+ * Reads machine configs and parses each text only once, because parsing is the main cost of observing an idle cluster.
+ */
 export interface ConfigReader {
   read(config: string, expected: Expected, where: string): ReadConfig;
 }
 
-/** So many configurations are remembered: those of 1,000 clusters of ten machines. One takes half a kilobyte. */
+/** The cache size: enough for the configs of 1,000 clusters of ten nodes. An entry takes half a kilobyte. */
 const REMEMBERED = 10_000;
 
-/** Keeps where the last configurations stand and nothing of their text. One reader may serve any number of clusters. */
+/**
+ * Creates a reader that caches the results for recent configs, but never their text. Any number of clusters may share
+ * it.
+ */
 export function createConfigReader(limit = REMEMBERED, digestOfText = digestOf): ConfigReader {
   const known = new Map<string, ReadConfig>();
   return {
@@ -71,9 +76,9 @@ export function createConfigReader(limit = REMEMBERED, digestOfText = digestOf):
       const digest = digestOfText(config);
       const key = `${digest} ${materialKey(expected.state)} ${replacedKey(expected.replaced)}`;
       const before = known.get(key);
-      // As long as half of it is free, nothing is about to be forgotten.
+      // While half of the cache is free, no entry is close to eviction, so the order need not be updated.
       if (before !== undefined && known.size <= limit / 2) return before;
-      // A Map keeps the order of insertion: what is used again moves to its end.
+      // A Map keeps insertion order, so reinserting an entry marks it as the most recently used.
       known.delete(key);
       const read = before ?? {
         digest,
@@ -113,7 +118,10 @@ export function digestOf(config: string): string {
   return hash('sha256', config, 'hex');
 }
 
-/** Where a machine's configuration stands for every target, compared with the record, the bundle and what was replaced before. */
+/**
+ * The state of a machine config for each target, compared with the rotation record, the bundle and the CAs replaced
+ * earlier.
+ */
 export function configStandings(config: OpenMachineConfig, expected: Expected): Record<CaTarget, ConfigStanding> {
   const changes = new Map(changesOf(expected.state).map((change) => [change.target, change]));
   const entries = CA_TARGETS.map((target): [CaTarget, ConfigStanding] => {
@@ -124,7 +132,7 @@ export function configStandings(config: OpenMachineConfig, expected: Expected): 
   return Object.fromEntries(entries) as Record<CaTarget, ConfigStanding>;
 }
 
-/** What every standing depends on besides the configuration; asked for every machine of one look. */
+/** A cache key for the stored CAs that a config is compared with. Each observation needs it for every node. */
 function materialKey(state: ClusterState): string {
   const known = materialKeys.get(state);
   if (known !== undefined) return known;
@@ -133,7 +141,7 @@ function materialKey(state: ClusterState): string {
     change.new.certificate.fingerprint,
   ]);
   const held = CA_TARGETS.map((target) => caOf(state.bundle, target).certificate.fingerprint);
-  // A digest, because it is a part of the key of every configuration that is remembered.
+  // Hashed to keep it short, because it is part of the cache key of every config.
   const key = digestOf([...ours, '/', ...held, '/', ...straysOf(state.lost)].join(' '));
   materialKeys.set(state, key);
   return key;
@@ -141,7 +149,7 @@ function materialKey(state: ClusterState): string {
 
 const materialKeys = new WeakMap<ClusterState, string>();
 
-/** The same of what was replaced, which only grows with the operations. */
+/** A cache key for the set of replaced CAs, which changes only when operations add to it. */
 function replacedKey(replaced: ReplacedCas): string {
   if (replaced.size === 0) return '';
   const known = replacedKeys.get(replaced);
@@ -165,9 +173,9 @@ function during(config: OpenMachineConfig, change: CaChange): ConfigStanding {
 }
 
 /**
- * Without a record for the target: the configuration must hold what the bundle holds, and
- * nothing else may issue. What else it accepts is its owner's, except for a CA that an
- * operation replaced: a machine that accepts that one came back with an older disk.
+ * Judges a config for a target that is not being rotated. The config must hold the bundle's CA and issue with no other.
+ * The cluster's owner may add accepted CAs, except one that an operation replaced: a node that accepts such a CA has
+ * come back with an older disk.
  */
 function beforeAny(view: MachineConfigView, { state, replaced }: Expected, target: CaTarget): ConfigStanding {
   const expected = caOf(state.bundle, target).certificate.fingerprint;
@@ -184,13 +192,17 @@ function beforeAny(view: MachineConfigView, { state, replaced }: Expected, targe
     ({ fingerprint }) => !state.lost?.strays[target]?.includes(fingerprint),
   );
   const isThere = certificates.some(({ fingerprint }) => fingerprint === expected);
-  // What a worker has instead of an issuing CA is a list, which may hold others of its owner.
+  // A worker may have a list of accepted CAs instead of an issuing CA, and the cluster's owner may have added others to
+  // it.
   if (isThere && (certificates.length === 1 || (isList && view.role === 'worker'))) return { stage: 'Before' };
   const texts = certificates.map((each) => shortFingerprint(each.fingerprint)).join(', ') || 'nothing';
   return { stage: 'Foreign', why: `the configuration holds ${texts}; the bundle holds ${shortFingerprint(expected)}` };
 }
 
-/** The accepted list, which on workers is all that there is; a bundle in `cluster.etcd.ca` is compared as a whole. */
+/**
+ * Reads each target's accepted CAs, which on workers are the only CAs. Several certificates in `cluster.etcd.ca` are
+ * compared as one value.
+ */
 const ACCEPTED: Readonly<Record<CaTarget, (view: MachineConfigView) => readonly Certificate[]>> = {
   talos: (view) => view.talos.accepted,
   kubernetes: (view) => view.kubernetes.accepted,
@@ -199,7 +211,7 @@ const ACCEPTED: Readonly<Record<CaTarget, (view: MachineConfigView) => readonly 
     aggregator ? [...aggregator.besideIssuing, ...aggregator.accepted] : [],
 };
 
-/** What issues (or, on workers, is trusted) for each target; `undefined` where the machine has none. */
+/** Reads each target's issuing CA or, on workers, its trusted CAs. `undefined` if the node has none. */
 const ISSUING: Readonly<Record<CaTarget, (view: MachineConfigView) => Issuing | undefined>> = {
   talos: (view) => issuing(view.talos),
   kubernetes: (view) => issuing(view.kubernetes),
@@ -210,7 +222,7 @@ const ISSUING: Readonly<Record<CaTarget, (view: MachineConfigView) => Issuing | 
 
 interface Issuing {
   readonly certificates: readonly Certificate[];
-  /** They are the accepted list, because nothing issues. */
+  /** True if the config has no issuing CA, so the certificates are its list of accepted CAs. */
   readonly isList: boolean;
 }
 

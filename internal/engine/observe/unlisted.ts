@@ -5,21 +5,24 @@ import type { ListedMachine } from '../machines.ts';
 import type { Session } from '../session.ts';
 import { readingOf } from '../unknown.ts';
 
-/** What one run remembers of the members of discovery. */
+/** What one run remembers about the members that Talos discovery lists. */
 export interface Members {
-  /** What became of asking them; times are of the monotonic clock. */
+  /** The results of probing each member. Times are from the monotonic clock. */
   readonly asked: Map<string, History>;
-  /** Names that were in the list once. One of these that loses its Node and then goes silent was removed, as by an autoscaler. */
+  /**
+   * The names that once had a Node. If such a member loses its Node and stops responding, it was removed, for example
+   * by an autoscaler.
+   */
   readonly listed: Set<string>;
 }
 
 interface History {
-  /** When it was last asked in vain; absent where it has answered since. */
+  /** When a probe last got no response. Absent if the member has responded since. */
   readonly silentAt?: number;
   readonly heard?: { readonly at: number; readonly as: Candidate };
 }
 
-/** What machines without a Node are looked for with. */
+/** The input for finding machines that have no Node. */
 export interface UnlistedInput {
   readonly session: Session;
   readonly clock: Pick<Clock, 'monotonic'>;
@@ -27,27 +30,30 @@ export interface UnlistedInput {
   readonly machines: readonly ListedMachine[];
 }
 
-/** A member that is in no list, and what was heard of it. */
+/** A discovery member without a Node, and the result of probing it. */
 interface Candidate extends UnlistedMachine {
-  /** Absent where it does not answer, or refuses us. */
+  /** Absent if the machine does not respond or rejects the client. */
   readonly bootId?: string;
 }
 
-/** How long one answer may take: every look waits for it. */
+/** The timeout of one probe. It is short, because every observation waits for it. */
 const ASK_MS = 3_000;
 
-/** As long as for the other reads of a control plane, which run at the same time and may be proxied. */
+/** The same timeout as for the other reads of a control plane, which run concurrently and may be proxied. */
 const LIST_MS = 10_000;
 
-/** After how long one that did not answer is asked again. Machines that an autoscaler has removed stay in discovery for half an hour. */
+/**
+ * How long to wait before probing an unresponsive member again. Machines that an autoscaler has removed stay in
+ * discovery for half an hour.
+ */
 const ASK_AGAIN_MS = 30_000;
 
-/** For so long one that has answered still counts: it may be rebooting, or one answer was slow. */
+/** A member counts as reachable for this long after its last response, because it may be rebooting or slow. */
 const HEARD_MS = 600_000;
 
 /**
- * Begins to ask discovery for machines that have no Node, beside the other readings of a look. What it
- * returns leaves out those of these machines that are in the list under another name and address.
+ * Starts searching discovery for machines that have no Node, in parallel with the other readings of an observation. The
+ * result leaves out machines that have a Node under another name and address.
  */
 export function lookForUnlisted(
   input: UnlistedInput,
@@ -64,8 +70,9 @@ export function lookForUnlisted(
 }
 
 /**
- * Each control plane is asked: one that has just booted knows nobody but itself. Where they do not even name the list it
- * is unknown: `unreachable` where one of them could not be asked, `failed` where all were, as where discovery is off.
+ * Asks every control plane for its discovery members, because one that has just booted knows only itself. If the
+ * answers lack even the known Nodes, the result is unknown: `unreachable` if a control plane could not be asked, and
+ * otherwise `failed`, as when discovery is disabled.
  */
 async function candidatesOf(input: UnlistedInput): Promise<Reading<readonly Candidate[]>> {
   const { session, machines } = input;
@@ -78,7 +85,7 @@ async function candidatesOf(input: UnlistedInput): Promise<Reading<readonly Cand
   );
   const named = machines.filter(({ name }) => members.has(name)).length;
   const strangers = [...members.values()].filter((member) => !isListed(member, machines));
-  // Who is named counts even where others are missing.
+  // A member without a Node is reported even if discovery lacks some of the known Nodes.
   if (named < machines.length && strangers.length === 0) {
     const unread = readings.find((each) => !each.known);
     if (unread !== undefined) return { ...unread, why: 'unreachable' };
@@ -118,7 +125,10 @@ async function ask(
   return found ?? lately;
 }
 
-/** Whoever shows a certificate of this cluster is of it, also when it refuses ours, or the call. */
+/**
+ * Probes a machine. One that serves a certificate of this cluster belongs to it, even if it rejects our certificate or
+ * the call.
+ */
 async function askAt(session: Session, at: { name: string; address: string }): Promise<Candidate | undefined> {
   try {
     const bootId = await session.talos(at, (client) => client.bootId({ deadlineMs: ASK_MS }));

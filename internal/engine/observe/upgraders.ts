@@ -4,7 +4,7 @@ import { hasLogs } from '../clients/capability.ts';
 import { viaAny } from './kubernetes.ts';
 import type { Memory, Observed, ObserveInput } from './observe.ts';
 
-/** How long a cluster without an upgrade controller is not asked again. */
+/** How long to wait before checking again on a cluster that has no upgrade controller. */
 const ABSENT_MS = 60_000;
 
 /** A Job that this process has seen unfinished for this long has stalled. */
@@ -26,7 +26,7 @@ export function withoutStalled(before: Seen | undefined, read: readonly Upgrader
   return { at, jobs, upgraders: read.map((each) => ({ ...each, jobs: each.jobs.filter(isLive) })) };
 }
 
-/** Adds the upgrade controllers to an observation. While no API server answers, the last reading stands. */
+/** Adds the upgrade controllers to an observation. While no API server answers, the last reading is reused. */
 export async function observeUpgraders(
   { ports, session, memory }: ObserveInput,
   observed: Observed,

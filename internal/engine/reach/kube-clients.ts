@@ -9,24 +9,24 @@ import { isEndpoint, keyOf, type MachineRef, type Network } from './network.ts';
 import { SKIP_FILTERED_MS } from './routed-connections.ts';
 import type { TalosClients } from './talos-clients.ts';
 
-/** Reads what machines hand out. */
+/** Parsers for the data that nodes return. */
 export interface Readers {
   readonly kubeconfig: typeof fromKubeconfig;
-  /** Where a machine's configuration lets kube-apiserver listen. */
+  /** Reads the kube-apiserver port from a machine config. */
   readonly apiServerPort: typeof readApiServerPort;
 }
 
 /** A Kubernetes API address, and the name to verify if that is not its host. */
 export type KubeAddress = NonNullable<ClusterAccess['kubeconfigServer']>;
 
-/** In every API server's certificate, unlike the address of a tunnel or of a Talos endpoint. */
+/** A name that every API server's certificate has, unlike the address of a tunnel or of a Talos endpoint. */
 const SERVICE_NAME = 'kubernetes';
 
 /** The address that the user gave for the Kubernetes API. */
 export function userEndpoint({ kubernetesEndpoint, kubeconfigServer }: ClusterAccess): KubeAddress | undefined {
   if (kubernetesEndpoint === undefined) return kubeconfigServer;
   const { host } = splitAddress(URL.parse(kubernetesEndpoint)?.host ?? '', 443);
-  // A DNS name stays: a load balancer may route by it.
+  // Keep a DNS name as the TLS server name, because a load balancer may route by it.
   return { server: kubernetesEndpoint, serverName: isIP(host) === 0 ? undefined : SERVICE_NAME };
 }
 
@@ -134,7 +134,7 @@ export class KubeClients {
     return this.#unlessFiltered(this.#serverOf(machine), () => this.#open(machine), work);
   }
 
-  /** While another address works, one that has only ever dropped packets is not waited for on every call. */
+  /** Skips an address that has only ever timed out while another address works, so that not every call waits for it. */
   async #unlessFiltered<T>(server: KubeServer, open: () => Promise<KubeClient>, work: Work<T>): Promise<T> {
     const { clock } = this.#with;
     const { timedOut } = server;
@@ -143,7 +143,10 @@ export class KubeClients {
     return server.run(open, work);
   }
 
-  /** Only addresses that the user gave: the server in a kubeconfig that a node issues is never dialled. */
+  /**
+   * The attempts through fallback addresses. Only addresses from the user are dialled, never the server in a kubeconfig
+   * that a node issues.
+   */
   async #fallbacks<T>(issuers: readonly MachineRef[], work: Work<T>): Promise<(() => Promise<T>)[]> {
     const { network } = this.#with;
     const covered = new Set([...issuers, ...network.nodes.values()].map(({ address }) => address));

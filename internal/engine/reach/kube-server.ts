@@ -27,7 +27,7 @@ export class KubeServer {
     } catch (error) {
       if (!isKubeError(error, 'untrusted-server', 'untrusted-client', 'unauthorized')) throw error;
       this.close();
-      // A kubeconfig that was issued this moment and is refused is an answer, not a stale one.
+      // If a freshly issued kubeconfig is rejected, fetching another one would not help.
       if (isFresh) throw error;
       return work(this.#keep(await open()));
     }
@@ -38,13 +38,15 @@ export class KubeServer {
     this.#client = undefined;
   }
 
-  /** After a reboot. */
+  /** Resets the connection state after the node has rebooted. */
   forget(): void {
     this.close();
     this.#patience = undefined;
   }
 
-  /** Watches every request: of those made together, the caller sees only the first failure. */
+  /**
+   * Keeps the client and inspects each of its failures, because a caller of parallel requests sees only the first one.
+   */
   #keep(client: KubeClient): KubeClient {
     const request = async <T>(asked: KubeRequest): Promise<T> => {
       try {
@@ -67,7 +69,7 @@ export class KubeServer {
     this.hasAnswered ||= error.status !== undefined;
     // A failure of the socket has a cause; our own deadline has none.
     if (isKubeError(error, 'unreachable', 'timeout') && error.cause === undefined) this.timedOut = { at: now, error };
-    // A budget asks for patience with one eviction, not with the server.
+    // A Retry-After from a PodDisruptionBudget applies to that one eviction, not to all requests to the server.
     if (error.retryAfterMs === undefined || error.causes.some(({ reason }) => reason === 'DisruptionBudget')) return;
     this.#patience = { until: now + Math.min(error.retryAfterMs, LONGEST_PATIENCE_MS), answer: error };
   }

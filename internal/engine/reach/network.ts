@@ -17,7 +17,7 @@ export interface NetworkNode extends MachineRef {
   readonly mayBeShared?: boolean;
 }
 
-/** What a session knows about the ways into a cluster. */
+/** What a session knows about the routes to a cluster's nodes. */
 export interface Network {
   /** By name. Empty until the Nodes have been listed. */
   nodes: ReadonlyMap<string, NetworkNode>;
@@ -35,7 +35,7 @@ export interface Network {
 /** The part of a store that says how to reach the cluster. */
 export type AccessStore = Pick<EngineStore, 'endpoints' | 'access'>;
 
-/** Reads nothing before it is asked. */
+/** Creates the network state. It reads the store only on demand. */
 export function createNetwork(store: AccessStore | undefined): Network {
   let loading: Promise<void> | undefined;
   async function read(): Promise<void> {

@@ -19,7 +19,7 @@ function aliasRoute(machine: MachineRef, address: string): Route {
   return { address, servername: machine.address, verifyName: true };
 }
 
-/** More endpoints than this are a `nodes` list of workers, which don't forward. */
+/** The most endpoints to try. A longer list is a `nodes` list of workers, which do not forward calls. */
 const MAX_ENDPOINTS = 7;
 
 /** Every route to a node, direct ones first. `routeOf` gives the current route to a control plane. */

@@ -11,7 +11,7 @@ const MAX_WORKER_CONNECTIONS = 32;
 /** Time for one route to answer during a search. */
 const SEARCH_MS = 10_000;
 
-/** After this long on a detour, a node that was once reached on its default route is tried there again. */
+/** A node that was once reached on its default route is tried there again after this long on another route. */
 const DETOUR_MS = 60_000;
 
 type Work<T> = (client: TalosMachine) => Promise<T>;
@@ -154,7 +154,7 @@ export class TalosClients {
   /** Runs `work` with the first identity that the node accepts. */
   async #authenticated<T>(link: Link, work: Work<T>): Promise<T> {
     const [first] = this.#identities;
-    // An identity that was withdrawn (renewed, or its CA is gone) is replaced.
+    // Replace an identity that is no longer offered, because it was renewed or its CA is gone.
     if (first !== undefined && !this.#identities.includes(link.identity)) swap(link, first);
     const others = this.#identities.filter((identity) => identity !== link.identity);
     for (;;) {

@@ -115,7 +115,7 @@ export async function observeDrift(input: ObserveInput, base: Observed): Promise
   };
 }
 
-/** The rotations that wait for a repair to bring the successor of an expired CA to the nodes. */
+/** The names of the rotations that are waiting for a repair to replace an expired CA on the nodes. */
 async function namesOfInterrupted(store: EngineStore, operations: readonly TalosOperation[]): Promise<string[]> {
   const begun = operations.filter(({ status }) => status.stage !== 'Pending');
   const found = await Promise.all(

@@ -22,7 +22,7 @@ import { refuseOldToken } from '../act/guard.ts';
 import type { EngineTrack } from '../track.ts';
 import { observeDrift, observeNodes } from './observe.ts';
 
-/** Drift repair. The bundle is its goal, so it has no new secrets to store. */
+/** The track that repairs drift. It brings the nodes in line with the bundle, so it has no new secrets to store. */
 export const repairTrack: EngineTrack = {
   readsWorkers: true,
   observeNodes,

@@ -10,22 +10,22 @@ import { messageOf } from '../unknown.ts';
 import { saysTheSame } from './report.ts';
 
 /**
- * Tells the cluster what is done to it, as events of Kubernetes: `kubectl describe node`
- * then says who cordoned and rebooted it, and why.
+ * Records Ichor's actions as Kubernetes events, so that `kubectl describe node` shows who cordoned and rebooted a node,
+ * and why.
  */
 export interface Announcer {
-  /** Takes one look; never waits, and never throws. */
+  /** Queues the events for one reconcile. Never blocks or throws. */
   look(reconciled: Reconciled): void;
-  /** Gives what is still on its way a moment, then closes all connections. */
+  /** Waits briefly for pending events, then closes all connections. */
   close(): Promise<void>;
 }
 
-/** What an announcer is made with. */
+/** The options for creating an announcer. */
 export interface AnnouncerOptions {
   readonly ports: Pick<Ports, 'clock' | 'connections' | 'store'>;
-  /** Where this process runs; shown as the instance that reports. */
+  /** The host that this process runs on. Events show it as the reporting instance. */
   readonly host: string;
-  /** Told of each event that no API server took, in words. */
+  /** Called with the reason for each event that no API server accepted. */
   onLost?(why: string): void;
   /** Reads the kubeconfigs that machines issue. */
   readonly readers?: Readers;
@@ -34,15 +34,19 @@ export interface AnnouncerOptions {
 /** Longest time for one event at each API server that is tried. */
 const EVENT_DEADLINE_MS = 5_000;
 
-/** More than these wait only while no API server answers: then the later ones are left out. */
+/**
+ * The maximum number of queued events. The queue fills only while no API server answers, and later events are then
+ * dropped.
+ */
 const MOST_WAITING = 20;
 
-/** How long the end waits for what is on its way. */
+/** How long `close` waits for pending events. */
 const LAST_MOMENT_MS = 3_000;
 
 /**
- * Events are for people and decide nothing, so they have connections of their own and are sent beside the rotation,
- * one after the other: an API server that refuses or delays them changes nothing. What cannot be sent is left out.
+ * Creates an announcer. Events are only informational, so they are sent in the background, one at a time, over separate
+ * connections. An API server that rejects or delays them does not affect the rotation. An event that cannot be sent is
+ * dropped.
  */
 export function createAnnouncer({ ports, host, onLost, readers }: AnnouncerOptions): Announcer {
   const { clock } = ports;
@@ -99,12 +103,15 @@ export function createAnnouncer({ ports, host, onLost, readers }: AnnouncerOptio
   };
 }
 
-/** What `kubectl describe node` looks for: the kubelet names its Node by its name. */
+/**
+ * The UID that an event refers to. For a Node it is the name, which the kubelet also uses and `kubectl describe node`
+ * looks for.
+ */
 function uidOf({ regarding }: Announcement): string | undefined {
   return regarding.kind === 'Node' ? regarding.name : undefined;
 }
 
-/** Control planes that are ready, the one that it is about last: it may be about to go. */
+/** The ready control planes. The node that the event is about comes last, because it may be about to go down. */
 function serversFor({ regarding }: Announcement, { observation }: Reconciled): readonly MachineRef[] {
   const ready = observation.machines.filter(({ apiServer }) => apiServer?.known === true && apiServer.value.ready);
   const isIt = ({ name }: MachineRef) => regarding.kind === 'Node' && name === regarding.name;

@@ -30,7 +30,7 @@ export interface StatusInput {
   readonly stage?: OperationStage | undefined;
 }
 
-/** Renders a decision as status: the one place in which people's words for it are made. */
+/** Renders a decision as the operation's status. This is the only place that produces its human-readable text. */
 export function statusOf(input: StatusInput): OperationStatus {
   const { operation, decision, observation, patch } = input;
   const { remedies: previous, ...status } = operation.status;
@@ -39,7 +39,7 @@ export function statusOf(input: StatusInput): OperationStatus {
   const stage = input.stage ?? status.stage;
   const update = { operation, decision, observation, patch, stage, now };
   const waits = waitsAfter(status.caRotation.waits ?? [], decision, observation.now);
-  // A block that an earlier release stored stays one.
+  // An operation that an earlier release stored as blocked stays blocked.
   const isUntimed = status.caRotation.waits === undefined && decision.kind === 'blocked';
   const caRotation = { ...rolloutAfter(update), ...(!isUntimed && { waits }) };
   const reports = engineTracks(operation).map((track) => track.report(update, caRotation));
@@ -112,7 +112,7 @@ function conditionsOf(
   const kept = status.conditions.filter((each) => !wanted.some((other) => other.type === each.type));
   const changed = wanted.map((each) => {
     const before = status.conditions.find((other) => other.type === each.type);
-    // The time is that of the last change of the value, and is what settles are measured from.
+    // `lastTransitionTime` changes only with the condition's value, because settle times are measured from it.
     return { ...each, lastTransitionTime: before?.status === each.status ? before.lastTransitionTime : now };
   });
   return [...kept, ...changed];
@@ -128,7 +128,7 @@ function historyOf(status: OperationStatus, entry: OperationStatus['history'][nu
   return isSame ? status.history : [...status.history, entry].slice(-HISTORY_LENGTH);
 }
 
-/** Whether two messages are the same but for a countdown: those change every second and are no news. */
+/** Whether two messages are equal apart from a countdown, which changes every second. */
 export function saysTheSame(a: string, b: string): boolean {
   return a === b || withoutNumbers(a) === withoutNumbers(b);
 }
@@ -148,7 +148,7 @@ export function changeOf(operation: TalosOperation, decision: Decision, status: 
   };
 }
 
-/** Whether the new status is worth a write: a countdown alone is not. */
+/** Whether the new status is worth writing. A change in a countdown alone is not. */
 export function isNews(before: OperationStatus, after: OperationStatus): boolean {
   return !tellsTheSame(before, after);
 }
@@ -165,14 +165,14 @@ function tellsTheSame(before: OperationStatus, after: OperationStatus): boolean 
 }
 
 function isSameCondition(before: OperationCondition, after: OperationCondition | undefined): boolean {
-  // Most conditions are those of before, the same object.
+  // Most conditions are unchanged, and are then the same object.
   if (before === after || after === undefined) return before === after;
   const { message, ...rest } = before;
   const { message: nextMessage, ...nextRest } = after;
   return saysTheSame(message, nextMessage) && isSame(rest, nextRest);
 }
 
-/** Whether two values are written as the same JSON, whatever the order of their keys: what is undefined is not written. */
+/** Whether two values serialize to the same JSON, ignoring key order and undefined fields. */
 function isSame(a: unknown, b: unknown): boolean {
   if (a === b) return true;
   if (!isObject(a) || !isObject(b) || Array.isArray(a) !== Array.isArray(b)) return false;

@@ -39,7 +39,7 @@ export async function releaseSource({ ports: { store }, observed }: Actor): Prom
   const isDone = operation.status.stage === 'Done';
   const rotated = isDone ? targetsOfOperation(operation) : [];
   const hasStarted = operation.status.stage !== 'Pending';
-  // A response that was refused leaves no options behind, unless it has listed the leak already.
+  // A refused leak response keeps no options for the next rotation, unless it has already recorded the leak.
   const isOpen = hasStarted || (await readLeaks(store)).some((each) => each.operation === operation.metadata.name);
   if (source?.known && hasStarted && (isDone || hasAnyOf(bundle, source.value, operation)))
     await notePartialRotation(store, bundle, kept, { name: sourceName(to), bundle: source.value, rotated });

@@ -50,7 +50,7 @@ export async function observeSource(input: ObserveInput, observed: Observed): Pr
     const used = new Set([...own, ...usedValues(isResponse ? [] : await publishedIn(input.session, machines))]);
     const listed = await knownLeaks(ports.store, input.session, machines);
     const declared = isResponse ? await leakedSecrets(ports, operation, listed) : [];
-    // The operation that a response waits for removes its records as it ends.
+    // A leak response may be waiting for another operation, which removes its own records when it ends.
     const keepsRecords = !isResponse || observed.observation.store.otherOperations.length === 0;
     return compare(
       { store: ports.store, state: observed.state, operation, next, used, listed, declared, keepsRecords },
@@ -60,7 +60,10 @@ export async function observeSource(input: ObserveInput, observed: Observed): Pr
   return { ...observed, observation: { ...observed.observation, source } };
 }
 
-/** The history names a CA by its certificate, and only the key that wrote. The kept secrets add the other keys. */
+/**
+ * The history identifies a CA by its certificate, and lists only the encryption keys that were used for writing. The
+ * secrets that the store has kept supply the other keys.
+ */
 async function readUsedSecrets(store: EngineStore): Promise<ReadonlySet<string>> {
   const kept = [
     ...((await store.readArchive?.()) ?? []).flatMap(secretsInBundle),
@@ -76,7 +79,7 @@ interface Comparison {
   readonly next: SecretsBundle;
   readonly used: ReadonlySet<string>;
   readonly listed: readonly LeakedSecret[];
-  /** What the operation is about to list. */
+  /** The secrets that the operation is about to list as leaked. */
   readonly declared: readonly HeldSecret[];
   readonly keepsRecords: boolean;
 }
@@ -118,10 +121,10 @@ async function compare(comparison: Comparison, now: number): Promise<SourceReadi
   };
 }
 
-/** A listed secret must not come back. After a leak, the bundle must not even keep one. */
+/** A leaked secret must not be brought back. A rotation after a leak must not even keep one in the bundle. */
 function leaked({ listed, declared, operation, next }: Comparison, differing: readonly Target[]): SourceProblem[] {
   const refusesBundle = operation.spec.rotation?.compromised === true;
-  // Ichor cannot tell a finished response that is repeated from a second leak.
+  // Ichor cannot distinguish a rerun of a finished leak response from a response to a second leak.
   const isAnswer = (target: Target): boolean =>
     !differing.includes(target) && listed.some((each) => each.target === target);
   return namesOf(next).flatMap((secret) => {

@@ -60,7 +60,10 @@ function heldBefore(heldBy: string | undefined): EvictionProgress | undefined {
   return heldBy === undefined ? undefined : { heldBy, stalled: 'before' };
 }
 
-/** Only a Deployment reports that it cannot create a pod. A controller that can needs seconds. */
+/**
+ * Explains missing pods. Only a Deployment reports that it cannot create a pod. A working controller creates one within
+ * seconds.
+ */
 function whyMissing({ name, object, now, changedAt }: Subject, pods: readonly WorkloadPod[]): string | undefined {
   const wanted = wantedPods(name.kind, object);
   return pods.length < wanted && now - changedAt >= CREATION_MS
@@ -91,7 +94,7 @@ function whyNotEvicted(
   return warning && troubleText(warning);
 }
 
-/** The only ready pod of a Deployment stays if its replacement could not take its place. */
+/** Why a Deployment's only ready pod must not be evicted: its replacement could not take its place. */
 async function whyNoReturn(
   { placement, name, object }: Subject,
   pods: readonly WorkloadPod[],
@@ -103,7 +106,9 @@ async function whyNoReturn(
     : `its only ready pod is on ${only.node}, where no new pod can be scheduled`;
 }
 
-/** Pods that wait for a place go first, or they would take the one that becomes free. Failed pods go last. */
+/**
+ * Unschedulable pods are evicted first, or they would take the capacity that an eviction frees. Failed pods go last.
+ */
 const ORDER = ['unschedulable', undefined, 'failing', 'unready'] as const;
 
 function nextToEvict(pods: readonly WorkloadPod[]): WorkloadPod | undefined {
@@ -131,7 +136,8 @@ export async function nextRestartStep(
       ? { heldBy, stalled: 'by-restart' }
       : { restart: { message: `${ready} of ${wanted} pods are ready`, since } };
   }
-  // Every pod goes, stale or not: the CA and the service-account key share the request, and disagree about that.
+  // Evict every pod, stale or not: the CA and the service-account key share this restart, and each considers different
+  // pods stale.
   const next = nextToEvict(old);
   if (next !== undefined) return { evict: { name: next.name, uid: next.uid, why: 'a rollout could not finish' } };
   const young = pods.filter((pod) => !old.includes(pod) && skewMs !== undefined && pod.createdAt < changedAt + skewMs);
@@ -140,7 +146,10 @@ export async function nextRestartStep(
   return { replacements, restart: { message: 'its new pods are not marked yet', since } };
 }
 
-/** Pods that were stuck before are no cause, and neither is a surplus one while its sibling starts. */
+/**
+ * Why a replacement pod fails. Pods that were already stuck do not count, nor does a surplus pod while its sibling
+ * starts.
+ */
 function whyReplacementFails(
   object: WorkloadObject,
   pods: readonly WorkloadPod[],

@@ -16,12 +16,12 @@ export interface RestartRequest {
   isMarked?: boolean;
   /** When its pods were first seen replaced and ready. */
   replacedAt?: number | undefined;
-  /** Set once its budgets have caught up as well. */
+  /** Set once the workload's PodDisruptionBudgets count the new pods too. */
   isFinished?: boolean;
 }
 
 /**
- * By workload. They are not stored: the pods show what is left to do, and a new process requests at most one more
- * restart before it sees that something undoes it.
+ * The restart requests by workload. They are kept in memory only: the pods show what is left to do, and a new process
+ * requests at most one more restart before it detects that something reverts the request.
  */
 export type RestartRequests = Map<string, RestartRequest>;

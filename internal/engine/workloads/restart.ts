@@ -25,7 +25,7 @@ export async function restartOwner(actor: Actor, { owner, evict, replacements, f
     return;
   }
   const { restarts } = actor.session;
-  // One time for all API servers that may be asked: the same annotation twice starts one rollout.
+  // Use one timestamp for every API server that is tried, so that a repeated write starts only one rollout.
   const at = actor.time.now(actor.observed.observation.operation);
   const note = (change: Partial<RestartRequest>): void => void Object.assign(restarts.get(owner) ?? {}, change);
   if (replacements !== undefined) {

@@ -50,7 +50,7 @@ export interface RolloutQuery {
 
 interface Restart extends Pick<RolloutQuery, 'excluded'> {
   readonly request: RestartRequest | undefined;
-  /** It was requested, and the workload no longer has its annotation. */
+  /** A restart was requested, but the workload no longer has the restart annotation. */
   readonly isUndone: boolean;
 }
 
@@ -149,7 +149,7 @@ async function readRollout(
   return withBudgets(progress, await coveringBudgets(client, name.namespace, object), subject, request);
 }
 
-/** A budget holds the next step, unless it may only have yet to count the new pods. */
+/** An exhausted PodDisruptionBudget blocks the next step, unless its status may just be lagging behind the new pods. */
 function withBudgets(
   progress: Rollout,
   covering: readonly CoveringBudget[],

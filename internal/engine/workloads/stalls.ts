@@ -1,6 +1,6 @@
 import type { PodTrouble, WorkloadObject, WorkloadPod } from '../../../pkg/kube/index.ts';
 
-/** How long each kind of trouble lasts before it is not expected to pass by itself. */
+/** How long each kind of pod problem must last before it is no longer expected to resolve by itself. */
 const LASTING_MS: Readonly<Record<PodTrouble['kind'], number>> = {
   unschedulable: 30_000,
   failing: 120_000,

@@ -2,10 +2,10 @@ import { basename, dirname, join } from 'node:path';
 import { fromFileSystem, StoreError } from '../error.ts';
 import type { StoreFileSystem } from './file-system.ts';
 
-/** Marks the files that exist only while they are written; whoever takes the lock clears those that were left behind. */
+/** Matches the temporary files of atomic writes. The process that takes the lock removes any that were left behind. */
 const TEMPORARY = /^\..+\.[0-9a-f]{16}\.tmp$/;
 
-/** What writing needs: the file system, and names that no other process uses. */
+/** What a write needs: the file system, and file names that no other process uses. */
 export interface WriteMeans {
   readonly files: StoreFileSystem;
   /** Sixteen hexadecimal digits, new at each call. */
@@ -13,10 +13,11 @@ export interface WriteMeans {
 }
 
 /**
- * Puts `bytes` in the place of a file in one step, durably: a new file is written and forced to the disk, renamed over
- * the old one, and the folder is forced to the disk. Whoever reads meanwhile, or after a crash at any point, finds the
- * old content or the new one, whole. Then the file is read back and compared.
- * Errors: {@link StoreError}; `not-done` while the old content is certainly in place, `unknown` after the rename.
+ * Replaces a file atomically and durably: writes and syncs a temporary file, renames it over the old one, and syncs the
+ * directory. A reader always finds the complete old or new content, even after a crash. The file is then read back and
+ * compared.
+ * Errors: {@link StoreError}, with `not-done` while the old content is certainly in place, and `unknown` after the
+ * rename.
  */
 export async function replaceFile(means: WriteMeans, path: string, bytes: Uint8Array): Promise<void> {
   await placeFile(means, { path, bytes, place: (temporary) => means.files.rename(temporary, path) });
@@ -95,7 +96,7 @@ export async function removeFile(files: StoreFileSystem, path: string): Promise<
   await syncFolderOf(files, path);
 }
 
-/** Makes a folder where there is none, durably. */
+/** Creates a directory durably, unless it exists. */
 export async function ensureDirectory(files: StoreFileSystem, directory: string): Promise<void> {
   if ((await files.facts(directory)) !== undefined) return;
   try {
@@ -106,7 +107,7 @@ export async function ensureDirectory(files: StoreFileSystem, directory: string)
   await syncFolderOf(files, directory);
 }
 
-/** Clears what a write that was killed left in a folder. */
+/** Removes the temporary files that an interrupted write left in a directory. */
 export async function clearTemporaries(files: StoreFileSystem, directory: string): Promise<void> {
   for (const name of await files.list(directory)) {
     if (TEMPORARY.test(name)) await files.remove(join(directory, name));

@@ -16,21 +16,27 @@ const Entry = z.strictObject({
   message: z.string(),
 });
 
-/** Adds one line to the trail, durably. A line that a crash tore is closed first, so that it spoils only itself. */
+/**
+ * Appends one line to the audit trail, durably. A line that a crash truncated is terminated first, so it cannot corrupt
+ * the new one.
+ */
 export async function appendAuditEntry(files: StoreFileSystem, path: string, entry: AuditEntry): Promise<void> {
   try {
     const before = await files.read(path);
     const isTorn = before !== undefined && before.length > 0 && before.at(-1) !== 0x0a;
     await files.append(path, Buffer.from(`${isTorn ? '\n' : ''}${JSON.stringify(entry)}\n`));
-    // The name of a new file is durable only with its folder.
+    // A new file is durable only once its directory is synced.
     if (before === undefined) await files.syncDirectory(dirname(path));
   } catch (cause) {
-    // Some bytes of the line may be there.
+    // Part of the line may have been written.
     throw fromFileSystem(cause, path, { doing: 'write the audit trail', outcome: 'unknown' });
   }
 }
 
-/** The trail, oldest first. Lines that are no entry are counted, not refused: a crash may have torn one. */
+/**
+ * Parses the audit trail, oldest first. Invalid lines are counted instead of causing an error, because a crash may
+ * truncate one.
+ */
 export function parseAudit(bytes: Uint8Array | undefined): { entries: AuditEntry[]; torn: number } {
   const entries: AuditEntry[] = [];
   let torn = 0;

@@ -29,7 +29,7 @@ import { readExport } from '../read-export.ts';
 import type { ClusterState } from '../store.ts';
 import { ensureDirectory, removeFile, replaceFile, replaceUserFile, type WriteMeans } from './atomic-file.ts';
 
-/** What was read last, with the bytes that it was read from; other bytes are read anew. */
+/** The last parsed files and their bytes. A file is parsed again when its bytes change. */
 export interface BundleCache {
   readonly documents: Map<string, { readonly bytes: Uint8Array; readonly document: BundleDocument }>;
   record:
@@ -42,11 +42,13 @@ export interface BundleFiles extends WriteMeans {
   readonly directory: string;
   /** Default: `secrets.yaml`. */
   readonly bundleName?: string;
-  /** What opens the bundle, and closes it again. */
+  /** The credentials that decrypt and encrypt the bundle. */
   readonly credentials: BundleCredentials;
   /** `openBundle`, unless a test opens bundles in another way. */
   readonly open: typeof openBundle;
-  /** What was read last: opening with a passphrase takes a second, and the engine looks every few seconds. */
+  /**
+   * Caches the last read, because decrypting with a passphrase takes a second and the engine reads every few seconds.
+   */
   readonly cache: BundleCache;
 }
 
@@ -55,7 +57,7 @@ const PREVIOUS = /^secrets\.previous-[0-9a-f]{12}\.yaml$/;
 /** A derived key of 256 bits needs no stretching. */
 const ARCHIVE_WORK_FACTOR = 10;
 
-/** The bundle of the cluster. Errors: `missing`; {@link BundleError} where it is damaged or does not open. */
+/** Reads the cluster's bundle. Errors: `missing`; {@link BundleError} if it is damaged or cannot be decrypted. */
 export async function readBundleFile(at: BundleFiles): Promise<BundleDocument> {
   const path = bundlePath(at);
   const document = await openAt(at, path);
@@ -64,8 +66,8 @@ export async function readBundleFile(at: BundleFiles): Promise<BundleDocument> {
 }
 
 /**
- * Bundle, record and kept bundle, as they fit together. Reading takes no lock, so a writer may come between the files;
- * then everything is read again.
+ * Reads a consistent set of the bundle, the rotation record and the previous bundle. Reading takes no lock, so all are
+ * read again if a write happens in between.
  */
 export async function readClusterState(at: BundleFiles): Promise<ClusterState> {
   for (;;) {
@@ -134,7 +136,7 @@ export async function replaceBundleFile(
     );
   }
   const replaced = await document.replace(replacements).write();
-  // Beside the new one before the new one is there: the old keys are needed until the last machine has dropped them.
+  // Save the old bundle before writing the new one. The old keys are needed until the last node has dropped them.
   await replaceFile(
     at,
     join(at.directory, `secrets.previous-${shortName(document.bundle)}.yaml`),
@@ -202,7 +204,7 @@ export async function settlePreviousFiles(at: BundleFiles, choice: 'Archive' | '
   for (const name of await previousNames(at)) {
     const path = join(at.directory, name);
     const kept = await openAt(at, path);
-    // A bundle that was kept and never replaced: the crash fell between the two writes, and there is nothing to settle.
+    // After a crash between the two writes, the saved copy equals the current bundle, so there is nothing to archive.
     const isCurrent =
       kept !== undefined &&
       exportFingerprint(kept.bundle) === exportFingerprint(bundle) &&
@@ -213,7 +215,9 @@ export async function settlePreviousFiles(at: BundleFiles, choice: 'Archive' | '
   }
 }
 
-/** Whether a replaced bundle that is not settled yet has another Talos CA than the current one. */
+/**
+ * Whether a replaced bundle that has not yet been archived or removed has a different Talos CA from the current one.
+ */
 export async function replacedTalosCa(at: BundleFiles): Promise<boolean> {
   const { fingerprint } = (await readBundleFile(at)).bundle.talos.certificate;
   for (const name of await previousNames(at)) {

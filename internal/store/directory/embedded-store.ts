@@ -45,11 +45,11 @@ import { findTalosconfig, type TalosconfigSearch } from './talosconfig-file.ts';
 import { readTextFile } from './text-file.ts';
 import { createWriteLock, type WriteLock } from './write-lock.ts';
 
-/** How to open the folder of a cluster. */
+/** The options for opening a cluster directory. */
 export interface EmbeddedStoreOptions {
   /** The folder that holds `secrets.yaml` and `talosconfig`. */
   readonly directory: string;
-  /** What opens an encrypted bundle. */
+  /** The credentials that decrypt an encrypted bundle. */
   readonly credentials?: BundleCredentials;
   /** The talosconfig that talosctl would use. Read only if the directory has none. */
   readonly defaultTalosconfig?: string;
@@ -58,7 +58,7 @@ export interface EmbeddedStoreOptions {
   /** Addresses from the command line. */
   readonly access?: ClusterAccess;
   readonly clock?: Clock;
-  /** For tests: the file system, the processes of the host, the user that we are, and how bundles are opened. */
+  /** Test overrides for the file system, the host's processes, the current user and the bundle reader. */
   readonly files?: StoreFileSystem;
   readonly processes?: Processes;
   readonly uid?: number;
@@ -66,15 +66,15 @@ export interface EmbeddedStoreOptions {
   readonly random?: (length: number) => Uint8Array;
 }
 
-/** A cluster folder on this machine. */
+/** A cluster directory on this host. */
 export interface EmbeddedStore extends ClusterStore {
   readonly directory: string;
   /** File modes that were corrected or that the user should correct, one sentence each. */
   readonly repairs: readonly string[];
   /**
-   * Takes the lock of the cluster: one process acts on it at a time. Clears what a killed process left half-written.
-   * `takeOver` takes it from an owner of which nobody here can tell whether it lives: on another host, or on a system
-   * that does not say when a process began.
+   * Takes the cluster lock, so that only one process acts on the cluster, and removes files that a killed process left
+   * half-written. `takeOver` takes the lock from an owner whose liveness cannot be checked: one on another host, or on
+   * a system that does not report process start times.
    * Errors: `locked`, naming the owner.
    */
   acquireLock(options: { readonly purpose: string; readonly takeOver?: boolean }): Promise<HeldLock>;
@@ -165,8 +165,8 @@ class DirectoryStore implements EmbeddedStore {
     }
     await this.#keepOutOfGit();
     const directory = join(this.directory, 'lock', 'owner');
-    // Under the write lock: so the owner that is taken over is not in the middle of a write, and nobody else's temporary
-    // files are cleared.
+    // Hold the write lock, so that the previous owner is not in the middle of a write and no temporary file in use is
+    // removed.
     const lock = await this.#writeLock.run(async () => {
       const result = await tryLock(this.#means, directory, options);
       if (!isHeldLock(result)) throw lockedBy(this.directory, result, this.#means.processes);
@@ -178,7 +178,10 @@ class DirectoryStore implements EmbeddedStore {
     return lock;
   }
 
-  /** Encrypts the files beside the bundle like it. A user who cannot do that for one can still work with the others. */
+  /**
+   * Encrypts the files beside the bundle in the same way as the bundle. If the user cannot do that for one file, the
+   * others stay usable.
+   */
   async #reseal(): Promise<void> {
     const skip = (error: unknown): [] => {
       if (error instanceof BundleError || error instanceof StoreError) return [];
@@ -315,7 +318,7 @@ class DirectoryStore implements EmbeddedStore {
     return findTalosconfig(this.#talosconfig);
   }
 
-  /** A write of the one who acts on the cluster. */
+  /** Runs a write that requires the cluster lock. */
   async #asOwner<T>(doing: string, work: () => Promise<T>): Promise<T> {
     if (this.#lock === undefined)
       throw new StoreError('not-locked', this.directory, `to ${doing}, the lock of the cluster must be held`);
@@ -323,8 +326,8 @@ class DirectoryStore implements EmbeddedStore {
   }
 
   /**
-   * Any write: alone, and, once this store took the lock of the cluster, only while it still has it. The lock of the
-   * cluster is taken under the write lock as well, so it cannot be lost between the check and the write.
+   * Runs a write under the write lock. If this store has taken the cluster lock, it must still hold it. The cluster
+   * lock is also taken under the write lock, so it cannot be lost between the check and the write.
    */
   #write<T>(work: () => Promise<T>): Promise<T> {
     return this.#writeLock.run(async () => {
@@ -363,7 +366,7 @@ function lockedBy(directory: string, owner: LockOwner, processes: Processes): St
   );
 }
 
-/** When the lock may be taken over; never from a process that is seen to live. */
+/** Advice on when to take over the lock. A lock is never taken from a process that is known to be alive. */
 function otherwise(owner: LockOwner, processes: Processes): string {
   if (processes.liveness(owner) === 'alive') return '';
   if (owner.host !== processes.self().host) return '; if that process has exited, use --take-over';

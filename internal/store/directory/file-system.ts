@@ -18,36 +18,36 @@ export interface FileFacts {
  * Errors are those of Node, with their `code`.
  */
 export interface StoreFileSystem {
-  /** The content, or nothing when there is no such file. */
+  /** The file's content, or `undefined` if it does not exist. */
   read(path: string): Promise<Uint8Array | undefined>;
   /** The names in a folder; none when there is no such folder. */
   list(directory: string): Promise<string[]>;
   facts(path: string): Promise<FileFacts | undefined>;
-  /** Makes a file that was not there, mode 0600, and forces its content to the disk. */
+  /** Creates a new file with mode 0600, and syncs its content to disk. */
   create(path: string, bytes: Uint8Array): Promise<void>;
-  /** Adds to a file, which is made with mode 0600 where it is missing, and forces its content to the disk. */
+  /** Appends to a file and syncs it to disk. A missing file is created with mode 0600. */
   append(path: string, bytes: Uint8Array): Promise<void>;
-  /** Atomic; takes the place of what was there. */
+  /** Atomically replaces any existing file at `to`. */
   rename(from: string, to: string): Promise<void>;
-  /** Gives a file a second name. Errors: `EEXIST` when that name is taken. */
+  /** Creates a hard link. Errors: `EEXIST` if `to` exists. */
   link(from: string, to: string): Promise<void>;
-  /** Nothing happens when it is not there. */
+  /** Does nothing if the file does not exist. */
   remove(path: string): Promise<void>;
-  /** Forces the names in a folder to the disk: what was made, renamed or removed there. */
+  /** Syncs a directory to disk, which makes the creations, renames and removals in it durable. */
   syncDirectory(directory: string): Promise<void>;
-  /** Makes a folder with mode 0700; nothing happens when it is there. */
+  /** Creates a directory with mode 0700, unless it exists. */
   makeDirectory(directory: string): Promise<void>;
   chmod(path: string, mode: number): Promise<void>;
 }
 
-/** ENOTDIR: what would be a folder above it is a file. */
+/** ENOTDIR means that a parent in the path is a file. */
 const NOT_THERE = ['ENOENT', 'ENOTDIR'];
 
 /** The file system of the machine that we run on. */
 export function createNodeFileSystem(): StoreFileSystem {
   return {
     read: readStoreFile,
-    // A file in the place of a folder is no empty folder.
+    // A file where a directory is expected is an error, not an empty directory.
     list: (directory) => absentAs([], () => readdir(directory), ['ENOENT']),
     facts: (path) => absentAs(undefined, () => factsOf(path)),
     create: (path, bytes) => writeThrough(path, bytes, constants.O_WRONLY | constants.O_CREAT | constants.O_EXCL),

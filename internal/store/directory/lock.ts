@@ -4,14 +4,14 @@ import { fromFileSystem, StoreError } from '../error.ts';
 import type { StoreFileSystem } from './file-system.ts';
 import type { Processes } from './process-identity.ts';
 
-/** Who holds a lock: what the file of the lock says. */
+/** The owner of a lock, as the lock file records it. */
 export const LockOwner = z.strictObject({
   host: z.string(),
   pid: z.int(),
   bootId: z.string(),
   pidNamespace: z.string(),
   startedAt: z.string(),
-  /** What the lock is held for, for the people who wait. */
+  /** Why the lock is held. It is shown to users who wait for it. */
   purpose: z.string(),
   /** When it was taken, ISO 8601. */
   since: z.string(),
@@ -22,7 +22,7 @@ export type LockOwner = z.infer<typeof LockOwner>;
 
 /** A lock that this process holds. */
 export interface HeldLock {
-  /** Grows with every owner: the fencing token. */
+  /** The fencing token. It increases with every new owner. */
   readonly generation: number;
   /** The dead owner whose lock was taken over, where there was one. */
   readonly takenFrom: LockOwner | undefined;
@@ -44,12 +44,13 @@ export interface LockMeans {
 const FREE = '{}';
 
 /**
- * Takes the lock that a folder stands for, or says who holds it. The folder holds files named by growing numbers, and the
- * highest one is the state of the lock: an owner, or free. A state is never changed, only superseded by the next number,
- * which link(2) lets one process alone make. So two processes that both find a dead owner cannot both take its lock, and
- * a process that was overtaken sees a higher number than its own. An owner is taken over only when it is certainly dead,
- * or, where that cannot be seen (it is on another host, or the system does not say when a process began), when `takeOver`
- * says so; one that is alive never.
+ * Takes the lock that a directory represents, or returns its owner.
+ * The directory holds files with increasing numbers as names. The highest one is the lock's state: an owner, or free. A
+ * state is never edited, only superseded by the next number, which link(2) lets only one process create. So two
+ * processes that both find a dead owner cannot both take the lock, and a process that has lost it sees a higher number
+ * than its own.
+ * The lock is taken over from an owner that is certainly dead, and never from one that is alive. If that cannot be
+ * checked (the owner is on another host, or the system does not report process start times), it requires `takeOver`.
  */
 export async function tryLock(
   means: LockMeans,
@@ -81,7 +82,7 @@ export function isHeldLock(result: HeldLock | LockOwner): result is HeldLock {
   return 'generation' in result;
 }
 
-/** Who holds the lock now; nothing when it is free. Reads only. */
+/** The current owner of the lock, or `undefined` if it is free. Read-only. */
 export async function lockOwner(files: StoreFileSystem, directory: string): Promise<LockOwner | undefined> {
   return readOwner(files, directory, await highest(files, directory));
 }
@@ -94,7 +95,7 @@ async function heldLock(
   const { files } = means;
   const next = held.generation + 1;
   const isHeld = async () => (await highest(files, directory)) === held.generation;
-  // Made while there is room: giving the lock back must work on a full disk, and a second name needs none.
+  // Prepare the release file now. Releasing the lock must work on a full disk, and a hard link needs no space.
   let prepared: string | undefined = await prepareState(means, directory, FREE).catch(() => undefined);
   return {
     ...held,
@@ -121,7 +122,7 @@ async function prepareState({ files, uniqueName }: LockMeans, directory: string,
   return path;
 }
 
-/** Makes a prepared state the next one. False when another process was faster, or cleared the prepared file. */
+/** Links a prepared file as the lock's next state. Returns false if another process was faster or removed that file. */
 async function supersede(
   { files }: LockMeans,
   directory: string,
@@ -137,13 +138,13 @@ async function supersede(
   } finally {
     await files.remove(state).catch(() => undefined);
   }
-  // Lower numbers are removed, so a very late link may still succeed: it counts only with nothing above it.
+  // Lower numbers get removed, so a very late link may still succeed. It counts only if no higher number exists.
   if ((await highest(files, directory)) !== next) {
     await files.remove(path);
     return false;
   }
   for (const number of await numbers(files, directory)) {
-    // What cannot be removed is below the highest, and so without meaning.
+    // A file that cannot be removed is harmless, because only the highest number counts.
     if (number < next) await files.remove(join(directory, String(number))).catch(() => undefined);
   }
   return true;
@@ -161,7 +162,7 @@ async function readOwner(files: StoreFileSystem, directory: string, number: numb
   if (number === 0) return undefined;
   const path = join(directory, String(number));
   const bytes = await files.read(path);
-  // Gone: superseded this moment. Whoever asks will find a higher number.
+  // The file was just superseded and removed. The next read will find a higher number.
   if (bytes === undefined) return undefined;
   const text = Buffer.from(bytes).toString('utf8');
   if (text === FREE) return undefined;

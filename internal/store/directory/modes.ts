@@ -8,7 +8,7 @@ import { BUNDLE_NAMES, bundleNames, credentialPath, isOwnFile, isStoreName, topf
 /** Who may own the files, and where to look. */
 export interface ModeOptions {
   readonly directory: string;
-  /** The user that we run as; nothing where the system has no such thing. */
+  /** The current user's ID; `undefined` on a system without user IDs. */
   readonly uid: number | undefined;
 }
 

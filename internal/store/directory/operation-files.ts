@@ -7,14 +7,14 @@ import type { NewOperation, OperationChange } from '../store.ts';
 import { createFile, ensureDirectory, removeFile, replaceFile, type WriteMeans } from './atomic-file.ts';
 import { readingFile } from './text-file.ts';
 
-/** Where operations are kept, and what making one needs. */
+/** Where operations are stored, and what is needed to create one. */
 export interface OperationFiles extends WriteMeans {
   /** The folder `operations`. */
   readonly directory: string;
   /** Milliseconds since the epoch. */
   readonly now: () => number;
   readonly newUid: () => string;
-  /** What each file held when it was read last, by its path: it is read at every look, and changes less often. */
+  /** The last content of each file, by path. Every reconcile reads the file, but it changes less often. */
   readonly known: Map<string, { readonly bytes: Uint8Array; readonly operation: TalosOperation }>;
 }
 
@@ -124,7 +124,7 @@ async function readFileAt({ files, known }: OperationFiles, path: string): Promi
   return operation;
 }
 
-/** Whoever reads it next gets the same object. */
+/** Freezes a value, because later readers get the same cached object. */
 function frozen<T>(value: T): T {
   if (typeof value === 'object' && value !== null) Object.values(Object.freeze(value)).forEach(frozen);
   return value;
@@ -141,13 +141,13 @@ function render(operation: TalosOperation): Uint8Array {
   return Buffer.from(stringify(operation, { lineWidth: 0 }));
 }
 
-/** Whether an operation may be called so: the schema's rule for names. */
+/** Whether a name is valid for an operation, according to the schema. */
 export function isOperationName(name: string): boolean {
   return /^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$/.test(name);
 }
 
 function pathOf({ directory }: OperationFiles, name: string): string {
-  // Asked before a path is built of it.
+  // Validate the name before building a path from it.
   if (isOperationName(name)) return join(directory, `${name}.yaml`);
   throw new StoreError(
     'malformed',

@@ -1,29 +1,29 @@
 import { readFileSync, readlinkSync } from 'node:fs';
 import { hostname } from 'node:os';
 
-/** What tells one process from every other, also after its number was given to another one. */
+/** Identifies a process uniquely, even after its PID has been reused. */
 export interface ProcessIdentity {
   readonly host: string;
   readonly pid: number;
-  /** Changes with every boot of the host; empty where the system does not say. */
+  /** Changes with every boot of the host. Empty if the system does not report it. */
   readonly bootId: string;
-  /** The space in which `pid` counts: containers on one host have their own. Empty where the system does not say. */
+  /** The PID namespace, which differs between containers on one host. Empty if the system does not report it. */
   readonly pidNamespace: string;
-  /** Start of the process in ticks since boot; empty where the system does not say. */
+  /** The process's start time in ticks since boot. Empty if the system does not report it. */
   readonly startedAt: string;
 }
 
-/** What can be said of another process. */
+/** Whether another process is still running. */
 export type Liveness = 'alive' | 'dead' | 'unknown';
 
 /** The processes of this host, as far as a lock needs to know them. */
 export interface Processes {
   self(): ProcessIdentity;
-  /** `dead` is a promise: that process cannot write anything any more. Where that cannot be known: `unknown`. */
+  /** `dead` guarantees that the process can no longer write. If that is not certain, the result is `unknown`. */
   liveness(other: ProcessIdentity): Liveness;
 }
 
-/** The processes of the machine that we run on. `proc` is where Linux says what it knows of them; other systems have no such folder. */
+/** Inspects the processes of this host. `proc` is the path of Linux's procfs, which other systems lack. */
 export function createProcesses(proc = '/proc'): Processes {
   return {
     self: () => ({
@@ -37,11 +37,12 @@ export function createProcesses(proc = '/proc'): Processes {
       const self = this.self();
       if (other.host !== self.host) return 'unknown';
       const areBootsKnown = other.bootId !== '' && self.bootId !== '';
-      // Another boot of this very host: nothing of that time runs any more.
+      // The process ran in an earlier boot of this host, so it is dead.
       if (areBootsKnown && other.bootId !== self.bootId) return 'dead';
       if (other.pidNamespace !== self.pidNamespace) return 'unknown';
       if (!exists(other.pid)) return 'dead';
-      // The number is taken. By whom, only boot and start together tell: numbers begin anew with every boot.
+      // The PID is in use. PIDs restart at every boot, so only the boot ID and the start time together identify the
+      // process.
       const startedAt = startOf(proc, other.pid);
       if (!areBootsKnown || startedAt === '' || other.startedAt === '') return 'unknown';
       return startedAt === other.startedAt ? 'alive' : 'dead';

@@ -7,21 +7,22 @@ const PATIENCE_MS = 15_000;
 const RETRY_MS = 10;
 
 /**
- * Lets one writer at a time into a store: of all processes, and of the calls of this one. Held for milliseconds, unlike
- * the lock of the cluster; a command that only pauses or annotates an operation needs no more than this one.
+ * Admits one writer at a time to a store, across processes and within this one. Unlike the cluster lock, it is held for
+ * only milliseconds. A command that only pauses or annotates an operation needs no other lock.
  */
 export interface WriteLock {
   /**
-   * Runs `work` alone. `takeOver` also takes the lock from a writer on another host that has not finished in all the time
-   * that is waited. Errors: `locked`; whatever `work` throws.
+   * Runs `work` under the lock. `takeOver` also takes the lock from a writer on another host that still holds it when
+   * the wait times out.
+   * Errors: `locked`; whatever `work` throws.
    */
   run<T>(work: () => Promise<T>, options?: { readonly takeOver?: boolean }): Promise<T>;
 }
 
-/** The write lock that the folder stands for. */
+/** Creates the write lock that a directory represents. */
 export function createWriteLock(means: LockMeans & { readonly clock: Clock }, directory: string): WriteLock {
   let last: Promise<unknown> = Promise.resolve();
-  /** A lock that could not be given back, because the file system failed: it is used again by the next call. */
+  /** A lock that could not be released because the file system failed. The next call reuses it. */
   let kept: HeldLock | undefined;
 
   async function runAlone<T>(work: () => Promise<T>, takeOver: boolean): Promise<T> {

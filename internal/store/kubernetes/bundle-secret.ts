@@ -28,7 +28,9 @@ export interface BundleSecret {
   read(): Promise<NamedCopies>;
   /** Stores receipts, and adds or removes the finalizers accordingly. */
   updateHold(receipts: readonly string[]): Promise<void>;
-  /** Makes the bundle of one copy count from now on. Returns the Secret that the overwritten keys were moved to, if any. */
+  /**
+   * Makes one copy's bundle the authoritative one. Returns the Secret that the overwritten keys were moved to, if any.
+   */
   prefer(copy: 'secret' | 'recovery', seen: NamedCopies): Promise<string | undefined>;
 }
 
@@ -78,7 +80,8 @@ export function bundleSecret(client: KubeClient, cluster: ObjectName, secretName
         await secrets.patch(version, { metadata, data: changes(keysIn(version), keys) });
       } catch (error) {
         if (!isKubeError(error, 'conflict', 'not-found')) throw error;
-        // A GitOps tool came first. Another writer's newer keys must not be overwritten, so this reads both again.
+        // A GitOps tool changed the Secret first. Read both Secrets again, so that another writer's newer keys are not
+        // overwritten.
         const now = await read();
         secret = Object.keys(changes(keysIn(now.recovery), keys)).length === 0 ? now.secret : undefined;
         if (secret !== undefined) throw error;

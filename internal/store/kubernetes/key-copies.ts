@@ -18,19 +18,19 @@ export const REPLACED_ANNOTATION = 'ichor.maesh.dev/replaced-bundles';
  */
 export type SecretStanding = 'current' | 'reverted' | 'unusable' | 'newer';
 
-/** The two Secrets that hold a cluster's bundle and rotation records, and the keys that count. */
+/** The two Secrets that hold a cluster's bundle and rotation records, and the authoritative keys. */
 export interface KeyCopies {
   readonly secret: SecretObject | undefined;
   readonly recovery: SecretObject | undefined;
   readonly standing: SecretStanding;
-  /** The bundle and the files beside it, from whichever copy counts. */
+  /** The bundle and the files beside it, from the authoritative copy. */
   readonly keys: SecretData;
   readonly receipts: readonly string[];
   /** Digests of the bundles that `keys` supersedes. */
   readonly replaced: readonly string[];
 }
 
-/** Decides which copy counts. Every reader of the store goes through this, so none sees reverted keys. */
+/** Decides which copy of the keys is authoritative. Every reader of the store uses this, so none sees reverted keys. */
 export async function compareCopies(
   secret: SecretObject | undefined,
   recovery: SecretObject | undefined,
@@ -70,7 +70,7 @@ export async function bundleIn(data: SecretData): Promise<SecretsBundle | undefi
   return (await documentIn(data))?.bundle;
 }
 
-/** The same with its text. */
+/** The bundle among these files together with its text, if it is valid. */
 export async function documentIn(data: SecretData): Promise<BundleDocument | undefined> {
   try {
     return await openPlainBundle(Buffer.from(data[BUNDLE_FILE] ?? '', 'base64'), { path: BUNDLE_FILE });
@@ -80,7 +80,7 @@ export async function documentIn(data: SecretData): Promise<BundleDocument | und
   }
 }
 
-/** Also the digest that earlier releases stored, which leaves out the join secrets. */
+/** The digests of a bundle, including the one that earlier releases stored, which leaves out the join secrets. */
 export function digestsOf(bundle: SecretsBundle): string[] {
   return [bundleDigest(bundle), backupFingerprint(bundle).slice(0, 16)];
 }

@@ -21,7 +21,7 @@ import { bundleSecretOf, recoverySecret } from './recovery-secret.ts';
 export interface StoredKeys {
   readonly copies: NamedCopies;
   readonly files: SecretData;
-  /** The names of those that no export has carried. */
+  /** The names of the files that have not been exported. */
   readonly unexported: readonly string[];
 }
 
@@ -30,7 +30,7 @@ export interface KeyCustody {
   readKeys(): Promise<StoredKeys>;
   /** Records that these files are stored elsewhere, and releases each Secret that holds no other keys. */
   markExported(files: SecretData): Promise<void>;
-  /** The same for the current content of these key documents. It needs no bundle. */
+  /** Like `markExported`, for the current content of these key documents. It needs no bundle. */
   releaseDocuments(names: readonly string[]): Promise<void>;
   /** Applies the receipts on the TalosCluster, and restores any finalizer that is missing. */
   protectKeys(cluster: TalosCluster): Promise<StoredKeys>;
@@ -55,7 +55,8 @@ export function keyCustody(client: KubeClient, cluster: ObjectName, bundle: Bund
   }
 
   async function readKeys(): Promise<StoredKeys> {
-    // A rotation writes its documents before it replaces the bundle, so in this order none is older than the bundle.
+    // Read the bundle first. A rotation writes its documents before it replaces the bundle, so none of them is then
+    // older than the bundle.
     const copies = await bundle.read();
     return keysOf(copies, await readDocuments());
   }

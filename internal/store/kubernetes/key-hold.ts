@@ -35,8 +35,8 @@ export interface Hold {
 }
 
 /**
- * The metadata that stores the receipts, and keeps `secret` from being deleted while one of these files has none, or
- * while `isNeeded` by an export that is still due.
+ * The metadata that stores the export receipts. It keeps `secret` from being deleted while one of these files has no
+ * receipt, or while a pending export needs the Secret (`isNeeded`).
  */
 export function holdFor(
   secret: KubeObject | undefined,

@@ -16,7 +16,9 @@ export async function openPlainBundle(bytes: Uint8Array, { path }: { readonly pa
   );
 }
 
-/** For the same reason, hides archived files that Ichor cannot have written. */
+/**
+ * Hides archived files that Ichor cannot have written, because a SOPS file could make its reader contact any address.
+ */
 export function ageFilesOnly(files: ArchiveFiles): ArchiveFiles {
   return {
     list: () => files.list(),

@@ -35,7 +35,10 @@ import { readSourceSecret } from './source-secret.ts';
 import { type HeldObject, releaseTerminating } from './terminating.ts';
 
 export interface KubernetesStoreOptions extends ObjectName {
-  /** The cluster's Lease. Without it, records and the bundle cannot be changed. Once it is lost, nothing can. */
+  /**
+   * The cluster's Lease. Changing the records or the bundle requires it. Once the Lease is lost, every write is
+   * refused.
+   */
   readonly lock?: { isHeld(): boolean } | undefined;
   readonly retry?: RetryPolicy | undefined;
   /** The name of the bundle Secret, to read the keys of a cluster that has no TalosCluster. */
@@ -71,7 +74,7 @@ export function openKubernetesStore(
 ): KubernetesStore {
   const { namespace, name, lock, retry } = options;
   const where = `TalosCluster ${namespace}/${name}`;
-  // The fence is inside the retry, so that it is checked before every attempt.
+  // The lock check is inside the retry, so that it runs before every attempt.
   const guarded = lock ? fenced(management.client, lock, where) : management.client;
   const client = retry ? withRetry(guarded, retry) : guarded;
   let secretName = options.bundleSecret;
