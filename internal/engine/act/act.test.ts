@@ -199,7 +199,7 @@ describe('the storage evacuation step around a reboot', () => {
     });
   });
 
-  it("dates the hook's result after this process's first observation, so that it cannot pass for an old one", async () => {
+  it("dates the hook's result after this process's first observation, so it cannot pass for an old one", async () => {
     const { actor } = evacuating({ evacuationHook: '/opt/hook' }, true, Date.UTC(2026, 10, 5, 12));
 
     const { patch } = await act(actor, { kind: 'evacuate', machine: 'cp1' }, evacuationMarked);
