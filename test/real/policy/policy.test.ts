@@ -95,6 +95,10 @@ describeReal('a RotationPolicy', { tools: MANAGEMENT_TOOLS }, () => {
     expect((await policy.ichor('policy status')).stdout).toMatch(/^lab +1 +UpToDate/m);
     expect(replica.log() + JSON.stringify([await policy.read(), await operations.list()])).not.toContain(key);
 
+    // A refused operation is a finding for as long as it exists.
+    await managed.untilCondition('Ready', 'NeedsAttention');
+    await operations.delete('rejected');
+
     // A GitOps tool puts the bundle from before the rotation back.
     const exported = (await secrets.get('lab-export'))?.data;
     await secrets.patch('lab-bundle', { data: inGit });
