@@ -1,4 +1,4 @@
-import { isCaTarget } from '../../../api/v1alpha1/index.ts';
+import { isCaTarget, isRepair } from '../../../api/v1alpha1/index.ts';
 import { changesIn, type History, type SecretChange } from '../../rotation/history/changes.ts';
 import { keepChanges, readChanges, readValues } from '../../store/changes.ts';
 import type { Actor } from '../act/actor.ts';
@@ -20,7 +20,10 @@ export async function recordChanges(actor: Recorder, memory: Memory): Promise<vo
   const { operation } = actor.observed.observation;
   const changes = changesIn(operation);
   const state = JSON.stringify([operation.metadata.uid, changes]);
-  if (operation.status.stage === 'Pending' || recorded.get(memory) === state) return;
+  const { stage } = operation.status;
+  // Until a repair is done, an API server may encrypt ConfigMaps with a key that is about to be removed.
+  const isEarly = isRepair(operation.spec) ? stage !== 'Done' : stage === 'Pending';
+  if (isEarly || recorded.get(memory) === state) return;
   if (await record(actor, changes)) recorded.set(memory, state);
 }
 
