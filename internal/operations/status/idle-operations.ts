@@ -8,7 +8,7 @@ import {
 import { isKnown } from '../../rotation/context.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
 import { isLeakResponse, isRefused } from '../../rotation/queue.ts';
-import { fix } from '../../rotation/remedies/remedy.ts';
+import { fix, run } from '../../rotation/remedies/remedy.ts';
 import { type ClusterStore, createProcesses, type RejectedOperation } from '../../store/index.ts';
 import { CLAIM_MS, isRenewed, readClaim } from '../claim.ts';
 import type { ClusterContext } from '../cluster-view.ts';
@@ -80,10 +80,14 @@ function refusalFinding({ metadata: { name }, status, leavesLeak }: RefusedOpera
   return { kind: leavesLeak ? 'Exposed' : 'Blocked', message: `${what}: ${status.message}`, operation: name };
 }
 
-function refusalStep({ metadata: { name }, status }: RefusedOperation): NextStep {
+/** Deleting a leak response would end the finding and leave the leak, so only other operations get that command. */
+function refusalStep({ metadata: { name }, status, leavesLeak }: RefusedOperation): NextStep {
   const remedy = status.remedies?.[0] ?? fix(adviceFor(status.reason));
+  const description = `For operation ${name}: ${remedy.description}`;
+  if (status.reason === 'SourceRefused' && remedy.args === undefined && !leavesLeak)
+    return { ...run(description, ['operation', 'abort', name]), operation: name };
   const withdraw = /\bdelete\b/i.test(remedy.description) ? '' : ' If it is no longer wanted, delete it instead.';
-  return { ...remedy, description: `For operation ${name}: ${remedy.description}${withdraw}`, operation: name };
+  return { ...remedy, description: description + withdraw, operation: name };
 }
 
 /** Whether no process runs an unfinished operation. If the lock is inconclusive, the cluster's claim decides. */
