@@ -120,7 +120,9 @@ export function createDesk(witness: Witness, terminal: Terminal, machines: Machi
     if (isHelped) await sleep(60_000);
     // The controller needs no command to continue, so the user only watches.
     const isRun = /^runner +controller/m.test(output);
-    const resume = isRun ? 'cluster rotate' : /resume (?:it )?with ichor (.*)$/m.exec(output)?.[1];
+    const resume = isRun
+      ? 'cluster rotate'
+      : /(?:To resume it, run:|resume (?:it )?with) ichor (.*)$/m.exec(output)?.[1];
     const calls = witness.calls();
     const result = resume === undefined ? undefined : await attempt(resume, { patienceMs, isAdvised: !isRun });
     if (result?.output.includes('cluster status gives the next step')) await followStatus();

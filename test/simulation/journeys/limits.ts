@@ -15,6 +15,48 @@ export const LIMITS: Readonly<Record<string, { readonly check: string; readonly 
       isReckless: true,
     },
   },
+  // The snapshot is from before the leak, so neither the cluster nor a store has a record of it.
+  'etcd is restored from before a leak, and the store is lost without an export': {
+    check: 'ends-clean',
+    journey: {
+      seed: 81,
+      cluster: { controlPlanes: 1, workers: 0, version: '1.14.1', shape: 'legacy' },
+      steps: [
+        { do: 'backup' },
+        { do: 'leak', only: ['kubernetes'], excludes: true, triesFirst: false, fillsList: false },
+        { do: 'restore-etcd' },
+        { do: 'lose-store', importsExport: true },
+        { do: 'revert-node', node: 'cp1' },
+        { do: 'config-apply' },
+        { do: 'revert-node', node: 'cp1' },
+        { do: 'lose-store', importsExport: false },
+      ],
+      isFrugal: false,
+    },
+  },
+  // The export has no record of the other store's rotation, so an import that reads the nodes refuses it.
+  'a second store is imported in mid-rotation and exported': {
+    check: 'backups-open',
+    journey: {
+      seed: 50,
+      store: 'controller',
+      cluster: { controlPlanes: 1, workers: 0, version: '1.14.1', shape: 'typed' },
+      steps: [
+        { do: 'backup' },
+        {
+          do: 'rotate',
+          only: ['etcd-encryption'],
+          stop: { applies: 3, laterMs: 2000 },
+          excludes: true,
+          triesFirst: true,
+        },
+        { do: 'copy-store', imports: true },
+        { do: 'switch-store' },
+        { do: 'backup' },
+      ],
+      isFrugal: true,
+    },
+  },
   // The record has the key, but no operation can resume it while the API server is not ready.
   'the only control plane is reverted to an old encryption key, and the bundle Secret is from mid-rotation': {
     check: 'ends-clean',

@@ -94,6 +94,8 @@ export async function startManagement({ time, world, connect, story }: Witness, 
       };
       const overview = await (await fleet.open({ namespace: CLUSTER.namespace, cluster: CLUSTER.name })).overview();
       const findings = findingsOf(clusterMessage(overview), world.clock.now()).map(({ label }) => label);
+      // A blocked operation has a badge of its own.
+      if (overview.activeOperation?.state === 'Blocked') findings.push('Blocked');
       return {
         'the conditions': conditions.filter(isBad).map(({ type, message }) => `${type}: ${message}`),
         // `cluster status --check` has no opinion on exports.
