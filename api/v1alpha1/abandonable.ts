@@ -1,7 +1,7 @@
 import type { OperationStage } from './stages.ts';
 import type { CaTarget } from './targets.ts';
 
-/** Why a rotation may still be abandoned, or why it may not. */
+/** Whether a rotation can still be aborted, and the reason. */
 export interface Abandonable {
   readonly abandonable: boolean;
   readonly why: string;

@@ -19,9 +19,9 @@ export const FINDING_KINDS = [
 /** One thing that is wrong with a cluster. It holds no secret. */
 export const Finding = z.strictObject({
   kind: z.enum(FINDING_KINDS),
-  /** One clause for people, without a final period. */
+  /** A human-readable clause, without a final period. */
   message: z.string(),
-  /** The error that Ichor got. It is shown on request. */
+  /** The underlying error, which is shown only when the user asks for details. */
   detail: z.string().optional(),
   /** The kind of the finding that causes this one. Only the cause is shown as a notice. */
   causedBy: z.enum(FINDING_KINDS).optional(),
@@ -86,12 +86,15 @@ export function rotationStep(
   };
 }
 
-/** Explains the placeholder in a command for a source that has no path. */
+/** The sentence that explains `--to FILE` in a suggested command. Empty unless the command uses that placeholder. */
 export function sourceHint(to: RotationSource | undefined): string[] {
   return to && sourceArgument(to) === 'FILE' ? [`FILE is a copy of ${sourceName(to)}.`] : [];
 }
 
-/** Not every source has a path: a piped bundle has none, and earlier releases stored only the file's name. */
+/**
+ * The value of `--to` for a source bundle, or the placeholder `FILE` if its location is unknown. A piped bundle has no
+ * path, and earlier releases stored only the file's name.
+ */
 function sourceArgument({ secretRef, path, name = '' }: RotationSource): string {
   if (secretRef) return `secret/${secretRef.name}${secretRef.key === undefined ? '' : `#${secretRef.key}`}`;
   return path ?? (/^\S+$/.test(name) ? name : 'FILE');

@@ -59,7 +59,7 @@ export const ClientsStatus = z.strictObject({
       state: ClientState,
       firstSeen: Timestamp,
       lastSeen: Timestamp,
-      /** Its last request with a credential that is old or unknown. */
+      /** When the client last made a request with a credential that is old or unknown. */
       lastOldUse: Timestamp.optional(),
     }),
   ),

@@ -24,9 +24,12 @@ export const Applied = z.strictObject({
   kubeletStartedAt: Timestamp.optional(),
   /** Ichor requested a kubelet restart after this apply. */
   kubeletRestarted: z.boolean().optional(),
-  /** The node was two stages behind, so the CAs that its etcd loaded in this boot are out of date. */
+  /** The node was two stages behind the rotation, so its etcd has outdated CAs until the node reboots. */
   leftBehind: z.boolean().optional(),
-  /** The digest of the config before an apply that changed no CA. While the node still has it, the apply has not happened. */
+  /**
+   * The digest of the node's previous config, for an apply that changes no CA. While the node's config still has this
+   * digest, the apply has not happened.
+   */
   configDigest: z.string().optional(),
   /** The node had already rebooted with this stage's CAs. */
   rebooted: z.boolean().optional(),

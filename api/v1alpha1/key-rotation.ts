@@ -65,11 +65,14 @@ export const KeyRotationSpec = z.strictObject({
       perSecond: z.int().positive().optional(),
     })
     .optional(),
-  /** The least time to publish the new service-account key before it signs, and to accept the old one afterwards. */
+  /**
+   * The minimum overlap of the service-account keys: how long the new key is published before it signs tokens, and how
+   * long the old key is accepted afterwards.
+   */
   tokenOverlapSeconds: z.int().min(0).max(31_536_000).optional(),
   /** `Invalidate` drops the old service-account key even though tokens that it signed may be in use. Defaults to `Wait`. */
   oldTokens: z.enum(['Wait', 'Invalidate']).optional(),
-  /** The same as `spec.retiredNodes`, by name. */
+  /** The names of the nodes in `spec.retiredNodes`. */
   retiredNodes: z.array(z.string().max(253)).max(16).optional(),
   ...StorageSpecFields,
 });
@@ -88,10 +91,13 @@ const KeyIdentity = z.strictObject({
 /** See the schema of the same name. */
 export type KeyIdentity = z.infer<typeof KeyIdentity>;
 
-/** The configs that control planes pass through. The last two move the new key from its temporary name to its final one. */
+/**
+ * The steps of a key rotation. Each is one config that every control plane receives. The last two steps move the new
+ * key from its temporary name to its final one.
+ */
 export const KEY_STEPS = ['Add', 'Promote', 'Remove', 'PromoteFinalName', 'RemoveTemporaryName'] as const;
 
-/** One config of a key rotation. */
+/** One step of a key rotation, which rolls out one config to the control planes. */
 export type KeyStep = (typeof KEY_STEPS)[number];
 
 const Migration = z.strictObject({
@@ -104,7 +110,7 @@ const Migration = z.strictObject({
 });
 
 const Rewrite = z.strictObject({
-  /** The step whose write key the objects are moving to. */
+  /** The rotation step that this rewrite belongs to. Objects are re-encrypted with that step's write key. */
   step: z.enum(KEY_STEPS),
   /** Counts the passes over all objects, from 1. */
   round: z.int().positive(),
@@ -151,7 +157,7 @@ export const KeyRotationStatus = z.strictObject({
   nodes: z
     .array(z.strictObject({ name: z.string(), state: z.enum(['Pending', 'Deploying', 'Success', 'Unknown']) }))
     .optional(),
-  /** No longer written; `applied` says which API server must restart. */
+  /** Ichor no longer writes this field. The `applied` field says which API server must restart. */
   restart: z
     .strictObject({ machine: z.string(), keys: Fingerprint, processStartedAt: z.int(), kubeletRestarted: z.boolean() })
     .optional(),
@@ -169,7 +175,7 @@ export const KeyRotationStatus = z.strictObject({
   verifiedAt: Timestamp.optional(),
   /** Whether the bundle, the retired keys and the config patch are up to date. */
   saved: z.boolean().optional(),
-  /** When the fixture Secret was written under the old key. */
+  /** When Ichor wrote a test Secret under the old key. Cleared once the test Secrets are removed. */
   fixtureWrittenAt: Timestamp.optional(),
   /** When every API server was verified to sign with the new service-account key. */
   signingSince: Timestamp.optional(),

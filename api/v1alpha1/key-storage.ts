@@ -20,7 +20,7 @@ export const STORAGE_REASONS = {
 
 /** The fields of a key rotation's spec that concern etcd. */
 export const StorageSpecFields = {
-  /** After the last rewrite, compact and defragment etcd, and verify that no old key opens anything in it. */
+  /** After the last rewrite, compact and defragment etcd, and verify that no old key can decrypt anything in it. */
   purgeHistory: z.boolean().optional(),
 };
 
@@ -58,7 +58,7 @@ export const StorageStatusFields = {
       /** The member that was last asked to defragment and has not confirmed it. */
       defragmenting: z.string().optional(),
       defragmented: z.array(z.string()),
-      /** What a snapshot still held afterwards. */
+      /** The old data that an etcd snapshot still contained after this cleanup. */
       remaining: z.string().optional(),
     })
     .optional(),

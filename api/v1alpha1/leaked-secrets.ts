@@ -10,17 +10,20 @@ export const LeakedSecret = z.object({
   target: z.enum(TARGETS),
   /** For a CA, this is the fingerprint of its public key, so that a new certificate for the same key matches too. */
   fingerprint: Fingerprint,
-  /** The `compromised` operation that listed it. */
+  /** The name of the leak response (a `compromised` operation) that added this entry. */
   operation: z.string().regex(/^[-.\w]{1,253}$/),
   listedAt: Timestamp,
   /** True once a rotation has switched to this secret's replacement. Until then the cluster depends on the secret. */
   revoked: z.boolean().optional(),
-  /** The store was inside the leaked cluster, so the root that this encryption key was derived from leaked too. */
+  /**
+   * True if the root key, from which a pair derives this encryption key, leaked too. That happens when the store is
+   * inside the leaked cluster.
+   */
   withRoot: z.boolean().optional(),
 });
 export type LeakedSecret = z.infer<typeof LeakedSecret>;
 
-/** The list as it is stored and exchanged. */
+/** The list of leaked secrets, as it is stored and as the two sides of a pair exchange it. */
 export const LeakedSecrets = z.array(LeakedSecret).max(MAX_LEAKED_SECRETS);
 
 /** Reasons that concern leaked secrets and pairs, with their advice. */

@@ -10,7 +10,7 @@ export const CONTROL_PLANE_TARGETS: readonly Target[] = [
   'service-account',
 ];
 
-/** A worker that boots with the old value of one of these gets no certificate for its Talos API. */
+/** The secrets that a worker needs to get its Talos API certificate. It gets none if it boots with an old one. */
 export const TALOS_API_TARGETS: readonly Target[] = ['talos', 'talos-token'];
 
 /** A control plane that the user has declared lost. */

@@ -77,7 +77,7 @@ export function targetsOfOperation({ spec, status }: Operation): readonly Target
   return IS_COMBINED[spec.type] ? TARGETS.filter((target) => all.includes(target)) : all;
 }
 
-/** Whether `spec.rotation` names the targets of a type. */
+/** For each operation type, whether its targets are listed in `spec.rotation`. */
 const IS_COMBINED: Readonly<Record<OperationSpec['type'], boolean>> = {
   CARotation: false,
   KeyRotation: false,
@@ -100,7 +100,7 @@ export function operationAbandonable(
 ): Abandonable {
   const { spec, status } = operation;
   const usual = abandonableAt(status.stage, targets);
-  // The nodes were found to be further along than the stored stage.
+  // `DeletionHeld` means that the nodes are past the point of no return, although the stored stage is not.
   if (usual.abandonable && status.conditions.some((each) => each.type === 'DeletionHeld' && each.status === 'True'))
     return { abandonable: false, why: 'a control plane already uses the new secrets' };
   // A try-mode apply in a KubeSpan mesh may never succeed, so the user must be able to abort.
@@ -127,8 +127,8 @@ export function abandonableAt(stage: OperationStage, targets: readonly Target[])
 }
 
 /**
- * Fills in what `spec.rotation` implies for the other fields, so that each track reads only its own. Every spec passes
- * through here on its way to the engine. Idempotent.
+ * Derives `caRotation`, `keyRotation` and the options of a leak response from `spec.rotation`, so that each track reads
+ * only its own fields. Every spec passes through here on its way to the engine. Idempotent.
  */
 export function withRotationDefaults(spec: OperationSpec): OperationSpec {
   if (!IS_COMBINED[spec.type]) return spec;

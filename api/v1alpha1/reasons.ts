@@ -34,7 +34,7 @@ export const REASONS = {
   InvalidSpec: 'The controller does not accept this operation. Fix the field that the message names.',
   NameReused:
     'An operation with this name has already completed on this cluster, so this one does not run. Delete it. To rotate again, use another name.',
-  // Reading.
+  // Failures to read the nodes or Kubernetes.
   MachineUnknown:
     'Check that the node is running and that TCP port 50000 is open to this host or to a control plane. If the node has another address, pass --node-address. To continue without a worker, pass --exclude-node; if it misses the rotation, it may need a reset to rejoin.',
   MachineUntrusted:

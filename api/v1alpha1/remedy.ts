@@ -4,8 +4,8 @@ import { adviceFor, type Reason } from './reasons.ts';
 /** One way to unblock an operation. Each remedy is sufficient alone: they are alternatives, listed best first. */
 export const Remedy = z.strictObject({
   /**
-   * `run` is an ichor command, and `rerun` is the refused command with more options. `fix` has only its description.
-   * The others, except for `wait`, are done to `node`.
+   * The kind of remedy. `run` runs an ichor command, and `rerun` repeats the refused command with more options. `fix`
+   * is a manual step that `description` explains. The others, except for `wait`, act on `node`.
    */
   action: z.enum([
     'wait',
@@ -21,10 +21,13 @@ export const Remedy = z.strictObject({
     'copy-secrets',
     'lend-token',
   ]),
-  /** When and how to do it, in full sentences. It does not repeat the command. */
+  /** When and how to apply the remedy, in full sentences. It does not repeat the command. */
   description: z.string(),
   node: z.string().optional(),
-  /** The control plane whose secrets are copied, or that accepts the node's token. */
+  /**
+   * For `copy-secrets`, the control plane to copy from. For `lend-token`, the control plane that temporarily gets the
+   * Talos token of `node`.
+   */
   controlPlane: z.string().optional(),
   /** The arguments after `ichor`, without those that select the cluster. */
   args: z.array(z.string()).optional(),

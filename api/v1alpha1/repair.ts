@@ -7,7 +7,7 @@ export const RepairSpec = z.strictObject({
   nodes: z.array(ApprovedNode).max(5_000).optional(),
 });
 
-/** The repair track's part of an operation's status. */
+/** The part of an operation's status that only repairs have. */
 export const RepairStatus = z.strictObject({
   restored: z.array(z.strictObject({ machine: z.string(), bootID: z.string(), targets: z.array(z.enum(TARGETS)) })),
 });

@@ -29,14 +29,17 @@ export const SourceStatus = z.strictObject({ fingerprint: Fingerprint, targets: 
 /** See the schema of the same name. */
 export type RotationSpec = z.infer<typeof RotationSpec>;
 
-/** The join track's part of an operation's status. */
+/** The part of an operation's status that concerns the join secrets. */
 export const JoinRotationStatus = z.strictObject({
   secrets: z.array(z.strictObject({ name: z.enum(JOIN_TARGETS), old: Fingerprint, new: Fingerprint })),
   /** When Ichor last asked to delete the Secret of the old bootstrap token. */
   bootstrapTokenRevokedAt: Timestamp.optional(),
   /** The old tokens that became valid again after they had been verified as refused. */
   returnedTokens: z.array(z.enum(JOIN_TARGETS)).optional(),
-  /** Before Talos 1.14: the last node that was rebooted for its token, and the boots in which that was staged. */
+  /**
+   * Before Talos 1.14, a new token needs a staged config and a reboot. This is the last node that was updated that way,
+   * and its boot ID at each attempt.
+   */
   staged: z.strictObject({ machine: z.string(), bootIDs: z.array(z.string()) }).optional(),
   /** With KubeSpan: how often the new identity was applied in try mode, and when that last happened. */
   meshTrials: z.int().positive().optional(),
@@ -54,7 +57,7 @@ export const ApidRestart = z.strictObject({
   startedAt: Timestamp.optional(),
   requestedAt: Timestamp,
   attempts: z.int().positive(),
-  /** Why it failed. */
+  /** Why the restart failed. */
   message: z.string().optional(),
 });
 

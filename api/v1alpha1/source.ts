@@ -17,7 +17,7 @@ export const RotationSource = z.strictObject({
     })
     .optional(),
   fingerprint: Fingerprint.max(64).optional(),
-  /** Printable, because it appears in messages. */
+  /** The source bundle's display name. It must be printable, because it appears in messages. */
   name: z
     .string()
     .max(512)

@@ -21,7 +21,7 @@ export const KEY_STAGES = ['Pending', 'Accepting', 'Issuing', 'Rewriting', 'Drop
 /** One stage of a key rotation. */
 export type KeyStage = (typeof KEY_STAGES)[number];
 
-/** The stages of all operation types, in one order that agrees with each type's own. */
+/** The stages of all operation types, merged into one list that preserves the order of each type. */
 export const OPERATION_STAGES = [
   'Pending',
   'Accepting',

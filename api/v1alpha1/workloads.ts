@@ -12,7 +12,7 @@ export const RootCaBundleStatus = z.strictObject({
   changedAt: Timestamp,
   /** When the last write with an unknown outcome began. That write may still take effect after it has been retried. */
   interruptedAt: Timestamp.optional(),
-  /** When the wait for kubelets began. Namespaces created later don't extend it. */
+  /** When Ichor began to wait for kubelets to update ca.crt in pods. Namespaces created later don't extend the wait. */
   projectingSince: Timestamp.optional(),
 });
 

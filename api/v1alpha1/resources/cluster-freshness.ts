@@ -23,7 +23,7 @@ export function isFault({ type, status }: ConditionState): boolean {
 
 /** The parts of a TalosCluster's status that a reader can trust, given the age of the status. */
 export interface BelievedStatus extends Pick<TalosClusterStatus, 'conditions' | 'findings' | 'next'> {
-  /** The first of the findings, if the status is not recent. */
+  /** The finding that reports a stale status. If present, it is also the first entry of `findings`. */
   readonly stale?: NonNullable<TalosClusterStatus['findings']>[number];
 }
 

@@ -33,7 +33,7 @@ export function operationFromResource(resource: OperationResource): TalosOperati
   return asStarted(operation, operation.status);
 }
 
-/** The operation with the targets and the source that the controller has found for it. */
+/** Returns the operation with the targets and the source bundle that the controller resolved at its start. */
 export function asStarted(
   operation: TalosOperation,
   found: Pick<OperationStatus, 'source' | 'keyLeftTo'>,
@@ -45,7 +45,10 @@ export function asStarted(
   return { ...operation, spec: withRotationDefaults(own) };
 }
 
-/** A manifest names only the source Secret. This adds what the controller found in that Secret, for the engine. */
+/**
+ * Adds the source bundle's fingerprint and targets to the spec, for the engine. A manifest names only the Secret; the
+ * controller reads these values from it.
+ */
 function withSource(spec: OperationSpec, source: OperationStatus['source']): OperationSpec {
   const to = spec.rotation?.to;
   if (to === undefined || source === undefined) return spec;

@@ -5,8 +5,8 @@ import { ClusterReference, Conditions, type Resource, type ResourceDefinition, T
 import { OPERATION_DESCRIPTIONS } from './operation-descriptions.ts';
 
 /**
- * When the operation completed. A copy that is restored without its status keeps this, and does not run again. It counts
- * as completed only if the cluster's stored evidence agrees.
+ * Records when a TalosOperation completed, so that it does not run again if a backup restores it without its status.
+ * The restored operation counts as completed only if the cluster's store also shows that it ran.
  */
 export const COMPLETED_ANNOTATION = 'ichor.maesh.dev/completed-at';
 

@@ -4,7 +4,7 @@ import { LeakedSecrets } from '../leaked-secrets.ts';
 import { PAIR_PHASES, PAIR_ROLES } from './policy.ts';
 import { DerivationLabel } from './policy-spec.ts';
 
-// What the two sides of a pair exchange. Both travel as JSON in ConfigMaps, and neither holds a key.
+// The two sides of a pair exchange seed bundles and reports, as JSON in ConfigMaps. Neither kind contains a key.
 
 export const DERIVATION_ALGORITHM = 'hkdf-sha256-v1';
 
@@ -23,7 +23,10 @@ export const SeedBundle = z.object({
   /** Resources that the Active encrypts although its policy does not list them. The new key covers these too. */
   otherResources: z.array(EncryptedResource).max(64).optional(),
   checkValue: CheckValue,
-  /** The revision that the Active writes with, if that is not the previous one. Those in between are never used. */
+  /**
+   * The revision whose key the Active encrypts with, if that is not the previous revision. The revisions between that
+   * one and this one are never used.
+   */
   follows: z.int().nonnegative().optional(),
   /** The secrets that have leaked since the previous seed bundle. An encryption key among them retires every earlier revision. */
   leaked: LeakedSecrets.optional(),
@@ -41,7 +44,7 @@ export const PairReport = z.object({
   /** The cluster's name and a digest of its ID. */
   member: z.string().regex(/^[a-z0-9][-a-z0-9]{0,78}[a-z0-9]$/),
   role: z.enum(PAIR_ROLES),
-  /** The last revision that it completed. */
+  /** The last revision that this side completed. */
   activeRevision: z.int().nonnegative(),
   /** The revision that `phase` and `checkValue` describe. */
   revision: z.int().nonnegative(),

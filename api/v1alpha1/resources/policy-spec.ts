@@ -16,7 +16,7 @@ const ObjectName = z
   .max(253)
   .regex(/^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$/);
 
-/** An input of the key derivation. */
+/** A label that goes into the derivation of a pair's key: `replicationGroupID` or `dimension`. */
 export const DerivationLabel = z
   .string()
   .max(128)
