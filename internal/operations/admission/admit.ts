@@ -22,7 +22,8 @@ export async function admit(move: Move, facts: Facts): Promise<Refusal | undefin
     case 'abort':
       return abortRefusal(move, facts);
     case 'backup':
-      // An outdated bundle would seal the snapshot with a cluster secret that may have leaked, and lacks the live key.
+      // Refuse a backup from an outdated store. Its bundle lacks the encryption key in use, and the snapshot would be
+      // encrypted with an old cluster secret that may have leaked.
       return storeNotCurrent(facts, (await observeNodes(facts.view, facts.clock.now())).machines, 'backup');
     case 'export':
       return exportRefusal(facts);

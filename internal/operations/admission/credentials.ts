@@ -28,7 +28,10 @@ export async function credentialsRefusal(
   return isDue ? undefined : notAwaiting(`the operation ${metadata.name} is in stage ${status.stage}`, action);
 }
 
-/** The talosconfig beside an old bundle may be the only one that still works, and a renewal would overwrite it. */
+/**
+ * Refuses to issue credentials if the nodes no longer trust the bundle's Talos CA. The stored talosconfig may then be
+ * the only one that still works, and a renewal would overwrite it.
+ */
 async function replacedTalosCa(facts: Facts): Promise<Refusal | undefined> {
   const isUntrusted = await facts.view.controlPlanes().then(
     () => false,

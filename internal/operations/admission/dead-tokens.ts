@@ -15,7 +15,10 @@ type Nodes = readonly MachineObservation[];
 type Session = ClusterView['session'];
 type Tokens = readonly (string | undefined)[];
 
-/** Why a node could not get a certificate from a new CA. A cluster that cannot be read is left to the gates. */
+/**
+ * Refuses a CA rotation if a node has an invalid token, and so could not get a certificate from the new CA. Read errors
+ * cause no refusal here, because the health gates report them.
+ */
 export async function deadTokens(facts: Facts, { operation, machines }: Observation): Promise<Refusal | undefined> {
   const { session } = facts.view;
   const targets = targetsOfOperation(operation);
@@ -29,7 +32,10 @@ export async function deadTokens(facts: Facts, { operation, machines }: Observat
   );
 }
 
-/** A worker's apid gets its certificate and its trust from trustd. After a reboot without them, it needs a reset. */
+/**
+ * Refuses if no control plane accepts a node's Talos token. A worker's apid needs the token to get its certificate and
+ * trusted CAs from trustd. A worker that reboots and cannot get them needs a reset.
+ */
 async function deadTalosTokens(session: Session, planes: Nodes, nodes: Nodes): Promise<Refusal | undefined> {
   const valid = await tokensOn(session, planes, 'talos-token');
   const names = valid.includes(undefined) ? '' : await holdersOfOthers(session, nodes, 'talos-token', valid);
@@ -41,7 +47,10 @@ async function deadTalosTokens(session: Session, planes: Nodes, nodes: Nodes): P
   };
 }
 
-/** When the old CA is dropped, each kubelet requests a new certificate, and by then the rotation cannot be aborted. */
+/**
+ * Refuses if Kubernetes does not accept a node's bootstrap token. Each kubelet needs the token to request a new
+ * certificate when the old CA is dropped, and by then the rotation cannot be aborted.
+ */
 async function deadBootstrapTokens(facts: Facts, planes: Nodes, nodes: Nodes): Promise<Refusal | undefined> {
   const { session } = facts.view;
   const listed = await session.anyKube(planes, listBootstrapTokens).catch(() => undefined);

@@ -4,7 +4,10 @@ import type { Facts } from './facts.ts';
 import type { Refusal } from './move.ts';
 import { byHand, toFinish } from './steps.ts';
 
-/** A tool would generate configs from the bundle, so no rotation may have replaced one of its secrets on the nodes. */
+/**
+ * Refuses an export for another tool while a rotation has replaced a secret on the nodes but not yet in the bundle. The
+ * tool would generate configs with the old secret.
+ */
 export async function exportRefusal(facts: Facts): Promise<Refusal | undefined> {
   const { operation, isUnsaved, isAccepted } = await pendingRotation(facts.store);
   if (!isUnsaved || isAccepted) return undefined;

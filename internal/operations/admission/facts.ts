@@ -4,7 +4,7 @@ import { commandLine } from '../../store/command-line.ts';
 import type { ClusterContext } from '../cluster-view.ts';
 import { type DriftReport, inspectDrift } from '../recovery/inspect.ts';
 
-/** A cluster, and how its caller writes commands and runs operations. */
+/** What a caller passes to admission: the cluster, a formatter for suggested commands, and the engine settings. */
 export interface Asking extends ClusterContext {
   readonly commandText?: CommandText | undefined;
   readonly settings?: Settings | undefined;

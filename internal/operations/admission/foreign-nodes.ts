@@ -14,7 +14,10 @@ export function resetText(names: readonly string[], reset: string = RESET_PLANE)
   return `Ichor does not have the Talos CA of ${someNames(names)}. To bring such a node back: ${reset}`;
 }
 
-/** A control plane cannot be left out, so a person must bring back one that no repair can reach. */
+/**
+ * The manual steps for an untrusted or unready control plane that a repair cannot fix. Unlike a worker, a control plane
+ * cannot be excluded.
+ */
 export function forControlPlanes(
   { reason, machines: named }: Blocker,
   { machines, store }: Observation,

@@ -14,13 +14,16 @@ export type Move = Rotate | Repair | ReplaceExpired | Resume | Abort | Backup | 
 /** Starts an operation. The controller also starts a stored repair this way. */
 export interface Rotate {
   readonly kind: 'rotate';
-  /** A draft, or a stored operation that has not started. */
+  /** The operation to start: either a draft that is not stored yet, or a stored operation that has not started. */
   readonly operation: TalosOperation;
   /** The bundle to rotate to, if the store has no copy of it yet. */
   readonly source?: SecretsBundle | undefined;
-  /** The operation's observation, if the caller has it. */
+  /** The cluster state as observed for this operation, if the caller has already read it. */
   readonly observation?: Observation | undefined;
-  /** The checks that are too costly to repeat: etcd's storage and a rehearsal. `found` is the preflight's blocker. */
+  /**
+   * Runs the checks that are too costly to repeat: the etcd storage check and a rehearsal of the rotation. `found` is
+   * the blocker that the preflight has found, if any.
+   */
   readonly trial?: (found: Blocker | undefined) => Promise<Blocker | undefined>;
 }
 
@@ -41,7 +44,7 @@ export interface Resume {
   readonly kind: 'resume';
   readonly operation: TalosOperation;
   readonly change?: SpecChange | undefined;
-  /** Present if a rotate command resumes it. */
+  /** The options of the rotate command, if the user resumes the operation with such a command. */
   readonly request?: RotationRequest | undefined;
   /** The nodes as last seen, to check an exclusion against if the cluster cannot be read. */
   readonly knownNodes?: (() => Promise<readonly NamedNode[]>) | undefined;

@@ -43,10 +43,12 @@ export async function resumeRefusal(move: Resume, facts: Facts): Promise<Refusal
       : undefined);
   if (refusal !== undefined) return refusal;
   if (change?.paused) return overriddenPause(facts, operation);
-  // The controller makes these checks itself, and its users may lack the right to read the keys.
+  // Skip the remaining checks for a TalosCluster: the controller makes them, and the user may not have access to the
+  // keys. A request that only changes the spec skips them too.
   if (facts.store.directory === undefined || move.change !== undefined) return undefined;
   if (!blocksNothing(operation) || isRepair(operation.spec)) return expiredCa(facts);
-  // The operation has not started yet, so the checks for a start apply. The engine reports its own preflight.
+  // The operation has not started yet, so check it like a new one. Preflight failures are left for the engine to
+  // report.
   const start = await rotationRefusal(
     { kind: 'rotate', operation: { ...operation, spec: { ...operation.spec, ...change } } },
     facts,
@@ -107,7 +109,10 @@ function lateKeyChange(
   };
 }
 
-/** Only new names are checked, because an excluded Node may have been deleted since. */
+/**
+ * Refuses an invalid `--exclude-node`. Only newly added names are checked, because a Node that was excluded earlier may
+ * have been deleted since.
+ */
 async function wrongExclusion(
   { view }: Facts,
   { operation, knownNodes }: Resume,
@@ -117,7 +122,8 @@ async function wrongExclusion(
   if (names.length === 0) return undefined;
   const observation = await view.observe(operation).catch(() => undefined);
   if (observation?.machines.length) return wrongExclusionIn(observation, names);
-  // No node can be listed, or the user may not read the keys. The operation and the controller know their names.
+  // The nodes cannot be listed, or the user has no access to the keys. Fall back to the node names that the operation
+  // and the controller have recorded.
   const machines = (await knownNodes?.().catch(() => [])) ?? [];
   const known = [...machines, ...(confirmedBy(operation) ?? [])];
   const offered = (operation.status.remedies ?? []).flatMap(({ field, args = [] }) =>
@@ -140,12 +146,15 @@ async function overriddenPause(facts: Facts, operation: TalosOperation): Promise
   };
 }
 
-/** Why it is too late for an abort. The controller asks the nodes itself, and its users may lack the right to do so. */
+/**
+ * Refuses an abort past the point of no return. The nodes are read only for a cluster directory: the controller reads
+ * them itself, and its users may lack the permission.
+ */
 export async function abortRefusal({ operation }: Abort, facts: Facts): Promise<Refusal | undefined> {
   const { metadata, spec, status } = operation;
   if (!isUnderWay(operation) || status.stage === 'Done') return undefined;
   const { abandonable, why, stage } = await abortability(operation, facts.store.directory ? facts.view : undefined);
-  // A rollback needs the Kubernetes API.
+  // A rollback needs the Kubernetes API, so refuse it while a CA is expired.
   if (abandonable) return stage === 'Pending' || isRepair(spec) ? undefined : expiredCa(facts);
   const refusal = { reason: 'PastPointOfNoReturn', first: [toFinish(facts, operation)] } as const;
   if (stage !== status.stage) {

@@ -25,7 +25,10 @@ export function leakConflict(given: SpecChange = {}, keys: KeyRotationSpec = {})
   return { reason: 'InvalidSpec', message, first: [byHand('Leave that option out.')] };
 }
 
-/** Errors: `usage` if a request reports a leak and has such an option. The check needs no cluster. */
+/**
+ * Throws a `usage` error if `--compromised` is combined with an option that would keep a leaked secret usable. The
+ * check needs no cluster.
+ */
 export function checkLeakOptions({ rotation, given, keys }: RotationRequest): void {
   const conflict = rotation?.compromised ? leakConflict(given, keys) : undefined;
   if (conflict !== undefined) throw new OperationError('usage', conflict.message);
@@ -59,7 +62,7 @@ export function wrongExclusionIn(observation: Observation, names: readonly strin
   return exclusionRefusal(invalidExclusion(observation.operation, names, excludable(observation), isListed));
 }
 
-/** A wrong exclusion as a refusal. */
+/** Converts the blocker for an invalid node exclusion to a refusal. */
 export function exclusionRefusal(blocker: Blocker | undefined): Refusal | undefined {
   if (blocker === undefined) return undefined;
   const [plane] = blocker.machines ?? [];

@@ -49,7 +49,10 @@ export async function repairRefusal(move: Repair, facts: Facts): Promise<Refusal
   );
 }
 
-/** Why expired CAs must not be replaced: a repair could not follow, as when the nodes have another CA than the bundle. */
+/**
+ * Refuses to replace expired CAs if the repair that must follow could not run, for example because the nodes have a
+ * different CA from the bundle.
+ */
 export async function replacementRefusal(move: ReplaceExpired, facts: Facts): Promise<Refusal | undefined> {
   const underWay = await repairToResume(facts);
   const early = await otherWork(move, facts, underWay);
@@ -62,7 +65,10 @@ export async function replacementRefusal(move: ReplaceExpired, facts: Facts): Pr
   return problem === undefined ? objection(draft) : unrepairable(problem);
 }
 
-/** A repair would undo what an unfinished rotation has done, unless it only replaces a CA that has expired meanwhile. */
+/**
+ * Refuses a repair while a rotation is unfinished, because it would undo the rotation's changes. The exception is the
+ * replacement of a CA that has expired during the rotation.
+ */
 async function otherWork(
   { kind }: Repair | ReplaceExpired,
   facts: Facts,
@@ -75,7 +81,7 @@ async function otherWork(
     const refusal: Refusal = { reason: 'ForeignOperation', message, first: toEnd(facts, rotation) };
     if (rotation.status.stage === 'Pending') return refusal;
     if (kind === 'repair') return (await outlivedCa(store, rotation)) ? undefined : refusal;
-    // The store keeps one previous bundle, which the rotation still needs.
+    // The store keeps only one previous bundle. Refuse if the rotation has stored one, because it still needs it.
     const importing =
       'Import the cluster into a new directory, and replace the expired CA there. Keep this store for its backups.';
     return (await store.readState()).previous && { ...refusal, first: [byHand(importing)] };
@@ -113,7 +119,7 @@ async function rotationElsewhere(
     const claimant = await claimantOf(store, owner, own?.metadata.name);
     return claimRefusal(await view.session.anyKube(await view.controlPlanes(), readClaim), claimant, clock.now());
   } catch {
-    // The repair may be what brings the Kubernetes API back.
+    // Do not refuse if the rotation Lease cannot be read: the repair may be what brings the Kubernetes API back.
     return undefined;
   }
 }
@@ -124,7 +130,10 @@ function wrongOptions({ request }: Repair, { observation }: RepairDraft): Refusa
   );
 }
 
-/** The engine would start such a repair, and then block at the step that restores the secret. */
+/**
+ * Refuses a repair that would restore a secret that was revoked after a leak. Otherwise the engine would start it, and
+ * then block at the step that restores the secret.
+ */
 async function restoresRevoked(move: Repair, facts: Facts, draft: RepairDraft): Promise<Refusal | undefined> {
   const { store, view } = facts;
   const { drift, observation, spec } = draft;
@@ -158,7 +167,10 @@ async function restoresRevoked(move: Repair, facts: Facts, draft: RepairDraft): 
   };
 }
 
-/** An unapproved worker is skipped, as long as there is something else to do. */
+/**
+ * Refuses a repair if a node is not approved to receive secrets. If the repair has other work to do, it skips an
+ * unapproved worker instead.
+ */
 function lacksApproval({ request }: Repair, { observation, unapproved, next }: RepairDraft): Refusal | undefined {
   const skipped = next === undefined ? [] : unapproved;
   const strangers = observation.machines.filter((node) => !isApproved(observation, node) && !skipped.includes(node));
@@ -179,11 +191,12 @@ function blockedAtOnce(move: Repair, facts: Facts, draft: RepairDraft): Refusal 
   const { decision, observation, isResumed } = draft;
   if (decision === undefined || (decision.reason !== 'RepairRefused' && (decision.kind === 'act' || isResumed)))
     return undefined;
-  // API servers that lack a key are not ready, and the key is the better explanation.
+  // Report a problem with an encryption key first, because it explains why the API servers are not ready.
   const key = repairOf(draft).withOldKeys?.length ? objection(draft) : undefined;
   const { reason, message } = decision;
   if (key !== undefined || reason === 'RepairRefused') return key ?? unrepairable(message);
-  // For a TalosOperation, one of the remedies recommends the command that is being refused.
+  // Drop the remedy that recommends `config apply`. It is meant for a TalosOperation, and here that is the command
+  // being refused.
   const remedies = remediesFor({ reason, message }, observation).filter(
     ({ args }) => args?.join(' ') !== 'config apply',
   );
@@ -191,7 +204,7 @@ function blockedAtOnce(move: Repair, facts: Facts, draft: RepairDraft): Refusal 
   const away = contextOf(observation).observation.machines.filter(
     ({ role, talos }) => role === 'worker' && !talos.known,
   );
-  // Unlike a rotation, a repair leaves a node that it skips no worse off.
+  // Recommend skipping unreadable workers first. Unlike a rotation, a repair does no harm to a node that it skips.
   const skip =
     away.length > 0
       ? [

@@ -31,7 +31,10 @@ import type { AdvisedStep, Refusal, Rotate } from './move.ts';
 import { byHand, changedRotation, orByHand, stepsOf, toEnd, toRepair } from './steps.ts';
 import { expiredCa, storeNotCurrent, strandedRecordRefusal } from './store.ts';
 
-/** Why a rotation must not start. A response to a leak may start behind another operation, which it then ends. */
+/**
+ * Why a rotation must not start. A leak response is admitted even while another operation is in progress, and then
+ * brings that operation to an end.
+ */
 export async function rotationRefusal(move: Rotate, facts: Facts): Promise<Refusal | undefined> {
   const { operation } = move;
   const ahead = await operationAhead(facts.store, operation);
@@ -43,7 +46,8 @@ export async function rotationRefusal(move: Rotate, facts: Facts): Promise<Refus
 
   const seen = move.observation ?? (await observeStart(facts, move));
   const observation = ahead === undefined ? seen : withoutRecords(seen, ahead.status.stage !== 'Pending');
-  // A repair also lists endpoints that it cannot read. They may be on a retired Talos CA, which its status will say.
+  // If the Node list is incomplete, a repair also lists endpoints that it cannot read. Ignore them here: they may be on
+  // a retired Talos CA, which the repair's status will report.
   const machines =
     isRepair(operation.spec) && observation.machinesIncomplete
       ? observation.machines.filter(isKnown)
@@ -52,7 +56,7 @@ export async function rotationRefusal(move: Rotate, facts: Facts): Promise<Refus
   if (outdated !== undefined) return outdated;
 
   const found = startBlocker(observation, facts.settings);
-  // The checks that read the store's records or etcd wait until the operation ahead has ended.
+  // While another operation runs first, postpone the checks that read the rotation records or etcd.
   const gate = found ?? (ahead === undefined ? adoptionBlocker(observation) : undefined);
   const blocker = ahead === undefined && move.trial ? await move.trial(gate) : gate;
   if (blocker !== undefined) {
@@ -64,7 +68,10 @@ export async function rotationRefusal(move: Rotate, facts: Facts): Promise<Refus
   return dead && { ...dead, first: orByHand([...(await forDrift({ move, facts, observation })), ...dead.first], '') };
 }
 
-/** One operation runs at a time. Only a response to a leak may be stored meanwhile, and only one. */
+/**
+ * Refuses an operation while another is in progress. The exception is a leak response, unless an unfinished leak
+ * response already exists.
+ */
 export async function notItsTurn(facts: Pick<Facts, 'store'>, operation: TalosOperation): Promise<Refusal | undefined> {
   const ahead = await operationAhead(facts.store, operation);
   if (ahead === undefined) return undefined;
@@ -72,7 +79,7 @@ export async function notItsTurn(facts: Pick<Facts, 'store'>, operation: TalosOp
     const message = `operation ${ahead.metadata.name} is already in progress`;
     return { reason: 'ForeignOperation', message, first: toEnd(facts, ahead), advice: 'Finish or abort it first.' };
   }
-  // The controller queues the responses that are stored.
+  // Refuse a second leak response only if it is not stored yet. The controller queues those that already exist.
   const response = operation.metadata.uid === DRAFT_UID ? await openResponse(facts.store) : undefined;
   if (response === undefined) return undefined;
   const message = `operation ${response.metadata.name} is already responding to a leak`;
@@ -86,13 +93,16 @@ export function secondLeakAdvice(response: TalosOperation): string {
   return `If the secrets have leaked again since ${response.metadata.name} started, its new ones have leaked too. In that case ${end}, and then rotate all secrets after a leak again${source}.`;
 }
 
-/** One slow response should not cause a refusal, so a blocker that may be transient is checked twice. */
+/**
+ * Observes the cluster for the preflight. It observes again after a blocker that may be transient, so that one slow
+ * response does not cause a refusal.
+ */
 export async function observeStart(
   { view, settings }: Facts,
   { operation, source }: Pick<Rotate, 'operation' | 'source'>,
 ): Promise<Observation> {
   const { spec, metadata } = operation;
-  // For a rotation that Ichor only recommends, the bundle file of `--to` has not been read.
+  // Ignore `--to` if its bundle file has not been read, as for a rotation that Ichor only recommends.
   const lacksSource = spec.rotation?.to !== undefined && source === undefined && metadata.uid === DRAFT_UID;
   const observed = lacksSource
     ? { ...operation, spec: { ...spec, rotation: { ...spec.rotation, to: undefined } } }
@@ -102,7 +112,10 @@ export async function observeStart(
   return blocker !== undefined && passesByItself(blocker) ? view.observe(observed, source) : first;
 }
 
-/** Blockers that the engine would wait for before it resumes a rotation record. A new operation is refused instead. */
+/**
+ * For a new CA rotation, the first failing gate among those that must pass before a rotation record is resumed. The
+ * engine would wait for that gate, but an operation that is not stored yet is refused instead.
+ */
 function adoptionBlocker(observation: Observation): Blocker | undefined {
   const context = contextOf(observation);
   const isDraft = observation.operation.metadata.uid === DRAFT_UID;
@@ -122,7 +135,7 @@ function limitsOf(blocker: Blocker, observation: Observation, { settings }: Fact
   return refused.length < targetsOfOperation(observation.operation).length ? refused : [];
 }
 
-/** The reasons that a node with old secrets can cause. */
+/** The blocker reasons that may be caused by drift, that is, by a node with old secrets. */
 const MAY_BE_DRIFT: readonly Reason[] = [
   'ApiServerNotReady',
   'BundleMismatch',

@@ -71,7 +71,7 @@ export function toFinish({ store }: Pick<Facts, 'store'>, operation: TalosOperat
   return { advice: { ...(spec.paused ? unpause : finish), operation: name }, move: { kind: 'resume', operation } };
 }
 
-/** The ways to end an operation. */
+/** The steps that end an operation: finish it, or abort it if that is still possible. */
 export function toEnd(facts: Pick<Facts, 'store'>, operation: TalosOperation): [AdvisedStep, ...AdvisedStep[]] {
   const { name } = operation.metadata;
   const abort: AdvisedStep = {
@@ -81,7 +81,7 @@ export function toEnd(facts: Pick<Facts, 'store'>, operation: TalosOperation): [
   return [toFinish(facts, operation), ...(operationAbandonable(operation).abandonable ? [abort] : [])];
 }
 
-/** The refused rotation with other targets or exclusions. `option` says how its user makes that change. */
+/** A step that retries a refused rotation with other targets or exclusions. `option` tells the user what to change. */
 export function changedRotation(
   facts: Facts,
   { operation }: Rotate,
@@ -94,7 +94,7 @@ export function changedRotation(
   return { ...step, advice: { ...step.advice, description: option.description }, option };
 }
 
-/** The refused repair without these workers. */
+/** A step that retries a refused repair with these workers excluded. */
 export function repairWithout({ request }: Repair, workers: readonly string[], description: string): AdvisedStep {
   const excludeNodes = [...new Set([...(request.spec.excludeNodes ?? []), ...workers])];
   return {
@@ -117,7 +117,7 @@ export function stepsOf(facts: Facts, move: Rotate | Repair, remedies: readonly 
   });
 }
 
-/** The steps, or the last resort if there are none. */
+/** Returns `steps`, or one manual step with `description` if the list is empty. */
 export function orByHand(steps: readonly AdvisedStep[], description: string): [AdvisedStep, ...AdvisedStep[]] {
   const [first = byHand(description), ...others] = steps;
   return [first, ...others];

@@ -22,7 +22,10 @@ export async function storeNotCurrent(
   return { reason: 'BundleMismatch', message, first: [byHand(advice)], advice: `Nothing was changed. ${advice}` };
 }
 
-/** Without the Kubernetes API, nothing but the replacement of its expired CA can finish. */
+/**
+ * Refuses an action while the Kubernetes CA or the etcd CA is expired. The Kubernetes API is then down, so only the
+ * replacement of that CA can finish.
+ */
 export async function expiredCa({ store, clock }: Facts): Promise<Refusal | undefined> {
   const state = await store.readState();
   const targets = expiredCas(state, clock.now());
@@ -44,12 +47,12 @@ export async function strandedRecordRefusal(facts: Facts, resuming?: TalosOperat
   };
 }
 
-/** Says that no operation works on these records. */
+/** The message for rotation records that no operation is resuming. */
 export function interruptedMessage(names: readonly string[]): string {
   return `a rotation is unfinished, and no operation is resuming it (${names.join(', ')}). To resume it, create an operation of the same type with the same targets`;
 }
 
-/** Resumes a rotation from its records. It responds to a leak if it replaces a leaked secret. */
+/** A step that resumes a rotation from its records. It uses `--compromised` if one of the targets has leaked. */
 export async function toResumeRecords(facts: Facts, records: readonly StoredRecord[]): Promise<AdvisedStep> {
   const targets = TARGETS.filter((target) => records.some((record) => record.targets.includes(target)));
   if (targets.length === 0) return byHand('Restore the damaged record from a backup, and resume its rotation.');

@@ -35,13 +35,16 @@ export async function followable(
       facts,
       trail,
     );
-    // The obstacle was all that this repair had to fix, so nothing is left to advise.
+    // If a repair has nothing to do with the suggested option, such as an exclusion, stop without any advice.
     if (found !== undefined || (isVariant && move.kind === 'repair')) return found;
   }
   return undefined;
 }
 
-/** Detects circular advice. A rotation may wait for another rotation, but not for one that is itself waiting. */
+/**
+ * Detects circular advice: whether this kind of action is already in `trail`, the chain of refused actions. The last
+ * entry does not count, so a refused rotation may recommend another rotation.
+ */
 function leadsBack({ kind }: Move, trail: readonly Move['kind'][]): boolean {
   return trail.slice(0, -1).includes(kind);
 }
@@ -80,7 +83,7 @@ function personsStep({ kind }: Move, { message, first }: Refusal, step: AdvisedS
 export async function waysOut({ kind }: Move, refusal: Refusal, facts: Facts): Promise<Remedies> {
   const found: Remedy[] = [];
   for (const step of refusal.first) {
-    // A node that cannot be read must not hide the refusal.
+    // Skip a step whose check throws, so that an unreadable node does not replace the refusal with another error.
     const advice = step.option ?? (await followable(step, facts, [kind]).catch(() => undefined))?.advice;
     if (advice === undefined || found.some((each) => isSame(each, advice))) continue;
     const { rotation: _rotation, excludeNodes: _excluded, operation: _operation, ...remedy }: NextStep = advice;
@@ -89,7 +92,7 @@ export async function waysOut({ kind }: Move, refusal: Refusal, facts: Facts): P
   return orElse(found, fix(adviceFor(refusal.reason)));
 }
 
-/** A refusal as a command's error. */
+/** Converts a refusal to the error that a command throws, including the recommended next steps. */
 export async function refusalError(move: Move, refusal: Refusal, facts: Facts): Promise<OperationError> {
   const { reason, message } = refusal;
   const listed = async (): Promise<string> =>
@@ -98,7 +101,7 @@ export async function refusalError(move: Move, refusal: Refusal, facts: Facts): 
   return new OperationError(reason === 'InvalidSpec' ? 'usage' : 'refused', message, advice || undefined);
 }
 
-/** Errors: `refused`, or `usage` for an option, unless the move is admitted. */
+/** Throws unless the action passes admission. The error is `usage` for an invalid option, and `refused` otherwise. */
 export async function checkAdmitted(move: Move, cluster: Asking): Promise<void> {
   const facts = factsOf(cluster);
   const refusal = await admit(move, facts);

@@ -7,7 +7,7 @@ export interface StepText extends Pick<OperationStatus, 'reason' | 'message'> {
   readonly nodes: readonly string[];
 }
 
-/** Waits that every healthy rotation goes through. Their details only matter if they block. */
+/** Short messages for the waits that every healthy rotation goes through. Details matter only if a wait blocks. */
 const EXPECTED: Readonly<Partial<Record<Reason, (node: string) => string>>> = {
   ProvingMachine: (node) => `verifying ${node}`,
   ApiServerNotReady: (node) => `waiting for kube-apiserver on ${node}`,
@@ -20,10 +20,13 @@ const EXPECTED: Readonly<Partial<Record<Reason, (node: string) => string>>> = {
   RebootingEtcd: (node) => `rebooting ${node}`,
 };
 
-/** The errors of the Talos and Kubernetes clients start with their kind. */
+/** Matches a Talos or Kubernetes client error at the end of a message. Such an error starts with its kind. */
 export const CONNECTION_ERROR = /[:;] (unreachable|timeout|interrupted|untrusted-\w+|unauthorized|server-error): .*/s;
 
-/** A step without the connection errors and container IDs of an expected wait. A blocked step keeps every detail. */
+/**
+ * Shortens a status message by removing connection errors and container IDs, which are normal during a wait. The
+ * message of a blocked operation is returned unchanged.
+ */
 export function briefly({ reason, message, nodes, isBlocked }: StepText): string {
   if (isBlocked) return message;
   if (reason === 'KubernetesUnknown') return 'waiting for the Kubernetes API';

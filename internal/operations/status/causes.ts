@@ -17,7 +17,10 @@ const WHY: Readonly<Record<UnknownWhy, string>> = {
   failed: 'its Talos API returned an error',
 };
 
-/** Orders the findings, puts each in plain words with its error as the detail, and marks those that another explains. */
+/**
+ * Sorts the findings by severity, moves raw errors to `detail`, and sets `causedBy` on each finding that is a
+ * consequence of another.
+ */
 export function withCauses(findings: readonly Finding[], nodes: Compared, errors: Errors): Finding[] {
   const rank = ({ kind }: Finding): number => FINDING_KINDS.indexOf(kind);
   return findings

@@ -34,7 +34,10 @@ export function describeLeftovers(seen: Seen): Drift[] {
   ];
 }
 
-/** Whether any leftover secret can only be explained by a restored snapshot. An abort can leave the other kinds. */
+/**
+ * Whether an old secret that is still in effect shows that etcd was restored from a snapshot. Secrets that an aborted
+ * rotation can leave behind do not count.
+ */
 export function showsRestore(seen: Seen): boolean {
   const { oldTokenIds, revoked, withOldKeys = [], keyNames } = repairOf(seen);
   const hasOldKey = withOldKeys.length > 0 && keyNames === undefined;
@@ -42,7 +45,7 @@ export function showsRestore(seen: Seen): boolean {
   return hasOldCa || hasOldKey || (oldTokenIds?.known === true && oldTokenIds.value.length > 0);
 }
 
-/** The drift section of the status. It never says "no drift" while a node is unread. */
+/** The drift section of the status. It never says "no drift" if a node could not be read. */
 export function driftLines(
   drift: readonly string[],
   machines: readonly { readonly name: string; readonly isKnown: boolean }[],
@@ -53,7 +56,7 @@ export function driftLines(
   return machines.length > 0 ? ['no drift'] : ['drift: unknown'];
 }
 
-/** Those of `targets` that a repair without the `excluded` nodes would restore from the bundle. */
+/** Filters `targets` to those that a repair would restore from the bundle if it skipped the `excluded` nodes. */
 export function restoredByRepair(
   targets: readonly Target[],
   drift: readonly Drift[],

@@ -7,16 +7,16 @@ import type { LeftOut } from './left-out.ts';
 
 /** The facts about a cluster that come from its store. */
 export interface Stored {
-  /** Absent for a TalosCluster. */
+  /** The path of the cluster directory. Absent for a TalosCluster. */
   readonly directory?: string | undefined;
   readonly underWay?: TalosOperation | undefined;
-  /** The operations that their own preflight has refused. They block nothing. */
+  /** The operations that failed their preflight and never started. They do not block other operations. */
   readonly unstarted?: readonly TalosOperation[];
   /** The rotation records that no operation is using. */
   readonly stranded: readonly { readonly name: string; readonly targets: readonly Target[] }[];
   readonly lost?: LostRotation | undefined;
   readonly partial?: PartialRotation | undefined;
-  /** The options of the last rotation, if it left something to rotate. */
+  /** The source bundle and node exclusions of the last rotation, if it was aborted or split into parts. */
   readonly kept?: KeptOptions | undefined;
 }
 

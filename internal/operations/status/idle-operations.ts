@@ -15,14 +15,14 @@ import type { ClusterContext } from '../cluster-view.ts';
 import { isUnderWay, operationUnderWay } from '../operations.ts';
 import { operationStanding } from './progress.ts';
 
-/** The operations that make no progress, although they are not blocked in mid-run. */
+/** The findings and advice for operations that were refused at their start, or that no process is running. */
 export interface IdleOperations {
   readonly findings: readonly Finding[];
   /** The manual step that these operations need, if Ichor has no command for it. */
   readonly step: NextStep | undefined;
 }
 
-/** Finds the operations that are refused, and whether anybody runs the one in progress. */
+/** Reports the refused operations, and the operation in progress if no process is running it. */
 export async function readIdleOperations(
   cluster: ClusterContext,
   underWay: TalosOperation | undefined,
@@ -45,18 +45,18 @@ export async function readIdleOperations(
   };
 }
 
-/** The name of the refused operation that matters most, unless another operation is in progress. */
+/** The name of a refused operation, preferring a leak response. Undefined while another operation is in progress. */
 export async function refusedOperation(store: ClusterStore): Promise<string | undefined> {
   return (await operationUnderWay(store)) ? undefined : (await readRefused(store))[0]?.metadata.name;
 }
 
 /** An operation that cannot start. It is a finding until it starts or is deleted. */
 interface RefusedOperation extends RejectedOperation {
-  /** It responds to a leak, and no response that was created since has started. */
+  /** True if this is a leak response and no later response has started, so the leaked secrets are still in use. */
   readonly leavesLeak: boolean;
 }
 
-/** The refused operations, with those that leave a leak unanswered first. */
+/** Lists the refused operations. Leak responses come first, unless a later response has started. */
 async function readRefused(store: ClusterStore): Promise<RefusedOperation[]> {
   const operations = await store.listOperations();
   const started = operations.filter((each) => isLeakResponse(each) && each.status.stage !== 'Pending');
@@ -72,7 +72,10 @@ async function readRefused(store: ClusterStore): Promise<RefusedOperation[]> {
     .sort((a, b) => Number(b.leavesLeak) - Number(a.leavesLeak));
 }
 
-/** Creating a leak response declares that the secrets leaked, so a refused response leaves them exposed. */
+/**
+ * The finding for a refused operation. For a leak response it is `Exposed`, because creating the response declared that
+ * the secrets leaked.
+ */
 function refusalFinding({ metadata: { name }, status, leavesLeak }: RefusedOperation): Finding {
   const what = leavesLeak
     ? `the leak response ${name} is refused and has replaced no secret`
@@ -80,7 +83,10 @@ function refusalFinding({ metadata: { name }, status, leavesLeak }: RefusedOpera
   return { kind: leavesLeak ? 'Exposed' : 'Blocked', message: `${what}: ${status.message}`, operation: name };
 }
 
-/** Deleting a leak response would end the finding and leave the leak, so only other operations get that command. */
+/**
+ * The next step for a refused operation. It suggests no abort command for a leak response, because that would clear the
+ * finding while the leaked secrets stay in use.
+ */
 function refusalStep({ metadata: { name }, status, leavesLeak }: RefusedOperation): NextStep {
   const remedy = status.remedies?.[0] ?? fix(adviceFor(status.reason));
   const description = `For operation ${name}: ${remedy.description}`;
@@ -90,7 +96,10 @@ function refusalStep({ metadata: { name }, status, leavesLeak }: RefusedOperatio
   return { ...remedy, description: description + withdraw, operation: name };
 }
 
-/** Whether no process runs an unfinished operation. If the lock is inconclusive, the cluster's claim decides. */
+/**
+ * Whether no process is running an unfinished operation. If the store's lock is inconclusive, this checks whether the
+ * rotation's Lease in the Talos cluster (its claim) is being renewed.
+ */
 async function isUnattended(
   { store, view, clock }: ClusterContext,
   { metadata }: TalosOperation,
@@ -101,13 +110,15 @@ async function isUnattended(
     const liveness = owner === undefined ? 'dead' : createProcesses().liveness(owner);
     if (liveness !== 'unknown') return liveness === 'dead';
   }
-  // No claim exists before the preflight has passed, and a replica needs a moment to take its Lease.
+  // Allow a grace period: the claim is created only after the preflight, and a controller replica needs time to acquire
+  // its own Lease.
   const seenAt = Math.max(Date.parse(metadata.creationTimestamp), (await store.leaseRenewedAt?.()) ?? 0);
   if (clock.now() - seenAt < CLAIM_MS) return false;
   const planes = machines.filter(isKnown).filter(({ role }) => role === 'controlplane');
   return view.session.anyKube(planes, readClaim).then(
     (claim) => !isRenewed(claim, clock.now()),
-    // An unrenewed Lease proves that no process is running. A lock from another host does not.
+    // The claim is unreadable. The controller's expired Lease still proves that no process is running, but a directory
+    // lock from another host does not.
     () => store.leaseRenewedAt !== undefined,
   );
 }

@@ -9,7 +9,7 @@ export interface Material {
   readonly target: string;
   /** Empty if unknown. */
   readonly fingerprint: string;
-  /** When a rotation brought it into use. Otherwise the date of a CA's certificate. */
+  /** When a rotation brought the secret into use. For a CA that was never rotated, its certificate's `notBefore`. */
   readonly createdAt: string | undefined;
   readonly expiresAt?: string;
 }

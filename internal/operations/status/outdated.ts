@@ -22,7 +22,7 @@ import { readCurrentKeys } from '../../store/retired-keys.ts';
 import { claimantOf, isOver, readClaim } from '../claim.ts';
 import { noteIn } from '../claim-note.ts';
 
-/** How a store relates to its control planes. */
+/** The result of checking whether a store is out of date, compared with the control planes. */
 export interface Outdated {
   /** The secrets for which the store is not known to be current. */
   readonly targets: readonly Target[];
@@ -30,21 +30,24 @@ export interface Outdated {
   readonly unordered: readonly Target[];
   /** The secrets for which both the store and the control planes have reverted to a value that a rotation replaced. */
   readonly revived: readonly Target[];
-  /** The only difference is an encryption key in front of the store's, which a key rotation can start from. */
+  /**
+   * True if the only difference is that the control planes encrypt with a key that was added ahead of the store's key.
+   * A key rotation can start from that state.
+   */
   readonly isKeyAdded: boolean;
-  /** The claim of a rotation elsewhere, if its new secrets are the only difference. */
+  /** The Lease of a rotation that was started from another store, if its new secrets are the only difference. */
   readonly claim?: Lease | undefined;
 }
 
 /** Options for {@link readOutdated}. */
 export interface OutdatedOptions {
-  /** The drift of these machines. */
+  /** The drift of the machines, if the caller has already read it. */
   readonly drift?: readonly SecretDrift[] | undefined;
-  /** The cluster's copy of the history is ignored, because the leaked credentials can write it. */
+  /** If true, ignore the rotation history that is published in the cluster, because leaked credentials can edit it. */
   readonly isAfterLeak?: boolean;
 }
 
-/** A control plane that answered, or refused the store's Talos CA. */
+/** The secrets of a control plane whose config could be read. */
 interface Plane {
   readonly held: readonly HeldSecret[];
   /** The secret values that this control plane uses and the store does not. */
@@ -54,7 +57,7 @@ interface Plane {
 /** A placeholder for the Talos CA of a node that rejects the store's Talos CA. */
 const UNTRUSTED = 'untrusted';
 
-/** Compares each secret of the store with the control planes, in the light of the history. */
+/** Compares each secret of the store with the control planes. The rotation history tells which value is newer. */
 export async function readOutdated(
   store: ClusterStore,
   session: Pick<Session, 'talos' | 'anyKube'>,
@@ -109,7 +112,8 @@ export async function readOutdated(
   const those = (...wanted: Verdict[]): Target[] =>
     TARGETS.filter((_, index) => wanted.some((each) => each === verdicts[index]));
 
-  // Until Issuing, nodes only accept a rotation's new secret, which does not count as a difference.
+  // Detect a rotation that was started from another store. Until Issuing, nodes trust its new secrets but do not use
+  // them, so the comparison above finds no difference.
   const extra = planes
     .flatMap(({ held }) => held)
     .filter(({ fingerprint }) => !inStore.some((each) => each.fingerprint === fingerprint));
@@ -142,14 +146,18 @@ function othersOn(
     if (issuing !== undefined && ![...ours, record?.targets[target]?.certificate.fingerprint].includes(issuing))
       others.set(target, issuing);
   }
-  // A rotation that retains the previous key leaves the store's on the nodes, so that is no drift.
+  // Check the write key separately. A rotation with `--retain-keys` leaves the store's key on the nodes, so the new key
+  // does not show as drift.
   const writer = valueInUse(held, 'etcd-encryption');
   if (writer !== undefined && !isOurKey(writer)) others.set('etcd-encryption', writer);
   for (const { target, found } of drift) if (found[0] !== undefined) others.set(target, found[0]);
   return others;
 }
 
-/** Whether the store accounts for an encryption key. Its key record may come from a backup. */
+/**
+ * Returns a test for whether an encryption key is current in the store or planned in its key rotation record.
+ * Fingerprints are compared, because the record may have been restored from a backup.
+ */
 async function knownKeys(
   store: ClusterStore,
   { bundle }: ClusterState,
@@ -161,13 +169,13 @@ async function knownKeys(
   return (fingerprint) => planned.includes(fingerprint) || current.some((key) => key.fingerprint === fingerprint);
 }
 
-/** A damaged record may be for any secret. */
+/** The targets of the store's unfinished rotations. If a rotation record is unreadable, returns all targets. */
 async function rotatingTargets(store: ClusterStore, { lost }: ClusterState): Promise<readonly Target[]> {
   const recorded = await secretsInRecords(store).catch(() => undefined);
   return recorded === undefined ? TARGETS : [...recorded.map(({ target }) => target), ...(lost?.targets ?? [])];
 }
 
-/** The targets of a claimed rotation that this store knows nothing of. */
+/** The targets of the rotation that holds the Lease `claim`, if it is unfinished and unknown to this store. */
 async function claimedElsewhere(store: ClusterStore, claim: Lease | undefined): Promise<readonly Target[]> {
   const note = claim && noteIn(claim);
   if (claim === undefined || note === undefined) return [];
@@ -177,7 +185,7 @@ async function claimedElsewhere(store: ClusterStore, claim: Lease | undefined): 
   return isOver(claim, claimant) || note.owners.some((owner) => ours.includes(owner)) ? [] : note.targets;
 }
 
-/** Whether a node and this store refuse each other's certificates, for another cause than a clock. */
+/** Whether a node and this store reject each other's certificates, for a reason other than a wrong clock. */
 export function isUntrusted({ talos }: MachineObservation): boolean {
   return !talos.known && talos.why === 'untrusted' && !talos.blamesClock;
 }

@@ -27,7 +27,7 @@ describe('nodeProgressOf', () => {
     expect(column(anOperation({ status: { applied } }), 0)).toEqual(['done', 'applied', 'pending', 'pending']);
   });
 
-  it('follows the reboots of an etcd rotation, which leaves workers alone', () => {
+  it('shows which control plane is rebooting in an etcd CA rotation, and shows workers as unaffected', () => {
     const operation = anOperation({
       targets: ['etcd'],
       status: { applied, etcdRestarted: ['cp1'], etcdRebooting: 'cp2' },

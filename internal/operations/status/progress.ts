@@ -15,7 +15,10 @@ import { isRefused } from '../../rotation/queue.ts';
 import { openStages } from '../../rotation/summaries.ts';
 import { isUnderWay } from '../operations.ts';
 
-/** `Stopped`: unfinished, and no process runs it. `Queued` and `Refused`: the controller has not started it. */
+/**
+ * The displayed state of an operation. `Stopped` means that it is unfinished and no process is running it. `Queued` and
+ * `Refused` mean that the controller has not started it.
+ */
 export type OperationState =
   | 'Queued'
   | 'Refused'
@@ -103,7 +106,7 @@ interface NodeName {
   readonly role: string;
 }
 
-/** One cell for each node and each of NODE_STAGES. It needs no live observation, so any process can draw it. */
+/** The progress table: one cell for each node and each of NODE_STAGES. It needs no access to the nodes. */
 export function nodeProgressOf(
   operation: TalosOperation,
   nodes: readonly NodeName[],
@@ -115,7 +118,7 @@ export function nodeProgressOf(
   const stages = stagesPassed(operation);
   const current = currentCells(operation, nodes);
   const trouble = troubleOf(operation, nodes);
-  // Between two config stages, a node in trouble holds up the next one.
+  // The column that shows a blocked or unreachable node: the current stage, or the next that changes configs.
   const heldUp = NODE_STAGES.find((column) => isAtLeast(column, stage)) ?? 'Dropping';
   return nodes.map(({ name, role }) => ({
     name,
@@ -138,7 +141,8 @@ function currentCells({ spec, status }: TalosOperation, nodes: readonly NodeName
     return new Map(status.keyRotation.nodes.map(({ name, state }) => [name, KEY_CELLS[state]]));
   const { targets, etcdRestarted, etcdDraining, etcdRebooting } = status.caRotation;
   const applied = rolloutOf(status).applied.filter(({ stage }) => stage === status.stage);
-  // A batch starts only after the previous one is verified, and the reboots only after the last one is.
+  // Only the latest batch of nodes can be unverified: each batch is verified before the next starts, and the last
+  // before the reboots start.
   const isRolling = etcdRestarted.length > 0 || (etcdDraining ?? etcdRebooting) !== undefined;
   const unverifiedAt = isRolling ? undefined : applied.at(-1)?.appliedAt;
   const cells = new Map<string, Cell>(
@@ -153,7 +157,10 @@ function currentCells({ spec, status }: TalosOperation, nodes: readonly NodeName
   return cells;
 }
 
-/** A blocker's message names its node first. Later names are proxies or peers. */
+/**
+ * The node that is unreachable or blocks the operation. It is the first node that the status message names; later names
+ * are proxies or peers.
+ */
 function troubleOf(
   operation: TalosOperation,
   nodes: readonly NodeName[],

@@ -22,22 +22,22 @@ import { approvedSinceRotation, leftOutOf } from './left-out.ts';
 import { observeNodes } from './observe-nodes.ts';
 import { isUntrusted, readOutdated } from './outdated.ts';
 
-/** An assessment, with the readings behind it. */
+/** An assessment, with the store and node state from which it was computed. */
 export interface Assessed {
   readonly assessment: Assessment;
   readonly stored: Stored;
   readonly compared: Compared;
-  /** Every node, whatever the operation in progress concerns. */
+  /** An observation of every node, including those that the operation in progress does not affect. */
   readonly observation: Observation;
   readonly secrets: SecretDriftReport;
   readonly exposure: Exposure;
 }
 
-/** Reads the store and all the nodes, and assesses them. Changes nothing. `view` must be one of the same store. */
+/** Reads the store and all the nodes, and assesses them. Changes nothing. `view` must belong to `ports.store`. */
 export async function assessCluster(ports: ConfigPorts, view: ClusterView): Promise<Assessed> {
   const first = await assessOnce(ports, view);
   if (first.stored.underWay !== undefined || first.assessment.findings.length === 0) return first;
-  // The changes of an operation that started during the reading would show as drift.
+  // Assess again if an operation has started in the meantime, because its changes would show as drift.
   return (await operationUnderWay(ports.store)) === undefined ? first : assessOnce(ports, view);
 }
 
@@ -47,7 +47,7 @@ async function assessOnce(ports: ConfigPorts, view: ClusterView): Promise<Assess
   const isIdle = !stored.underWay && !stored.lost && stored.stranded.length === 0;
   const report = isIdle ? await inspectDrift(ports, view) : undefined;
   const seen = report?.first ?? (await observeNodes(view, clock.now()));
-  // Without a list of Nodes, a repair reads the endpoints in their place.
+  // If the Nodes cannot be listed, the drift report lists endpoint addresses as machines. Leave those out.
   const observation = seen.machinesIncomplete && report ? { ...seen, machines: seen.machines.filter(isListed) } : seen;
   const secrets = await secretDrift(store, view.session, seen.machines);
   const exposure = await readExposure(store, view.session, seen.machines);
@@ -55,7 +55,7 @@ async function assessOnce(ports: ConfigPorts, view: ClusterView): Promise<Assess
   const isRead = (name: string): boolean => machines.some((each) => each.name === name && isKnown(each));
   const drifted = report ? repairOf(report).secrets : secrets.drift;
   const operations = await store.listOperations();
-  // If no control plane accepts the store's credentials, the Nodes cannot be listed either.
+  // Fall back to the endpoints if no Node is listed, as when no control plane accepts the store's credentials.
   const answering = machines.length > 0 ? machines : (await view.observe(draftOperation(REPAIR, clock.now()))).machines;
   const order = await readOutdated(store, view.session, answering, { drift: drifted });
   const compared: Compared = {
@@ -68,7 +68,7 @@ async function assessOnce(ports: ConfigPorts, view: ClusterView): Promise<Assess
     unconfirmed: report ? unconfirmed : [],
     unread: observation.machines.map(({ name }) => name).filter((name) => !isRead(name) || secrets.unread.has(name)),
     untrusted: machines.filter(isUntrusted).map(({ name }) => name),
-    // An operation restarts API servers and reboots nodes, and reports those that do not come back.
+    // Ignore readiness during an operation: it restarts API servers and nodes, and reports any that stay down.
     notReady: stored.underWay ? [] : observation.machines.filter(isKnown).flatMap(unreadiness),
     controlPlanes: machines.filter(({ role }) => role === 'controlplane').map(({ name }) => name),
     workers: machines.filter(({ role }) => role === 'worker').map(({ name }) => name),
@@ -76,7 +76,7 @@ async function assessOnce(ports: ConfigPorts, view: ClusterView): Promise<Assess
     leftOut: leftOutOf(operations, observation.machines),
   };
   const back = approvedSinceRotation(operations);
-  // An excluded Node that has since been deleted would be refused by name.
+  // Drop the exclusions of Nodes that have since been deleted, because an unknown name would be refused.
   const excludeNodes = stored.kept?.excludeNodes?.filter(
     (name) => seen.machines.some((each) => each.name === name) && !(back.includes(name) && isRead(name)),
   );

@@ -19,7 +19,7 @@ export interface ClusterStatus extends Assessment {
   /** The cluster's name, or `null` if no node is reachable. */
   readonly cluster: string | null;
   readonly certificates: readonly CertificateStatus[];
-  /** All nine. */
+  /** The fingerprints and dates of all nine secrets. */
   readonly secrets: readonly Material[];
   /** Absent unless a policy makes the cluster a side of an Active/Standby pair. */
   readonly pair?: { readonly policy: string; readonly role: string; readonly revision: number };
@@ -28,7 +28,7 @@ export interface ClusterStatus extends Assessment {
   readonly incomplete: string | null;
   /** Absent if no workload needs a restart. */
   readonly staleWorkloads?: StaleWorkloads | undefined;
-  /** Absent if no worker is missing since a rotation. */
+  /** The workers that missed the last rotation and have not come back. Absent if there are none. */
   readonly leftOut?: LeftOut | undefined;
   readonly drift: readonly string[];
   readonly rebootRequired: readonly string[];

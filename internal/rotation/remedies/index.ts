@@ -15,7 +15,7 @@ export const USERS_TURN: ReadonlySet<Reason> = new Set<Reason>([
   'PausedByUser',
 ]);
 
-/** The ways out of a block or a refusal, best first. An abort is the last one, while it is possible. */
+/** The remedies for a blocked or refused operation, best first. An abort comes last, if it is still possible. */
 export function remediesFor(blocker: Blocker, observation: Observation): Remedies {
   const context = contextOf(observation);
   const own = blocker.remedies ?? ADVISERS[blocker.reason]?.(context, blocker) ?? [];
@@ -23,7 +23,7 @@ export function remediesFor(blocker: Blocker, observation: Observation): Remedie
   return USERS_TURN.has(blocker.reason) ? remedies : [...remedies, ...abort(context, remedies)];
 }
 
-/** The remedies of a decision that needs the user. */
+/** The remedies for an engine decision that blocks or waits for the user. Undefined for any other decision. */
 export function remediesOf(decision: Decision, observation: Observation): Remedies | undefined {
   const isUsersTurn =
     decision.kind === 'wait' && (USERS_TURN.has(decision.reason) || decision.reason === 'AwaitingClients');

@@ -6,7 +6,7 @@ import { pendingRetirements } from '../membership/retirements.ts';
 import { blockingStrays } from '../membership/strays.ts';
 import { fix, isDraft, resumeWith, run, type Setting } from './remedy.ts';
 
-/** The remedy that continues the operation without these workers or stray Nodes. */
+/** The remedy that continues the operation without these workers, or without these Nodes that have no machine. */
 export function exclude(context: Context, nodes: string | readonly string[], description: string): Remedy {
   const names = (context.observation.operation.spec.excludeNodes ?? []).concat(nodes);
   return resumeWith(context, description, {
@@ -31,7 +31,7 @@ export function forStrayNode(context: Context): Remedy[] {
       { action: 'remove', node, description: `If ${node} is gone for good, ${deletion}` },
     ];
   }
-  // Another machine took its address, and cannot join etcd while the old member is there.
+  // Another machine has this control plane's address, and cannot join etcd until the old member is removed.
   if (stray.role === 'controlplane' && remainsOf(context, { name: node }).member !== undefined)
     return withoutControlPlane(context, node);
   return [
@@ -83,7 +83,7 @@ function retireArgs(node: string): string[] {
   return ['operation', 'retire-node', '--node', node];
 }
 
-/** The list of retirements with this node's request. Without `options`, the request is withdrawn. */
+/** Sets `spec.retiredNodes` so that it includes this node. Without `options`, it removes the node from the list. */
 function retirement(context: Context, name: string, options?: { readonly replace?: true }): Setting {
   const others = (context.observation.operation.spec.retiredNodes ?? []).filter((each) => each.name !== name);
   const memberID = remainsOf(context, { name }).member?.id;
@@ -132,7 +132,10 @@ export function forRefusedRetirement(context: Context): Remedy[] {
   return [run(description, [...retireArgs(request.name), '--cancel'], retirement(context, request.name))];
 }
 
-/** A retired control plane that runs again has the data of a removed etcd member, and no reboot lets it rejoin. */
+/**
+ * The remedies for a retired control plane that is running again. It must be wiped, because it has the data of a
+ * removed etcd member, and a reboot does not let it rejoin.
+ */
 export function forReturned(context: Context): Remedy[] {
   const retired = context.status.retiredNodes ?? [];
   return controlPlanes(context)

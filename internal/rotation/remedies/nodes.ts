@@ -77,7 +77,10 @@ function withoutWorker(context: Context, node: string): Remedy[] {
   ];
 }
 
-/** A worker that boots while the only control plane has another Talos token gets no certificate for its Talos API. */
+/**
+ * The remedy that temporarily sets a worker's Talos token on the only control plane. A worker that boots while their
+ * tokens differ gets no certificate for its Talos API.
+ */
 function lendToken(context: Context, { name: node, role }: MachineObservation): Remedy[] {
   const [plane, ...others] = controlPlanes(context);
   const targets = context.observation.operation.spec.rotation?.targets;
@@ -88,7 +91,10 @@ function lendToken(context: Context, { name: node, role }: MachineObservation): 
   return [{ action: 'lend-token', node, controlPlane: plane.name, description }];
 }
 
-/** A control plane that is two stages behind can make the others unhealthy, and then no gate lets Ichor update it. */
+/**
+ * The remedies for a control plane whose config is two stages behind the rotation. The user must update it by hand,
+ * because it can make the others unhealthy, and the health gates then stop Ichor from updating it.
+ */
 function forTwoStagesBehind(context: Context): Remedy[] {
   const planes = controlPlanes(context).filter(isKnown);
   const model = planes.find((machine) => !isTwoStagesBehind(context, machine));
@@ -104,8 +110,8 @@ function forTwoStagesBehind(context: Context): Remedy[] {
 }
 
 /**
- * The remedies for a node whose etcd started two stages behind. That etcd refuses the others even after the node's
- * update, and no gate lets Ichor reboot the node while a member is unhealthy.
+ * Advises a manual reboot of a node whose etcd started with the CAs of two stages ago. That etcd rejects its peers even
+ * after the config is updated, and the health gates stop Ichor from rebooting while a member is unhealthy.
  */
 function forOldEtcd(context: Context): Remedy[] {
   const planes = controlPlanes(context).filter(isKnown);
@@ -119,7 +125,7 @@ function forOldEtcd(context: Context): Remedy[] {
     }));
 }
 
-/** Members of etcd that run on no known control plane. */
+/** The remedies that remove the etcd members that run on no known control plane. */
 function forStrayMembers(context: Context): Remedy[] {
   const planes = controlPlanes(context).filter(isKnown);
   const readings = planes.flatMap(({ talos: { value } }) => (value.etcd?.known ? [value.etcd.value] : []));
@@ -158,7 +164,10 @@ function needsBoot(context: Context, node: KnownMachine): boolean {
   return trusts && node.role === 'worker' && stages.every((stage) => stage === 'Before');
 }
 
-/** Never advises a reboot that would cost etcd a quorum that it has, unless there is only one control plane. */
+/**
+ * The remedy that reboots a node. It is omitted if etcd would lose its quorum, except with one or two control planes,
+ * where every reboot of a control plane has that effect.
+ */
 function reboot(context: Context, machine: MachineObservation): Remedy[] {
   const { name: node, role } = machine;
   const planes = controlPlanes(context);

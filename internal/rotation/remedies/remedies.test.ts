@@ -31,7 +31,7 @@ describe('remedies', () => {
     );
   });
 
-  it('offer to retire a control plane, but neither its exclusion nor an abort past the point of no return', () => {
+  it('offer to retire an unreachable control plane, but not to exclude it or to abort in Dropping', () => {
     const remedies = remediesIn(off('cp2', 'Dropping'));
 
     expect(remedies).toEqual(expect.arrayContaining(['power-on cp2', 'operation retire-node --node cp2']));
@@ -50,7 +50,7 @@ describe('remedies', () => {
     expect(remediesIn(observation)).toContain('operation resume --exclude-node w9,w1');
   });
 
-  it('carry a patch that keeps the earlier entries of a list', () => {
+  it('include a spec patch that keeps the existing entries of excludeNodes and retiredNodes', () => {
     const spec = { excludeNodes: ['w9'], retiredNodes: [{ name: 'cp9' }] };
     const patchesFor = (node) =>
       remediesFor({ reason: 'MachineUnknown', message: '' }, withOperation(off(node, 'Dropping'), { spec })).flatMap(
@@ -84,7 +84,7 @@ describe('remedies', () => {
     expect(remedies.filter((each) => each.startsWith('reboot'))).toEqual(['reboot cp1']);
   });
 
-  it('that a blocker provides replace the default remedies for its reason', () => {
+  it('come from the blocker if it has its own, instead of from the defaults for its reason', () => {
     const own = { action: 'fix', description: 'Replace the disk.' };
 
     expect(remediesFor({ reason: 'EtcdAlarm', message: '', remedies: [own] }, off('w1', 'Dropping'))).toEqual([own]);

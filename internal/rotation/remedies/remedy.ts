@@ -24,7 +24,7 @@ export interface Setting {
   readonly value: unknown;
 }
 
-/** An ichor command, and the field of the operation that it sets. */
+/** A remedy that runs an ichor command. With `setting`, it includes the equivalent patch of the operation. */
 export function run(description: string, args: readonly string[], setting?: Setting): Remedy {
   const remedy: Remedy = { action: 'run', description, args: [...args] };
   if (setting === undefined) return remedy;
@@ -37,12 +37,12 @@ export interface OptionChange extends Setting {
   readonly flags: readonly string[];
 }
 
-/** Changes an option that `ichor operation resume` accepts. */
+/** A remedy that changes an option with `ichor operation resume`. */
 export function resumeWith(context: Context, description: string, change: OptionChange): Remedy {
   return withOptions(context, ['operation', 'resume'], description, change);
 }
 
-/** Changes an option that only the operation's own command accepts. */
+/** A remedy that changes an option with the operation's own command, for flags that `operation resume` lacks. */
 export function rotateWith(context: Context, description: string, change: OptionChange): Remedy {
   return withOptions(context, resumeArgs(context.observation.operation.spec), description, change);
 }

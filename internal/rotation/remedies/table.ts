@@ -6,10 +6,10 @@ import { forCordon, forHealth } from './nodes.ts';
 import { type Adviser, fix, type OptionChange, resumeWith, rotateWith, run } from './remedy.ts';
 import { forUnapproved } from './unapproved.ts';
 
-/** The reason reports progress, or a wait that ends by itself. */
+/** Advises the user to wait. It is for reasons that report progress, or a wait that ends by itself. */
 const progress: Adviser = (_, { reason }) => [{ action: 'wait', description: adviceFor(reason) }];
 
-/** The user can fix the cause, or change an option to continue despite it. */
+/** Offers two remedies: fix the cause (`how`), or change an option to continue despite it (`otherwise`). */
 function fixOr(how: string, otherwise: string, change: OptionChange, command: typeof resumeWith = resumeWith): Adviser {
   return (context) => [fix(how), command(context, otherwise, change)];
 }
@@ -39,13 +39,13 @@ function forApproval(context: Context): Remedy[] {
   return [rotateWith(context, 'Let the API servers use the new keys.', approval)];
 }
 
-/** Before the start, a mismatch may mean that the node is out of date, rather than the bundle. */
+/** The remedies for `BundleMismatch`. Before the operation starts, the node may be outdated rather than the bundle. */
 function forMismatch(context: Context): Remedy[] {
   const drift = fix('If the bundle is right, give that node a config generated from it.');
   return [...(context.stage === 'Pending' ? [drift] : []), fix(adviceFor('BundleMismatch'))];
 }
 
-/** How to find the remedies for a reason. For any other, the user fixes the cause as the reason's advice says. */
+/** The function that finds the remedies for each reason. An unlisted reason gets its general advice as the remedy. */
 export const ADVISERS: Readonly<Partial<Record<Reason, Adviser>>> = {
   // Unhealthy nodes.
   ApiServerNotReady: forHealth,

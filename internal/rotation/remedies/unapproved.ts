@@ -16,7 +16,10 @@ export function forUnapproved(context: Context): Remedy[] {
   ];
 }
 
-/** No rotation starts with a node that lacks the current secrets, so before the start a repair approves it. */
+/**
+ * The remedy that approves a node. For a rotation that is only planned, it advises a repair, because no rotation starts
+ * while a node lacks the current secrets.
+ */
 function approval(context: Context, { name: node, address }: MachineObservation): Remedy {
   const { observation, stage } = context;
   const { spec } = observation.operation;
@@ -28,7 +31,7 @@ function approval(context: Context, { name: node, address }: MachineObservation)
     });
   if (spec.rotation?.compromised !== true)
     return fix(`If ${node} is yours, give it a config from ichor operation join-config, with talosctl apply-config.`);
-  // Before the start, a list in the spec replaces the nodes that are approved by default.
+  // Before the start, setting `spec.rotation.nodes` overrides the default approvals, so list those nodes too.
   const approved = stage === 'Pending' ? observation.machines.filter((each) => isApproved(observation, each)) : [];
   const listed = spec.rotation.nodes ?? approved.map((each) => ({ name: each.name, address: each.address }));
   return rotateWith(context, `If ${node} is yours, let it receive the new secrets.`, {
