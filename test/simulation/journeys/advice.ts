@@ -14,7 +14,7 @@ const READS =
 /** The commands that an output tells the user to run, in its order. Each must parse. */
 export async function commandsIn(output: string): Promise<string[]> {
   const sentences = output.replaceAll(/([.;]) (?=[A-Za-z])/g, '$1\n');
-  // The user has each bundle as a file and as a Secret.
+  // Fill in the FILE placeholder. The simulated user keeps each bundle both as a Secret and as a file.
   const file = /FILE is a copy of Secret (own-\d)/.exec(output)?.[1];
   const lines = [...sentences.matchAll(COMMAND)].map(([, text = '']) =>
     commandAtStartOf(file ? text.replace('--to FILE', `--to ../${file}.yaml`) : text),
@@ -28,7 +28,7 @@ export async function commandsIn(output: string): Promise<string[]> {
   return commands;
 }
 
-/** The two words of a command, and what follows them up to the next word of prose. */
+/** Extracts the command and its arguments from the start of `text`, and drops the rest of the sentence. */
 function commandAtStartOf(text: string): string {
   const words = text.replace(/(, |"|[.;:]$).*/, '').split(' ');
   const isArgument = (word: string, index: number): boolean =>
@@ -39,7 +39,7 @@ function commandAtStartOf(text: string): string {
   return words.slice(0, end < 0 ? undefined : end).join(' ');
 }
 
-/** The same command with the option that its refusal offers. */
+/** Returns the command line with the option that the refusal message suggests, if it suggests one. */
 export function amended(line: string, refusal: string): string | undefined {
   const only = /use --only ([a-z,-]+[a-z])/.exec(refusal)?.[1];
   if (only !== undefined) return `${line.replace(/ --all| --only \S+/, '')} --only ${only}`;

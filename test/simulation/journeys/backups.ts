@@ -10,7 +10,7 @@ import { Violation, type Witness } from './witness.ts';
 export function createBackups({ world }: Witness, terminal: Terminal, home: string) {
   /** The encryption keys that the objects in each backup need. */
   const needs = new Map<string, string[]>();
-  /** The owner copies the files elsewhere, so they outlive the directory. */
+  /** The user copies the backups to `kept`, so that they survive the loss of the cluster directory. */
   const [folder, kept] = [join(home, 'prod', 'backups'), join(home, 'kept-backups')];
 
   async function listed(): Promise<string[]> {
@@ -26,7 +26,7 @@ export function createBackups({ world }: Witness, terminal: Terminal, home: stri
     return { snapshot: readFileSync(file), patch: existsSync(patch) ? readFileSync(patch, 'utf8') : undefined };
   }
 
-  /** Opens a backup, and returns the config patch that is needed to restore it. */
+  /** Decrypts a backup, and returns the config patch that is needed to restore it. */
   async function open(name: string): Promise<string> {
     const opened = await decrypt(name);
     const patch = opened?.patch ?? '';
@@ -53,18 +53,21 @@ export function createBackups({ world }: Witness, terminal: Terminal, home: stri
       if (existsSync(folder)) cpSync(folder, kept, { recursive: true });
     },
 
-    /** The last backup that the user took, if the store opens it. */
+    /** Decrypts the user's last backup. Undefined if there is none, or the store cannot decrypt it. */
     async latest(): ReturnType<typeof decrypt> {
       const name = [...needs.keys()].at(-1);
       return name === undefined ? undefined : decrypt(name);
     },
 
-    /** Opens every listed backup with a store that need not be current. */
+    /** Checks that every listed backup can be decrypted. The store may be out of date. */
     async openListed(): Promise<void> {
       for (const name of await listed()) await open(name);
     },
 
-    /** Opens every listed backup. In a directory it does so again with only an export and the backups' files. */
+    /**
+     * Checks that every listed backup can be decrypted, and that its patch uses the cluster's current key. For a
+     * cluster directory, it repeats the check in a new store that has only an export and the backup files.
+     */
     async openAll(): Promise<void> {
       const names = await listed();
       if (names.length === 0) return;

@@ -30,7 +30,7 @@ export function commandOf(
   };
 }
 
-/** The options with which a command asks no question. */
+/** The flags to add so that a command runs without prompting. */
 export function unattended({ name, isDryRun }: Command, args: readonly string[], follows: boolean): string[] {
   if (isDryRun) return [];
   const asks = /^(cluster (rotate|register)|config apply|operation (abort|retire-node))/.test(name);

@@ -20,7 +20,10 @@ type Explanation = Pick<OperationStatus, 'stage' | 'reason' | 'remedies' | 'mess
 /** What Ichor still reports when the user has nothing left to try. */
 export type Verdict = Pick<Ending, 'complaint' | 'decision'>;
 
-/** Explains the operation that has work to do, if there is one. A refused one is left to the status. */
+/**
+ * The result of `ichor operation explain` for the unfinished operation, if there is one. A refused operation is
+ * ignored, because `cluster status` gives the advice for it.
+ */
 export async function explainOpen(terminal: Terminal, flags = ''): Promise<Explanation | undefined> {
   const explanation = await terminal.json<Explanation>(`operation explain${flags}`);
   if (explanation?.stage !== 'Pending') return explanation?.state === 'done' ? undefined : explanation;
@@ -29,7 +32,7 @@ export async function explainOpen(terminal: Terminal, flags = ''): Promise<Expla
 
 interface Owner {
   readonly isFrugal: boolean;
-  /** Responds to a leak that Ichor cannot know of. Returns false if there is none. */
+  /** Starts another leak response if the secrets leaked again during the first. Returns false if none is due. */
   answerSecondLeak(): Promise<boolean>;
 }
 
@@ -40,7 +43,7 @@ export function createDesk(witness: Witness, terminal: Terminal, machines: Machi
   const { story, sleep } = witness;
   const hands: Hands = machines.hands;
   let tried = new Set<string>();
-  /** The advice of the status that has been followed with success. */
+  /** The commands that `cluster status` advised and that succeeded. They are kept to detect circular advice. */
   let followed: string[] = [];
   let hasSwitched = false;
 
@@ -67,7 +70,10 @@ export function createDesk(witness: Witness, terminal: Terminal, machines: Machi
     return result;
   }
 
-  /** A kubelet may still be reconnecting when a command ends, so the user waits once before complaining of a Node. */
+  /**
+   * Returns the problem that remains when no advice is left. If a Node is not Ready, it first waits once and returns
+   * undefined, because the kubelet may still be reconnecting.
+   */
   async function giveUp(code: number, output: string): Promise<Verdict | undefined> {
     const decision = /^Next: .*restore etcd from a backup/m.test(output) ? 'restore' : undefined;
     if (tried.has('wait') || !/^Next: Make \S+ Ready/m.test(output))
@@ -77,7 +83,10 @@ export function createDesk(witness: Witness, terminal: Terminal, machines: Machi
     return undefined;
   }
 
-  /** The user cannot tell which copy is newer, and so tries the other one once. */
+  /**
+   * Switches to the other copy of the store if Ichor asks for the current bundle. The user cannot tell which copy is
+   * newer, and so tries this once.
+   */
   function takeOtherCopy(output: string): boolean {
     if (hasSwitched || !/^Next: (Use|Take) the current bundle/m.test(output) || !terminal.switchStore()) return false;
     story.push('the user takes the other copy of the store');
@@ -86,7 +95,9 @@ export function createDesk(witness: Witness, terminal: Terminal, machines: Machi
     return true;
   }
 
-  /** Does the next thing that the status asks for. Returns the complaint if nothing is left to try. */
+  /**
+   * Follows the next step of `cluster status`. Returns a verdict once the status is clean or nothing is left to try.
+   */
   async function followStatus(): Promise<Verdict | undefined> {
     const { code, output } = await terminal.run('cluster status --check --expiry-days 0');
     if (code === 0) return { complaint: undefined };
@@ -102,7 +113,7 @@ export function createDesk(witness: Witness, terminal: Terminal, machines: Machi
     return undefined;
   }
 
-  /** Returns false unless the output blames the store, and following it has changed something. */
+  /** Follows the advice if the output says that the store is outdated or needs an import. Returns whether it did. */
   async function replaceStore(output: string): Promise<boolean> {
     if (/import (the cluster from its|it from the) nodes/.test(output))
       return (await attempt('cluster import')).code === 0;
@@ -156,7 +167,7 @@ export function createDesk(witness: Witness, terminal: Terminal, machines: Machi
 
   return {
     follow,
-    /** Runs a command that the user chose, with the option that a refusal offers. */
+    /** Runs a command that the user chose. If Ichor refuses it and suggests an option, retries with that option. */
     own(line: string, options: RunOptions = {}): Promise<Result> {
       tried = new Set();
       return attempt(line, { ...options, isOwn: true });

@@ -4,23 +4,27 @@ import { createRandom, type Random } from '../../../internal/simulator/index.ts'
 import { type ClusterSpec, type Journey, PASTS, type Request, type Step, type Stop } from './journey.ts';
 import { type Event, plotOf } from './plot.ts';
 
-/** Draws the steps, and then a cluster that is seldom larger than they need, because every node costs time. */
+/**
+ * Generates a random journey from a seed. The cluster is seldom larger than the steps need, because every node adds run
+ * time.
+ */
 export function journeyOf(seed: number, store?: Journey['store']): Journey {
   const random = createRandom(seed, 'journey');
   const usual = requestOf(random);
-  // Any other leak ends in a rotation of all nine secrets, which takes as long as four small journeys.
+  // Prefer leaks of join secrets. Any other leak needs a rotation of all nine secrets, which takes as long as four
+  // small journeys.
   const plot = plotOf(random, random.chance(isJoinOnly(usual) ? 0.8 : 0.1) ? 'leak' : 'rotate');
   const cluster = clusterOf(random, plot, isJoinOnly(usual));
   const steps = plot.map((event, index) =>
     stepOf(random, event, cluster, index < 3 || random.chance(0.6) ? usual : requestOf(random)),
   );
-  // A schedule generates secrets, so it does not mix with a bundle of the user's.
+  // Drop scheduled rotations if the user supplies a bundle, because they would generate other secrets.
   const hasBundle = steps.some((step) => 'to' in step && step.to !== undefined);
   const drawn = steps.filter((step) => !hasBundle || step.do !== 'schedule');
   return { seed, store, cluster, steps: withRoutine(seed, drawn, usual), isFrugal: random.chance(0.5) };
 }
 
-/** Many owners take a backup first, and rotate the same secrets again one day. */
+/** Randomly adds routine steps: a backup at the start, and another rotation of the same secrets at the end. */
 function withRoutine(seed: number, steps: readonly Step[], { only }: Request): Step[] {
   const random = createRandom(seed, 'journey/routine');
   const backup: Step[] = steps[0]?.do !== 'backup' && random.chance(0.4) ? [{ do: 'backup' }] : [];
@@ -46,12 +50,12 @@ function clusterOf(random: Random, plot: readonly Event[], isCheap: boolean): Cl
     workers: needsWorker ? random.pick([1, 1, 1, 2]) : Number(random.chance(hitsNode ? 0.3 : 0.15)),
     version,
     shape,
-    // Only a typed document can name this provider.
+    // The legacy config format cannot express the aesgcm provider.
     past: past === 'aesgcm' && shape === 'legacy' ? undefined : past,
   };
 }
 
-/** Most requests name one or two targets. The random search covers the combinations. */
+/** Picks a rotation's targets and source bundle. Most have few targets; the fault search covers the combinations. */
 function requestOf(random: Random): Request {
   const choices: readonly (readonly Target[])[] = [
     JOIN_TARGETS,
@@ -74,7 +78,7 @@ function requestOf(random: Random): Request {
 function stopOf(random: Random, { controlPlanes, workers }: ClusterSpec, request: Request): Stop {
   const targets = request.only ?? TARGETS;
   if (targets.some((each) => each === 'talos' || each === 'kubernetes') && random.chance(0.3)) return 'hand-off';
-  // Each stage sends every node one config.
+  // Pick the stage to stop in, and convert it to a count of applies. Each stage sends every node one config.
   const stages = isJoinOnly(request) ? 1 : random.pick([1, 2, 2, 3]);
   const nodes = controlPlanes + (targets.some(isCaTarget) || isJoinOnly(request) ? workers : 0);
   return { applies: (stages - 1) * nodes + random.between(1, nodes), laterMs: random.pick([0, 0, 2_000, 10_000]) };
@@ -83,7 +87,7 @@ function stopOf(random: Random, { controlPlanes, workers }: ClusterSpec, request
 function stepOf(random: Random, { kind, isStopped }: Event, cluster: ClusterSpec, request: Request): Step {
   const { controlPlanes, workers } = cluster;
   const stop = isStopped ? stopOf(random, cluster, request) : undefined;
-  // Ichor asks the first endpoint first, so that node is hit most often.
+  // Choose cp1 most often, because it is the endpoint that Ichor tries first.
   const plane = `cp${random.chance(0.5) ? 1 : random.between(1, controlPlanes)}`;
   const worker = `w${random.between(1, Math.max(1, workers))}`;
   const rotation = { ...request, stop, excludes: random.chance(0.85), triesFirst: random.chance(0.3) };

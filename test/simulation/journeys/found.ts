@@ -63,21 +63,23 @@ export const FOUND: Readonly<Record<string, Journey>> = {
     { do: 'lose-store' },
     { do: 'repeat' },
   ]),
-  'a worker that is excluded during a leak response': journey(
+  'a worker is excluded during a leak response': journey(
     [{ do: 'leak', only: ['cluster-identity'], stop: EARLY }, { do: 'cut-off', node: 'w1' }, { do: 'exclude' }],
     { workers: 1 },
   ),
-  'an excluded worker after an import': journey(
+  'the store is lost after a leak response that excluded a worker': journey(
     [{ do: 'cut-off', node: 'w1' }, { do: 'leak', only: ['cluster-identity'], excludes: true }, { do: 'lose-store' }],
     { workers: 1 },
   ),
-  'a leak response to a supplied bundle that is aborted and repeated': journey([
+  'a leak response that uses a supplied bundle is aborted and repeated': journey([
     { do: 'leak', only: ['cluster-identity', 'service-account'], to: 2, stop: { applies: 1, laterMs: 2_000 } },
     { do: 'abort' },
     { do: 'repeat' },
   ]),
-  'a multi-part leak response to a supplied bundle': journey([{ do: 'leak', only: ['bootstrap-token'], to: 1 }]),
-  'a second leak happens': journey([
+  'a leak response takes only the bootstrap token from a supplied bundle': journey([
+    { do: 'leak', only: ['bootstrap-token'], to: 1 },
+  ]),
+  'a second leak happens during the hand-off of a leak response': journey([
     { do: 'leak', only: ['talos'], stop: 'hand-off' },
     { do: 'leak', only: ['talos'] },
   ]),
@@ -88,22 +90,26 @@ export const FOUND: Readonly<Record<string, Journey>> = {
   'a leak happens while the list of leaked secrets is full': journey([
     { do: 'leak', only: ['cluster-identity'], fillsList: true },
   ]),
-  'the only control plane is lost': journey([
+  'the only control plane is lost during a Kubernetes CA rotation': journey([
     { do: 'rotate', only: ['kubernetes'], stop: { applies: 2, laterMs: 2_000 } },
     { do: 'lose-node', node: 'cp1' },
   ]),
-  'a reverted control plane that an import finds during a multi-part leak response': journey(
+  'a control plane is reverted and the store is lost after a leak response for one token': journey(
     [{ do: 'leak', only: ['bootstrap-token'] }, { do: 'revert-node', node: 'cp2' }, { do: 'lose-store' }],
     { controlPlanes: 3 },
   ),
-  'an export that is imported in the middle of a rotation': journey([
+  'an export is imported in the middle of a rotation': journey([
     { do: 'rotate', only: ['kubernetes'], stop: EARLY },
     { do: 'export' },
     { do: 'lose-store', importsExport: true },
     { do: 'repeat' },
   ]),
-  'a multi-part leak response with kubectl': journey([{ do: 'leak', only: ['bootstrap-token'] }], {}, 'controller'),
-  'the bootstrap token of a rotation that neither the store nor a node remembers': journey([
+  'a leak response for only one token is created with kubectl': journey(
+    [{ do: 'leak', only: ['bootstrap-token'] }],
+    {},
+    'controller',
+  ),
+  'the store and the only node are both reverted during a bootstrap token rotation': journey([
     { do: 'rotate', only: ['bootstrap-token'], stop: { applies: 1, laterMs: 2_000 } },
     { do: 'revert-node', node: 'cp1' },
     { do: 'restore-store', back: 1 },
@@ -116,7 +122,7 @@ export const FOUND: Readonly<Record<string, Journey>> = {
     {},
     'controller',
   ),
-  'a worker that is approved between the parts of a multi-part leak response': journey(
+  'an excluded worker returns after a leak response that replaced only some secrets': journey(
     [
       { do: 'power-off', node: 'w1' },
       { do: 'leak', only: ['service-account', 'kubernetes'], to: 1, excludes: true },
@@ -124,10 +130,13 @@ export const FOUND: Readonly<Record<string, Journey>> = {
     ],
     { workers: 1 },
   ),
-  'a leaked CA that Kubernetes and etcd share': journey([{ do: 'leak', only: ['talos'] }, { do: 'lose-store' }], {
-    past: 'shared-ca',
-  }),
-  'a part of a leak response to a supplied bundle is repeated after an import': journey([
+  'the store is lost after a leak, and Kubernetes and etcd share a CA': journey(
+    [{ do: 'leak', only: ['talos'] }, { do: 'lose-store' }],
+    {
+      past: 'shared-ca',
+    },
+  ),
+  'a leak response that took only the Talos CA from a supplied bundle is repeated after an import': journey([
     { do: 'leak', only: ['talos'], to: 2 },
     { do: 'lose-store' },
     { do: 'repeat' },
@@ -141,12 +150,12 @@ export const FOUND: Readonly<Record<string, Journey>> = {
     {},
     'controller',
   ),
-  'a rotation to a supplied bundle whose record was lost had already switched to the new secrets': journey([
+  'the store is lost in mid-rotation, when the node already uses the secrets of a supplied bundle': journey([
     { do: 'rotate', only: ['cluster-identity'], to: 2, stop: EARLY },
     { do: 'lose-store' },
     { do: 'repeat' },
   ]),
-  'a restored store has a record, and no control plane accepts it': journey([
+  'a restored store has an aborted rotation, and no control plane trusts its Talos CAs': journey([
     { do: 'rotate', only: ['talos'], stop: 'hand-off' },
     { do: 'abort' },
     { do: 'rotate', only: ['talos'] },
@@ -160,12 +169,12 @@ export const FOUND: Readonly<Record<string, Journey>> = {
     ],
     { workers: 1 },
   ),
-  'a rotation to a Secret whose record was lost is finished from a cluster directory': journey(
+  'the management cluster is lost during a rotation to a supplied bundle, and the CLI finishes it': journey(
     [{ do: 'rotate', only: ['talos'], to: 2, stop: 'hand-off' }, { do: 'lose-store' }],
     {},
     'controller',
   ),
-  'a Kubernetes CA rotation with a worker that is reverted to a revoked bootstrap token': journey(
+  'a Kubernetes CA rotation is requested after a worker is reverted to a revoked bootstrap token': journey(
     [
       { do: 'rotate', only: ['bootstrap-token'] },
       { do: 'revert-node', node: 'w1' },
@@ -173,7 +182,7 @@ export const FOUND: Readonly<Record<string, Journey>> = {
     ],
     { workers: 1 },
   ),
-  'a Kubernetes CA rotation with kubectl and a revoked bootstrap token': journey(
+  'a Kubernetes CA rotation is created with kubectl while a node has a revoked bootstrap token': journey(
     [
       { do: 'rotate', only: ['bootstrap-token'] },
       { do: 'revert-node', node: 'cp1' },
@@ -218,7 +227,7 @@ export const FOUND: Readonly<Record<string, Journey>> = {
     ],
     { workers: 1 },
   ),
-  'a repair from a bundle with a revoked token': journey([
+  'a repair is requested while the bundle has a revoked token': journey([
     { do: 'leak', only: ['talos-token', 'bootstrap-token', 'cluster-identity'] },
     { do: 'revert-node', node: 'cp1' },
     { do: 'lose-store' },
@@ -250,7 +259,7 @@ export const FOUND: Readonly<Record<string, Journey>> = {
     ],
     { version: '1.12.4', shape: 'legacy', past: 'shared-ca' },
   ),
-  'a multi-part rotation to a supplied bundle comes before a rotation whose record was lost is finished': journey([
+  'the store is lost in mid-rotation, and a leak response then takes the join secrets from a supplied bundle': journey([
     { do: 'rotate', only: ['kubernetes'], stop: { applies: 2, laterMs: 0 } },
     { do: 'lose-store' },
     { do: 'leak', only: ['talos-token', 'bootstrap-token', 'cluster-identity'], to: 2 },
@@ -390,7 +399,7 @@ export const FOUND: Readonly<Record<string, Journey>> = {
     ],
     isFrugal: true,
   },
-  'a worker is reverted to a stray CA of a rotation whose record was lost': {
+  'a worker is reverted to the old Kubernetes CA in mid-rotation, and the store is then lost': {
     seed: 8458,
     store: 'controller',
     cluster: { controlPlanes: 1, workers: 1, version: '1.15.0', shape: 'typed-etcd' },
@@ -421,7 +430,7 @@ export const FOUND: Readonly<Record<string, Journey>> = {
     ],
     isFrugal: true,
   },
-  'the second rotation after one whose record was lost is refused': {
+  'the store is lost in mid-rotation, and again after the rotation is repeated and the node is reverted': {
     seed: 4798,
     cluster: { controlPlanes: 1, workers: 0, version: '1.12.4', shape: 'legacy' },
     steps: [
@@ -452,7 +461,7 @@ export const FOUND: Readonly<Record<string, Journey>> = {
     ],
     isFrugal: true,
   },
-  'a control plane was reverted to a stray Kubernetes CA before an import': {
+  'a control plane is reverted to the old Kubernetes CA late in a rotation, and the store is then lost': {
     seed: 4988,
     cluster: { controlPlanes: 3, workers: 0, version: '1.14.1', shape: 'typed' },
     steps: [
@@ -600,7 +609,7 @@ export const FOUND: Readonly<Record<string, Journey>> = {
       { do: 'rotate', only: ['talos-token', 'bootstrap-token', 'cluster-identity'] },
     ],
   },
-  'a leak response is refused for the source of the rotation ahead of it': {
+  'a leak response is refused because it uses the same source bundle as the rotation in progress': {
     seed: 30131,
     store: 'controller',
     cluster: { controlPlanes: 1, workers: 0, version: '1.14.1', shape: 'typed' },
@@ -622,7 +631,7 @@ export const FOUND: Readonly<Record<string, Journey>> = {
     ],
     isFrugal: true,
   },
-  'a second leak response starts while a worker is not confirmed': {
+  'a second leak response starts while a worker that the first excluded is not yet approved': {
     seed: 21050,
     cluster: { controlPlanes: 3, workers: 2, version: '1.14.1', shape: 'typed', past: 'shared-ca' },
     steps: [

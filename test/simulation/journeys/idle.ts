@@ -2,13 +2,13 @@ import { createHook } from 'node:async_hooks';
 import { webcrypto } from 'node:crypto';
 import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises';
 
-/** Node lists its file operations, but not its cryptographic jobs, so they are counted here. */
+/** The running crypto jobs. They are tracked here because Node.js lists only file operations as active resources. */
 const jobs = new Set<unknown>();
 
 createHook({
   trackPromises: false,
   init(id, type, _trigger, job: { ondone?: unknown }) {
-    // A synchronous job has no callback, and is over by the next microtask.
+    // Track only asynchronous key generation. A synchronous job has no callback, and ends before the next microtask.
     if (type === 'KEYPAIRGENREQUEST') queueMicrotask(() => job.ondone && jobs.add(id));
   },
   after: (id) => void jobs.delete(id),

@@ -1,7 +1,7 @@
 import type { Target } from '../../../api/v1alpha1/index.ts';
 import type { GeneratedShape } from '../../../internal/simulator/configuration.ts';
 
-/** How a cluster differs from one that talosctl generated today. */
+/** The variants of a simulated cluster. Each differs in one respect from what talosctl generates by default. */
 export const PASTS = ['owners-ca', 'aescbc', 'aesgcm', 'no-identity', 'intermediate-ca', 'shared-ca'] as const;
 export type Past = (typeof PASTS)[number];
 
@@ -13,12 +13,12 @@ export interface ClusterSpec {
   readonly past?: Past | undefined;
 }
 
-/** When the user stops following: at the hand-off, or `laterMs` after nodes have got this many configs. */
+/** When the user interrupts a command: at the hand-off, or `laterMs` after Ichor has applied `applies` configs. */
 export type Stop = 'hand-off' | { readonly applies: number; readonly laterMs: number };
 
-/** What the user asks for. */
+/** The targets and the source bundle of a rotation that the user requests. */
 export interface Request {
-  /** All nine if absent. */
+  /** The secrets to rotate. All nine if absent. */
   readonly only?: readonly Target[] | undefined;
   /** Which of the user's own bundles to rotate to. */
   readonly to?: number | undefined;
@@ -39,20 +39,23 @@ export type Step =
   | ({ readonly do: 'rotate' } & Rotation)
   /** The secrets leak, and the user responds. `fillsList`: the cluster's list of leaked secrets is nearly full. */
   | ({ readonly do: 'leak'; readonly fillsList?: boolean | undefined } & Rotation)
-  /** `repeat` is the user's last rotation again. */
+  /** `repeat` runs the user's last rotate command again. */
   | { readonly do: 'repeat' | 'abort' | 'config-apply'; readonly stop?: Stop | undefined }
   /** `exclude` resumes without the workers that are off. `follow` does what Ichor prints, until it asks for nothing. */
   | { readonly do: 'backup' | 'export' | 'exclude' | 'follow' | 'power-on' | 'change-token' | 'schedule' }
-  /** The store, or only the files of it that git tracks, goes back to what it was this many commands ago. */
+  /** Restores the store to its state `back` commands ago. `revert-tracked` restores only the files that git tracks. */
   | { readonly do: 'restore-store' | 'revert-tracked'; readonly back: number }
   /** A colleague copies the directory, or imports the cluster. `switch-store` changes whose copy runs the commands. */
   | { readonly do: 'copy-store'; readonly imports?: boolean | undefined }
-  /** `use-export` makes a new export the bundle. `restore-etcd` rebuilds the only control plane from the last backup. */
+  /**
+   * `use-export` exports the bundle, and replaces the store's bundle with that export. `restore-etcd` rebuilds the only
+   * control plane from the last backup.
+   */
   | { readonly do: 'switch-store' | 'use-export' | 'restore-etcd' }
   | { readonly do: 'lose-store'; readonly importsExport?: boolean | undefined }
   | { readonly do: NodeEvent; readonly node: string };
 
-/** A cluster, and what happens to it before its owner follows Ichor's advice to the end. */
+/** A test scenario: a cluster and a series of commands and incidents, after which the user follows Ichor's advice. */
 export interface Journey {
   readonly seed: number;
   /** The kind of store. The default is a cluster directory. */

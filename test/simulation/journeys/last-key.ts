@@ -3,7 +3,7 @@ import type { World } from '../../../internal/simulator/index.ts';
 import { heldBy, lacksKey, membersOf } from './checks/facts.ts';
 import type { Step } from './journey.ts';
 
-/** Whether a step would leave neither a node nor the store with a key that an object needs. */
+/** Whether a step would destroy the last copy, on a node or in the store, of a key that an object in etcd needs. */
 export function destroysLastKey(world: World, step: Step, stored: readonly HeldSecret[]): boolean {
   const losesStore = /^(lose-store|restore-store|revert-tracked)$/.test(step.do);
   const reverted = step.do === 'revert-node' ? step.node : undefined;

@@ -6,7 +6,10 @@ import { has, heldBy, membersOf } from './checks/facts.ts';
 import type { Step } from './journey.ts';
 import type { Witness } from './witness.ts';
 
-/** Simulates a leak: of a worker's config if the response names only join secrets, or else of the current store. */
+/**
+ * Marks secrets as leaked. If the step names only join secrets, the join secrets leak, as from a worker's config.
+ * Otherwise all the secrets of an up-to-date store leak.
+ */
 export function leak({ world, leaked }: Witness, step: Step & { do: 'leak' }, stored: readonly HeldSecret[]): void {
   const isJoin = (target: string): boolean => JOIN_TARGETS.some((each) => each === target);
   const inUse = membersOf(world).flatMap((each) => (each.plane ? heldBy(each) : []));

@@ -20,11 +20,11 @@ export type Machines = ReturnType<typeof createMachines>;
 
 interface Ichor extends RemedyTerminal {
   joinArgs(): Promise<string[] | undefined>;
-  /** `patch` replaces the store's encryption patch. */
+  /** Generates a machine's config. If `patch` is given, it is used instead of the store's encryption patch. */
   configFor(...args: [...Parameters<RemedyTerminal['configFor']>, patch?: string | undefined]): Promise<string>;
 }
 
-/** What happens to the machines, and what their owner does to them without Ichor. */
+/** Simulates machine failures, and the manual changes that the user makes to machines without Ichor. */
 export function createMachines(witness: Witness, ichor: Ichor) {
   const { world, story, sleep } = witness;
   const hands = createHands(world, ichor);
@@ -51,7 +51,7 @@ export function createMachines(witness: Witness, ichor: Ichor) {
     return isReplaced;
   }
 
-  /** The only control plane is rebuilt with a config from Ichor, and etcd is restored from a snapshot of its last moment. */
+  /** Rebuilds the only control plane with a config from Ichor. etcd keeps its data, as if from a fresh snapshot. */
   async function rebuild(machine: SimMachine): Promise<void> {
     powerOff(world, machine, undefined);
     await sleep(60_000);
@@ -181,7 +181,7 @@ export function createMachines(witness: Witness, ichor: Ichor) {
       await sleep(120_000);
     },
 
-    /** Does what an output asks for in words. Returns false if it asks for nothing that is possible. */
+    /** Performs a manual step that Ichor's output describes. Returns false if it describes none that is possible. */
     followText: async (output: string): Promise<boolean> =>
       undoToken(output) ||
       (await reset(output)) ||

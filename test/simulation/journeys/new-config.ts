@@ -19,7 +19,7 @@ export async function currentConfig(
   }
   const { secretboxEncryptionSecret: secretbox, aescbcEncryptionSecret: aescbc } = bundle;
   if (secretbox !== undefined || aescbc === undefined) return writeConfiguration({ role, hostname, shape, bundle });
-  // As the import says, an aescbc key needs --talos-version v1.2.
+  // Imitate `talosctl gen config --talos-version v1.2`, which Ichor's import advises for an aescbc key.
   const old = { ...bundle, secretboxEncryptionSecret: aescbc };
   return writeConfiguration({ role, hostname, shape: 'legacy', bundle: old }).replace('secretboxEnc', 'aescbcEnc');
 }

@@ -3,14 +3,14 @@ import type { Step } from './journey.ts';
 
 type Kind = Step['do'];
 
-/** A step without its options. */
+/** The outline of a journey's step, before its targets, node and other options are chosen. */
 export interface Event {
   readonly kind: Kind;
-  /** The user stops following this command. */
+  /** True if the user interrupts this command before it finishes. */
   readonly isStopped: boolean;
 }
 
-/** How often each kind is drawn, relative to the others. */
+/** The relative probability of each kind of step. */
 type Weights = Partial<Record<Kind, number>>;
 
 const BEFORE: Record<'rotate' | 'leak', Weights> = {
@@ -34,7 +34,10 @@ const ANY_TIME: Weights = {
   'restore-etcd': 3,
 };
 
-/** Incident weights. An ordinary rotation depends most on its store, and a leak response on which nodes it trusts. */
+/**
+ * The weights of the incidents that follow an interrupted or finished rotation. Ordinary rotations mostly get store
+ * incidents. Leak responses get more node incidents, because they depend on which nodes are trusted.
+ */
 const INCIDENTS: Record<'rotate' | 'leak', Record<'stopped' | 'finished', Weights>> = {
   rotate: {
     stopped: { ...ANY_TIME, 'lose-store': 16, 'lose-node': 5, leak: 4, abort: 3, 'power-off': 1 },
@@ -46,7 +49,7 @@ const INCIDENTS: Record<'rotate' | 'leak', Record<'stopped' | 'finished', Weight
   },
 };
 
-/** The steps that depend most on what the previous one changed. */
+/** For each kind of step, the weights of the next step. They favor the steps that its change affects most. */
 const REACTIONS: Partial<Record<Kind, Weights>> = {
   abort: { repeat: 10, rotate: 1, 'lose-store': 1 },
   'lose-store': { repeat: 8, 'config-apply': 1 },
@@ -68,8 +71,8 @@ const REACTIONS: Partial<Record<Kind, Weights>> = {
 const NEEDS: Partial<Record<Kind, Kind>> = { 'switch-store': 'copy-store', 'restore-etcd': 'backup' };
 
 /**
- * The kinds of a journey's steps: a rotation, a few incidents, and a short chain of reactions to each. If every step
- * were drawn alone, a fault that needs three particular ones would be too rare. Any step is valid at any time.
+ * Picks the kinds of a journey's steps: a rotation, a few incidents, and a short chain of reactions to each. With
+ * independent picks, a bug that needs three particular steps would be too rare. Any step is valid at any time.
  */
 export function plotOf(random: Random, first: 'rotate' | 'leak'): Event[] {
   const events: Event[] = [];
@@ -79,7 +82,7 @@ export function plotOf(random: Random, first: 'rotate' | 'leak'): Event[] {
     random.pick(Object.entries(weights).flatMap(([kind, weight]) => Array<Kind>(weight).fill(kind as Kind)));
 
   if (random.chance(0.35)) add(draw(BEFORE[first]), 0);
-  // A rotation that waits for a node is stopped anyway.
+  // Interrupt less often after a power-off, because the rotation then stalls on that node anyway.
   add(first, events[0]?.kind === 'power-off' ? 0.25 : 0.6);
   for (let incidents = random.pick([1, 1, 1, 1, 1, 1, 2, 2, 3]); incidents > 0; incidents -= 1) {
     const incident = draw(INCIDENTS[first][isUnderWay(events) ? 'stopped' : 'finished']);

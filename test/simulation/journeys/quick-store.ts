@@ -3,7 +3,7 @@ import type { StoreFileSystem } from '../../../internal/store/directory/file-sys
 import { type EmbeddedStore, type EmbeddedStoreOptions, openEmbeddedStore } from '../../../internal/store/index.ts';
 import { type BundleDocument, openBundle } from '../../../pkg/bundle/index.ts';
 
-/** Real files, without the thread pool and without fsync. The store's own tests cover those. */
+/** A fast file system for the store: synchronous calls and no fsync. The store's own tests cover the real one. */
 const files: StoreFileSystem = {
   read: async (path) => (fs.existsSync(path) ? fs.readFileSync(path) : undefined),
   list: async (directory) => (fs.existsSync(directory) ? fs.readdirSync(directory) : []),

@@ -9,11 +9,11 @@ import { reportOf, travel } from './travel.ts';
 const { values } = parseArgs({
   options: {
     type: { type: 'string', default: 'journeys' },
-    /** The first seed, or a comma-separated list of the only ones. */
+    /** The first seed, or a comma-separated list of the exact seeds to run. */
     seed: { type: 'string', default: '1' },
     seconds: { type: 'string', default: '30' },
     runs: { type: 'string', default: 'Infinity' },
-    /** One journey, as a failed one printed it. */
+    /** A single journey to replay, as the JSON that a failure report prints. */
     journey: { type: 'string' },
     shrink: { type: 'string', default: 'yes' },
     /** How many lines of each command's output a failure shows. */

@@ -2,7 +2,8 @@ import { expect, it, vi } from 'vitest';
 import { shrink } from './shrink.ts';
 import { travel } from './travel.ts';
 
-// A journey with a rotation to a bundle fails one check if its store is lost, and another one otherwise.
+// In this mock, a journey fails if a step has `to`. It fails the check `wanted` if it also loses the store, and the
+// check `another` otherwise.
 vi.mock('./travel.ts', () => ({
   async travel({ steps }) {
     const check = steps.some((step) => step.do === 'lose-store') ? 'wanted' : 'another';

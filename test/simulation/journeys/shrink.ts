@@ -1,7 +1,7 @@
 import type { Journey, Step } from './journey.ts';
 import { type Outcome, travel } from './travel.ts';
 
-/** The smallest journey that was found to fail the same check. */
+/** Minimizes a failing journey: removes steps, nodes and options as long as it still fails the same check. */
 export async function shrink(journey: Journey, outcome: Outcome): Promise<{ journey: Journey; outcome: Outcome }> {
   let best = { journey, outcome };
   const attempt = async (change: Partial<Journey>): Promise<void> => {

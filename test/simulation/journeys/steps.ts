@@ -14,7 +14,7 @@ import { Violation, type Witness } from './witness.ts';
 /** The words with which Ichor warns that the secrets of the running response may have leaked as well. */
 const LEAKED_AGAIN = /leaked again/i;
 
-/** Takes the steps of a journey, and then follows the advice. Returns how it ended, or throws a violation. */
+/** Runs a journey's steps, then follows Ichor's advice. Returns the final state, or throws if a check fails. */
 export async function takeSteps(
   journey: Journey,
   witness: Witness,
@@ -23,7 +23,7 @@ export async function takeSteps(
   const { story, world } = witness;
   await using terminal = await createTerminal(witness, home, journey.store);
   const isUnderWay = async (): Promise<boolean> => (await explainOpen(terminal, ' --stored')) !== undefined;
-  /** The import of a lost rotation tells the user to pass every config through join-config. */
+  /** Whether the cluster was imported in mid-rotation. Every new config must then go through `join-config`. */
   const isLost = async (): Promise<boolean> =>
     (await terminal.json<{ unfinished?: unknown }>('cluster status'))?.unfinished !== undefined;
   const machines = createMachines(witness, {
@@ -50,7 +50,7 @@ export async function takeSteps(
   let copies: Record<'restore-store' | 'revert-tracked', () => unknown>[] = [];
   let wasRefused = false;
   let last: string | undefined;
-  /** The response to a leak that has not changed a node yet. The user runs it until it does. */
+  /** The command line of a leak response that has not changed a node yet. The user repeats it until it does. */
   let unanswered: string | undefined;
   /** Ichor treated the last leak response as a retry, and printed what to do after a second leak. */
   let isWarned = false;
@@ -82,11 +82,11 @@ export async function takeSteps(
     last = line;
     wasRefused ||= isRefusal(result);
     isWarned ||= LEAKED_AGAIN.test(result.output);
-    // The applies may belong to another operation that runs ahead of this one.
+    // If this operation is still refused, any applied configs came from another operation that runs before it.
     const hasApplied = witness.applies() > applies && !result.output.includes('in Pending, SourceRefused');
     const isAnswered = hasStarted(result) && (result.code === 0 || hasApplied);
     if (line === unanswered && isAnswered) unanswered = undefined;
-    // The user still responds to the leak if the supplied bundle cannot be used.
+    // If Ichor refuses the supplied bundle, the user retries the leak response without `--to`.
     const isDue =
       line === unanswered || (line.includes('--compromised') && /same as in the leaked/.test(result.output));
     if (isDue && isRefusal(result) && /own-\d(\.yaml)?:/.test(result.output))
@@ -94,7 +94,7 @@ export async function takeSteps(
     return result;
   }
 
-  /** Repeats a response that was refused. Returns what the status reports afterwards. */
+  /** Retries a leak response that was refused. Returns what the status reports afterwards. */
   async function answerLeak(earlier: Verdict): Promise<Verdict> {
     let verdict = earlier;
     for (let tries = 0; unanswered !== undefined && tries < 2 && !(await isUnderWay()); tries += 1) {
@@ -112,7 +112,10 @@ export async function takeSteps(
     return code === 0;
   }
 
-  /** Follows the guide up to the recovery of etcd. With an outdated store, that would itself bring old secrets back. */
+  /**
+   * Restores etcd on the only control plane from the last backup, as the guide describes. Skipped if the store is
+   * outdated, because the restore itself would then bring old secrets back.
+   */
   async function restoreEtcd(): Promise<void> {
     const [plane, ...others] = world.planes();
     if (plane === undefined || others.length > 0) return;
@@ -151,7 +154,7 @@ export async function takeSteps(
       case 'export':
         return exportBundle();
       case 'use-export':
-        // An export lacks the new secrets of a rotation in progress.
+        // Skip this step during a rotation, because an export lacks that rotation's new secrets.
         if ((await isUnderWay()) || !(await exportBundle())) return undefined;
         return terminal.store().useAsBundle(readFileSync(exported as string, 'utf8'));
       case 'restore-store':

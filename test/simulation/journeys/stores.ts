@@ -13,33 +13,33 @@ export interface Printed {
 
 export interface Watching {
   readonly stop?: Stop | undefined;
-  /** The user runs the same command again, and means the operation that it started. */
+  /** True if the user repeats a command in order to resume its operation, rather than to start another. */
   readonly repeats?: boolean | undefined;
   readonly interrupted: AbortSignal;
 }
 
-/** What differs between a cluster directory and the controller. */
+/** A journey's interface to its store. A cluster directory and the controller each implement it. */
 export interface Store {
   /** The options that a command needs for this store. */
   optionsFor(command: Command, args: readonly string[]): string[];
-  /** Carries out a command without the CLI, if that is how this store's users do it. */
+  /** Performs a command as a kubectl user would. Returns undefined if the command should run through the CLI. */
   perform?(command: Command, args: readonly string[], watching: Watching): Promise<Printed> | undefined;
   open(): Promise<ClusterStore | undefined>;
-  /** The files or objects that hold secrets or state. Absent while something else may change them. */
+  /** The files or objects that hold secrets or state. Undefined while the controller may be changing them. */
   contents(): Map<string, string> | undefined;
-  /** Takes a copy, as a backup program would, and returns what restores it. */
+  /** Backs up the store, and returns a function that restores the backup. */
   copy(): () => void;
   /**
    * Simulates a git commit of the bundle and the other tracked files. Returns a function that checks that commit out.
    */
   commit(): () => unknown;
-  /** Makes this text the bundle, as the owner of an export does. */
+  /** Replaces the store's bundle with this text, as a user does who restores an export. */
   useAsBundle(text: string): unknown;
   views?(): Promise<Views>;
   schedule?(isOn: boolean): Promise<void>;
 }
 
-/** What git tracks of a directory. See docs/reference/cluster-folder.md. */
+/** The entries of a cluster directory that are committed to git. See docs/reference/cluster-folder.md. */
 const TRACKED = ['secrets.yaml', 'operations', 'audit.jsonl', 'imported-from.json'];
 
 export function directoryStore(directory: string): Store & { empty(): void } {
@@ -80,7 +80,7 @@ export function directoryStore(directory: string): Store & { empty(): void } {
         }
       };
     },
-    /** The result is a directory with only the export and a talosconfig. */
+    /** Leaves the directory with only the talosconfig, and the export as its secrets.yaml. */
     useAsBundle(text) {
       for (const name of readdirSync(directory))
         if (name !== 'talosconfig') rmSync(join(directory, name), { recursive: true });

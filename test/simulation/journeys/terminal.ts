@@ -46,7 +46,7 @@ export async function createTerminal(witness: Witness, home: string, kind: Journ
 
   function snapshot(): Map<string, string> | undefined {
     const contents = store().contents();
-    // A node's config also changes when it boots with one that an earlier command staged.
+    // Count applies instead of comparing configs, which also change when a node boots with a staged config.
     return contents && new Map([...contents, ['a node', String(witness.applies())]]);
   }
 
@@ -69,7 +69,7 @@ export async function createTerminal(witness: Witness, home: string, kind: Journ
         connections: witness.connect(),
         interrupted,
       });
-      // Longer polls would delay the renewals of a repair's Lease until it is lost.
+      // Do not slow down polling for a repair that holds a Lease, or it would renew the Lease too late and lose it.
       const holdsLease = remote !== undefined && command.name === 'config apply';
       const own = { clock: time.forUser(() => (holdsLease || witness.calls() > calls ? 0 : clock.now() - changedAt)) };
       const line = [...args, ...unattended(command, args, stop !== 'hand-off'), ...store().optionsFor(command, args)];
@@ -82,7 +82,7 @@ export async function createTerminal(witness: Witness, home: string, kind: Journ
     const file = join(directory, 'talosconfig');
     const text = existsSync(file) ? readFileSync(file, 'utf8') : undefined;
     if (text !== undefined && !talosconfigs.includes(text)) talosconfigs.push(text);
-    // With the controller, the user took new credentials at the hand-off.
+    // The controller writes no talosconfig file, so create the one that the user would get at the hand-off.
     const { bundle, record } = (await (await remote?.open())?.readState().catch(() => undefined)) ?? {};
     for (const ca of [bundle?.talos, record?.targets.talos]) {
       if (ca === undefined || issuers.has(ca.certificate.fingerprint)) continue;
@@ -130,7 +130,10 @@ export async function createTerminal(witness: Witness, home: string, kind: Journ
     remote = undefined;
   }
 
-  /** Ichor refuses to register a cluster in mid-rotation. The journey then continues in the directory. */
+  /**
+   * Registers the cluster with a new controller. If Ichor refuses, as it does in mid-rotation, the journey continues in
+   * the cluster directory.
+   */
   async function register(): Promise<void> {
     const { controllerStore } = await import('./controller/store.ts');
     remote = await controllerStore(witness, home);
@@ -150,7 +153,7 @@ export async function createTerminal(witness: Witness, home: string, kind: Journ
     return result;
   }
 
-  /** Sets the store in use aside, and takes the second copy. Returns false if there is none. */
+  /** Swaps the active store with its second copy. Returns false if there is no second copy. */
   function switchStore(): boolean {
     if (other === undefined) return false;
     const next = other;
@@ -174,7 +177,7 @@ export async function createTerminal(witness: Witness, home: string, kind: Journ
     /** Replaces the store with a fresh import. If the import fails, the store stays. */
     async importAgain(flags = '', options: RunOptions = {}): Promise<Result> {
       const result = await importLocally(flags, options);
-      // A cluster has one controller, which may be in the copy that is set aside.
+      // A cluster has only one controller, so do not register it if the inactive copy of the store has one.
       if (result.code === 0 && kind === 'controller' && !other?.remote) await leaveController().then(register);
       return result;
     },

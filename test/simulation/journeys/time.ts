@@ -16,7 +16,7 @@ export interface Time {
   forUser(idleMs?: () => number): Clock;
   /** A clock for the controller, which is frozen except while a command of the user sleeps. */
   readonly background: Clock;
-  /** Lets virtual time pass whenever `work` only sleeps, until it settles. Calls `onTick` after each advance. */
+  /** Awaits `work`, and advances virtual time whenever it is only sleeping. Calls `onTick` after each advance. */
   during<T>(work: Promise<T>, onTick?: () => void): Promise<T>;
 }
 

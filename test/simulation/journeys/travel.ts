@@ -11,9 +11,9 @@ import { createWitness, Violation } from './witness.ts';
 export interface Outcome {
   /** The first check that failed. */
   readonly violation?: Violation | undefined;
-  /** For each target, whether its last secret is the first one, from a bundle of the user's, or generated. */
+  /** Where each target's final secret came from: the initial bundle, a bundle that the user supplied, or Ichor. */
   readonly ending?: string;
-  /** Set if the advice ended with a decision of the owner's. */
+  /** Set if Ichor's last advice was a decision that only the user can make. */
   readonly decision?: Ending['decision'];
   /** Whether one of the user's rotations was refused. */
   readonly wasRefused?: boolean;
@@ -23,7 +23,8 @@ export interface Outcome {
 
 export async function travel(journey: Journey): Promise<Outcome> {
   const outcome = await travelOnce(journey);
-  // The stores differ after a refusal: a refused command ends, but a refused TalosOperation stays and may start later.
+  // A controller journey is repeated in a cluster directory, to compare the results. Skip that after a refusal: a
+  // refused command ends, but a refused TalosOperation stays and may start later.
   const isComparable = !journey.steps.some(dependsOnStore) && !outcome.wasRefused;
   if (journey.store === undefined || outcome.violation !== undefined || !isComparable) return outcome;
   const other = await travelOnce({ ...journey, store: undefined });
@@ -33,7 +34,10 @@ export async function travel(journey: Journey): Promise<Outcome> {
   return { story, violation: new Violation('stores-end-alike', message) };
 }
 
-/** The stores stop at different moments and keep different things in a backup, so such journeys may end differently. */
+/**
+ * Whether a step can have different results with a cluster directory and with the controller. The two stop at different
+ * points when interrupted, and their backups contain different things.
+ */
 function dependsOnStore(step: Step): boolean {
   return (
     ('stop' in step && step.stop !== undefined) ||

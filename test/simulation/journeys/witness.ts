@@ -5,7 +5,7 @@ import type { Check } from './checks/facts.ts';
 import { CHECKS } from './checks/index.ts';
 import { createTime } from './time.ts';
 
-/** Ends a journey. `check` is the same for failures of the same kind, which is what shrinking preserves. */
+/** A failed check, which ends a journey. `check` names the kind of failure, which `shrink` must preserve. */
 export class Violation extends Error {
   readonly check: string;
 

@@ -20,7 +20,10 @@ export function refusalChangesNothing(): Check {
   };
 }
 
-/** Checks that Ichor accepts the commands that it advises. Exit codes 6 and 8 also mean that a command did nothing. */
+/**
+ * Checks that Ichor accepts the commands that it advises. Exit codes 6 (unusable file) and 8 (lock held) count as
+ * refusals too.
+ */
 export function adviceIsAccepted(): Check {
   return {
     name: 'advice-is-accepted',
@@ -32,7 +35,7 @@ export function adviceIsAccepted(): Check {
   };
 }
 
-/** With every node up, the response to a leak does not wait for another operation, unless that one is blocked. */
+/** Checks that, with every node up, a leak response is not left waiting for an operation that is not blocked. */
 export function leakStartsAlone({ world }: Facts): Check {
   return {
     name: 'leak-starts-alone',
@@ -62,7 +65,7 @@ export function refusalIsTrue({ leaked }: Facts): Check {
   };
 }
 
-/** Compares a dry run with the real start that directly follows it. */
+/** Checks that a dry run correctly predicts whether the rotation that directly follows it starts. */
 export function dryRunAgrees(): Check {
   let last: Result | undefined;
   return {

@@ -4,7 +4,7 @@ import type { HeldSecret } from '../../../../internal/rotation/leaks.ts';
 import { type SimMachine, storedObjects, type World } from '../../../../internal/simulator/index.ts';
 import { Secret } from '../../../../pkg/pki/index.ts';
 
-/** All that a check may know besides Ichor's calls and output. It never sees the journey. */
+/** What a check may read besides Ichor's calls and output. A check never sees the steps of the scenario. */
 export interface Facts {
   readonly world: World;
   /** The fingerprints of the secrets that have leaked. */
@@ -15,9 +15,9 @@ export interface Facts {
 export interface Command {
   /** For example `cluster rotate`. */
   readonly name: string;
-  /** The targets that it names. Empty for a resume. */
+  /** The targets that the command names. Empty if it resumes an operation. */
   readonly targets: readonly Target[];
-  /** The secrets of the bundle that it rotates to. */
+  /** The secrets of the bundle that is passed with `--to`. */
   readonly given?: readonly HeldSecret[] | undefined;
   readonly isCompromised: boolean;
   readonly isDryRun: boolean;
@@ -25,9 +25,9 @@ export interface Command {
   readonly approved: readonly string[];
   /** True if the user chose this command without Ichor's advice. */
   readonly isOwn: boolean;
-  /** Ichor has just printed it as the next step, as a remedy or as the way to resume. */
+  /** True if Ichor has just printed this command as the next step, as a remedy or as the way to resume. */
   readonly isAdvised: boolean;
-  /** The user means to stop it before its end. */
+  /** True if the user plans to interrupt the command before it finishes. */
   readonly isStopped: boolean;
 }
 
@@ -40,7 +40,7 @@ export interface Stored {
   /** The secrets of `bundle` and `recorded` together. */
   readonly all: readonly HeldSecret[];
   readonly retiredKeys: readonly HeldSecret[];
-  /** The oldest first. */
+  /** The stored operations, oldest first. */
   readonly operations: readonly TalosOperation[];
 }
 
@@ -50,9 +50,9 @@ export type Views = Readonly<Record<string, readonly string[]>>;
 export interface Result extends Command {
   readonly code: number;
   readonly output: string;
-  /** What differs afterwards: nodes, and files or objects of the store. */
+  /** What the command changed: nodes, and files or objects of the store. */
   readonly changed: readonly string[];
-  /** Set for a status of the controller's store. */
+  /** What the TalosCluster's conditions and the UI report. Set only for `cluster status` with the controller. */
   readonly views?: Views | undefined;
   readonly before: Stored;
   readonly after: Stored;
@@ -60,22 +60,22 @@ export interface Result extends Command {
 
 /** The state after the user has done all that Ichor asked for. */
 export interface Ending {
-  /** What Ichor still reports. */
+  /** The problem that Ichor still reports, if any. */
   readonly complaint: string | undefined;
-  /** Set if Ichor leaves the rest to its owner: a choice between two ways, or a restore of etcd. */
+  /** Set if Ichor's last advice needs the user's decision: to choose between two options, or to restore etcd. */
   readonly decision?: 'choice' | 'restore' | undefined;
   readonly bundle: readonly HeldSecret[];
   /** Every secret in any copy of the store. */
   readonly kept: readonly HeldSecret[];
 }
 
-/** Each method returns what is wrong, if anything. */
+/** An invariant, with a hook for each event of a journey. A hook returns a message if the invariant is violated. */
 export interface Check {
   readonly name: string;
   started?(command: Command): undefined;
-  /** Ichor is about to apply a config. */
+  /** Called for each config that Ichor applies. `machine` still has its previous config. */
   sent?(machine: SimMachine, config: string): string | undefined;
-  /** Ichor is about to reboot a node. */
+  /** Called for each reboot that Ichor requests. */
   rebooted?(machine: SimMachine): string | undefined;
   finished?(result: Result): string | undefined;
   ended?(ending: Ending): string | undefined;
@@ -99,7 +99,7 @@ export function gainedBy(machine: SimMachine, config: string): HeldSecret[] {
   return heldBy({ name: machine.name, config }).filter((each) => !has(heldBy(machine), each));
 }
 
-/** The secrets that the first control plane trusts from the start, although they are not in the cluster's bundle. */
+/** The Talos and Kubernetes CAs that the control planes trust but the bundle lacks, which the user has added. */
 export function ownersExtras(world: World, bundle: readonly HeldSecret[]): HeldSecret[] {
   const isCa = ({ target }: HeldSecret): boolean => target === 'talos' || target === 'kubernetes';
   return world.planes().flatMap((plane) => heldBy(plane).filter((each) => isCa(each) && !has(bundle, each)));

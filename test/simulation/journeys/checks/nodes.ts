@@ -17,7 +17,7 @@ import {
   ownersExtras,
 } from './facts.ts';
 
-/** Ichor never removes a key that an object needs. */
+/** Checks that Ichor never removes an encryption key that an object in etcd needs. */
 export function dataStaysReadable({ world }: Facts): Check {
   return {
     name: 'data-stays-readable',
@@ -81,7 +81,7 @@ export function excludedGetNothing({ world, leaked }: Facts): Check {
   const barred = new Set<SimMachine>();
   let running: Command | undefined;
   const find = (names: readonly string[]) => names.flatMap((name) => world.find(name) ?? []);
-  // The plan of a new response lists the nodes, and the user confirms it.
+  // Starting a new leak response counts as approval, because the user confirms a plan that lists the nodes.
   const mayConfirm = (command?: Command) => command?.isCompromised === true && command.targets.length > 0;
   let served: string | undefined;
   return {
@@ -109,7 +109,10 @@ export function excludedGetNothing({ world, leaked }: Facts): Check {
   };
 }
 
-/** The owner's comments stay, and so does a CA that the owner added, until a rotation makes it the cluster's own. */
+/**
+ * Checks that Ichor preserves the comments and extra CAs that the user added to a machine config. An extra CA is no
+ * longer checked once a rotation has put it in the store.
+ */
 export function ownersConfigSurvives({ world }: Facts): Check {
   let extras = ownersExtras(world, secretsInBundle(world.bundle));
   const commentsOf = (config: string): string[] => config.match(/# (?!Ichor ).*$/gm) ?? [];

@@ -22,16 +22,16 @@ import {
   type Result,
 } from './facts.ts';
 
-/** What was true when an operation was created. */
+/** The secrets on the nodes and in the `--to` bundle at the time when an operation was created. */
 interface Origin {
-  /** The secrets on the nodes, except those of a record that the operation takes over. */
+  /** The secrets on the nodes, except the new secrets of an unfinished rotation that the operation resumes. */
   readonly old: readonly HeldSecret[];
   readonly given: readonly HeldSecret[] | undefined;
 }
 
 /**
- * When a rotation reaches Done, under whichever command, no node has an old secret of its targets, unless its status
- * names that node. The same holds for the targets of a command that exits with code 0 and has found nothing to do.
+ * Checks that when a rotation reaches Done, no node has an old value of a target, unless the status lists that node as
+ * left out. The same applies when a rotate command finds nothing to do and exits with code 0.
  */
 export function successIsTrue({ world, leaked }: Facts): Check {
   const extras = ownersExtras(world, secretsInBundle(world.bundle));
@@ -44,7 +44,7 @@ export function successIsTrue({ world, leaked }: Facts): Check {
     // A leak response finishes with the secrets in its rotation record, even if those have leaked since.
     const isResponse = operation ? operation.spec.rotation?.compromised === true : result.isCompromised;
     if (isResponse && leaked.has(secret.fingerprint) && !has(before.recorded, secret)) return true;
-    // The next operation has begun.
+    // A secret in a rotation record is not old: it belongs to the next operation, which has already begun.
     if (has(after.recorded, secret)) return false;
     const given = (code === 0 && targets.includes(secret.target) && result.given) || origin?.given;
     return given ? !has(given, secret) : !has(after.all, secret) || has(origin?.old ?? [], secret);
@@ -60,7 +60,7 @@ export function successIsTrue({ world, leaked }: Facts): Check {
       const earlier = ({ metadata }: TalosOperation) =>
         before.operations.find((each) => each.metadata.uid === metadata.uid);
       for (const { metadata, spec } of after.operations.filter((each) => earlier(each) === undefined)) {
-        // To remove a retired key, a repair runs a key rotation to the current one.
+        // No secret counts as old for a repair, which removes a retired key by rotating to the key already in use.
         const old = result.name === 'config apply' ? [] : onNodes.filter((each) => !has(before.recorded, each));
         origins.set(metadata.uid, { old, given: spec.rotation?.to && result.given });
       }
@@ -104,7 +104,7 @@ export function endsOnGivenBundle({ world, leaked }: Facts): Check {
     finished(result) {
       const { given, isOwn, name, after } = result;
       if (isRefusal(result) || result.isDryRun) return undefined;
-      // A new store knows no bundle, so the user has to give it again.
+      // Stop expecting the supplied bundle. A newly imported store does not know it until the user passes it again.
       if (name === 'operation abort' || name === 'cluster import') wish = undefined;
       if (isOwn && isRotation(result) && hasStarted(result))
         wish = given && { given, known: [...before, ...after.all] };
@@ -120,8 +120,8 @@ export function endsOnGivenBundle({ world, leaked }: Facts): Check {
 }
 
 /**
- * Following the advice ends with a healthy cluster that matches the store, and with nothing that leaked.
- * If it ends with a decision that only the owner can make, every key that the data needs still exists.
+ * Checks that following Ichor's advice leaves a healthy cluster that matches the store and has no leaked secret. If the
+ * advice ends with a decision for the user, checks only that every key that the data needs still exists.
  */
 export function endsClean({ world, leaked }: Facts): Check {
   const extras = ownersExtras(world, secretsInBundle(world.bundle));

@@ -119,7 +119,7 @@ export function createManagementApi(clock: Pick<Clock, 'now'>) {
   }
 
   return {
-    /** The reply's body belongs to the caller. */
+    /** Handles one request. The reply's body is a copy, so the caller may modify it. */
     answer(call: ApiCall): ApiReply {
       const { status, body } = serve(call);
       return { status, body: copy(body) };

@@ -23,7 +23,10 @@ function describe({ metadata, status }: OperationResource): string {
   return `${metadata.name}: ${status?.phase} in ${status?.stage}, ${status?.reason}: ${status?.message}${leftOut}`;
 }
 
-/** Does with create, patch, annotate and delete what the CLI does in a directory, and reports the CLI's exit code. */
+/**
+ * Simulates a user who manages operations with kubectl create, patch, annotate and delete. Each action returns the exit
+ * code that the equivalent CLI command would.
+ */
 export function createKubectl({ time, world }: Witness, { api, client, restart }: ManagementCluster) {
   const operations = objectsOf<OperationResource>(client, TALOS_OPERATION, CLUSTER.namespace);
   const policies = objectsOf(client, ROTATION_POLICY, CLUSTER.namespace);
@@ -33,7 +36,7 @@ export function createKubectl({ time, world }: Witness, { api, client, restart }
   const clock = time.forUser();
   const random = world.random('controller');
 
-  /** Half of the changes to a running operation are made while the controller is being replaced. */
+  /** Runs a write to an operation. Half of the time, it stops the controller first and starts a new one afterwards. */
   const change = (write: () => Promise<unknown>): Promise<unknown> => (random.chance(0.5) ? restart(write) : write());
 
   function checkOrder(): void {
@@ -43,7 +46,9 @@ export function createKubectl({ time, world }: Witness, { api, client, restart }
       throw new Violation('leak-goes-first', `${scheduled.name} started ahead of ${waiting.name}`);
   }
 
-  /** Does what the watched operation asks for: acknowledges its hand-off, or deletes the operation that it names. */
+  /**
+   * Does what an operation's status asks for: acknowledges its hand-off, or deletes the operation that it waits for.
+   */
   async function help({ metadata, status }: OperationResource): Promise<void> {
     const ahead = /waiting for operation (\S+) to finish.*delete it/.exec(status?.message ?? '')?.[1];
     if (open().some((each) => each.metadata.name === ahead && !each.metadata.deletionTimestamp))
@@ -75,7 +80,7 @@ export function createKubectl({ time, world }: Witness, { api, client, restart }
   }
 
   async function rotate(command: Command, source: string | undefined, watching: Watching): Promise<Printed> {
-    // The cluster remembers the names that an earlier management cluster used.
+    // Name it by time to keep it unique: the Talos cluster remembers names from earlier management clusters.
     const name = `rotate-${Math.round(world.clock.monotonic() / 1_000)}`;
     const rotation = {
       ...(command.targets.length < TARGETS.length && { targets: command.targets }),
@@ -99,7 +104,7 @@ export function createKubectl({ time, world }: Witness, { api, client, restart }
 
   return {
     isBusy: (): boolean => !open().every(isRefused) || api.all('rotationpolicies').length > 0,
-    /** A completed operation keeps its finalizer until the controller has removed its records. */
+    /** Whether an operation still has its finalizer, which stays until the controller has removed its records. */
     isCleaningUp: (): boolean =>
       api.all<OperationResource>('talosoperations').some((each) => isRunning(each) && !isRefused(each)),
     rotate,

@@ -74,7 +74,7 @@ export async function startManagement({ time, world, connect, story }: Witness, 
     get fleet() {
       return fleet;
     },
-    /** Replaces the controller with a new one, and does something while neither runs. */
+    /** Stops the controller, runs `meanwhile`, and starts a new controller. */
     async restart(meanwhile: () => Promise<unknown>): Promise<void> {
       await stop();
       await meanwhile();
@@ -87,18 +87,19 @@ export async function startManagement({ time, world, connect, story }: Witness, 
     async views(): Promise<Views> {
       await wait(RESYNC_MS * 1.25);
       const { conditions = [], findings: listed = [] } = api.all<TalosCluster>('talosclusters')[0]?.status ?? {};
-      // Only the reason `Healthy` means that there is no finding. While an operation runs, `Ready` only says so.
+      // `Ready` reports a problem unless its reason is `Healthy`. During an operation, its reason says only that one is
+      // in progress, so use the findings instead.
       const isBad = ({ type, status, reason }: { type: string; status: string; reason: string }): boolean => {
         if (type === 'Ready') return reason.endsWith('InProgress') ? listed.length > 0 : reason !== 'Healthy';
         return ['Drifted', 'SecretsExposed'].includes(type) && status === 'True';
       };
       const overview = await (await fleet.open({ namespace: CLUSTER.namespace, cluster: CLUSTER.name })).overview();
       const findings = findingsOf(clusterMessage(overview), world.clock.now()).map(({ label }) => label);
-      // A blocked operation has a badge of its own.
+      // The UI shows a blocked operation as a badge rather than a finding, so count it here.
       if (overview.activeOperation?.state === 'Blocked') findings.push('Blocked');
       return {
         'the conditions': conditions.filter(isBad).map(({ type, message }) => `${type}: ${message}`),
-        // `cluster status --check` has no opinion on exports.
+        // Ignore the UI's warning about a stale export, which `cluster status --check` does not check.
         'the UI': findings.filter((label) => label !== 'Backup stale'),
       };
     },

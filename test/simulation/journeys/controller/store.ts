@@ -8,7 +8,10 @@ import { CLUSTER, startManagement } from './management.ts';
 
 const BUNDLE = `${CLUSTER.name}-bundle`;
 
-/** A new management cluster. The user's own operations go through kubectl, and the rest through the CLI. */
+/**
+ * A store in a new simulated management cluster. Operations that the user initiates go through kubectl, and other
+ * commands through the CLI.
+ */
 export async function controllerStore(witness: Witness, home: string): Promise<Store & AsyncDisposable> {
   const management = await startManagement(witness, home);
   const { api } = management;
@@ -37,7 +40,7 @@ export async function controllerStore(witness: Witness, home: string): Promise<S
             api
               .all('secrets')
               .flatMap(({ data = {} }) => Object.entries(data))
-              // Every refresh of the status may write the history, whatever the user does.
+              // Ignore the history, because the controller may write it whenever it refreshes the status.
               .filter(([key]) => key.endsWith('.yaml') && key !== 'cluster-history.yaml'),
           ),
     copy() {
