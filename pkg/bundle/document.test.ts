@@ -11,7 +11,7 @@ const utf8 = (bytes: Uint8Array) => new TextDecoder('utf-8', { ignoreBOM: true }
 const fixture = () => utf8(bundleFixture('secrets-v1.14.txt'));
 const open = (text: string) => openBundle(new TextEncoder().encode(text), { path: 'secrets.yaml' });
 
-/** The attribute `machine_secrets` with the material of the fixture. */
+/** Builds Terraform's `machine_secrets` attribute from the secrets of the fixture bundle. */
 function machineSecrets() {
   const value = (field: string, nth = 0) => [...fixture().matchAll(new RegExp(`^ *${field}: (.*)$`, 'gm'))][nth]?.[1];
   return {

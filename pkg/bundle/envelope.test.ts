@@ -11,7 +11,7 @@ const passphrase = Secret.of('passphrase', 'correct horse battery staple');
 const bytes = (text: string) => new TextEncoder().encode(text);
 
 describe('a bundle encrypted with the age CLI', () => {
-  it.each(['secrets-identity.age', 'secrets-identity-armored.age'])('%s opens with the identity file', async (name) => {
+  it.each(['secrets-identity.age', 'secrets-identity-armored.age'])('opens with its identity (%s)', async (name) => {
     const document = await openBundle(bundleFixture(name), { path, identity });
 
     expect(document.encrypted).toBe(true);

@@ -52,7 +52,7 @@ describe('the output of talosctl get machineconfig', () => {
   it.each([
     ['a block', (config: string) => `|\n${config.replaceAll(/^(?=.)/gm, '    ')}`],
     ['a quoted string', (config: string) => `${JSON.stringify(config)}\n`],
-  ])('may hold the config encoded twice, as %s', async (_name, encode) => {
+  ])('is read even if the config is wrapped in a second YAML string, written as %s', async (_name, encode) => {
     const config = await aConfig('key2', { shape: 'typed' });
     const resources = [
       aResource('w1', encode(await aConfig('key2', { role: 'worker' }))),
@@ -91,7 +91,7 @@ describe('extractBundle', () => {
     expect(await extract(text)).toMatchObject({ text: prod, kind: 'pulumi' });
   });
 
-  it('fills in a missing cluster identity as for a config, except in a bundle to rotate to', async () => {
+  it('fills an empty cluster ID and secret with placeholders, but refuses them in a bundle to rotate to', async () => {
     const config = (await aConfig('key2')).replaceAll(/^ +(id|secret): .*\n/gm, '');
     const { text } = await extract(config);
     const emptied = text.replaceAll(/^( +(?:id|secret)): .*/gm, '$1: ""');
@@ -106,7 +106,7 @@ describe('extractBundle', () => {
     expect(await extract(aTerraformState({ prod }))).toEqual({ text: prod, kind: 'terraform', resource });
   });
 
-  it('chooses between clusters by the Talos CA, and does not guess', async () => {
+  it('picks one of two bundles in a Terraform state by its Talos CA, and fails if no CA is given', async () => {
     const state = aTerraformState({ staging, prod });
     const trust = [(await aBundleDocument()).bundle.talos.certificate];
 
@@ -137,7 +137,7 @@ describe('extractBundle', () => {
     expect(text).toContain(btoa(material.etcd.certificate.pem));
   });
 
-  it.each(['utf-16le', 'utf-16be'] as const)('keeps a bundle in %s through a replacement', async (encoding) => {
+  it.each(['utf-16le', 'utf-16be'] as const)('keeps the %s encoding when a CA is replaced', async (encoding) => {
     const etcd = await aNewCa('etcd');
     const expected = Buffer.from(await (await aBundleDocument()).replace({ etcd }).write()).toString();
 

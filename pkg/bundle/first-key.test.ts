@@ -22,7 +22,7 @@ it.each([
   ['CRLF', text.replace(LINE, '').replaceAll('\n', '\r\n')],
   ['JSON', JSON.stringify(parse(text.replace(LINE, '')))],
   ['null in Terraform', JSON.stringify(instances[0]).replace(/(?<="secretbox_encryption_secret":)"[^"]+"/, 'null')],
-])('a bundle without an encryption key gets its first one: %s', async (_form, keyless) => {
+])('an encryption key can be added to a bundle that has none (%s)', async (_form, keyless) => {
   const before = await openBundle(Buffer.from(keyless), { path: 'secrets.yaml' });
   const keys = { 'etcd-encryption': createEncryptionKey('secretbox', 'key2') };
   const record = writeKeyRotationRecord(createKeyRotationRecord(before.bundle, keys));

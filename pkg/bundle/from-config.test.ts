@@ -14,7 +14,7 @@ function aConfig(options: Omit<Parameters<typeof aMachineConfig>[0], 'role'>): s
   return aMachineConfig(options).replaceAll('c2VjcmV0', `${'QUFB'.repeat(10)}QUE=`);
 }
 
-describe('bundlePartsOf', () => {
+describe('extracting a bundle from a machine config', () => {
   it.each(['legacy', 'mixed', 'typed'] as const)(
     'finds every secret in a configuration of the %s shape',
     async (shape) => {
@@ -32,7 +32,7 @@ describe('bundlePartsOf', () => {
     },
   );
 
-  it('names the document that a later Talos may have moved a secret to', async () => {
+  it('fails if a secret is missing, and names an unknown document kind that may hold it', async () => {
     const config = aConfig({ material: await someMaterial() }).replace(/^ +token: .*\n/m, '');
 
     assert.throws(() => bundlePartsOf(`${config}---\nkind: FutureConfig\njoinToken: abc\n`, 'cp1'), {
@@ -40,7 +40,7 @@ describe('bundlePartsOf', () => {
     });
   });
 
-  it('refuses a worker', async () => {
+  it('refuses a worker config, which has no CA keys', async () => {
     const config = aMachineConfig({ role: 'worker', material: await someMaterial() });
 
     assert.throws(() => bundlePartsOf(config, 'w1'), {

@@ -43,7 +43,7 @@ describe('join secrets', () => {
 });
 
 describe('joinrotation.yaml', () => {
-  it('reads back before and after the bundle is replaced', () => {
+  it('parses whether the bundle has the old or the new join secrets, and reports which it has', () => {
     const replaced = document.replace({ join: next }).bundle;
     expect([parse(text), parse(text, replaced), parse(text.replaceAll('\n', '\r\n'))]).toEqual([
       record,
@@ -59,7 +59,7 @@ describe('joinrotation.yaml', () => {
     expect(Object.keys(joinFingerprints(one.old))).toEqual(['talos-token']);
   });
 
-  it('never prints a value', () => {
+  it('does not reveal the cluster ID when the parsed record is inspected or serialized', () => {
     expect(inspect(record, { depth: null }) + JSON.stringify(record)).not.toContain(bundle.clusterId);
   });
 

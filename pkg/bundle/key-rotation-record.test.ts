@@ -55,7 +55,7 @@ describe('keyrotation.yaml', () => {
     expect(Object.keys(parse(written).targets)).toEqual(['service-account']);
   });
 
-  it('is pending before the keys in the bundle are replaced, and replaced afterwards', () => {
+  it('reports each target as "pending" while the bundle has the old key, and "replaced" once it has the new', () => {
     const record = parse(text);
     const { bundle } = document.replace(record.targets);
 

@@ -68,7 +68,7 @@ describe('rotation.yaml', () => {
     );
   });
 
-  it('is pending before the CAs in the bundle are replaced, and replaced afterwards', () => {
+  it('reports each target as "pending" while the bundle has the old CA, and "replaced" once it has the new', () => {
     const record = parse(text);
     const replaced = document.replace(record.targets);
 

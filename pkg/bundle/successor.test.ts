@@ -17,8 +17,8 @@ function problemsOf(change) {
   );
 }
 
-describe('a bundle to rotate to', async () => {
-  it('may have new secrets, an RSA CA or intermediates', async () => {
+describe('a user-supplied bundle to rotate to', async () => {
+  it('is accepted with nine new secrets, with an RSA CA, or with intermediate CAs', async () => {
     expect(differingTargets(current, next)).toHaveLength(9);
     expect(problemsOf({})).toEqual([]);
     expect(problemsOf({ talos: await anRsaRoot('talos', MADE_AT) })).toEqual([]);

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { Spool } from './spool.ts';
 
-it('a spool returns any range of the appended bytes, from memory or from its file', () => {
+it('a Spool buffer reads back any range of its bytes, whether they are in memory or overflowed to disk', () => {
   const chunks = fc.array(fc.uint8Array({ maxLength: 100, size: 'max' }));
   const property = fc.property(chunks, fc.nat(), fc.nat(), (parts, a, b) => {
     const all = Buffer.concat(parts);

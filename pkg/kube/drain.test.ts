@@ -73,7 +73,7 @@ describe('a pod that tolerates the cordon', () => {
     ['every NoExecute taint', { operator: 'Exists', effect: 'NoExecute' }, 1],
     ['another taint', { key: 'node-role.kubernetes.io/control-plane', operator: 'Exists' }, 1],
     ['nothing', { operator: 'Equal' }, 1],
-  ])('is recognized from its tolerations: %s', (_what, toleration, count) => {
+  ])('is told apart from one that does not, given a toleration for %s', (_what, toleration, count) => {
     expect(evicted(operator([toleration], '2026-11-05T12:01:00Z'))).toBe(count);
   });
 });
@@ -100,7 +100,7 @@ function podsNamed(...names: string[]) {
 
 const LEAVING = { deletionTimestamp: '2026-11-05T12:00:00Z' };
 
-describe('a round of a drain', () => {
+describe('one round of evictions in a node drain', () => {
   it('evicts each listed pod once, by UID, and reports it until it is gone', async () => {
     const pods = podsNamed('web-1-b', 'web-1-a');
     const answer = aNodeOf(pods, (pod) => {

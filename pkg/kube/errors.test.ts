@@ -83,8 +83,8 @@ const ANSWERS: readonly [number, string, string, object, KubeErrorKind, 'not-don
   [500, '', 'admission webhook "x" denied the request: no', {}, 'forbidden', 'not-done', false, false],
 ];
 
-describe('classifying an API server response', () => {
-  it.each(ANSWERS)('%i %s "%s"', async (code, reason, message, details, kind, outcome, transient, inHandoff) => {
+describe('mapping an API server error response to an error kind and outcome', () => {
+  it.each(ANSWERS)('maps %i %s "%s"', async (code, reason, message, details, kind, outcome, transient, inHandoff) => {
     await using server = await startKubeServer({ answer: () => aStatus(code, reason, message, details) });
 
     const error = await server
@@ -167,7 +167,7 @@ describe('errors during the credential hand-off', () => {
     ['server-error', false],
     ['cancelled', false],
     ['unexpected-reply', false],
-  ] as const)('kind %s is transient: %s', (kind, waits) => {
+  ] as const)('are retried or not by their kind (%s is retried: %s)', (kind, waits) => {
     expect(isTransientForHandoff(failure(kind))).toBe(waits);
   });
 

@@ -83,13 +83,13 @@ describe('a node that reports Ready', () => {
     expect(whyNotReady(node, { now: NOON + 1_000 })).toContain(`renewed its Lease ${untilS + 1} s ago`);
   });
 
-  it('does not count as ready if its Lease was last renewed before the awaited boot', () => {
+  it('does not count as ready if its Lease was last renewed before the reboot that the caller waits for', () => {
     expect(whyNotReady(ready(NOON - 9_000), { now: NOON, since: NOON - 8_000 })).toBe(
       'node cp-1 says Ready from before 2026-11-05T11:59:52.000Z; its kubelet has not reported since',
     );
   });
 
-  it('counts as ready if its Lease was renewed after the awaited boot', () => {
+  it('counts as ready if its Lease was renewed after the reboot that the caller waits for', () => {
     expect(whyNotReady(ready(NOON - 7_999), { now: NOON, since: NOON - 8_000 })).toBeUndefined();
   });
 

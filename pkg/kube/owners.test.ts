@@ -28,7 +28,7 @@ async function staleOf(pods: readonly object[], startedBefore = NOON + 1) {
 }
 
 describe('listing pods that may have cached the old root CA', () => {
-  it('omits pods created after the cutoff, even if the node clock dates their containers before it', async () => {
+  it('omits pods created after the CA change, even if the node clock dates their containers before it', async () => {
     const started = {
       containerStatuses: [{ name: 'main', state: { running: { startedAt: '2026-11-05T11:50:00Z' } } }],
     };
@@ -38,7 +38,7 @@ describe('listing pods that may have cached the old root CA', () => {
     expect((await staleOf([made('2026-11-05T11:59:59Z')], NOON)).groups).toHaveLength(1);
   });
 
-  it('includes containers restarted within two minutes of the cutoff, as the kubelet updates files late', async () => {
+  it('includes containers restarted up to two minutes after the CA change, as mounted files update late', async () => {
     const again = (startedAt: string) =>
       aPod('web', { status: { containerStatuses: [{ name: 'main', state: { running: { startedAt } } }] } });
 

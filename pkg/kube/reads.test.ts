@@ -120,7 +120,7 @@ describe('listing the root CA ConfigMaps', () => {
 });
 
 describe('the extension-apiserver-authentication ConfigMap', () => {
-  it('is read as undefined if it is missing, and with a problem if it lacks a key', async () => {
+  it('is read as undefined if it is missing, and reports a problem if it lacks client-ca-file', async () => {
     const ca = await aCa('kubernetes-aggregator');
     let json: Answer = aStatus(404, 'NotFound', 'not found', { name: 'extension-apiserver-authentication' });
     await using server = await startKubeServer({ answer: () => json });
@@ -227,7 +227,7 @@ describe('aggregated APIs', () => {
   });
 });
 
-describe('programs with access to the Talos API', () => {
+describe('talos.dev ServiceAccounts, which give pods access to the Talos API', () => {
   it('are listed with the pods that mount their Secret, and no Secret is read', async () => {
     const mounting = (name: string, secretName: string) =>
       aPod(name, { spec: { volumes: [{ name: 'talos', secret: { secretName } }] } });
@@ -332,7 +332,7 @@ describe('an eviction', () => {
       ),
       { kind: 'held', budget: undefined },
     ],
-  ])('answered with %j returns %j', async (answer, result) => {
+  ])('maps the API server response %j to the result %j', async (answer, result) => {
     await using server = await startKubeServer({ answer: () => answer });
 
     expect(await evictPod(server.client(), POD)).toMatchObject(result);

@@ -45,7 +45,7 @@ function aServer(count: number, intercept: (request: KubeRequest) => Answer | un
   return { client, stored, clock, options: { resources: ['secrets'], clock } };
 }
 
-describe('rewriteSlice', () => {
+describe('rewriteSlice, which re-encrypts stored objects in time-limited slices', () => {
   it('respects its rate limit and time budget, and resumes within a page', async () => {
     const { client, stored, options } = aServer(1_100);
     const slow = { ...options, maxPerSecond: 100, budgetMs: 1_000 };
@@ -61,7 +61,7 @@ describe('rewriteSlice', () => {
   it.each([
     ['continues from the token of a 410', { metadata: { continue: '500' } }, 600],
     ['starts again after a 410 without a token', {}, 1_100],
-  ])('%s', async (_name, fields, calls) => {
+  ])('%s, when a paged list expires', async (_name, fields, calls) => {
     const answers = [refusal(410, fields)];
     const { client, stored, options } = aServer(600, ({ query }) => (query?.continue ? answers.pop() : undefined));
 
@@ -80,7 +80,7 @@ describe('rewriteSlice', () => {
   it.each([
     [404, 0, 0],
     [403, 30, 20],
-  ])('with 30 updates that get status %i, counts %i failures and lists %i', async (status, failed, named) => {
+  ])('counts 30 updates refused with HTTP %i as %i failures, and names %i of them', async (status, failed, named) => {
     const { client, options } = aServer(30, ({ method }) => (method === 'PUT' ? refusal(status) : undefined));
 
     const progress = await rewriteSlice(client, options);
@@ -94,7 +94,7 @@ describe('rewriteSlice', () => {
     ['a mutating webhook for creation', [{ operations: ['CREATE'], apiGroups: [''], resources: ['secrets'] }], 1],
     ['a mutating webhook for Secrets', [{ operations: ['UPDATE'], apiGroups: [''], resources: ['secrets'] }], 2],
     ['a mutating webhook for everything', [{ operations: ['*'], apiGroups: ['*'], resources: ['*/*'] }], 2],
-  ])('with %s, sends each Secret the right number of requests', async (_name, rules, requests) => {
+  ])('dry-runs each Secret update first only if a webhook could mutate it (%s)', async (_name, rules, requests) => {
     let count = 0;
     const { client, options } = aServer(40, ({ method, path }) => {
       if (path.endsWith('/mutatingwebhookconfigurations'))
@@ -150,7 +150,7 @@ describe('rewriteSlice', () => {
     expect(stored).toHaveLength(9);
   });
 
-  it('does not blame objects for an outage of etcd', async () => {
+  it('throws if etcd is unavailable, instead of counting the objects as failed', async () => {
     const outage = refusal(500, { message: 'etcdserver: request timed out' });
     const { client, options } = aServer(3, ({ method }) => (method === 'PUT' ? outage : undefined));
 
@@ -158,11 +158,11 @@ describe('rewriteSlice', () => {
   });
 });
 
-describe('migrateSlice', () => {
+describe('migrateSlice, which re-encrypts stored objects through a StorageVersionMigration', () => {
   it.each([
     ['storagemigration.k8s.io/v1', 'Succeeded', {}, { rewritten: 3, failed: 0 }],
     ['migration.k8s.io/v1alpha1', 'Failed', { version: 'v1' }, { rewritten: 0, failed: 1 }],
-  ])('follows one migration in %s until it has %s', async (api, type, version, result) => {
+  ])('polls a %s migration until it has %s, and then deletes it', async (api, type, version, result) => {
     const writes: KubeRequest[] = [];
     const conditions: object[] = [];
     const { client, options } = aServer(3, (request) => {
@@ -210,6 +210,6 @@ it.each([
   ['*.example.com', false, true],
   ['secrets.example.com', false, true],
   ['*.com', false, false],
-])('the pattern %s covers core Secrets: %s, and secrets.example.com: %s', (pattern, ...expected) => {
+])('matches the encryption config pattern %s (core Secrets: %s, secrets.example.com: %s)', (pattern, ...expected) => {
   expect(['', 'example.com'].map((group) => coversResource(pattern, { group, plural: 'secrets' }))).toEqual(expected);
 });

@@ -57,11 +57,11 @@ it.each([
     { talosupgrades: [upgrade('Pending', SUSPENDED)], nodes: LABELLED, jobs: [job('w1', 'Complete')] },
     { active: [], jobs: [], isSuspended: true },
   ],
-])('reads the state of a tuppr upgrade %s', async (_name, lists, expected) => {
+])('reports what the tuppr upgrade controller is working on (upgrade state: %s)', async (_name, lists, expected) => {
   expect(await upgradersAmong(lists)).toEqual([{ name: 'tuppr', ...expected }]);
 });
 
-it('judges system-upgrade-controller by its Jobs, because a Plan still lists a node whose Job failed', async () => {
+it('counts system-upgrade-controller as active only while a Job runs, even if its Plan lists a node', async () => {
   const plans = [{ metadata: { namespace: 'upgrades', name: 'talos' }, status: { applying: ['cp1'] } }];
 
   expect(await upgradersAmong({ plans, jobs: [job('cp1', 'Failed')] })).toMatchObject([{ active: [] }]);

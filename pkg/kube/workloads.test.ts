@@ -64,7 +64,7 @@ describe('a rollout', () => {
     [{ paused: true }, 'its rollouts are paused'],
     [{ updateStrategy: { type: 'OnDelete' } }, 'its update strategy is OnDelete'],
     [{ updateStrategy: { type: 'RollingUpdate' } }, undefined],
-  ])('with the spec %j has this obstacle to a restart: %s', (spec, message) => {
+  ])('cannot restart pods if it is paused or uses OnDelete (spec %j, reason: %s)', (spec, message) => {
     expect(whyNotRestartable(aWorkload('web', { spec }))).toBe(message);
   });
 });
@@ -163,7 +163,7 @@ describe('PodDisruptionBudgets', () => {
   it.each([
     ['is from an older generation', aBudget('web-pdb', 1, { metadata: { generation: 2 } })],
     ['is missing', aBudget('web-pdb', 1, { status: undefined })],
-  ])('block a workload if the status of one %s', async (_what, budget) => {
+  ])('block a workload if the status of its budget %s', async (_what, budget) => {
     expect((await heldBy('web', [budget])).budget).toEqual({
       name: 'web-pdb',
       message: 'its status is not up to date',

@@ -20,7 +20,7 @@ describe('a large machine config', () => {
 
   const worker = (lines: readonly string[] = []) => aPlainWorker(before, lines);
 
-  /** The kind of the refusal. */
+  /** The kind of error that rendering the config throws, or `undefined` if it succeeds. */
   function fault(config: string): string | undefined {
     try {
       renderStage(config, [talos, kubernetes], 'Accepting', TALOS);
@@ -52,7 +52,7 @@ describe('a large machine config', () => {
         'aliases',
       ],
       ['a file of 17 MB', () => worker([`  pad: ${'x'.repeat(17 * 1024 * 1024)}`]), 'too-large'],
-    ])('is refused with %s', (_name, config, kind) => {
+    ])('when it is refused for having %s', (_name, config, kind) => {
       const { result, ms } = timed(() => fault(config()));
 
       expect(result).toBe(kind);
@@ -74,7 +74,7 @@ describe('a large machine config', () => {
           `  files:\n${Array.from({ length: 110_000 }, (_, n) => `    - "key${n}": 'value ${n}' # it's\n`).join('')}  end: 1`,
       ],
       ['4 MB of base64 in one line', () => `  files: ${'QUJD'.repeat(1_000_000)}`],
-    ])('is rendered with %s', (_name, lines) => {
+    ])('when it is rendered and has %s', (_name, lines) => {
       const config = worker([lines()]);
       expect(config.length).toBeGreaterThan(3_500_000);
 

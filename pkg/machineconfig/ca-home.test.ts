@@ -48,7 +48,7 @@ describe('a CA field in a machine config', () => {
   });
 
   it.each(['talos', 'kubernetes', 'etcd', 'aggregator'] as const)(
-    'keeps its formatting in Dropping when the new %s CA already signs',
+    'keeps its formatting in the Dropping stage when the new %s CA already signs',
     (name) => {
       const { certificate, key } = after[name];
       const [crtLines, keyLines] = [wrapped(certificate.pem, 20), wrapped(key.expose(), 20)];
@@ -70,7 +70,7 @@ describe('a CA field in a machine config', () => {
   });
 
   it.each(['talos', 'kubernetes', 'etcd'] as const)(
-    'gains a missing final newline when the %s CA is kept',
+    'has a missing final newline added to its PEM, even if the %s CA does not change',
     (target) => {
       const { pem } = after[target].certificate;
       const config = aMachineConfig({ material: after }).replace(base64(pem), base64(pem.trimEnd()));
@@ -80,7 +80,7 @@ describe('a CA field in a machine config', () => {
     },
   );
 
-  it('gains a missing final newline when a legacy aggregator CA is kept', () => {
+  it('has a missing final newline added to its PEM, even if the legacy aggregator CA does not change', () => {
     const { pem } = after.aggregator.certificate;
     const config = aMachineConfig({ material: after }).replace(base64(pem), base64(pem.trimEnd()));
     const rendered = renderStage(config, change('kubernetes-aggregator'), 'Dropping', TALOS);
@@ -104,7 +104,7 @@ describe('a CA field in a machine config', () => {
   it.each([
     ['talos', 'Issuing'],
     ['kubernetes', 'Issuing'],
-  ] as const)('lists only the old %s CA as accepted in %s, even if the user listed both', (target, stage) => {
+  ] as const)('lists only the old %s CA as accepted in stage %s, even if both CAs were listed', (target, stage) => {
     const pems = [before, after].map((each) => each[target].certificate.pem);
     const list = pems.map((pem) => `        - crt: ${base64(pem)}\n`).join('');
     const config = aMachineConfig({ material: after }).replace(

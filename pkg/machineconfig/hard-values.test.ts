@@ -186,7 +186,7 @@ describe('reading a control plane config succeeds', () => {
 describe('a worker config without a cluster section', () => {
   const bare = () => `machine:\n  type: worker\n  ca:\n    crt: ${base64(before.talos.certificate.pem)}\n`;
 
-  it('has no Kubernetes CA, which is reported as Foreign and as drift', () => {
+  it('has no Kubernetes CA, so it matches no rotation stage (Foreign) and shows drift', () => {
     expect(readMachineConfig(bare()).kubernetes).toEqual({
       shape: 'legacy',
       issuing: undefined,

@@ -61,7 +61,7 @@ describe('usesKubeSpan', () => {
 });
 
 describe('otherCredentials', () => {
-  it('lists the fields that are set, without any text of the config', () => {
+  it('lists the fields with credentials that Ichor does not rotate, without quoting the config', () => {
     const config = [
       withMachine('  files: []\n  env: {A: b}\n  registries: {config: {private.example: {auth: {password: p}}}}'),
       'kind: WireguardConfig\nname: wg0\nprivateKey: k\npeers: [{publicKey: p}]\n',

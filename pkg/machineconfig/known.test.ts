@@ -73,7 +73,7 @@ describe('the cache of already parsed certificates and keys', () => {
     expect(serviceAccountHome(access)?.accepted?.entries).toEqual([[{ id: fingerprint, pem: 'x' }]]);
   });
 
-  it('does not hide a second certificate in the same field as a cached one', () => {
+  it('still yields both certificates of a field when only the first is cached', () => {
     const two = base64(before.talos.certificate.pem + before.etcd.certificate.pem);
     const text = aMachineConfig({ material: before }).replace(base64(before.talos.certificate.pem), two);
     const access = accessOf(text, 'cp-1', {

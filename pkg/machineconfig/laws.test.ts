@@ -132,7 +132,7 @@ describe('properties of rendering a machine config', { timeout: 60_000 }, () => 
     });
   });
 
-  it('rendering every stage in turn equals rendering Dropping directly, byte for byte', () => {
+  it('rendering every stage in turn equals rendering the last (Dropping) directly, byte for byte', () => {
     check((config, { options, changes }) => {
       const keepsItsShape = (change: Change) => options.shape === 'typed' || !MOVING.has(change.target);
       const staying = changes.filter(keepsItsShape);
@@ -143,7 +143,7 @@ describe('properties of rendering a machine config', { timeout: 60_000 }, () => 
     });
   });
 
-  it('rendering Dropping equals a config generated from the new secrets, byte for byte', () => {
+  it('rendering the last stage (Dropping) equals a config generated from the new secrets, byte for byte', () => {
     check((config, { options, changes }) => {
       const staying = changes.filter(
         ({ target }) => target !== 'etcd-encryption' && (options.shape === 'typed' || !MOVING.has(target)),
@@ -184,7 +184,7 @@ describe('properties of rendering a machine config', { timeout: 60_000 }, () => 
     });
   });
 
-  it('no trusted certificate or key is removed before Dropping', () => {
+  it('no trusted certificate or key is removed before the Dropping stage', () => {
     check((config, { changes }) => {
       let known = trusted(readMachineConfig(config));
       let text = config;

@@ -103,7 +103,7 @@ describe('a machine config error', () => {
     ['explainStage', (text) => explainStage(text, change(), 'cp-1')],
     ['drift', (text) => drift(text, changes, 'Issuing', 'cp-1')],
     ['renderStage', (text) => renderStage(text, changes, 'Issuing', { talosVersion: 'v1.14.1', where: 'cp-1' })],
-  ])('from %s names the node', (_name, call) => {
+  ])('names the node when it is thrown by %s', (_name, call) => {
     expect(() => call('kind: HostnameConfig\n')).toThrow(
       new MachineConfigError(
         'not-a-machine-configuration',

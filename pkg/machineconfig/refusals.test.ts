@@ -207,7 +207,7 @@ describe('rendering an unsafe machine config', () => {
   });
 
   describe('changes made outside the rotation', () => {
-    it('reports a secret that is neither old nor new as Foreign, with the found and expected values', () => {
+    it('reports a secret that is neither old nor new as Foreign (no stage), with the found and expected values', () => {
       const foreign = aMachineConfig({ material: other, shape: 'typed' });
       const id = (fingerprint: string | undefined) => `sha256:${fingerprint?.slice(0, 16)}`;
 
@@ -228,7 +228,7 @@ describe('rendering an unsafe machine config', () => {
       }
     });
 
-    it('a certificate with the key of another CA is Foreign', () => {
+    it('reports that no stage matches if a CA certificate is paired with the key of another CA', () => {
       const config = aMachineConfig({ material: before }).replace(
         base64(before.etcd.key.expose()),
         base64(other.etcd.key.expose()),
@@ -297,7 +297,7 @@ describe('rendering an unsafe machine config', () => {
       }
     });
 
-    it('reports an old CA that is still accepted in Dropping', () => {
+    it('reports an old CA that is still accepted in the Dropping stage', () => {
       const issuing = renderStage(aMachineConfig({ material: before }), talos(), 'Issuing', TALOS);
 
       expect(drift(issuing, talos(), 'Dropping')).toEqual([

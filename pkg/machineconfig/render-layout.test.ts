@@ -23,7 +23,7 @@ function withoutRules(config: string): string[] {
   return config.split(/^---/m).filter((document) => !document.includes('KubeEtcdEncryptionConfig'));
 }
 
-describe('renderLayout', () => {
+describe('writing an encryption layout (rules, providers and keys) into a machine config', () => {
   it.each([
     ['typed documents', typed],
     ['legacy fields', aMachineConfig({ material })],
@@ -73,7 +73,7 @@ describe('renderLayout', () => {
     },
   );
 
-  it('keeps the document if the fields cannot express the layout, or if the user wrote it', () => {
+  it('keeps KubeEtcdEncryptionConfig if the user wrote it, or if legacy fields cannot express the layout', () => {
     const [key2, key1] = [
       { ...box, name: 'key2' },
       { ...cbc, name: 'key1' },

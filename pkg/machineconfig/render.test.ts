@@ -77,7 +77,7 @@ describe('rendering each rotation stage', () => {
       expect(at('Dropping')).toEqual({ ca: { crt: crt(after.talos), key: '' }, acceptedCAs: undefined });
     });
 
-    it('records the stage in the order of acceptedCAs on a worker that has no machine.ca', () => {
+    it('lists the issuing CA first in acceptedCAs on a worker that has no machine.ca', () => {
       const config = aMachineConfig({ role: 'worker', material: before }).replace(
         / {4}ca:\n {8}crt: (\S+)\n {8}key: ""/,
         '    acceptedCAs:\n        - crt: $1',
@@ -185,7 +185,7 @@ describe('rendering each rotation stage', () => {
       ['Accepting', ['old', 'new']],
       ['Issuing', ['new', 'old']],
       ['Dropping', ['new']],
-    ] as const)('writes the certificates for %s to the legacy field, with the key of the first CA', (stage, order) => {
+    ] as const)('writes the CAs of stage %s to the legacy field, with the key of the first CA', (stage, order) => {
       const cas = order.map((which) => (which === 'old' ? before : after).aggregator);
       const at = rendered('kubernetes-aggregator', stage, {});
 
@@ -331,7 +331,7 @@ describe('rendering each rotation stage', () => {
       });
     });
 
-    it('issuers and audiences that are accepted stay as they are', () => {
+    it('leaves the accepted token issuers and audiences unchanged in every stage', () => {
       const config = aMachineConfig({ material: before, shape: 'typed' }).replace(
         '    issuerURL: https://10.0.0.9:6443\n',
         '    issuerURL: https://10.0.0.9:6443\naccepted:\n    issuers: [https://old.example.org]\n    audiences:\n    - one # kept\n',

@@ -8,6 +8,6 @@ it.each([
   ['kind: KubeAPIServerConfig\nextraArgs:\n  shutdown-delay-duration: 500ms\n', 500],
   ['kind: KubeAPIServerConfig\nextraArgs:\n  shutdown-delay-duration: 0\n', 0],
   ['cluster:\n  apiServer: {} # shutdown-delay-duration: 5s\n', 0],
-])('reads the shutdown delay of %j', (config, ms) => {
+])('reads the shutdown-delay-duration of kube-apiserver from the config %j', (config, ms) => {
   expect(readShutdownDelayMs(config)).toBe(ms);
 });

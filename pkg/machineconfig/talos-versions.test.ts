@@ -26,7 +26,7 @@ it.each([
   ['v1.15.0-beta.1', 'etcdDocuments', true],
   ['v2.0.0', 'etcdRestartsItself', true],
   ['v2.0.0', 'rebootMode', false],
-])('Talos %s has %s: %s', (version, feature, expected) => {
+])('looks up whether Talos %s has the feature %s (expected: %s)', (version, feature, expected) => {
   expect(talosHas(version, feature)).toBe(expected);
   expect(talosLacks(version, feature)).toBe(!expected);
 });

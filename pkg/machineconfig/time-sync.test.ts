@@ -11,6 +11,6 @@ it.each([
   [`${BASE}  time: {bootTimeout: "2m0s"}\n`, true],
   [`${DOCUMENT}enabled: true\n`, false],
   [`${DOCUMENT}bootTimeout: 90s\n`, true],
-])('finds a boot timeout in %j: %s', (config, expected) => {
+])('detects whether the config %j limits the wait for time sync at boot (expected: %s)', (config, expected) => {
   expect(hasTimeSyncTimeout(config)).toBe(expected);
 });

@@ -9,7 +9,7 @@ function ids({ entries, added }: ReturnType<typeof withBlock>) {
   return { entries: entries.map((entry) => entry.map(({ id }) => id)), added: added.map(({ id }) => id) };
 }
 
-describe('withBlock on a trust list', () => {
+describe('replacing an old PEM block with a new one in a list of accepted CAs', () => {
   it.each<[string, Block[][], string[][], string[]]>([
     ['appends the new block if neither is listed', [[other], [another]], [['other'], ['another']], ['new']],
     ['adds the new block to an empty list', [], [], ['new']],
@@ -23,7 +23,7 @@ describe('withBlock on a trust list', () => {
     expect(ids(withBlock(entries, newer, older))).toEqual({ entries: expected, added });
   });
 
-  it('only appends the new block if there is none to remove', () => {
+  it('appends the new block and keeps all others if no block to remove is given', () => {
     expect(ids(withBlock([[older], [other]], newer, undefined))).toEqual({
       entries: [['old'], ['other']],
       added: ['new'],
@@ -31,7 +31,7 @@ describe('withBlock on a trust list', () => {
   });
 });
 
-describe('withoutBlocks on a trust list', () => {
+describe('removing PEM blocks from a list of accepted CAs', () => {
   it('keeps the other blocks, and leaves emptied entries for the caller to remove', () => {
     expect(ids(withoutBlocks([[older], [other, newer], [another]], [older, newer]))).toEqual({
       entries: [[], ['other'], ['another']],
@@ -40,7 +40,7 @@ describe('withoutBlocks on a trust list', () => {
   });
 });
 
-describe('inOrder on a trust list whose first CA issues', () => {
+describe('ordering the PEM blocks of a list of accepted CAs so that the issuing CA comes first', () => {
   it.each<[string, Block[][], string[][], string[]]>([
     ['puts the new block first and appends the old one', [[older], [other]], [['new'], ['other']], ['old']],
     ['swaps the old and new blocks', [[older], [other], [newer]], [['new'], ['other'], ['old']], []],
@@ -70,7 +70,7 @@ describe('inOrder on a trust list whose first CA issues', () => {
 });
 
 describe('searching a trust list', () => {
-  it('finds a block at any position in any entry', () => {
+  it('finds a PEM block at any position in any entry', () => {
     expect(holds([[other], [another, newer]], newer)).toBe(true);
     expect(holds([[other], [another]], newer)).toBe(false);
     expect(holds([], newer)).toBe(false);

@@ -30,7 +30,7 @@ const held = ({ certificate }: CertificateAndKey, shape: 'legacy' | 'typed') => 
 
 const IDENTITY = { clusterName: 'seed', endpoint: 'https://10.0.0.9:6443', clusterId: 'c2VlZA==' };
 
-describe('the view of a control plane', () => {
+describe('the parsed summary of a control plane config', () => {
   it.each([
     ['legacy', 'legacy', 'legacy', undefined],
     ['mixed', 'typed', 'legacy', 'v1.14'],
@@ -213,7 +213,7 @@ clusterID: b3RoZXI=
   });
 });
 
-describe('the view of a worker', () => {
+describe('the parsed summary of a worker config', () => {
   it('has the role worker for machine.type join', () => {
     const config = aMachineConfig({ material, role: 'worker' }).replace('type: worker', 'type: join');
 

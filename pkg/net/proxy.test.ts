@@ -20,7 +20,7 @@ describe('proxyFromEnvironment', () => {
     ['a.example', 'banana.example', true],
     ['.a.example', 'a.example', true],
     ['*.a.example', 'cp.a.example', false],
-  ])('with NO_PROXY=%j, %s is proxied: %s', (exceptions, host, isProxied) => {
+  ])('decides from NO_PROXY=%j whether to proxy %s (expected: %s)', (exceptions, host, isProxied) => {
     const proxy = proxyFromEnvironment({ host, port: 50_000 }, { https_proxy: 'p:3128', NO_PROXY: exceptions });
 
     expect(proxy).toBe(isProxied ? 'p:3128' : undefined);

@@ -130,7 +130,7 @@ describe('the key algorithm for a replacement CA', () => {
     ['ecdsa-p384', 'ecdsa-p384'],
     ['rsa-3072', 'rsa-3072'],
     ['other:rsa-1024', 'rsa-4096'],
-  ])('follows a current key of type %s with %s', (algorithm, expected) => {
+  ])('is chosen from the current key type: %s gives %s', (algorithm, expected) => {
     expect(successorAlgorithm({ algorithm })).toBe(expected);
   });
 

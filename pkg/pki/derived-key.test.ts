@@ -24,7 +24,7 @@ it('derives the documented test vectors', () => {
   }
 });
 
-it('refuses a root of 31 bytes', () => {
+it('refuses to derive a key from a root secret of less than 32 bytes', () => {
   const inputs = { replicationGroupID: 'g', dimension: 'd', revision: 1, provider: 'secretbox', seed };
 
   expect(() => deriveKey(rootOf(root.slice(2)), inputs)).toThrow('at least 32');

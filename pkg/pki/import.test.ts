@@ -10,7 +10,7 @@ import { Secret } from './secret.ts';
 const OPTIONS = { now: MADE_AT, where: 'own-ca' };
 const passphrase = Secret.of('passphrase', 'open sesame');
 
-/** A PKCS#12 file of RSA material, written by node-forge; with the key several times it has no checksum. */
+/** Builds a PKCS#12 file for an RSA CA with node-forge. If `keys` is over 1, it repeats the key and has no MAC. */
 function pkcs12(ca: CertificateAndKey, others: readonly CertificateAndKey[] = [], keys = 1): Uint8Array {
   const pkcs1 = keyObjectOf(ca.key).export({ type: 'pkcs1', format: 'pem' }).toString();
   const certificates = [...others, ca].map(({ certificate }) => forge.pki.certificateFromPem(certificate.pem));

@@ -12,7 +12,9 @@ const options = (overrides: Partial<LintCaOptions> = {}): LintCaOptions => ({
   ...overrides,
 });
 
-/** The problems of an odd CA as `rule: message without the fingerprint`. */
+/**
+ * Creates a CA with the unusual properties in `odd`, and lists its problems as `rule: message`, without fingerprints.
+ */
 async function problemsOf(odd: OddOptions, overrides: Partial<LintCaOptions> = {}): Promise<string[]> {
   const ca = await anOddCertificate(odd);
   return lintCa(ca, options(overrides)).map(({ rule, certificate, message }) => {
@@ -128,7 +130,7 @@ describe('linting a CA', () => {
     ]);
   });
 
-  it('issues leaves under an intermediate, even one with name constraints', async () => {
+  it('does not stop an intermediate CA from issuing certificates, even if it has name constraints', async () => {
     const extra = [new Extension('2.5.29.30', true, new Uint8Array([0x30, 0]))];
     const ca = await anOddCertificate({ issuer: 'CN=Corporate Root', signer: await oddKeys(), extra });
 
@@ -181,7 +183,7 @@ describe('linting a CA', () => {
     expect(await problemsOf({ serial: 'ff'.repeat(20) })).toEqual([]);
   });
 
-  it.each([0xf0, 0x80])('refuses a negative serial number, which begins with %i', async (octet) => {
+  it.each([0xf0, 0x80])('refuses a negative serial number, whose first byte is %i', async (octet) => {
     const { certificate } = await anOddCertificate({ serial: '70'.repeat(16) });
 
     const problems = lintCa({ certificate: withSerialByte(certificate, octet) }, options());

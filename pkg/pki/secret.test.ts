@@ -17,7 +17,7 @@ describe('a secret', () => {
     expect(secret.kind).toBe('private-key');
   });
 
-  it('compares values, whatever the kind', () => {
+  it('equals another secret with the same value, even if one is a token and the other a key', () => {
     expect(secret.equals(Secret.of('token', VALUE))).toBe(true);
     expect(secret.equals(Secret.of('private-key', 'hunter2-the-key-byteS'))).toBe(false);
     expect(secret.equals(Secret.of('private-key', ''))).toBe(false);

@@ -8,7 +8,7 @@ const AT = { now: MADE_AT + HOUR, usage: 'client' } as const;
 
 describe('verifying a leaf', () => {
   for (const target of ['talos', 'kubernetes', 'etcd', 'kubernetes-aggregator'] as const) {
-    it(`finds the right one of two ${target} CAs of the same name, in both orders`, async () => {
+    it(`finds its issuer among two ${target} CAs of the same name, in either CA order`, async () => {
       const [old, fresh] = [await aCa(target), await aCa(target)];
       const [oldLeaf, freshLeaf] = [(await aLeaf(old)).certificate, (await aLeaf(fresh)).certificate];
 
@@ -39,7 +39,7 @@ describe('verifying a leaf', () => {
     ['the right identifier in the leaf', '11'.repeat(20), '22'.repeat(20), '22'.repeat(20)],
   ] as const;
   for (const [what, oldId, freshId, authorityKeyId] of identifiers) {
-    it(`works with ${what}, in both orders`, async () => {
+    it(`finds its issuer among two CAs, given ${what}, in either CA order`, async () => {
       const { old, fresh, leaf } = await oddPair(oldId, freshId, authorityKeyId);
 
       for (const roots of bothOrders(old, fresh)) {
@@ -52,7 +52,7 @@ describe('verifying a leaf', () => {
     ['is that of the other CA', '11'.repeat(20)],
     ['was computed from the key', '33'.repeat(20)],
   ] as const) {
-    it(`trusts a leaf whose authority key identifier ${what}, with a caution, in both orders`, async () => {
+    it(`trusts a leaf whose authority key identifier ${what}, with a caution, in either CA order`, async () => {
       const { old, fresh, leaf } = await oddPair('11'.repeat(20), '22'.repeat(20), authorityKeyId);
 
       for (const roots of bothOrders(old, fresh)) {
@@ -214,7 +214,7 @@ describe('verifying a leaf', () => {
     expect(verifyChain(changed, [ca.certificate], AT)).toMatchObject({ ok: false, reason: 'bad-signature' });
   });
 
-  it('picks the unexpired certificate of a renewed CA, in both orders', async () => {
+  it('picks the unexpired certificate of a renewed CA, in either CA order', async () => {
     const keys = await oddKeys();
     const lapsed = (await anOddCertificate({ keys, notAfter: MADE_AT })).certificate;
     const renewed = (await anOddCertificate({ keys, subjectKeyId: '22'.repeat(20) })).certificate;
@@ -232,7 +232,7 @@ describe('verifying a leaf', () => {
     expect(verifyChain(leaf, [lapsed], AT)).toMatchObject({ reason: 'expired' });
   });
 
-  it('prefers the certificate of a renewed CA that every verifier accepts, in both orders', async () => {
+  it('prefers the certificate of a renewed CA whose key identifier matches the leaf, in either CA order', async () => {
     const keys = await oddKeys();
     const one = (await anOddCertificate({ keys, subjectKeyId: '11'.repeat(20) })).certificate;
     const two = (await anOddCertificate({ keys, subjectKeyId: '22'.repeat(20) })).certificate;
@@ -243,7 +243,7 @@ describe('verifying a leaf', () => {
     }
   });
 
-  it('prefers a valid CA with a mismatched key identifier to an expired CA, in both orders', async () => {
+  it('prefers a valid CA with a mismatched key identifier to an expired CA, in either CA order', async () => {
     const keys = await oddKeys();
     const lapsed = (await anOddCertificate({ keys, subjectKeyId: '22'.repeat(20), notAfter: MADE_AT })).certificate;
     const other = (await anOddCertificate({ keys, subjectKeyId: '11'.repeat(20) })).certificate;

@@ -68,7 +68,7 @@ describe('a Talos client for one node', () => {
   it.each([
     [2, 3, 'listed'],
     [3, 3, 'not-found'],
-  ])('tries up to 3 times to list containers if one vanishes: %i failures', async (inVain, asked, expected) => {
+  ])('lists containers up to 3 times if one is removed mid-call (%i failed tries)', async (inVain, asked, expected) => {
     let calls = 0;
     const server = await aServer({
       machine: {
@@ -293,7 +293,7 @@ describe('deadlines and cancellation of a Talos call', () => {
     expect(deadlines[0]).toBeLessThanOrEqual(5_000);
   });
 
-  it('the kubeconfig call has the read deadline, although it is a stream', async () => {
+  it('the kubeconfig call times out after the short deadline for reads, not the long one for streams', async () => {
     const deadlines: number[] = [];
     const server = await aServer({
       machine: {

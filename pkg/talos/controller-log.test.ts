@@ -25,7 +25,7 @@ it.each([
   ['an old error', line('ERROR', CONTROLLER, '11:59:00'), undefined],
   ["another controller's error", line('ERROR', 'time.SyncController'), undefined],
   ['a lower level', line('\u001b[34mINFO\u001b[0m'), undefined],
-])('looks for a recent controller error in a log with %s', async (_name, text, expected) => {
+])('returns only a recent error of the given Talos controller (the log has %s)', async (_name, text, expected) => {
   expect(await errorIn('the rest of a line that was cut off', text)).toBe(expected);
 });
 

@@ -105,7 +105,7 @@ describe('reading a resource', () => {
   });
 });
 
-describe('watching', () => {
+describe('a watch of Talos resources', () => {
   async function collect(events: AsyncIterable<ResourceEvent<ServiceResource>>, count: number) {
     const seen: ResourceEvent<ServiceResource>[] = [];
     for await (const event of events) {
@@ -115,7 +115,7 @@ describe('watching', () => {
     return seen;
   }
 
-  it('a type yields existing resources, a bootstrap marker and then changes, until the caller stops', async () => {
+  it('yields the existing resources, a "bootstrapped" event and then changes, until the caller stops', async () => {
     const ended = Promise.withResolvers<void>();
     const machine = await aMachine({
       state: {
@@ -155,7 +155,7 @@ describe('watching', () => {
     await ended.promise;
   });
 
-  it('one resource requests only that ID', async () => {
+  it('requests only one resource if an ID is given', async () => {
     const machine = await aMachine({
       state: {
         watch(call) {

@@ -277,7 +277,7 @@ describe('a TLS probe', () => {
 });
 
 describe('verifying that a credential is refused', () => {
-  it('succeeds if it is refused while a control credential is accepted before and after', async () => {
+  it('succeeds if it is refused while a known-good credential is accepted before and after', async () => {
     const [old, incoming] = [await aTalosCa(), await aTalosCa()];
     const machine = await aMachine({ cas: [incoming] });
 
@@ -308,7 +308,7 @@ describe('verifying that a credential is refused', () => {
     expect(proof).toMatchObject({ refused: false, probe: { verdict: 'accepted' } });
   });
 
-  it('fails if the server also refuses the control credential', async () => {
+  it('fails if the server also refuses the known-good credential', async () => {
     const ca = await aTalosCa();
     const port = await listen(createServer((socket) => socket.destroy()));
 

@@ -40,7 +40,7 @@ describe('parseYaml', () => {
     '---\na: 1\nb: 2\n---\n# end\n',
     '<<: {a: 1}\nb: 2',
     '{\n\t"a":1,"b":2\n}',
-  ])('reads %j', (text) => {
+  ])('accepts the unusual but valid YAML %j', (text) => {
     expect(parseYaml(text)).toEqual({ a: 1, b: 2 });
   });
 });

@@ -25,7 +25,7 @@ describe('recipientsOf', () => {
       { vault_address: 'url', engine_path: 'transit', key_name: 'k' },
       { hc_vault: ['url/v1/transit/keys/k'] },
     ],
-  ])('turns a %s key into a creation rule', (type, key, group) => {
+  ])('converts a %s key in the metadata of a SOPS file to the key group of a creation rule', (type, key, group) => {
     expect(recipients({ age: [], [type]: [{ ...key, enc: 'data key' }] })).toEqual({ key_groups: [group] });
   });
 

@@ -43,7 +43,7 @@ describe('rotating the etcd encryption key in a config', () => {
   const render = (config: string, stage: RenderStage, changes = [change()]) =>
     renderStage(config, changes, stage, TALOS);
 
-  it('reports the stage that all rules share, or Foreign if they differ', () => {
+  it('reports the stage that all rules share, or no stage (Foreign) if they differ', () => {
     const [old, fresh] = [before.encryption, after.encryption];
 
     expect(stageOf(withRules([entry(old)], [entry(old)]), change())).toBe('Before');
@@ -57,7 +57,7 @@ describe('rotating the etcd encryption key in a config', () => {
     });
   });
 
-  it.each(['old', 'new'] as const)('reports Foreign if a different secret has the name of the %s key', (which) => {
+  it.each(['old', 'new'] as const)('matches no stage if a different secret has the name of the %s key', (which) => {
     const { name } = which === 'old' ? before.encryption : after.encryption;
     const twin = createEncryptionKey('secretbox', name);
 
@@ -73,7 +73,7 @@ describe('rotating the etcd encryption key in a config', () => {
     expect(stageOf(withRules([entry(before.encryption), entry(twin)]), change())).toBe('Before');
   });
 
-  it('keeps unrelated keys through every stage, and refuses to rotate a read key', () => {
+  it('keeps unrelated keys through every stage, and refuses to rotate a key that only decrypts', () => {
     const config = withRules([entry(other.encryption, before.encryption), { identity: {} }]);
     const writing = withRules([entry(before.encryption, other.encryption), { identity: {} }]);
 
@@ -164,7 +164,7 @@ describe('rotating the etcd encryption key in a config', () => {
     ]);
   });
 
-  it('reports Foreign and drift if the config has no encryption key', () => {
+  it('reports no matching stage (Foreign) and drift if the config has no encryption key', () => {
     const config = aMachineConfig({ material: before }).replace(/ {4}secretboxEncryptionSecret: .*\n/, '');
 
     expect(explainStage(config, change())).toEqual({

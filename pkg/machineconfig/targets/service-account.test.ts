@@ -21,7 +21,7 @@ describe('rotating the service-account key in a config', () => {
   const print = (material: ClusterMaterial) => `sha256:${material.serviceAccount.fingerprint.slice(0, 16)}`;
   const render = (config: string, stage: RenderStage) => renderStage(config, [change()], stage, TALOS);
 
-  it('reports Foreign if the key is missing or is neither the old nor the new one', () => {
+  it('reports no matching stage (Foreign) if the key is missing or is neither the old nor the new one', () => {
     const expected = `expected the old ${print(before)} or the new ${print(after)}`;
 
     expect(explainStage(aMachineConfig({ material: other, shape: 'typed' }), change())).toEqual({
@@ -43,7 +43,7 @@ describe('rotating the service-account key in a config', () => {
     ['an issuer without a key', () => typed().replace(/ {4}privateKey: .*\n(?: {8}.*\n)+/, '')],
     ['a document without an issuer', () => typed().replace(/issuer:\n(?: .*\n)+/, '')],
     ['no serviceAccount field', () => aMachineConfig({ material: before }).replace(/ {4}serviceAccount:\n.*\n/, '')],
-  ])('reports Foreign and drift for a config with %s', (_what, bend) => {
+  ])('reports no matching stage (Foreign) and drift for a config with %s', (_what, bend) => {
     const config = bend();
 
     expect(explainStage(config, change())).toEqual({
@@ -202,7 +202,7 @@ describe('rotating the service-account key in a config', () => {
     ['accepted:\n    publicKeys:', ''],
     ['accepted:\n    later: x', 'accepted:\n    later: x'],
     ['accepted:\n    publicKeys:\n    later: x', 'accepted:\n    later: x'],
-  ])('treats "%s" as an empty list, and leaves "%s" after Dropping', (written, left) => {
+  ])('reads "%s" as having no accepted keys, and leaves "%s" when the rotation ends', (written, left) => {
     const configWith = (text: string, material: ClusterMaterial) =>
       aMachineConfig({ material: { ...before, serviceAccount: material.serviceAccount }, shape: 'typed' }).replace(
         /(kind: KubeServiceAccountConfig\n)/,

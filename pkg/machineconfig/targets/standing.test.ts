@@ -35,7 +35,7 @@ const crt = ({ certificate }: CertificateAndKey) => base64(certificate.pem);
 const print = ({ certificate }: CertificateAndKey) => `sha256:${certificate.fingerprint.slice(0, 16)}`;
 const keyPrint = ({ certificate }: CertificateAndKey) => `sha256:${certificate.publicKeyFingerprint.slice(0, 16)}`;
 
-/** Why a configuration is Foreign; its stage where it is not. */
+/** The reason why a config matches no rotation stage (`Foreign`), or else the name of its stage. */
 function foreignReason(config: string, target: Target): string | undefined {
   const { stage, reason } = explainStage(config, change(target));
   return stage === 'Foreign' ? reason : stage;
@@ -73,7 +73,7 @@ describe('detecting the rotation stage of the etcd CA', () => {
     expect(stage([older, other.etcd, newer], older)).toBe('Accepting');
   });
 
-  it('reports Foreign, with what it found, for an unknown CA or a missing or mismatched key', () => {
+  it('reports no matching stage (Foreign), and why, for an unknown CA or a missing or mismatched key', () => {
     const reason = (config: string) => foreignReason(config, 'etcd');
     const withoutKey = withEtcd([before.etcd], before.etcd).replace(base64(before.etcd.key.expose()), '""');
     const withoutCa = without(before.etcd);
@@ -167,17 +167,17 @@ describe('drift of the etcd CA', () => {
   });
 });
 
-describe('the rotation stage of a CA that has an acceptedCAs list', () => {
+describe('rotating a CA that has an acceptedCAs list', () => {
   const plain = () => aMachineConfig({ material: before });
   const reason = (config: string, target: Target = 'talos') => foreignReason(config, target);
 
-  it('is Foreign if the issuing CA field has two certificates', () => {
+  it('finds no matching stage (Foreign) if the issuing CA field has two certificates', () => {
     const two = base64(before.talos.certificate.pem + after.talos.certificate.pem);
 
     expect(reason(plain().replace(crt(before.talos), two))).toBe('machine.ca holds 2 certificates, expected one');
   });
 
-  it('is Foreign if the key is missing or does not match the certificate', () => {
+  it('finds no matching stage (Foreign) if the key is missing or does not match the certificate', () => {
     const key = base64(before.talos.key.expose());
 
     expect(reason(plain().replace(key, '""'))).toBe('machine.ca holds a certificate without its key');
@@ -186,13 +186,13 @@ describe('the rotation stage of a CA that has an acceptedCAs list', () => {
     );
   });
 
-  it('is Foreign for a control plane without a CA', () => {
+  it('finds no matching stage (Foreign) for a control plane without a CA', () => {
     const config = without(before.kubernetes);
 
     expect(reason(config, 'kubernetes')).toBe('cluster.ca holds no CA');
   });
 
-  it('is Foreign for a control plane without a cluster section, which can still be read', () => {
+  it('finds no matching stage (Foreign) for a control plane without a cluster section, which can still be read', () => {
     const bare = `machine:\n  type: controlplane\n  ca:\n    crt: ${crt(before.talos)}\n    key: ${base64(before.talos.key.expose())}\n`;
     const view = readMachineConfig(bare);
 
@@ -212,7 +212,7 @@ describe('the rotation stage of a CA that has an acceptedCAs list', () => {
     expect(reason(bare, 'service-account')).toBe('no service-account key is set');
   });
 
-  it('is Foreign for an unknown aggregator CA, and the reason names the field', () => {
+  it('finds no matching stage (Foreign) for an unknown aggregator CA, and the reason names the field', () => {
     const config = aMachineConfig({ material: other });
 
     expect(reason(config, 'kubernetes-aggregator')).toBe(
@@ -220,7 +220,7 @@ describe('the rotation stage of a CA that has an acceptedCAs list', () => {
     );
   });
 
-  it('is Foreign for a worker that accepts neither CA, and the reason lists what it accepts', () => {
+  it('finds no matching stage (Foreign) for a worker that accepts neither CA, and lists what it accepts', () => {
     const worker = aMachineConfig({ material: other, role: 'worker', shape: 'typed' });
     const expected = `expected the old ${print(before.kubernetes)} or the new ${print(after.kubernetes)}`;
 
@@ -236,7 +236,7 @@ describe('the rotation stage of a CA that has an acceptedCAs list', () => {
     );
   });
 
-  it('is detected and rendered when one list entry holds several certificates', () => {
+  it('detects and renders the stage when one list entry holds several certificates', () => {
     const entry = (...cas: CertificateAndKey[]) =>
       JSON.stringify(cas.map(({ certificate }) => certificate.pem).join(''));
     const worker = (...cas: CertificateAndKey[]) =>
@@ -267,7 +267,7 @@ describe('the rotation stage of a CA that has an acceptedCAs list', () => {
     );
   });
 
-  it('is not affected by unrelated accepted CAs', () => {
+  it('ignores unrelated accepted CAs', () => {
     const list = (...cas: CertificateAndKey[]) =>
       plain().replace(
         '    certSANs',
@@ -287,7 +287,7 @@ describe('the rotation stage of a CA that has an acceptedCAs list', () => {
     ]);
   });
 
-  it('renders the same whether it is reached directly or from another stage', () => {
+  it('renders the same config whether a stage is reached directly or from another stage', () => {
     const render = (config: string, stage: (typeof STAGES)[number]) =>
       renderStage(config, [change('talos')], stage, TALOS);
     const [accepting, issuing] = [render(plain(), 'Accepting'), render(plain(), 'Issuing')];
@@ -296,7 +296,7 @@ describe('the rotation stage of a CA that has an acceptedCAs list', () => {
     expect(render(issuing, 'Accepting')).toBe(accepting);
   });
 
-  it('keeps the old CA in acceptedCAs until Dropping if the user listed it there', () => {
+  it('keeps the old CA in acceptedCAs until the Dropping stage if the user listed it there', () => {
     const listed = plain().replace(
       '    certSANs',
       `    acceptedCAs:\n        - crt: ${crt(before.talos)}\n    certSANs`,

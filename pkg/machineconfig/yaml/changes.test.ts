@@ -67,7 +67,7 @@ describe('setting a YAML scalar', () => {
     ['a word that only starts like a number', '  ca: abc\n', '1kg', '  ca: 1kg\n'],
     ['a value that starts with a dash', '  ca: abc\n', '-abc', '  ca: "-abc"\n'],
     ['a block with CRLF', '  ca: |\r\n    a\r\n  z: 1\r\n', 'c\nd\n', '  ca: |\r\n    c\r\n    d\r\n  z: 1\r\n'],
-  ])('picks the closest safe style for %s', (_what, lines, text, expected) => {
+  ])('keeps the existing quoting style unless that would change the value: %s', (_what, lines, text, expected) => {
     expect(set(lines, text)).toBe(expected);
   });
 });
@@ -95,7 +95,7 @@ describe('adding a YAML field', () => {
     ['as an empty mapping', '  ca: a\n', {}, '  ca: a\n  new: {}\n'],
     ['in quotes if it starts with a space', '  ca: a\n', ' x\ny\n', '  ca: a\n  new: " x\\ny\\n"\n'],
     ['as a list of mappings', '  ca: a\n', [{ crt: 'x', key: 'k' }], '  ca: a\n  new:\n    - crt: x\n      key: k\n'],
-  ])('writes it %s', (_where, lines, value, expected) => {
+  ])('writes the new field %s', (_where, lines, value, expected) => {
     expect(add(lines, value)).toBe(expected);
   });
 
@@ -137,7 +137,7 @@ describe('removing a YAML field', () => {
     ['before a last line that has no newline', '  ca: x\n  z: 1', '  z: 1'],
     ['at the end', '  a: 1\n  ca: x\n', '  a: 1\n'],
     ['that is not there', '  a: 1\n', '  a: 1\n'],
-  ])('handles a field %s', (_how, lines, expected) => {
+  ])('leaves the rest of the text intact for a field %s', (_how, lines, expected) => {
     expect(remove(lines)).toBe(expected);
   });
 

@@ -11,7 +11,7 @@ function masked(text: string): string {
   return result.slice(BULK.length).replaceAll(/ {2,}\n/g, '…\n');
 }
 
-describe('masking the unread parts of a large YAML file', () => {
+describe('masking (blanking) the parts of a large YAML file that need no parsing', () => {
   it.each([
     [
       'unread keys, and keeps the keys',
@@ -67,7 +67,7 @@ describe('masking the unread parts of a large YAML file', () => {
     ['in brackets after a tab', 'machine: \t{a: x,\n  files:\n    b,\n    c: d\n}\n'],
     ['in a quote', 'machine:\n  env: "foo\ncluster:\n  bar"\n  x:\n    y: 1\n'],
     ['in a single quote', "machine:\n  env: 'foo\ncluster:\n  bar'\n  x:\n    y: 1\n"],
-  ])('keeps content %s', (_where, text) => {
+  ])('does not blank content %s', (_where, text) => {
     expect(masked(text)).toBe(text);
   });
 
@@ -113,7 +113,7 @@ describe('masking the unread parts of a large YAML file', () => {
     ...['a: [*b]', 'a: {b: &c d}', 'a: [!b c]', '% a: b', '@a: b', '`a: b', 'a: %b', 'a: @b', 'a: `b', 'a: ? b'],
     ...['a:\t"b', 'a: \t[b', '-\t"a', '- \t"a', '\t"a', '"a":\t"b', '- a:\t{b', '---\t"a'],
     '-  "a',
-  ])('stops masking at the ambiguous line %j', (line) => {
+  ])('stops at the line %j, which may open a quote or bracket, or use an anchor, alias or tag', (line) => {
     expect(afterLine(line)).toBe(`machine:\n  ca:\n    ${line}\n  files:\n    b: 1\n    c: 2\n`);
   });
 

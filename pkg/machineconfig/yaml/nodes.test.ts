@@ -99,7 +99,7 @@ describe('reading a field', () => {
       'b: 1\n<<: {}',
       'indirect-value: cp-1, line 2, x.a: a merge key (<<) may bring in this field; write the fields out',
     ],
-  ] as const)('refuses a %s that has the wrong type, is duplicated or is indirect: %j', (how, text, message) => {
+  ] as const)('refuses a %s with a wrong type, duplicate, alias, tag or merge key: %j', (how, text, message) => {
     expect(read(text, how)).toBe(message);
   });
 });
@@ -126,7 +126,7 @@ describe('reading a YAML node directly', () => {
       'b: &b c\na: *b',
       'cp-1, line 2, x[0]: the value is a YAML alias, so an edit would change other fields; replace it with its value',
     ],
-  ] as const)('applies the same checks as for a field: %s of %j', (how, text, message) => {
+  ] as const)('checks its type and refuses anchors and aliases (%s on %j)', (how, text, message) => {
     expect(fault(text, how)).toBe(message);
   });
 });

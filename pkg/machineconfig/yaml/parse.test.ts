@@ -151,7 +151,7 @@ describe('a config section that the parser skips', () => {
     expect(fault(`${MACHINE}config: ${brackets(110)}\n`)).toBe(tooDeep);
   });
 
-  it('shares the nesting limit with block mappings in parsed sections', () => {
+  it('has the same limit as a parsed section, where block mappings over 100 levels deep are refused', () => {
     const levels = (depth: number) =>
       Array.from({ length: depth }, (_, level) => `${' '.repeat(level + 1)}a:\n`).join('');
 

@@ -34,7 +34,7 @@ function skimmed(text: string) {
   return { read, keys };
 }
 
-describe('skimming a document', () => {
+describe('skimming a YAML document so that only the requested keys are parsed', () => {
   it('passes on the requested keys and subkeys, and skips the rest', () => {
     expect(
       skimmed('kind: x\nmachine:\n  ca:\n    crt: y\n  files:\n    - a\n  end: 1\nother:\n  ca: z\nlist:\n- a\n- b\n'),
@@ -93,7 +93,7 @@ describe('skimming a document', () => {
     expect(skimmed(text)).toEqual({ read: text, keys });
   });
 
-  it('does not mistake the key constructor for a requested key', () => {
+  it('does not mistake a key named "constructor" for a requested key', () => {
     expect(skimmed('constructor:\n  a: 1\nkind: x\n')).toEqual({
       read: '…kind: x\n',
       keys: ['---', 'constructor', 'kind'],

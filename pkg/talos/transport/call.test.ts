@@ -121,7 +121,7 @@ describe('a request that the node may have processed', () => {
   });
 });
 
-describe('a reply', () => {
+describe('a gRPC reply', () => {
   it('is decoded even if it arrives one byte at a time', async () => {
     const machine = await aMachine((stream) => {
       const bytes = framed(aReply);
@@ -140,7 +140,7 @@ describe('a reply', () => {
     ['is compressed', [framed(aReply, 1)]],
     ['has two messages', [framed(aReply), framed(aReply)]],
     ['has no message', []],
-  ])('that %s is malformed', async (_name, bytes) => {
+  ])('fails the call with the error kind "malformed" if it %s', async (_name, bytes) => {
     const machine = await aMachine((stream) => reply(stream, bytes, { 'grpc-status': '0' }));
 
     expect(await failureOf(machine)).toMatchObject({ kind: 'malformed', outcome: 'unknown' });
@@ -165,7 +165,7 @@ describe('a reply', () => {
 });
 
 describe('a call that gets no reply for a long time', () => {
-  it('triggers a second request before apid would close the connection for too many pings', async () => {
+  it('sends a heartbeat request, so that apid does not close the connection for too many pings', async () => {
     vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
     onTestFinished(() => void vi.useRealTimers());
     const streams: ServerHttp2Stream[] = [];
