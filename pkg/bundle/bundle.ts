@@ -92,7 +92,10 @@ type EncryptionSecrets = {
   readonly aescbcEncryptionSecret?: Secret<'encryption-key'> | undefined;
 };
 
-/** A new secretbox key replaces both keys. A new aescbc key replaces the aescbc key or, if there is none, the other. */
+/**
+ * The bundle's encryption fields after a rotation to `key`. A new secretbox key replaces both keys. A new aescbc key
+ * replaces the aescbc key or, if there is none, the secretbox key.
+ */
 function encryptionSecrets(
   held: EncryptionSecrets,
   key: EncryptionKey | undefined,

@@ -40,7 +40,7 @@ export function secretFingerprints(bundle: SecretsBundle): Readonly<Partial<Reco
   };
 }
 
-/** The targets for which `bundle` holds another secret than `replacements` does. */
+/** The targets whose secret in `bundle` would change if `replacements` were applied. */
 export function otherThan(bundle: SecretsBundle, replacements: BundleReplacements): BundleTarget[] {
   return differingTargets(bundle, withReplacements(bundle, replacements));
 }

@@ -33,8 +33,8 @@ export interface BundleDocument {
   /** The decrypted bytes of the file. */
   expose(): Uint8Array;
   /**
-   * Encrypts another file, such as a rotation record, if this one is encrypted. With the form `yaml`, `sops decrypt` gives
-   * the YAML documents themselves, though perhaps formatted differently.
+   * Encrypts another file, such as a rotation record, if the bundle is encrypted. If `form` is `yaml`, SOPS encrypts it
+   * as YAML, so `sops decrypt` returns the same documents, though perhaps formatted differently.
    */
   seal(plain: Uint8Array, path: string, form?: 'bytes' | 'yaml'): Promise<Uint8Array>;
   /** Decrypts the output of `seal`. Refuses a plain file if the bundle is encrypted. */

@@ -6,9 +6,9 @@ import { placeholder, type Seed } from './placeholders.ts';
 type Fields = Pick<SecretsBundle, 'secretboxEncryptionSecret' | 'aescbcEncryptionSecret'>;
 
 /**
- * The bundle's encryption fields for a config. `talosctl gen config` needs exactly one key, and knows only secretbox
- * and aescbc. Any other key goes into the secretbox field, as it does after a rotation. If none fits there, as with KMS, the
- * field gets a placeholder.
+ * Derives a bundle's encryption key fields from a machine config. `talosctl gen config` needs exactly one key, and
+ * knows only secretbox and aescbc. A 32-byte key of another provider goes into the secretbox field, as it does after a
+ * rotation. If there is no usable key, as with KMS, that field gets a placeholder.
  *
  * @param root the v1alpha1 document, with each other document under its kind
  */

@@ -105,7 +105,7 @@ function manifestsIn(text: string): unknown[] {
   try {
     return parseDocuments(separateObjects(text), 'failsafe').map(plainValue);
   } catch (error) {
-    // The bundle reader reports the syntax error, and also recognises masked values and templates.
+    // Leave a syntax error for the bundle reader to report, because it also recognises masked values and templates.
     if (error instanceof YamlError) return [];
     throw error;
   }
@@ -163,7 +163,8 @@ function fromOtherBundle(text: string, { path, successorOf }: ExtractOptions): C
   const place = locateBundle(parseSource(text, path));
   const isPulumi = place.layout.format === 'pulumi';
   if (!isPulumi && !lacksIdentity(place)) return [];
-  // A bundle to rotate to gets no placeholder, because the rotation must end on the user's own secrets.
+  // Do not fill in a missing cluster identity in a bundle to rotate to: the cluster must end up with exactly the
+  // secrets that the user supplied.
   return [{ kind: isPulumi ? 'pulumi' : 'bundle', bundle: readBundle(place, { fillsIdentity: !successorOf }) }];
 }
 
@@ -209,8 +210,9 @@ function named(candidates: readonly Candidate[], wanted: string, path: string): 
 }
 
 /**
- * Of two bundles, the one that is not the cluster's. Another cluster's secrets must never be picked by a guess, so this
- * takes neither a Cluster API Secret nor a Terraform resource that manages nodes.
+ * Picks the bundle to rotate to: the only one, the one that an earlier run chose, or the one of two that the cluster
+ * does not use. That last guess never picks a Cluster API Secret or a Terraform resource that manages nodes, because
+ * those may hold another cluster's secrets.
  */
 function successor(
   candidates: readonly Candidate[],

@@ -119,7 +119,10 @@ function createSource(config: string, file: string, midRotation = false): Source
 const HOMES =
   /^(machine|cluster|Kube(APIServerCA|AggregatorCA|ServiceAccount|EtcdEncryption)Config|(DiscoveryIdentity|EtcdCA)Config)$/;
 
-/** Names the other documents that look as if a later Talos had moved a secret there. */
+/**
+ * A hint for the error about a missing secret. It names unknown document kinds with a CA, token or secret field,
+ * because a newer Talos may have moved the secret there.
+ */
 function unknownHomes(root: Tree): string {
   const kinds = Object.entries(root)
     .filter(([kind, value]) => isTree(value) && /^\w+$/.test(kind) && !HOMES.test(kind))

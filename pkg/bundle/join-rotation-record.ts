@@ -22,7 +22,10 @@ import {
 } from './record-file.ts';
 import { checkJoinReplacement } from './replace.ts';
 
-/** `joinrotation.yaml`. It keeps the old values too, because they are probed after the bundle has been replaced. */
+/**
+ * `joinrotation.yaml`: the join secrets of an unfinished rotation. It keeps the old values too, so that Ichor can test
+ * whether they are still accepted after the bundle has been replaced.
+ */
 export interface JoinRotationRecord {
   readonly version: 1;
   /** The UID of the operation that wrote it. */

@@ -148,7 +148,7 @@ function checkKeyRecord(record: KeyRotationRecord, bundle: SecretsBundle, placeO
     if (fresh === undefined) continue;
     const replaced = replacedBy(record, target);
     const held = heldBy(bundle, target);
-    // A plan can change the provider or the resources and keep the key.
+    // An unchanged key is valid with an encryption plan, which may change only the provider or the resources.
     if (target === 'etcd-encryption' && record.plan !== undefined && held.includes(fresh)) continue;
     if (fresh === replaced)
       throw new BundleError('unchanged', placeOf(target), `the new ${target} key equals the one that it replaces`);

@@ -65,7 +65,7 @@ function* providerBundles(
   }
 }
 
-/** Terraform and Pulumi differ from talosctl, and from each other, in the name of the aggregator CA. */
+/** Detects the Terraform or Pulumi layout by the field name of the aggregator CA, which differs in every format. */
 function providerLayout(map: YAMLMap): Layout | undefined {
   return [TERRAFORM_LAYOUT, PULUMI_LAYOUT].find(
     ({ cas }) => mapAt(map, cas['kubernetes-aggregator'].key.slice(0, -1)) !== undefined,

@@ -7,7 +7,7 @@ import { looksLikeSops, recipientsOf } from './sops/metadata.ts';
 import type { SopsOptions } from './sops/program.ts';
 import { decrypt, openSops, requireSopsFile } from './sops/protection.ts';
 
-/** What decrypts a bundle. */
+/** The age credentials and SOPS settings with which a bundle is decrypted. */
 export type BundleCredentials = AgeCredentials & SopsOptions;
 
 /** How to open a bundle. */
@@ -31,7 +31,7 @@ export function readersOf(bytes: Uint8Array, path: string): string {
   return JSON.stringify(recipientsOf(requireSopsFile(bytes, path), path));
 }
 
-/** The content of a file that `BundleDocument.seal` wrote, for any bundle. */
+/** Decrypts a file that `BundleDocument.seal` wrote, without needing that bundle. A plain file is returned as is. */
 export async function decryptFile(bytes: Uint8Array, options: OpenBundleOptions): Promise<Uint8Array> {
   const encryption = encryptionOf(bytes, options.path);
   if (encryption === 'sops') return decrypt(bytes, options.path, options);

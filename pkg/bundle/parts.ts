@@ -59,7 +59,7 @@ function renderTree(values: readonly (readonly [FieldPath, string])[]): string {
   return `${lines.join('\n')}\n`;
 }
 
-/** Values that Talos generates need no quotes, but a user-chosen cluster ID may. */
+/** Quotes a YAML value if necessary. Values that Talos generates need no quotes, but a user-chosen cluster ID may. */
 function scalar(value: string): string {
   return /^[A-Za-z0-9+/_][A-Za-z0-9+/=_.-]*$/.test(value) ? value : JSON.stringify(value);
 }

@@ -46,6 +46,6 @@ function revealed(value: unknown, path: string): unknown {
     return Object.fromEntries(Object.entries(value).map(([key, child]) => [key, revealed(child, path)]));
   const plaintext = stringAt(value, 'plaintext');
   if (plaintext === undefined) throw new BundleError('redacted', { path }, SHOW_SECRETS);
-  // The plaintext is JSON of any type. This applies the limits of a state to it.
+  // The plaintext is JSON of any type. Wrap it in an object to parse it with the size limits of a Terraform state.
   return revealed(fieldAt(parseStateJson(`{"value":${plaintext}}`, path), 'value'), path);
 }

@@ -48,7 +48,7 @@ export function checkJoinReplacement(old: ReturnType<typeof joinSecretsOf>, next
   const { talosToken, bootstrapToken, clusterIdentity } = next;
   const same = {
     'Talos token': talosToken?.equals(old.talosToken),
-    // Talos never updates the Secret of an ID, so the old token would stay valid.
+    // The token ID must change too. Talos never updates an existing token Secret, so the old token would stay valid.
     'bootstrap token ID': bootstrapToken && bootstrapTokenId(bootstrapToken) === bootstrapTokenId(old.bootstrapToken),
     'cluster ID': clusterIdentity?.id.equals(old.clusterIdentity.id),
     'cluster secret': clusterIdentity?.secret.equals(old.clusterIdentity.secret),
@@ -79,7 +79,7 @@ function encryptionEdits(place: BundlePlace, bundle: SecretsBundle, key: Encrypt
   const present = optionalValue(place, field);
   const text = key.secret.expose();
   if (present !== undefined) {
-    // talosctl would put the retired aescbc key into every config that it generates.
+    // A new secretbox key also removes the retired aescbc key, or talosctl would put it into every generated config.
     const retired = key.provider === 'secretbox' ? removeField(place, place.layout.aescbc) : [];
     return [editOf(place, present, text), ...retired];
   }
@@ -105,7 +105,7 @@ function removeField(place: BundlePlace, field: FieldPath): Edit[] {
   const map = mapAt(place.map, field.slice(0, -1));
   if (value === undefined || map === undefined) return [];
   const { text } = place.source;
-  // Terraform expects every attribute to be present.
+  // In JSON or flow style, empty the field instead of removing it, because Terraform expects every attribute.
   if (map.flow)
     return [{ start: value.start, end: value.end, text: place.layout.format === 'talosctl' ? '""' : 'null' }];
   const key = map.items.find((item) => isScalar(item.key) && item.key.value === field.at(-1))?.key as ParsedNode;

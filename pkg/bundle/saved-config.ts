@@ -28,7 +28,7 @@ function unwrapped(spec: string): string {
     const [text, ...others] = parseDocuments(spec, 'failsafe').map(plainValue);
     return typeof text === 'string' && others.length === 0 ? text : spec;
   } catch (error) {
-    // The config reader reports the syntax error with its location.
+    // Return invalid YAML unchanged, so that the config reader reports the syntax error with its location.
     if (error instanceof YamlError) return spec;
     throw error;
   }

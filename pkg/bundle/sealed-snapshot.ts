@@ -4,7 +4,7 @@ import type { SecretsBundle } from './bundle.ts';
 import { BundleError } from './error.ts';
 import { backupKey } from './fingerprint.ts';
 
-/** The backup key has 256 random bits, so stretching it adds nothing. */
+/** A low scrypt cost (log2) for backups. The backup key has 256 random bits, so stretching it adds nothing. */
 const SCRYPT_WORK_FACTOR = 10;
 
 /** Encrypts a snapshot as it streams. The result is an age file whose passphrase is the cluster's backup key. */

@@ -44,7 +44,7 @@ export function parseSource(text: string, path: string): Source {
     () => parseOneDocument(text, 'failsafe')?.contents,
     ({ problem, line }) => {
       const written = line === undefined ? '' : (text.split('\n')[line - 1] ?? '');
-      // Without quotes, a mask reads as an alias and a template as a mapping.
+      // Give a specific error for an unquoted `******` or `{{ template }}`, which YAML reads as an alias or a mapping.
       if (/: \*+\s*$/.test(written)) return maskedValue({ path, line });
       if (written.includes(': {{')) return templateValue({ path, line });
       return new BundleError('malformed', { path, line }, problem);

@@ -18,10 +18,10 @@ export interface SuccessorProblem {
   readonly problem: string;
 }
 
-/** A CA that expires in mid-rotation locks everyone out. */
+/** How long a new CA must still be valid, because a CA that expires in mid-rotation locks everyone out. */
 const LEAST_LIFETIME_DAYS = 7;
 
-/** gRPC metadata carries the Talos token, and takes only printable ASCII. */
+/** The allowed form of a Talos token. It is sent as gRPC metadata, which takes only printable ASCII. */
 const TALOS_TOKEN = /^[!-~]{16,256}$/;
 const CLUSTER_ID = /^[!-~]{1,256}$/;
 

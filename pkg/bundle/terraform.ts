@@ -21,12 +21,13 @@ export function parseStateJson(text: string, path: string): unknown {
   try {
     return JSON.parse(withoutBom(text));
   } catch {
-    // It may be flow-style YAML. If not, the YAML parser reports the line without quoting it.
+    // Text that is not JSON may be flow-style YAML. If it is neither, the YAML parser reports the faulty line without
+    // quoting it.
     return undefined;
   }
 }
 
-/** Every `machine_secrets` value, the managed resources first. */
+/** The `machine_secrets` of each `talos_machine_secrets` resource in a state or, if there is none, their copies. */
 export function secretsInState(state: unknown): StateSecrets[] {
   const clientCas = listAt(state, 'resources')
     .filter(
@@ -46,7 +47,7 @@ export function secretsInState(state: unknown): StateSecrets[] {
         })),
     )
     .filter(({ value }) => isMachineSecrets(value));
-  // Copies can lag behind the resource, so they count only if the resource is in another state.
+  // Copies in outputs and data sources can be outdated, so use them only if this state lacks the resource itself.
   return managed.length > 0 ? managed : copiesIn(state, []);
 }
 

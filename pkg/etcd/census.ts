@@ -40,13 +40,13 @@ export interface Census {
   readonly bytes: ReadonlyMap<string, number>;
 }
 
-/** The ways to read etcd. */
+/** Options for counting etcd's objects by encryption key: how to read etcd, and what to look for. */
 export interface CensusOptions {
   /** Reads etcd over its client port. Tried before `snapshot`. */
   readonly direct?: (() => AsyncIterable<EtcdEntry>) | undefined;
   readonly snapshot: () => AsyncIterable<Uint8Array>;
   readonly watch?: readonly string[] | undefined;
-  /** Keys to try on every value. Values that name the same key but need different ones form separate groups. */
+  /** Keys to try to decrypt each value with. Values with one key name but different keys are counted separately. */
   readonly keys?: readonly EncryptionKey[] | undefined;
   /** kube-apiserver's `--etcd-prefix`, with a slash at each end. Default `/registry/`. */
   readonly prefix?: string | undefined;

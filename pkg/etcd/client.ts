@@ -20,7 +20,7 @@ export interface EtcdClient extends Disposable {
   update(key: string, change: (entry: EtcdEntry) => Buffer | undefined): Promise<boolean>;
 }
 
-/** Short enough to detect a firewall that drops packets. */
+/** The deadline of the first call. It is short, so that a firewall that drops packets is detected quickly. */
 const FIRST_DEADLINE_MS = 5_000;
 const DEADLINE_MS = 30_000;
 const COMPACT_DEADLINE_MS = 600_000;

@@ -24,7 +24,7 @@ export function addressOf({ host, port = 2379 }: EtcdEndpoint): string {
   return `${isIP(host) === 6 ? `[${host}]` : host}:${port}`;
 }
 
-/** In the built program, a CommonJS module that is imported on demand has only a default export. */
+/** Loads grpc-js on demand. In the built program, a dynamically imported CommonJS module has only a default export. */
 async function loadGrpc(): Promise<typeof import('@grpc/grpc-js')> {
   return (await import('@grpc/grpc-js')).default;
 }

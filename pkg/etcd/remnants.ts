@@ -5,15 +5,15 @@ import { keyThatOpensStart, startsLikeObject } from './ciphertext.ts';
 import type { EtcdEntry } from './entry.ts';
 import { verifySnapshot } from './snapshot.ts';
 
-/** What must not be left anywhere in a database file. */
+/** Selects the values that must no longer be anywhere in an etcd database file, such as those under an old key. */
 export interface RemnantOptions {
   /** kube-apiserver's `--etcd-prefix`, with a slash at each end. */
   readonly prefix: string;
-  /** Values that one of these keys decrypts. */
+  /** Report the values that one of these keys decrypts. */
   readonly keys: readonly EncryptionKey[];
-  /** Values of these KMS providers, whose keys cannot be tried. */
+  /** Report the values whose prefix names one of these KMS providers. Their keys are not available to decrypt with. */
   readonly providers: readonly StoredKey[];
-  /** Unencrypted values in these directories. */
+  /** Report unencrypted values in these resource directories, such as `secrets`. */
   readonly encrypted: ReadonlySet<string>;
 }
 

@@ -60,7 +60,10 @@ async function* readRevisions(chunks: AsyncIterable<Uint8Array>, wanted: Revisio
   }
 }
 
-/** Records are sorted by revision, so going backwards meets the newest record of each key first. */
+/**
+ * Yields either the live or the superseded entries of a snapshot. Records are sorted by revision, so reading backwards
+ * finds the newest record of each key first.
+ */
 async function* entriesOf(spool: Spool, wanted: Revisions): AsyncGenerator<EtcdEntry> {
   const seen = new Set<string>();
   let bytes = 0;

@@ -41,7 +41,7 @@ export async function stopExcludingFromGit(directory: string, pattern: string): 
     const lines = text.split('\n');
     const kept = lines.filter((line) => line.trimEnd() !== ruleFor(prefix, pattern));
     if (kept.length === lines.length) continue;
-    // The other rules keep plain keys out of git, so the file must never be left empty.
+    // Replace the file atomically. Its other rules keep plain keys out of git, so a crash must not leave it empty.
     const temporary = `${path}.${process.pid}.tmp`;
     await writeFile(temporary, kept.join('\n'), { flush: true });
     await rename(temporary, path);

@@ -10,8 +10,8 @@ const TYPE = 'bootstrap.kubernetes.io/token';
 const NODE_GROUP = 'system:bootstrappers:nodes';
 
 /**
- * From 1.13, Talos annotates the objects that it creates from its manifests. In every version it is their field
- * manager.
+ * The annotation that Talos 1.13 and later puts on objects that it creates from its manifests. In every version, those
+ * objects also have Talos as their field manager.
  */
 const INVENTORY = { annotation: 'config.k8s.io/owning-inventory', name: 'talos-bootstrap-manifests-inventory' };
 const FIELD_MANAGER = 'talos';
@@ -83,7 +83,8 @@ export async function listBootstrapTokens(client: KubeClient): Promise<ListedBoo
     const isMarked =
       metadata.annotations?.[INVENTORY.annotation] === INVENTORY.name ||
       managedFields.some(({ manager }) => manager === FIELD_MANAGER);
-    // The user's own manifests get the same marks, so the content must also be exactly that of Talos.
+    // Secrets from the user's extra manifests get the same annotation and field manager, so also check that the data is
+    // exactly what Talos writes.
     const isFromTalos = isMarked && field('auth-extra-groups') === NODE_GROUP && Object.keys(data).length === 4;
     return [{ token: Secret.of('token', text), isFromTalos }];
   });

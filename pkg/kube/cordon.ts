@@ -58,7 +58,8 @@ export async function uncordonNode(
       // The node was cordoned again after our first write, for example by a process that took over the operation.
       if (wasOpen && node.spec.unschedulable === true) return 'not-ours';
       const to = { doing: 'uncordon', unschedulable: null };
-      // Remove the annotation last. Admission may keep the cordon, and Ichor never lifts one without its annotation.
+      // Uncordon first, then remove the owner annotation. An admission webhook may keep the node cordoned, and Ichor
+      // could not retry without the annotation.
       const open =
         node.spec.unschedulable === true
           ? await patchNode(client, node, { ...to, annotation: request.owner }, options)
@@ -102,7 +103,7 @@ async function onLatest<T>(
   }
 }
 
-/** Admission may change a patch, so what was stored is compared with what was sent. */
+/** Patches a Node's cordon and owner annotation, and checks the stored result, because admission may change it. */
 async function patchNode(
   client: KubeClient,
   node: NodeObject,

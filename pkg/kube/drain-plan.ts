@@ -69,7 +69,10 @@ export function planDrain(pods: readonly PodObject[], { since }: DrainOptions = 
 /** How far the clock of an API server may be ahead of the one that timed the drain. */
 const CLOCK_SKEW_MS = 120_000;
 
-/** Whether the pod bypassed the cordon. If its spec does not show how, it must be newer by more than the clock skew. */
+/**
+ * Whether the pod arrived on the cordoned node after the drain began at `since`. Unless it tolerates the cordon or sets
+ * `nodeName`, it must be newer than `since` by at least the allowed clock skew.
+ */
 function hasReturned(pod: PodObject, since = Number.POSITIVE_INFINITY): boolean {
   return isMadeAfter(pod, toleratesCordon(pod) || isPinned(pod) ? since : since + CLOCK_SKEW_MS);
 }
@@ -78,7 +81,7 @@ interface ManagedPodFields {
   readonly managedFields?: readonly { readonly fieldsV1?: { readonly 'f:spec'?: object } }[];
 }
 
-/** Whether the pod was created with `spec.nodeName`. The scheduler's binding leaves no owner on that field. */
+/** Whether the pod was created with `spec.nodeName`. If the scheduler set it, `managedFields` does not list it. */
 function isPinned({ metadata }: PodObject): boolean {
   const { managedFields = [] } = metadata as ManagedPodFields;
   return managedFields.some(({ fieldsV1 }) => 'f:nodeName' in (fieldsV1?.['f:spec'] ?? {}));
@@ -95,8 +98,8 @@ function toleratesCordon({ spec }: PodObject): boolean {
 }
 
 /**
- * Creation times are whole seconds by the API server's clock, so a pod from the drain's first second is evicted once
- * more.
+ * Whether the pod was created at or after `since`. Creation times are whole seconds by the API server's clock, so a pod
+ * created in the drain's first second may count as older and be evicted once more.
  */
 function isMadeAfter({ metadata }: PodObject, since: number): boolean {
   const madeAt = parseTime(metadata.creationTimestamp);

@@ -106,8 +106,8 @@ function summaryOf(pod: PodObject): PodSummary {
 const REWRITTEN_WITHIN_MS = 120_000;
 
 /**
- * The creation time by the API server's clock. A pod created after a change has the new file, whatever its node's clock
- * says.
+ * The pod's creation time by the API server's clock. A pod created after the root CA changed has the new `ca.crt`,
+ * whatever its node's clock says.
  */
 function madeAt(pod: PodObject): number {
   return parseTime(pod.metadata.creationTimestamp) ?? Number.NEGATIVE_INFINITY;

@@ -8,8 +8,8 @@ import { type WorkloadName, wantedPods } from './workloads.ts';
 /** Answers where the pods of a workload can run. It ignores resources and the pods of other workloads. */
 export interface Placement {
   /**
-   * The resource that an old pod holds and a new pod needs, if the rollout starts the new pod first. Such a rollout
-   * would never finish.
+   * Names what would deadlock a rollout that starts each new pod before it stops the old one: something that the old
+   * pod holds and the new pod needs, such as a host port or a volume.
    */
   contendedBy(name: WorkloadName, workload: WorkloadObject): Promise<string | undefined>;
   /** Whether a new pod of the workload may be scheduled to this node. */

@@ -16,8 +16,9 @@ const BOOKKEEPING = ['apiVersion', 'kind', 'metadata.resourceVersion', 'metadata
 const NAMED_FIELDS = 3;
 
 /**
- * Stores one object again, unless a dry run shows that this would change it. The response is always compared too.
- * The API server stores an unchanged object only if it is under another key.
+ * Re-encrypts one object with a no-op update, unless a dry run shows that the update would change its content. The
+ * response to the real update is checked for changes too. The API server writes an unchanged object to etcd only if it
+ * is not stored under the current write key.
  *
  * @throws {KubeError} if the API server or etcd is unavailable.
  */
@@ -39,7 +40,7 @@ export async function rewriteObject(
   return cause && { resource: target.name, ...(namespace && { namespace }), name, ...cause };
 }
 
-/** A dry run passes through admission, conversion and pruning, as a real update does. */
+/** Reports what an update would change, from a dry run, which also goes through admission, conversion and pruning. */
 async function predictChange(send: Send, target: RewriteTarget, object: KubeObject): Promise<Cause | undefined> {
   const fields = changedFields(object, await update(send, target, object, true));
   if (fields !== undefined) return { message: `an update would change ${fields}${suspects(target)}` };
@@ -92,7 +93,10 @@ function fullName({ namespace, name }: KubeObject['metadata']): string {
   return namespace ? `${namespace}/${name}` : name;
 }
 
-/** An object that someone else deleted or wrote since it was listed needs no rewrite. */
+/**
+ * Converts the error of an update to the failure to report. Returns `undefined` if someone else has deleted or written
+ * the object since it was listed, because it then needs no rewrite.
+ */
 async function causeOf(
   error: KubeError,
   readAgain: () => Promise<KubeObject>,

@@ -2,9 +2,9 @@ import type { Admitters } from './admission-rules.ts';
 import { type CallOptions, type KubeClient, pathOf } from './client.ts';
 import type { StoredResource } from './stored-resources.ts';
 
-/** A resource in the version to rewrite it through, and what could change its objects on the way. */
+/** A resource to re-encrypt, with the API version to use and the conversions and webhooks that could alter it. */
 export interface RewriteTarget extends StoredResource {
-  /** Set if its objects cannot be rewritten without a conversion. */
+  /** The CRD's storage version, if it is not served. Its objects then cannot be rewritten without a conversion. */
   readonly unservedStorageVersion: string | undefined;
   /** Served versions in which older objects may still be stored. A rewrite converts those. */
   readonly earlierVersions: readonly string[];
@@ -53,7 +53,10 @@ export async function rewriteTargetOf(
   };
 }
 
-/** Only for Secrets and ConfigMaps is it certain that kube-apiserver itself changes nothing in an update. */
+/**
+ * Whether a no-op update could alter an object. It cannot for Secrets and ConfigMaps without mutating admission. For
+ * any other resource, kube-apiserver itself might change a field.
+ */
 export function mayChange({ name, mutators }: RewriteTarget): boolean {
   return mutators.length > 0 || !['secrets', 'configmaps'].includes(name);
 }

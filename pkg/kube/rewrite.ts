@@ -125,8 +125,9 @@ async function rewritePage(slice: Slice, target: RewriteTarget, progress: Rewrit
   } catch (error) {
     return skip(listFailures(target, error));
   }
-  // A 410 carries a token that continues from the same key at the newest revision. Objects created behind that key
-  // are under the new key already. Without such a token the resource starts again.
+  // The continue token has expired. The 410 may carry a new one that resumes at the same position in the newest
+  // revision. Objects created before that position in the meantime already use the new encryption key. Without a new
+  // token, the list starts over.
   if (page.code === 410) {
     const position = page.metadata?.continue && [page.metadata.continue, lastUid].join(' ').trim();
     return { ...progress, continue: position ?? '' };
@@ -141,7 +142,8 @@ async function rewritePage(slice: Slice, target: RewriteTarget, progress: Rewrit
   const bytesBefore = slice.bytes;
   const { count, failures } = await rewriteObjects(slice, target, pending);
   const position = count < pending.length ? `${token} ${pending[count - 1]?.metadata.uid}` : page.metadata?.continue;
-  // The size changes only between pages, so that a page that is read again still holds the last object done.
+  // Change the page size only after a finished page. A partly done page is listed again, and must still include the
+  // last object that was rewritten.
   const fitting = Math.ceil((PAGE_BYTES * count) / (slice.bytes - bytesBefore)) || PAGE_SIZE;
   const pageSize = count < pending.length ? slice.pageSize : Math.min(fitting, PAGE_SIZE);
   return { ...tally(progress, count - failures.length, failures), continue: position || undefined, pageSize };
@@ -164,7 +166,10 @@ async function readPage(slice: Slice, resource: StoredResource, token: string): 
   }
 }
 
-/** One unreadable object fails the whole list. The API server names it by its etcd key. */
+/**
+ * Converts the error of a list to one failure per unreadable object. A single such object fails the whole list, and the
+ * API server names it by its etcd key.
+ */
 function listFailures(resource: StoredResource, error: unknown): RewriteFailure[] {
   if (isKubeError(error, 'discovery') && error.status === 404) return [];
   if (!isKubeError(error) || !isUnreadable(error)) throw error;
@@ -185,7 +190,8 @@ async function rewriteObjects(
   objects: readonly KubeObject[],
 ): Promise<{ count: number; failures: RewriteFailure[] }> {
   const { dryRun = false, validators } = slice;
-  // Without admission rules, objects fail only with their namespace, so a dry run tries one in each.
+  // Without admission rules, whether an update fails depends only on the namespace, so a dry run tries one object per
+  // namespace.
   const isSampled = dryRun && !mayChange(target) && validators?.(target).length === 0;
   const failures: RewriteFailure[] = [];
   const errors: unknown[] = [];

@@ -13,8 +13,9 @@ export type RootCaPolicyState = 'present' | 'partial' | 'absent' | 'unsupported'
 const GROUP = 'admissionregistration.k8s.io';
 
 /**
- * kube-controller-manager keeps annotations when it resets the ConfigMap, so its update is denied. An update that
- * removes the annotation is allowed, and so is every create: new namespaces work while Ichor is not running.
+ * The policy's CEL rule: an annotated `kube-root-ca.crt` must keep at least two certificates. kube-controller-manager
+ * keeps annotations when it resets the ConfigMap, so its update is denied. An update that removes the annotation is
+ * allowed, and so is every create: new namespaces work while Ichor is not running.
  */
 const KEEPS_BUNDLE = [
   '!has(object.metadata.annotations)',

@@ -71,7 +71,10 @@ export interface RootCaWrite {
   readonly namespace: string;
   /** Absent leaves `ca.crt` as it is. */
   readonly pem?: string;
-  /** Marks the ConfigMap as a bundle. `undefined` removes the mark and hands it back to kube-controller-manager. */
+  /**
+   * The time for the annotation that marks the ConfigMap as a root CA bundle. `undefined` removes the annotation, so
+   * that kube-controller-manager manages the ConfigMap again.
+   */
   readonly bundledAt: string | undefined;
 }
 

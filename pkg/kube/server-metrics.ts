@@ -8,13 +8,13 @@ export interface ServerMetrics {
   readonly startedAt: number | undefined;
   /** SHA-256 of the encryption config that it loaded. Reported since Kubernetes 1.34. */
   readonly configHash: string | undefined;
-  /** Requests with an extended token that the client should have reloaded. */
+  /** How many requests used a lifetime-extended service-account token that the client should have reloaded. */
   readonly staleTokens: number;
   /** By KMS provider, the SHA-256 of the key ID that its plugin reported last. */
   readonly kmsKeys: Readonly<Record<string, string>>;
 }
 
-/** A cluster with many CRDs has tens of megabytes of metrics. */
+/** The size limit for `/metrics`. A cluster with many CRDs has tens of megabytes of metrics. */
 const MAX_METRICS_BYTES = 128 * 1024 * 1024;
 
 /** Reads `/metrics` over a new connection, so that the process that listens now answers. */
@@ -27,7 +27,7 @@ export async function readServerMetrics(client: KubeClient): Promise<ServerMetri
     maxReplyBytes: MAX_METRICS_BYTES,
     doing: 'read the metrics',
   });
-  // A copy, because a substring would keep the whole reply in memory.
+  // Clone each match, because a substring would keep the whole reply in memory.
   const find = (pattern: RegExp): string | undefined => structuredClone(pattern.exec(text)?.[1]);
   const startedAt = Number(find(/^process_start_time_seconds (\S+)/m));
   return {

@@ -52,12 +52,15 @@ export async function resolveResources(
       if (isCovered && !found.has(resource.name)) found.set(resource.name, resource);
     }
   }
-  // A second view of the core events, which are stored and encrypted as `events`.
+  // Skip events.k8s.io. It serves the same objects as the core API, which are stored and encrypted as `events`.
   found.delete('events.events.k8s.io');
   return [...found.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-/** Aggregated APIs are skipped: they have their own storage, and one that is down must not block anything. */
+/**
+ * The API group versions that `patterns` may cover. Aggregated APIs are skipped: they have their own storage, and one
+ * that is down must not block anything.
+ */
 async function groupVersions(
   client: KubeClient,
   patterns: readonly string[],

@@ -8,8 +8,8 @@ import { mountedSecrets, scanPods } from './pods.ts';
 
 /**
  * In-cluster access to the Talos API: a `talos.dev` ServiceAccount, the Secret of the same name that Talos generates
- * for it, and the pods that mount it. The Secret holds only one CA and changes during the switch, so its clients never
- * trust both CAs at once. The plan therefore lists them.
+ * for it, and the pods that mount it. The Secret holds only one CA, which changes during a Talos CA rotation. These
+ * pods therefore never trust both CAs at once, and the rotation plan lists them.
  */
 export interface TalosAccess {
   readonly namespace: string;

@@ -48,7 +48,7 @@ async function readTuppr(client: KubeClient): Promise<Upgrader | undefined> {
   return { name: 'tuppr', active: [...jobs, ...phases, ...nodes], jobs, isSuspended: running.length === 0 };
 }
 
-/** Between two nodes, an upgrade is `Pending` again. */
+/** Whether a tuppr upgrade is in progress. That includes `Pending` once a node is done: the phase between nodes. */
 function isUnderWay({ status: { phase = '', completedNodes = [] } = {} }: UpgradeObject): boolean {
   return !IDLE_PHASES.includes(phase) || (phase === 'Pending' && completedNodes.length > 0);
 }
@@ -63,7 +63,10 @@ async function upgradingNodes(client: KubeClient): Promise<string[]> {
   return nodes.items.map(({ metadata }) => `Node ${metadata.name}`);
 }
 
-/** A Plan's `status.applying` still lists nodes whose Job has failed, so only the Jobs show what is active. */
+/**
+ * Reads what system-upgrade-controller is working on from its Jobs. A Plan's `status.applying` is not used, because it
+ * still lists nodes whose Job has failed.
+ */
 async function readSystemUpgrade(client: KubeClient): Promise<Upgrader | undefined> {
   if ((await listIfServed(client, 'upgrade.cattle.io', 'v1', 'plans')).length === 0) return undefined;
   const jobs = await unfinishedJobs(client, 'upgrade.cattle.io/plan');

@@ -4,7 +4,7 @@ import { KubeError } from './errors.ts';
 import { type Call, explain, failed, send } from './exchange.ts';
 import { readReply, type StatusBody, watchRefusal } from './reply.ts';
 
-/** An API server sends a bookmark about once a minute; a longer silence is a dead connection. */
+/** How long a watch may be silent before it counts as dead. An API server sends a bookmark about once a minute. */
 const IDLE_MS = 90_000;
 
 /** The maximum size of one event. etcd itself rejects objects above 1.5 MiB. */

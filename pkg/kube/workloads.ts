@@ -248,7 +248,10 @@ export async function listWorkloadPods(
   );
 }
 
-/** Selectors can overlap. A Deployment names each of its ReplicaSets after itself and the template's hash. */
+/**
+ * Whether the workload owns the pod. This uses the owner reference, because selectors can overlap. A Deployment's
+ * ReplicaSet is recognized by its name: that of the Deployment, followed by the pod template hash.
+ */
 function isControlledBy(pod: PodObject, { kind, name }: WorkloadName): boolean {
   const owner = controllerOf(pod);
   if (kind !== 'Deployment') return owner?.kind === kind && owner.name === name;

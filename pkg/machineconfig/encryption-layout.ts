@@ -16,16 +16,16 @@ export interface KmsProvider {
 /** No encryption. */
 export const IDENTITY = { provider: 'identity', name: '' } as const;
 
-/** One way in which kube-apiserver can read a stored object. */
+/** One key or provider with which kube-apiserver reads stored objects: a local key, a KMS plugin or `identity`. */
 export type Cipher = EncryptionKey | KmsProvider | typeof IDENTITY;
 
-/** Some resources and their ciphers. The first cipher writes. */
+/** One rule of an EncryptionConfiguration: its resources and their ciphers. The first cipher encrypts new writes. */
 export interface LayoutRule {
   readonly resources: readonly string[];
   readonly ciphers: readonly Cipher[];
 }
 
-/** What an EncryptionConfiguration means, regardless of how it is written. */
+/** The rules of an EncryptionConfiguration, independent of how the YAML groups or formats them. */
 export type EncryptionLayout = readonly LayoutRule[];
 
 /** Whether a cipher's key is part of the config. */
@@ -46,16 +46,16 @@ export function cipherFingerprint(cipher: Cipher): string {
   return found;
 }
 
-// Cached, because every rotation decision compares the layout of each node with that of each step.
+// Caches key fingerprints, because every rotation decision compares each node's layout with that of each step.
 const fingerprints = new WeakMap<EncryptionKey['secret'], string>();
 const digests = new WeakMap<EncryptionLayout, string>();
 
-/** Equal for two ciphers that can read each other's ciphertexts. */
+/** An ID that is equal for two ciphers that can read each other's ciphertexts. */
 export function cipherId(cipher: Cipher): string {
   return `${cipherLabel(cipher)} ${cipherFingerprint(cipher)}`;
 }
 
-/** Equal for two layouts that read and write in the same way. */
+/** A digest that is equal for two layouts that encrypt and decrypt in the same way. */
 export function layoutDigest(layout: EncryptionLayout): string {
   const found =
     digests.get(layout) ??

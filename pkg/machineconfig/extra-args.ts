@@ -15,7 +15,7 @@ export function readExtraArgs(config: string): ExtraArgs {
     ? parseAllDocuments(config, { schema: 'failsafe', merge: true, logLevel: 'silent' }).map((each) => each.toJS())
     : [];
   const cluster = documents.find((each) => each?.kind === undefined && each?.cluster !== undefined)?.cluster;
-  // The document replaces `cluster.apiServer` as a whole.
+  // A KubeAPIServerConfig document replaces `cluster.apiServer` as a whole.
   const apiServer = documents.find((each) => each?.kind === 'KubeAPIServerConfig') ?? cluster?.apiServer;
   const etcd = documents.find((each) => each?.kind === 'EtcdMemberConfig') ?? cluster?.etcd;
   return { apiServer: argsOf(apiServer?.extraArgs), etcd: argsOf(etcd?.extraArgs) };

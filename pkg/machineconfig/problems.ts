@@ -143,7 +143,7 @@ function missingOnControlPlane(access: Access, version?: TalosVersion): ConfigPr
     const message = 'a control plane without issuingCA cannot sign: its certificate controllers fail; add issuingCA';
     problems.push(problem(access, 'half-migrated', home.path, at(document.start, message)));
   }
-  // Talos requires encryption only from 1.14. Without a version, typed documents show that it is that recent.
+  // Talos requires etcd encryption from 1.14. If the version is unknown, typed documents imply 1.14 or later.
   const isRequired = version === undefined ? newestKind(access) !== undefined : knowsTypedDocuments(version);
   if (isRequired && hasKubernetes && readEncryption(access) === undefined) {
     const message = 'Talos refuses a control plane with a Kubernetes CA and no encryption of etcd';

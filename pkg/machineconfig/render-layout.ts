@@ -116,6 +116,7 @@ function resize({ changes }: Access, list: YAMLSeq, wanted: readonly Value[]): E
 export function layoutPatch(layout: EncryptionLayout): string {
   const config = fieldLines('config', { resources: layoutValues(layout) }, { indent: 0, step: 4 });
   const head = ['apiVersion: v1alpha1', `kind: ${KIND}`];
-  // Without the deletion, Talos appends these rules to the generated one, whose key would keep writing.
+  // Delete the generated document first. Otherwise Talos appends these rules to the generated rule, whose key would
+  // still encrypt new writes.
   return [...head, '$patch: delete', '---', ...head, ...config, ''].join('\n');
 }

@@ -31,8 +31,8 @@ export const HOMES: Readonly<Record<CaTargetName, (access: Access) => CaHome | u
 };
 
 /**
- * Removes the CAs with the `revoked` fingerprints from a config, and puts the current CA where one of them issued. CAs
- * that the user added, and all other fields, stay. Unlike a rotation, this has no overlap of old and new.
+ * Removes the CAs with the `revoked` fingerprints from a config. If one was the issuing CA, the current CA replaces it.
+ * CAs that the user added, and all other fields, stay. Unlike in a rotation, old and new are never trusted together.
  *
  * @throws {MachineConfigError} `foreign-edit` if a revoked CA shares its field with an unknown issuing CA.
  */

@@ -16,7 +16,10 @@ import { lineEnd } from './yaml/source.ts';
 /** Converts a document to `cluster` fields. Returns undefined if those fields cannot express it. */
 type Conversion = (document: unknown, access: Access) => Readonly<Record<string, Value>> | undefined;
 
-/** `after` lists the fields to insert after, in order of preference, to match `talosctl gen config`. */
+/**
+ * How to convert each typed document back to v1alpha1 `cluster` fields. `after` lists the fields to insert them after,
+ * in order of preference, to match `talosctl gen config`.
+ */
 const RETURNS: Readonly<Record<MovableKind, { readonly after: readonly string[]; readonly fieldsOf: Conversion }>> = {
   KubeEtcdEncryptionConfig: {
     after: ['token'],
@@ -50,7 +53,7 @@ export function returnFields(access: Access, kind: MovableKind): Access {
   const { start, map } = document;
   const body = text.slice(start, documents.find((each) => each.start > start)?.start);
   if (!body.includes(MOVED_COMMENT)) return access;
-  // `map` omits the keys that Ichor does not read, and those must not be lost.
+  // Parse the document again in full, because `map` omits the keys that Ichor does not read, which must not be lost.
   const [whole] = parseAllDocuments(body, { schema: 'failsafe' });
   const fields = RETURNS[kind].fieldsOf(whole?.toJS(), access);
   if (fields === undefined) return access;
@@ -66,7 +69,7 @@ export function returnFields(access: Access, kind: MovableKind): Access {
   return problemsOf(returned).length === 0 ? returned : access;
 }
 
-/** Whether a document has no section but this one, and no other keys in it. */
+/** Whether `section` is the document's only field besides `apiVersion` and `kind`, and has no keys but `keys`. */
 function hasOnly(document: unknown, section: string, keys: readonly string[]): boolean {
   const isWithin = (value: unknown, allowed: readonly string[]): boolean =>
     Object.keys(Object(value)).every((key) => allowed.includes(key));

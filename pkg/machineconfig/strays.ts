@@ -13,7 +13,10 @@ function edited(config: string, where: string | undefined, editsOf: (access: Acc
   return edits.length === 0 ? config : applyEdits(terminated, edits);
 }
 
-/** If one of the `strays` is the issuing CA, makes the current CA issue instead. The stray CA stays trusted. */
+/**
+ * If the issuing CA is one of `strays` (fingerprints of CAs that are not in the bundle), makes the current CA issue
+ * instead. The replaced CA stays trusted.
+ */
 export function demoteCas(
   config: string,
   current: readonly CurrentCa[],
@@ -35,7 +38,7 @@ export function demoteCas(
   );
 }
 
-/** Like {@link demoteCas}, for the service-account key. `stray` is the key that signs in this config. */
+/** Makes `current` sign service-account tokens in place of `stray`, the key that signs now, which stays accepted. */
 export function demoteSigner(
   config: string,
   current: ServiceAccountKey,
@@ -52,7 +55,7 @@ export function demoteSigner(
   });
 }
 
-/** Makes a config trust the `strays` beside its own CA for the target. */
+/** Makes a config that trusts the current CA also trust `strays`, which are CAs that are not in the bundle. */
 export function trustStrayCas(
   config: string,
   { target, ca }: CurrentCa,
@@ -69,7 +72,7 @@ export function trustStrayCas(
   });
 }
 
-/** Removes the `strays` from the accepted service-account keys. */
+/** Removes the public keys with the fingerprints in `strays` from the accepted service-account keys. */
 export function dropSigners(config: string, strays: readonly string[], where?: string): string {
   return edited(config, where, (access) => {
     const { accepted } = serviceAccountHome(access) ?? {};

@@ -81,9 +81,9 @@ export function usesKubeSpan(config: string, where?: string): boolean {
   return /^(true|yes|on|y)$/i.test(String(fieldAt(settings, 'enabled')));
 }
 
-/** Parses every field, unlike the renderers. */
+/** Parses each document of a config in full. The parser that rendering uses skips most fields. */
 function documentsOf(config: string, where: string | undefined): unknown[] {
-  // This bounds the size, the depth and the aliases.
+  // Called only to enforce the limits on size, depth and aliases.
   parseMachineConfig(config, where);
   return parseAllDocuments(config, { merge: true, uniqueKeys: false, prettyErrors: false }).map((document) => {
     const [error] = document.errors;

@@ -54,8 +54,8 @@ export function withoutBlocks(entries: Entries, unwanted: readonly Block[]): Arr
 }
 
 /**
- * Arranges a list whose order shows which CA issues, for a config without an issuing CA. `first` takes the position of
- * the earlier of the two blocks. `second`, if given, takes that of the later one or is appended.
+ * Orders an accepted list so that `first` precedes `second`, and removes `gone`. In a config without an issuing CA
+ * field, that order shows which CA issues. The blocks reuse the positions that any of the three had, or are appended.
  */
 export function inOrder(entries: Entries, first: Block, second: Block | undefined, gone?: Block): Arrangement {
   const ours = new Set([first.id, second?.id, gone?.id]);

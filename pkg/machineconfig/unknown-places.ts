@@ -7,7 +7,7 @@ const HOMES: ReadonlySet<string> = new Set([
   ...['KubeEtcdEncryptionConfig', 'DiscoveryIdentityConfig', 'EtcdCAConfig'],
 ]);
 
-/** Anything shorter could match by chance. */
+/** The minimum length of a secret to search for. Anything shorter could match by chance. */
 const SHORTEST_SECRET = 16;
 
 /** A document that holds a secret where a rotation would not replace it. */

@@ -151,7 +151,7 @@ function identityOf(access: Access): Pick<MachineConfigView, 'clusterName' | 'en
   return {
     clusterName: (document && scalarOf(document, 'clusterName')) ?? (cluster && scalarOf(cluster, 'clusterName')),
     endpoint: (document && scalarOf(document, 'endpoint')) ?? (controlPlane && scalarOf(controlPlane, 'endpoint')),
-    // Talos prefers the legacy field here, unlike for the other documents.
+    // For the cluster ID, Talos prefers the legacy field. For the other values, the typed document wins.
     clusterId: (cluster && scalarOf(cluster, 'id')) ?? (identity && scalarOf(identity, 'clusterID')),
   };
 }

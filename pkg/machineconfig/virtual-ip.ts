@@ -27,7 +27,7 @@ export function readVirtualIps(config: string): VirtualIp[] {
     ...documents
       .filter((each) => DOCUMENTS.includes(each?.kind))
       .flatMap(({ kind, name }) => toVirtualIp(name, kind === 'HCloudVIPConfig')),
-    // The failsafe schema reads null as a string.
+    // Test the cloud settings for being objects, because YAML's failsafe schema reads null as a string.
     ...vips.flatMap((vip) =>
       toVirtualIp(vip?.ip, vip?.hcloud instanceof Object || vip?.equinixMetal instanceof Object),
     ),

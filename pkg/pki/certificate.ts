@@ -220,7 +220,7 @@ function readBlock(block: PemBlock): Certificate | BundleProblem {
   }
 }
 
-/** Node prints one attribute a line, and `undefined` for an empty name. */
+/** Joins an X.509 name into one line. Node.js gives one attribute per line, and `undefined` for an empty name. */
 function oneLine(name: string | undefined): string {
   return (name ?? '').split('\n').join(', ');
 }

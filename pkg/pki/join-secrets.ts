@@ -40,7 +40,7 @@ export function newJoinSecrets(targets: readonly JoinTarget[], random: Random = 
   };
 }
 
-/** Base 36. 256 random bits make the bias of the remainder negligible. */
+/** Random digits and lower-case letters. They are drawn from 256 random bits, so the modulo bias is negligible. */
 function randomText(length: number, random: Random): string {
   const number = BigInt(`0x${Buffer.from(random(32)).toString('hex')}`);
   return number.toString(36).padStart(length, '0').slice(-length);
@@ -77,7 +77,10 @@ export function joinFingerprints(secrets: JoinSecrets): JoinFingerprints {
   };
 }
 
-/** Nodes report the secret as bytes, so the digest must not depend on how its base64 was wrapped. */
+/**
+ * Hashes the cluster ID and the decoded cluster secret. Nodes report the secret as bytes, so the digest must not depend
+ * on how its base64 was wrapped.
+ */
 function identityDigest({ id, secret }: ClusterIdentity): Fingerprint {
   return digest(`${id.expose()}\n${Buffer.from(secret.expose(), 'base64').toString('hex')}`);
 }

@@ -63,7 +63,10 @@ export async function signRequest(
   return certify(ca, { ...options, subject: { cn: commonName }, usages: ['server'], dns, ips }, publicKey);
 }
 
-/** A cluster may already run on an intermediate with name constraints, and Ichor must be able to connect to it. */
+/**
+ * The lint rules that a signing CA may break. A cluster may already run on an intermediate CA with name constraints,
+ * and Ichor must still be able to issue a certificate to connect to it.
+ */
 const IGNORED_FOR_SIGNER: readonly LintRule[] = ['self-signed', 'critical-extension'];
 
 function checkSigner(ca: CertificateAndKey, now: number): void {

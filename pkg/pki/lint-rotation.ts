@@ -61,7 +61,10 @@ function lintOld(name: string, old: CaChange['old']): LintProblem[] {
   return [problem(name, old.certificate, 'key-mismatch', 'does not match its private key')];
 }
 
-/** A 128-bit random serial is this short only if the random generator is broken, and then the key is unsafe too. */
+/**
+ * Reports a new CA whose serial number has fewer than 64 bits. A 128-bit random serial is that short only if the random
+ * generator is broken, and then the key is unsafe too.
+ */
 function lintSerialLength({ target, new: { certificate } }: CaChange): LintProblem[] {
   const { length } = fieldsOf(certificate).serial;
   if (length >= 8) return [];
@@ -85,8 +88,9 @@ function lintPair(ca: Named, other: Named): LintProblem[] {
 }
 
 /**
- * OpenSSL tries only the first root whose name matches the issuer and whose key identifier does not contradict the
- * leaf's. If two roots share a name, it needs distinct identifiers to pick the right one in either order.
+ * Requires distinct subject key identifiers if the old and new CA share a subject. OpenSSL tries only the first root
+ * whose name matches the issuer and whose key identifier does not contradict the leaf's, so it could otherwise pick the
+ * wrong one.
  */
 function lintIdentifiers({ target, old, new: fresh }: CaChange): LintProblem[] {
   const oldFields = fieldsOf(old.certificate);

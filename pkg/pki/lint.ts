@@ -112,7 +112,7 @@ export function fieldsOf(certificate: Certificate): X509Fields {
   return read;
 }
 
-/** Cached, because a running rotation is linted once a minute. */
+/** Caches the parsed fields of each certificate, because a running rotation is linted once a minute. */
 const fields = new WeakMap<Certificate, X509Fields>();
 
 /** Builds a lint problem whose message starts with the certificate's name. */
@@ -178,7 +178,10 @@ export function keyFamily({ algorithm }: Certificate): string {
   return algorithm.replace(/^other:/, '').replace(/-.*/, '');
 }
 
-/** Talos signs with the algorithm of the signature on the CA, which the CA's key must support. */
+/**
+ * Reports a CA whose key type differs from its issuer's. Talos signs new certificates with the signature algorithm of
+ * the CA certificate itself, so the CA's key must support that algorithm.
+ */
 function checkIssuerAlgorithm({ certificate, fields }: Subject): string | undefined {
   const signature = SIGNATURES[fields.signatureAlgorithm];
   if (signature === undefined || signature.toLowerCase().startsWith(keyFamily(certificate))) return undefined;

@@ -141,7 +141,7 @@ function closeBlock(open: OpenBlock, line: string, number: number): PemBlock | P
   return { label, bytes: new Uint8Array(bytes), line: open.line, text };
 }
 
-// Body lines are never quoted: they may be key material.
+// Describes an invalid line in a PEM body without quoting it, because it may be key material.
 function badBodyLine(open: OpenBlock, part: string): string {
   const block = `the ${open.label} block of line ${open.line}`;
   if (part === '') return `an empty line inside ${block}`;

@@ -1,7 +1,7 @@
 import { hash, randomBytes, timingSafeEqual } from 'node:crypto';
 import { inspect } from 'node:util';
 
-/** Never stored or printed, so that the `identity` digest is useless outside this process. */
+/** The salt of each secret's `identity` digest. It is never stored or printed, so the digest is useless elsewhere. */
 const salt = randomBytes(32).toString('hex');
 
 /** Lets deep equality of test runners and `node:assert` see two different secrets as different. */

@@ -94,7 +94,7 @@ function nameOf(x509: X509, name: NameParts | Uint8Array) {
   return new x509.Name(rdns);
 }
 
-// A SET OF is sorted by encoding, which begins with the length; @peculiar/x509 keeps the given order.
+// Sorts values by their encoding (tag, length, content), as DER requires for a SET OF. @peculiar/x509 does not sort.
 function inDerOrder(values: readonly string[]): string[] {
   const encoded = (value: string) => {
     const bytes = Buffer.from(value);

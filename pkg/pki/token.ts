@@ -36,7 +36,7 @@ export function isTokenOf(token: Token, signer: ServiceAccountKey): boolean {
   return verify(digest, Buffer.from(`${header}.${claims}`), key, Buffer.from(signature, 'base64url'));
 }
 
-/** The claims of a token whose signature was verified. */
+/** Decodes the claims of a token. The caller must verify its signature first. */
 export function claimsOf(token: Token): Readonly<Record<string, unknown>> {
   return JSON.parse(Buffer.from(token.expose().split('.')[1] ?? '', 'base64url').toString());
 }

@@ -69,7 +69,7 @@ export function publicKeyFingerprint(pem: Uint8Array, where: string): Fingerprin
 /** Cached fingerprints, by the digest of the key's PEM. A node returns the same keys at every observation. */
 const keys = new Map<Fingerprint, Fingerprint>();
 
-/** Enough for a few hundred clusters. The oldest entry is evicted first. */
+/** The size limit of the fingerprint cache, enough for a few hundred clusters. The oldest entry is evicted first. */
 const MOST_KEYS = 10_000;
 
 function decodedFingerprint(pem: Uint8Array, where: string): Fingerprint {

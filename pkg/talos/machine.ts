@@ -208,9 +208,9 @@ export interface TalosMachine {
   time(options?: CallOptions): Promise<MachineTime>;
   /** Has the node query an NTP server or a PTP device. Fails as `refused` if it gets no valid answer. */
   checkTimeServer(server: string, options?: CallOptions): Promise<void>;
-  /** Needs os:admin. */
+  /** Reads the active or the persistent machine config. Needs os:admin. */
   configuration(which: ConfigurationKind, options?: CallOptions): Promise<MachineConfiguration>;
-  /** Needs os:admin. There is no compare-and-set: read back and compare. */
+  /** Applies a machine config. Needs os:admin. Talos has no compare-and-set, so read the config back to verify it. */
   apply(request: ApplyRequest, options?: CallOptions): Promise<ApplyResult>;
   services(options?: CallOptions): Promise<readonly ServiceStatus[]>;
   /** Talos allows this only for `kubelet` and `ext-*`. For other services it fails as `refused`. */

@@ -10,7 +10,7 @@ export function defaultTalosconfigPath(env: Readonly<Record<string, string | und
   return TALOSCONFIG || join(isAbsolute(TALOS_HOME) ? TALOS_HOME : join(home, '.talos'), 'config');
 }
 
-/** Whether a context has the os:admin role, or has no client certificate to lose. */
+/** Whether a context's client certificate has the os:admin role. A context without a certificate also counts. */
 export function isAdminContext({ credentials }: TalosContext): boolean {
   return credentials?.certificate.subject.includes('os:admin') ?? true;
 }

@@ -148,7 +148,11 @@ export function selectContext(
   return { ...context, name, credentials };
 }
 
-/** Omni keeps its own copy of the secrets and would undo a rotation. @throws {TalosconfigError} */
+/**
+ * Refuses a context that connects through Omni, which keeps its own copy of the secrets and would undo a rotation.
+ *
+ * @throws {TalosconfigError}
+ */
 export function refuseOmniContext(context: TalosContext, where: string, name: string): void {
   if (fieldAt(context.rest, 'auth', 'siderov1') === undefined) return;
   throw new TalosconfigError(

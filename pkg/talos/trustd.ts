@@ -26,7 +26,7 @@ export interface TrustdProbeOptions {
 /** Asks trustd whether it accepts a token. The request has an empty CSR, so nothing is signed. Never throws. */
 export async function probeTrustd(options: TrustdProbeOptions): Promise<TokenProbe> {
   const { port = TRUSTD_PORT, trust, token } = options;
-  // The metadata library would quote such a token in its error.
+  // Reject a token that is not printable ASCII here, because the error from grpc-js would quote it.
   if (!/^[ -~]*$/.test(token.expose())) return { outcome: 'unknown', message: 'the token is not printable ASCII' };
   const limit = startLimit(options.timeoutMs ?? 5_000, [options.signal]);
   let connection: Connection | undefined;
@@ -54,7 +54,7 @@ function send({ client }: Connection, token: Secret, signal: AbortSignal): Promi
   });
 }
 
-/** The server's own text is left out, because it could echo the token. */
+/** Maps trustd's gRPC status to a probe result. Omits the server's message, because it could echo the token. */
 function verdictOf(error: ServiceError | null): TokenProbe {
   const code = error?.code ?? status.OK;
   // Up to Talos 1.12, trustd returns a plain error, which arrives as UNKNOWN.

@@ -38,7 +38,7 @@ export function indentOf(text: string): number {
 function setValue(document: Document, { path, value }: YamlEdit): void {
   for (let depth = 1; depth < path.length; depth += 1) {
     const parent = document.getIn(path.slice(0, depth), true);
-    // kubectl writes an empty list as null, and talosctl writes an empty mapping as {}.
+    // Recreate a missing or empty parent. kubectl writes an empty list as null, and talosctl an empty mapping as {}.
     if (isCollection(parent) && parent.items.length > 0) continue;
     document.setIn(path.slice(0, depth), document.createNode(typeof path[depth] === 'number' ? [] : {}));
   }

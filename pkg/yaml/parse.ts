@@ -17,7 +17,7 @@ export function parseDocuments(text: string, schema: YamlSchema = 'core'): Docum
   if (lineAt(text, text.length) > YAML_LIMITS.lines) throw new YamlError(overLimit(YAML_LIMITS.lines, 'lines'));
   let first: YamlError | undefined;
   const refuse: Refuse = (problem, offset) => {
-    // The composer catches errors and reports them again for each enclosing collection.
+    // Keep the first error, because the YAML composer catches it and reports it again for each enclosing collection.
     first ??= new YamlError(pasteProblem(text, offset) ?? problem, lineAt(text, offset));
     throw first;
   };
@@ -89,7 +89,7 @@ function* tokensOf(text: string, refuse: Refuse): Generator<CST.Token> {
 function createComposer(schema: YamlSchema, refuse: Refuse): Composer {
   // The library's search for duplicate keys is quadratic, so checkTree does it instead.
   const composer = new Composer({ schema, merge: true, stringKeys: true, uniqueKeys: false, logLevel: 'silent' });
-  // By default it collects an Error for every fault, and one string of bad escapes has millions of them.
+  // Stop at the first error. By default the composer collects them all, and one string of bad escapes has millions.
   const onError = (at: number | number[] | { offset: number }, code: string, _: string, isWarning?: boolean): void => {
     if (isWarning === true) return;
     refuse(invalid(code), typeof at === 'number' ? at : Array.isArray(at) ? (at[0] ?? 0) : at.offset);
@@ -98,7 +98,7 @@ function createComposer(schema: YamlSchema, refuse: Refuse): Composer {
   return composer;
 }
 
-/** Faults from copying text out of a web page or a chat, for which the parser's own reason is no help. */
+/** Describes damage from pasting text out of a web page or a chat, for which the parser's own message is no help. */
 function pasteProblem(text: string, offset: number): string | undefined {
   if (text.startsWith('```')) return 'starts with a Markdown code fence';
   const isNear = text.slice(Math.max(0, offset - 80), offset + 80).includes(':\u00A0');

@@ -21,7 +21,7 @@ export interface SopsCall {
   readonly path: string;
 }
 
-/** Long enough to type a PIN or touch a hardware key. */
+/** The timeout for one run of `sops`. It is long enough to type a PIN or touch a hardware key. */
 const TIMEOUT_MS = 120_000;
 const MAX_OUTPUT_BYTES = 64 * 1024 * 1024;
 

@@ -9,7 +9,7 @@ import { decodeFile } from '../source.ts';
 import { looksLikeSops, readSopsFile, recipientsOf, rulesOf, type SopsFile } from './metadata.ts';
 import { runSops, type SopsOptions } from './program.ts';
 
-/** The form of a file to write. */
+/** How SOPS should write a file: its format, its indentation and the rules for which values are encrypted. */
 type Form = Omit<SopsFile, 'metadata'> & { readonly rules: Mapping };
 
 /**
@@ -61,7 +61,7 @@ async function encrypt(input: Uint8Array, to: Destination, options: SopsOptions)
   const { form, recipients, path } = to;
   const folder = await mkdtemp(join(tmpdir(), 'ichor-sops-'));
   try {
-    // This file names public keys only.
+    // This sops config is safe to write to disk, because it names only public keys.
     const configFile = join(folder, 'config.yaml');
     const config = { creation_rules: [{ ...recipients, ...form.rules }], stores: { yaml: { indent: form.indent } } };
     await writeFile(configFile, JSON.stringify(config));
@@ -74,7 +74,10 @@ async function encrypt(input: Uint8Array, to: Destination, options: SopsOptions)
   }
 }
 
-/** The result may become the only copy of a key, so it must decrypt, and for the same recipients. */
+/**
+ * Checks that the output of sops decrypts to `plain` and has the intended recipients, because it may become the only
+ * copy of a key.
+ */
 async function verify(plain: Uint8Array, sealed: Uint8Array, to: Destination, options: SopsOptions): Promise<void> {
   const { form, recipients, path } = to;
   refusePlainKeys(decodeFile(sealed, path), path);

@@ -7,8 +7,9 @@ import type { Edit } from '../yaml/edits.ts';
 import { short } from './ca.ts';
 
 /**
- * A control plane CA that has no accepted list. Talos writes its certificate field to the trust file as it is and signs
- * with the first block, so the field holds both CAs while both are trusted (seen on Talos 1.14.1).
+ * Creates the renderer for a control plane CA that has no `acceptedCAs` list. Talos copies the certificate field to the
+ * trust file and signs with its first certificate, so the field holds the old and the new CA while both are trusted
+ * (seen on Talos 1.14.1).
  */
 export function bundleTarget(path: string, caOf: (access: Access) => IssuingCa | undefined): TargetRenderer<CaChange> {
   return {

@@ -14,9 +14,9 @@ export interface CaTargetOptions {
 }
 
 /**
- * A CA with an issuing certificate and an accepted list. On a control plane the
- * two are separate fields; a typed worker document has the list alone, and its
- * order tells the stages apart (Talos's own rotation writes the new CA first).
+ * Creates the renderer for a CA with an issuing certificate and an `acceptedCAs` list. On a control plane these are
+ * separate fields. A worker's typed document has only the list, so its order shows the rotation stage (Talos's own
+ * rotation writes the new CA first).
  */
 export function caTarget({ homeOf }: CaTargetOptions): TargetRenderer<CaChange> {
   return {

@@ -6,7 +6,10 @@ import { documentOf } from '../yaml/parse.ts';
 import { caTarget } from './ca.ts';
 import { bundleTarget } from './ca-bundle.ts';
 
-/** A control plane CA that is either in a document with an accepted list, or a bundle in one v1alpha1 field. */
+/**
+ * Creates the renderer for a control plane CA that is stored either in a typed document with an `acceptedCAs` list, or
+ * as concatenated certificates in one v1alpha1 field.
+ */
 export function targetInEitherShape(
   field: string,
   homeOf: (access: Access) => CaHome | undefined,

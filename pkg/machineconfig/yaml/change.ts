@@ -52,7 +52,7 @@ function setScalar(source: SourceText, node: Scalar.Parsed, text: string): Edit[
   return [{ start, end, text: JSON.stringify(text) }];
 }
 
-/** The header keeps its indent digit and its comment; the content keeps its indent. */
+/** Replaces the content of a block scalar. Keeps its indentation, and the indent digit and comment of its header. */
 function setBlock({ text: whole, eol }: SourceText, node: Scalar.Parsed, text: string): Edit[] {
   const start = node.range[0];
   const end = contentEnd(whole, node);

@@ -52,7 +52,7 @@ export function isSafePlain(text: string): boolean {
   if (!/^[A-Za-z0-9+/][A-Za-z0-9+/=_.-]*(?::\/\/[A-Za-z0-9/][A-Za-z0-9:/=_.-]*[A-Za-z0-9/=_-])?$/.test(text))
     return false;
   if (/^(?:true|false|yes|no|on|off|y|n|null|nan|inf)$/i.test(text)) return false;
-  // Numbers, dates and times begin with a digit or a sign; base64 of a key is longer and mixed, or ends in =.
+  // Text that could be read as a number, date or time needs quotes. A base64 key has other letters or ends in =.
   return !/^[-+.0-9][-+.0-9_:xobXOBeEaAcCdDfFtTzZ]*$/.test(text);
 }
 

@@ -6,7 +6,7 @@ import { isNull, scalarOf } from './nodes.ts';
 import { type Interest, type SkimSink, skim, type Word } from './skim.ts';
 import { lineAt, placeAt, type SourceText, sourceText } from './source.ts';
 
-/** Deeper than any real configuration, and far too shallow to overflow the stack. */
+/** The nesting limit. It is deeper than any real configuration, and far too shallow to overflow the stack. */
 const MAX_DEPTH = 100;
 
 /** The maximum number of tokens that all aliases may expand to. A real configuration has very few. */

@@ -69,7 +69,7 @@ class Walk {
   #atLineStart = true;
   #indent = 0;
   readonly #current: Word = { type: 'space', text: '', offset: 0, indent: 0, line: 0, flowDepth: 0 };
-  /** The lexeme after a scalar mark is text, whatever it looks like. */
+  /** Set after the lexer announces a scalar. The next lexeme is then its text, even if it looks like YAML syntax. */
   #textFollows = false;
   #blockScalar = false;
   /** Leading spaces and the scalar mark, held back until the first token of the line is seen. */
@@ -201,7 +201,7 @@ class Walk {
   }
 }
 
-/** Marks that the lexer adds are not part of the text. */
+/** The length of a lexeme in the source text. It is 0 for the control characters that the lexer inserts. */
 function lengthOf(lexeme: string): number {
   return lexeme === SCALAR_MARK || lexeme === CST.DOCUMENT || lexeme === CST.FLOW_END ? 0 : lexeme.length;
 }

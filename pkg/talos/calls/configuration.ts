@@ -55,7 +55,10 @@ export function createConfigurationCalls({
   };
 }
 
-/** The diff of a dry run is unredacted and includes private keys, so keep only whether there is one. */
+/**
+ * Parses the details of an apply. A dry run's diff is unredacted and includes private keys, so this keeps only whether
+ * there is a difference.
+ */
 function readDetails(details: string, dryRun: boolean): Pick<ApplyResult, 'details' | 'changes'> {
   if (!dryRun) return { details: details.trim() };
   const [summary = '', difference = ''] = details.split(/^Config diff:\s*$/m);

@@ -3,7 +3,10 @@ import type { Fingerprint } from '../../pki/index.ts';
 import { sha256 } from '../fields.ts';
 import type { ResourceKind } from '../resource.ts';
 
-/** What etcd was started with. Talos changes it after it has stopped the previous process, and before it starts the next. */
+/**
+ * The resource with the fingerprint of the CAs that etcd was started with. Talos updates it after stopping the previous
+ * etcd process and before starting the next.
+ */
 export const ETCD_SERVICE_SPEC: ResourceKind<{ readonly etcdCas: string | undefined }> = {
   type: 'EtcdServiceSpecs.etcd.talos.dev',
   namespace: 'etcd',

@@ -13,7 +13,10 @@ import type { ResourceKind } from '../resource.ts';
 
 const NAMESPACE = 'secrets';
 
-/** CAs of the Talos API. On a worker `issuing` is undefined and `accepted` is its own list, not the one that apid uses. */
+/**
+ * The CAs of the Talos API. On a worker, `issuing` is undefined, and `accepted` is the list from its own config, not
+ * the list that its apid gets from trustd.
+ */
 export interface OsRoot {
   readonly issuing: CertificatesOfKey | undefined;
   /** `machine.acceptedCAs` in order, the issuing one appended last. */

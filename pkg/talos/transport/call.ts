@@ -57,8 +57,9 @@ export async function* exchange<Request, Reply>(
 }
 
 /**
- * apid closes a connection after three keepalive pings during which it has sent no reply. That would end a quiet event
- * stream or a long defragmentation after 30 to 40 seconds. Any reply resets its count.
+ * How often to send an extra request while a call is open. apid closes a connection after three keepalive pings during
+ * which it has sent no reply. That would end a quiet event stream or a long defragmentation after 30 to 40 seconds. Any
+ * reply resets its count.
  */
 const HEARTBEAT_MS = 20_000;
 
@@ -69,7 +70,10 @@ function askVersion(client: Connection['client']): void {
   client.makeUnaryRequest('/machine.MachineService/Version', same, same, Buffer.alloc(0), options, () => undefined);
 }
 
-/** grpc-js also reports its own failures as gRPC statuses. They must not be mistaken for a rejection by the node. */
+/**
+ * Matches the messages of grpc-js for a broken connection. It reports these as gRPC statuses, which must not be
+ * mistaken for a rejection by the node.
+ */
 const BROKEN =
   /^(Connection dropped|Call cancelled|Stream refused|Received RST_STREAM|Received HTTP status code 200|No connection established|No status information|Bandwidth exhausted|Protocol not secure|Failed to start HTTP|Write error|(read|write) E[A-Z]+)/;
 const UNREADABLE = /^(Response message parsing error|Received (HTTP status|compressed|message (compressed|that)))/;

@@ -2,7 +2,7 @@ import type { Identity } from '../machine.ts';
 import type { Connection } from './connection.ts';
 import { TransportFailure } from './failure.ts';
 
-/** A connection lent to one call. */
+/** A connection that one call uses until it releases it. */
 export interface Lease {
   readonly connection: Connection;
   /** Returns the connection to the channel. A `broken` connection is not reused. */

@@ -98,7 +98,7 @@ async function connect(
 
   async function onSocket(socket: Socket): Promise<TLSSocket> {
     socket.on('error', () => undefined);
-    // A load balancer could send a second connection to another node.
+    // Never let grpc-js reconnect, because a load balancer could send the second connection to another node.
     if (isDialed) throw new Error('Connection dropped');
     isDialed = true;
     try {
@@ -138,7 +138,7 @@ async function connect(
   }
 }
 
-/** Unlike `waitForReady`, stops at the first failure. */
+/** Connects, and returns whether the channel became ready. Unlike `waitForReady`, it stops at the first failure. */
 async function becomesReady(client: Client): Promise<boolean> {
   const channel = client.getChannel();
   channel.getConnectivityState(true);
@@ -150,7 +150,10 @@ async function becomesReady(client: Client): Promise<boolean> {
   return state === connectivityState.READY;
 }
 
-/** grpc-js reports why TCP failed only in the status of a call. On a failed channel this call is never sent. */
+/**
+ * Finds out why the TCP connection failed by making a dummy call, because grpc-js reports the reason only in a call's
+ * status. The channel has failed, so the call is never sent.
+ */
 function dialError(client: Client): Promise<Error> {
   const same = (bytes: Buffer): Buffer => bytes;
   return new Promise((resolve) => {
@@ -194,7 +197,7 @@ function untrustedServer(
   return new TransportFailure('untrusted-server', 'not-done', detail, coded(code));
 }
 
-/** Only a node in maintenance mode accepts a client without a certificate. No request is sent. */
+/** Whether the node accepts a client without a certificate, as it does only in maintenance mode. Sends no request. */
 async function acceptsAnyone(endpoint: Endpoint, signal: AbortSignal): Promise<boolean> {
   const context = secureContext([], undefined);
   const secure = async (socket: Socket): Promise<TLSSocket> =>

@@ -34,7 +34,8 @@ export function createGrpcClient(
 ): Client {
   const target = {
     ...address,
-    // A closed channel may still dial. A socket created with an aborted signal connects anyway and is never destroyed.
+    // grpc-js may still dial after the channel is closed. A socket created with an already aborted signal connects
+    // anyway and is never destroyed, so give it a new signal that aborts right afterwards.
     get signal(): AbortSignal {
       return signal.aborted ? AbortSignal.timeout(0) : signal;
     },
@@ -43,7 +44,10 @@ export function createGrpcClient(
   return new Client(`${SCHEME}:talos`, new HandshakeCredentials(secure), options);
 }
 
-/** The stock credentials hide the served certificate and the TLS alert. During a rotation both are evidence. */
+/**
+ * Channel credentials that let Ichor do the TLS handshake itself. Those of grpc-js hide the served certificate and the
+ * TLS alert, which show which CAs a node uses and trusts during a rotation.
+ */
 class HandshakeCredentials extends ChannelCredentials {
   readonly #secure: (socket: Socket) => Promise<Socket>;
 

@@ -59,7 +59,10 @@ export function statusFailure(code: number, message: string): TransportFailure |
   return new TransportFailure(verdict.kind, verdict.outcome, said);
 }
 
-/** Before 1.14, Talos refuses a change that needs a reboot with a diff of the config, tokens included. */
+/**
+ * Removes the config diff from an error message. Before 1.14, Talos includes that diff, with tokens, when it refuses a
+ * change that needs a reboot.
+ */
 function withoutDiff(message: string): string {
   return message.replace(/(can't be applied in immediate mode)[\s\S]*/, '$1');
 }
