@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdir, readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 
-/** A shell for evacuation hooks, the libraries that Node.js loads, and their licences. */
+/** The Debian packages in the image: a shell for evacuation hooks, the libraries of Node.js, and their licences. */
 const PACKAGES = ['dash', 'libc6', 'libgcc-s1', 'libstdc++6', 'gcc-12-base'];
 
 /** A package that is part of the image. */

@@ -29,7 +29,7 @@ function fail(message: string): never {
   process.exit(2);
 }
 
-/** Runs `npm pack`, unpacks the tarball into `directory`, and returns it. */
+/** Runs `npm pack`, unpacks the tarball into `directory`, and returns the tarball's bytes. */
 async function pack(spec: string, directory: string): Promise<Buffer> {
   await using destination = await mkdtempDisposable(join(tmpdir(), 'ichor-pack-'));
   execFileSync('npm', ['pack', spec, '--loglevel=error', '--pack-destination', destination.path], {
@@ -89,7 +89,8 @@ async function write(file: string, content: string | Buffer): Promise<void> {
   process.stdout.write(`Built ${file}\n`);
 }
 
-// Packing builds dist/ and selects the files. npm's own tarball is not reproducible, because its modes follow the umask.
+// `npm pack` builds dist/ and selects the files. They are then archived again, because the file modes in npm's own
+// tarball follow the umask, so it is not reproducible.
 const program = join(scratch.path, 'package');
 await pack('.', program);
 await write(`${NAME}.tgz`, gzipSync(tar(scratch.path, 'package')));

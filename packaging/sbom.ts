@@ -20,7 +20,8 @@ export function sbom(debian: readonly DebianPackage[]): string {
   });
   const document = {
     ...npm,
-    // npm adds a random number, the time, its own version and the name of the checkout's directory.
+    // Remove what would differ between builds: npm's random serial number, the time, npm's version and the name of the
+    // checkout's directory.
     serialNumber: undefined,
     metadata: { component: { ...npm.metadata.component, name: manifest.name } },
     components: [...npm.components, ...system],

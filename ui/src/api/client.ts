@@ -27,7 +27,7 @@ export function isRefusal({ code }: ConnectError): boolean {
   return [Code.Unauthenticated, Code.PermissionDenied, Code.NotFound, Code.InvalidArgument].includes(code);
 }
 
-/** Only the name of an operation, to send as a request. */
+/** Keeps only the fields that identify an operation, to send them as a request. */
 export function refOf({ namespace, cluster, name }: OperationRef): OperationRef {
   return { namespace, cluster, name };
 }

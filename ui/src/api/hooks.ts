@@ -22,8 +22,8 @@ const RETRY_MS = 1_500;
 const SILENCE_MS = 25_000;
 
 /**
- * Follows a memoized source, and opens it again `againMs` after it ends or soon after it fails. A hidden tab closes it,
- * because over HTTP/1.1 all tabs share six connections.
+ * Subscribes to a stream, and reopens it `againMs` after it ends or soon after it fails. `source` must be memoized. The
+ * stream is closed while the tab is hidden, because over HTTP/1.1 all tabs share six connections.
  */
 export function useStream<T>(source: Source<T>, againMs = 100): Remote<T> {
   const [remote, setRemote] = useState<Remote<T> & { readonly source?: Source<T> }>({});

@@ -14,7 +14,7 @@ export function setToken(token: string | null): void {
   dispatchEvent(new Event(KEY));
 }
 
-/** Moves the token of the link that `ichor ui` prints out of the address bar. */
+/** Signs in with the token in the link that `ichor ui` prints, and removes the token from the address bar. */
 export function adoptLaunchToken(): void {
   const token = new URLSearchParams(location.hash.slice(1)).get('token');
   if (token === null) return;

@@ -9,7 +9,7 @@ import { causesOf } from './findings.ts';
 
 const MOST_LINES = 10;
 
-/** One notice for each cause of trouble, and the next step. */
+/** Shows a notice for each of the cluster's problems, followed by the recommended next step. */
 export function Assessment({ cluster, target }: { cluster: Cluster; target: ClusterRef }): ReactNode {
   const { next, choices } = cluster;
   return (
@@ -34,7 +34,7 @@ export function Assessment({ cluster, target }: { cluster: Cluster; target: Clus
         <Notice tone="info" title="Next step">
           <Remedies remedies={[next]} />
           {choices.length > 0 && (
-            // Side by side and not numbered, because neither is the default.
+            // The choices are shown side by side and not numbered, because none of them is the default.
             <ul className="choices">
               {choices.map(({ label, step }) => (
                 <li key={label}>

@@ -39,7 +39,7 @@ const REFUSED_RESPONSE = {
 } as const;
 const NOT_READY = { tone: 'danger', label: 'Not ready', title: 'The cluster is not ready' } as const;
 
-/** One cause of trouble. */
+/** One underlying problem of a cluster, with the findings that it explains. */
 export interface Cause extends Finding {
   readonly title: string;
   readonly messages: readonly string[];

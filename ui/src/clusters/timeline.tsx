@@ -23,7 +23,7 @@ function axisOf(materials: readonly Material[], now: number): Axis {
   const first = new Date(from).getUTCFullYear() + 1;
   const step = Math.ceil((to - from) / (6 * 365 * DAY_MS));
   const years = Array.from({ length: 6 }, (_, index) => first + index * step);
-  // A year too close to today or to an edge would overlap another label.
+  // Omit a year label that is too close to today's label or to an end of the axis, where labels would overlap.
   const fits = (left: number): boolean => left > 4 && left < 96 && Math.abs(left - at(now)) > 11;
   return { now, at, years: years.filter((year) => fits(at(Date.UTC(year)))) };
 }

@@ -45,7 +45,7 @@ export function Command({ line }: { line: string }): ReactNode {
   );
 }
 
-/** Commands that have the same effect. */
+/** Shows alternative commands that have the same effect, separated by "or". */
 export function Commands({ lines }: { lines: readonly string[] }): ReactNode {
   return lines.map((line, index) => (
     <Fragment key={line}>

@@ -44,7 +44,7 @@ export function Notice({
   );
 }
 
-/** Stands in for a control that the user may not use. */
+/** Names the permission that the user lacks. It is shown in place of the control that needs that permission. */
 export function MissingRight({ to, right }: { to: string; right: string }): ReactNode {
   return (
     <p className="muted">

@@ -4,7 +4,7 @@ import { Icon } from './icon.tsx';
 
 const KEY = 'ichor.theme';
 
-/** The theme follows the system until the user picks one. */
+/** Switches between the light and dark theme. The system's theme applies until the user picks one. */
 export function ThemeButton(): ReactNode {
   const [chosen, setChosen] = useState(() => localStorage.getItem(KEY));
   useLayoutEffect(() => {

@@ -13,7 +13,10 @@ import { download } from '../download.ts';
 
 const FILES = ['talosconfig', 'kubeconfig'] as const;
 
-/** The hand-off. A user who may download the files can continue only after downloading both. */
+/**
+ * The card for the hand-off to the new talosconfig and kubeconfig. A user who may download these files can continue
+ * only after downloading both.
+ */
 export function Credentials({ operation, may }: { operation: Operation; may: May }): ReactNode {
   const [issued, setIssued] = useState<GetCredentialsResponse>();
   const [saved, setSaved] = useState<readonly string[]>([]);

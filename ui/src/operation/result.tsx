@@ -13,7 +13,7 @@ const VERDICTS: Readonly<Record<string, readonly [Tone, string]>> = {
   'not verified': ['warning', 'Not tried everywhere'],
 };
 
-/** What happened to the old value of one secret. */
+/** A badge that shows what happened to the old value of one secret in the operation. */
 export function Verdict({ result, target }: { result: Result; target: string }): ReactNode {
   const { result: verdict = '', how } = result.secrets.find((each) => each.target === target) ?? {};
   const [tone, text] = VERDICTS[verdict] ?? ['neutral', 'Not rotated'];

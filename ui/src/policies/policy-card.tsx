@@ -8,7 +8,7 @@ import { clusterPath, operationPath } from '../routes.ts';
 import { targetTitle } from '../targets.ts';
 import { Approval } from './approval.tsx';
 
-/** Most urgent first. */
+/** The badge style for each policy state, most urgent first. */
 const STATES: Readonly<Record<string, Look>> = {
   Blocked: { tone: 'danger' },
   Rotating: { tone: 'info', icon: 'spinner' },

@@ -7,7 +7,7 @@ import { Figures } from '../components/layout.tsx';
 import { count, span, words } from '../format.ts';
 import { hasHandoff } from '../targets.ts';
 
-/** What changes, what to check, who is cut off, what is interrupted, and the point of no return. */
+/** Shows a rotation plan: its changes, what to check, who loses access, the downtime and the point of no return. */
 export function PlanView({ plan, targets }: { plan: Plan; targets: readonly string[] }): ReactNode {
   const { minReboots, maxReboots, downtimeSeconds, workloads, pointOfNoReturn, lastBackupAt } = plan;
   const texts = (...ranks: string[]): string[] =>

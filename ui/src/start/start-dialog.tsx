@@ -36,7 +36,7 @@ interface Reviewed {
 
 interface StartProps {
   readonly target: ClusterRef;
-  /** Another operation is unfinished, and only the response to a leak may go ahead of it. */
+  /** Offer only a rotation of leaked secrets, the one kind that may start while another operation is unfinished. */
   readonly isLeakOnly?: boolean;
 }
 
@@ -64,7 +64,7 @@ function Steps({ target, isLeakOnly }: Required<StartProps>): ReactNode {
   const [reviewed, setReviewed] = useState<Reviewed>();
   const action = useAction();
   const hasAll = targets.length === ALL.length;
-  // After a leak every workload restarts anyway.
+  // Restarting pods is a choice only in a routine rotation, because after a leak every workload restarts anyway.
   const affectsPods = !compromised && targets.some((name) => name === 'kubernetes' || name === 'service-account');
   async function plan(): Promise<void> {
     const request = {
