@@ -22,8 +22,8 @@ export function approvalOf(observation: PolicyObservation, { status }: Tracked, 
   const { annotations = {} } = policy.metadata;
   if (annotations[APPROVE_ANNOTATION] === checkValue)
     return approvedBy(annotations[APPROVED_BY_ANNOTATION] || 'A user whose name was not recorded');
-  // A Standby that this policy selects and that has never reported is known to be unprepared.
-  // After a leak the old keys go, so only a person may decide to continue without the Standby.
+  // The timer needs a report from the Standby in two more cases. If this policy also selects the Standby, no report
+  // means that it is unprepared. After a leak the old keys are removed, so only a person may continue without it.
   const needsReport =
     policy.spec.etcdEncryption?.deterministic?.requireStandbyReport || clusters.length > 1 || replacesLeakedKey;
   const mayBePrepared = standby === 'Prepared' || (standby === 'Unknown' && !needsReport);

@@ -16,7 +16,7 @@ export function dueRotations(observation: PolicyObservation, tracked: Tracked): 
   const { now, settings, policy } = observation;
   const { etcdEncryption } = policy.spec;
   const encryption = tracked.cluster.side?.role === 'Standby' ? undefined : etcdEncryption;
-  // The Standby cannot read what the Active writes with a manually rotated key.
+  // A manual rotation on the Active makes a new revision due, because the Standby does not have the manual key.
   const isOffPair = encryption?.deterministic !== undefined && tracked.status.replacedBy !== undefined;
   const isChanged =
     encryption !== undefined &&
@@ -34,7 +34,10 @@ export function dueRotations(observation: PolicyObservation, tracked: Tracked): 
     .sort((a, b) => a.at - b.at);
 }
 
-/** Counts from the start of the last run, so that a weekly rotation does not drift out of its weekly window. */
+/**
+ * When the next rotation of this kind is due. The interval counts from the start of the last run, so that a weekly
+ * rotation does not drift out of its weekly window.
+ */
 function keyDue({ status, cluster }: Tracked, kind: RunKind, interval: string | undefined): number {
   if (interval === undefined) return Number.POSITIVE_INFINITY;
   const recorded = cluster.status?.rotated?.find(({ name }) => KIND_OF[name] === kind)?.at;

@@ -1,8 +1,8 @@
 import type { LeakedSecret } from '../../api/v1alpha1/leaked-secrets.ts';
 import type { PolicyObservation } from './model.ts';
 
-// A leak retires every revision that was issued before it was known. The seed bundle that first lists a leaked key
-// starts a clean revision, so the sides agree on that without comparing clocks or keys.
+// A leak retires every key revision that was issued before the leak was known. The first safe revision is the one whose
+// seed bundle first lists the leaked key, so both sides find it without comparing clocks or keys.
 
 type Lists = Pick<PolicyObservation, 'clusters' | 'seeds' | 'reports'>;
 
@@ -19,7 +19,7 @@ export function pairLeaks({ clusters, seeds, reports }: Lists): LeakedSecret[] {
   });
 }
 
-/** The leaked secrets that no seed bundle lists yet. Reports carry them until the next one does. */
+/** The leaked secrets that no seed bundle lists yet. Each side lists them in its report until a seed bundle does. */
 export function unpublishedLeaks(lists: Lists): LeakedSecret[] {
   return pairLeaks(lists).filter((entry) => firstListing(lists, entry) === Number.POSITIVE_INFINITY);
 }

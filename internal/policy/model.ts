@@ -42,9 +42,9 @@ export interface ObservedCluster {
   readonly rival?: string | undefined;
   /** All its operations, whoever created them. */
   readonly operations: readonly TalosOperation[];
-  /** The operation of the policy's current run is gone, and left no evidence that it completed. */
+  /** The operation of the policy's current run is gone, and the store has no record that it completed. */
   readonly isRunUnverified?: boolean | undefined;
-  /** On adoption: whether it already encrypts as the policy declares. */
+  /** Whether the cluster already encrypts as the policy declares. Read when the policy first selects the cluster. */
   readonly matchesSettings?: boolean | undefined;
   /** The KMS plugin reports another key than the one that the objects were verified under. */
   readonly kmsKeyChanged?: boolean | undefined;
@@ -61,7 +61,7 @@ export interface ObservedSeed {
   readonly bundle: SeedBundle;
   readonly checkValue: string;
   readonly keyFingerprint: string;
-  /** The settings digest with the bundle's provider and resources. */
+  /** The digest of the policy's encryption settings, with the provider and resources taken from the seed bundle. */
   readonly settings: string;
 }
 

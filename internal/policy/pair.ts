@@ -11,14 +11,14 @@ export interface Side {
   /** The revision that this side rolls out now or next, and its seed bundle if that exists. */
   readonly next: number;
   readonly seed: ObservedSeed | undefined;
-  /** A leak has retired `next`. */
+  /** Whether revision `next` was issued before a leak became known, so that its key is not safe. */
   readonly isRetired: boolean;
   /** Why nothing may start or be approved. */
   readonly blocker: Verdict | undefined;
   readonly peers: readonly PairReport[];
 }
 
-/** Undefined unless the policy uses deterministic keys. */
+/** A cluster's state as one side of a pair. Undefined unless the policy uses deterministic keys. */
 export function sideOf(observation: PolicyObservation, tracked: Tracked): Side | undefined {
   const { policy, reports } = observation;
   if (policy.spec.etcdEncryption?.deterministic === undefined) return undefined;
@@ -131,7 +131,8 @@ function phaseOf({ operation, status, cluster }: Tracked, seed: ObservedSeed | u
   if (status.current.checkValue === undefined) return 'Preparing';
   if (!operation.spec.keyRotation?.awaitApproval) return 'Activating';
   const { generation, annotations, deletionTimestamp } = operation.metadata;
-  // After the target is swapped, the status describes the previous key until the engine has seen the change.
+  // After the operation is given another key, its status describes the previous key until the engine has
+  // seen the change.
   const isLoaded =
     operation.status.reason === 'WaitingApproval' &&
     operation.status.observedGeneration === generation &&

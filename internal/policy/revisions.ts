@@ -3,7 +3,10 @@ import type { PairReport, PolicyClusterStatus, SeedBundle } from '../../api/v1al
 import { firstCleanRevision } from './leaks.ts';
 import type { ObservedSeed, PolicyObservation, Tracked } from './model.ts';
 
-/** Revisions with random keys do not count: each side numbered those on its own. */
+/**
+ * The last revision that the cluster completed with a derived key, or 0. Revisions with random keys do not count,
+ * because each side numbered those on its own.
+ */
 export function derivedRevision({ revision, checkValue }: PolicyClusterStatus): number {
   return checkValue === undefined ? 0 : revision;
 }
@@ -44,7 +47,10 @@ export function bundlesOf({ seeds }: Pick<PolicyObservation, 'seeds'>): SeedBund
   return seeds.map(({ bundle }) => bundle);
 }
 
-/** A side that is behind catches up to the other's active revision: the objects were rewritten under that one. */
+/**
+ * The key revision that this side rolls out next. A side that is behind skips to the other side's active revision,
+ * because the stored objects were re-encrypted with that key.
+ */
 export function nextRevision(observation: PolicyObservation, tracked: Tracked, peers: readonly PairReport[]): number {
   const seeds = bundlesOf(observation);
   const newest = seeds.at(-1);

@@ -56,7 +56,7 @@ function ownVerdict(observation: PolicyObservation, tracked: Tracked): Verdict |
     return waiting('PolicyConflict', `the older policy ${cluster.rival} also selects it`);
   const retryAt = Date.parse(status.abortedAt ?? '') + RETRY_AFTER_ABORT_MS;
   const side = sideOf(observation, tracked);
-  // The revision that replaces a leaked key waits only if it is the one that was aborted.
+  // A revision that replaces a leaked key skips the retry delay after an abort, unless it was the aborted revision.
   const isUrgent = side?.status.replacesLeakedKey === true && side.next !== status.abortedRevision;
   if (retryAt > observation.now && !isUrgent)
     return blocked('OperationAborted', `its operation was deleted; retrying after ${timestamp(retryAt)}`);

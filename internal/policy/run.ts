@@ -32,7 +32,7 @@ const WITHOUT_DEADLINE: readonly Reason[] = [
   'AwaitingClients',
 ];
 
-/** Starts a run by naming its operation in the status. Every replica arrives at the same name. */
+/** Starts a run by naming its operation in the status. Every controller replica computes the same name. */
 export function claim(observation: PolicyObservation, tracked: Tracked, kind: RunKind): Tracked {
   const { now, policy } = observation;
   const { cluster, status } = tracked;
@@ -132,7 +132,10 @@ export function runAction(observation: PolicyObservation, tracked: Tracked): Pol
     : undefined;
 }
 
-/** In a pair the seed bundle is the target, so a change of the spec waits for the next revision. */
+/**
+ * The write that a run needs next on one side of a pair. The run takes its settings from the seed bundle, so a change
+ * of the policy's spec applies only from the next revision.
+ */
 function pairAction(
   observation: PolicyObservation,
   tracked: Tracked,
@@ -171,7 +174,7 @@ function isRootReplaced({ seeds }: PolicyObservation, { status }: Tracked): bool
   return current !== undefined && current.checkValue !== status.checkValue;
 }
 
-/** Until Issuing nothing is encrypted with the new key, so it can be replaced. */
+/** Whether the operation can still switch to another new key. It can until Issuing, when encryption with it starts. */
 function canRetarget({ metadata, status }: TalosOperation): boolean {
   return metadata.deletionTimestamp === undefined && !isAtLeast(status.stage, 'Issuing');
 }

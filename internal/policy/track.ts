@@ -69,7 +69,7 @@ export function ownOperations(policy: string, { operations }: ObservedCluster): 
     .sort((a, b) => runNumber(a) - runNumber(b));
 }
 
-/** What a run records on its operation. */
+/** The annotations that link an operation to the policy and the run that created it. */
 export function runAnnotations(policy: string, { run, number, settings, seed }: RunTarget): Record<string, string> {
   return {
     [POLICY_LABEL]: policy,

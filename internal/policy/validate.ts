@@ -2,7 +2,7 @@ import type { RotationPolicySpec } from '../../api/v1alpha1/resources/index.ts';
 import type { PolicyObservation } from './model.ts';
 import { durationMs, nextOpening } from './time.ts';
 
-/** The status lists every cluster, and must fit into one object. */
+/** The most clusters that a policy may select. The status lists every cluster, and must fit into one object. */
 export const MAX_CLUSTERS = 500;
 
 type Check = readonly [isWrong: unknown, problem: string];

@@ -14,7 +14,8 @@ export function wrongKey(observation: PolicyObservation, tracked: Tracked): Verd
       : 'waiting for the Active to issue a revision';
     return blocked('KeyLeaked', `its encryption key has leaked; ${why}`);
   }
-  // Each side issues its own seed bundle if both were Active while they could not see each other.
+  // Find a peer with a different key for the same revision. That happens if both were Active while they
+  // could not see each other.
   const other = side?.peers.find(
     (peer) => peer.phase === 'Active' && peer.revision === revision && peer.checkValue !== checkValue,
   );

@@ -19,7 +19,8 @@ export function aborted(context: Context): Decision | undefined {
     return act({ kind: 'abandon', uncordon: [], keepsRecord: true }, 'Abandoning', message);
   }
   if (!abandonable) return held(context, `in ${stage} it is too late to roll back: ${why}`);
-  // Tracks undo nothing in Pending, so a status that was copied before the first apply has to start first.
+  // A restored status may say Pending although nodes have changed. Nothing is rolled back in Pending, so first move to
+  // the stage that the nodes have reached.
   if (status.stage === 'Pending' && stage !== 'Pending') return start(context);
   // Tracks abort in reverse order. Only the key track can restore an API server that its change broke, and the CA track
   // needs every API server.
@@ -36,7 +37,8 @@ function release(context: Context, why: string): Decision {
   const owner = context.stage === 'Pending' && askTracks(context, (track) => track.record(context).adoptedFrom);
   const cordoned = cordonedByUs(context).map(({ name }) => name);
   if (typeof owner === 'string') {
-    // This operation has changed nothing yet, and the record may hold the only copy of secrets that nodes use.
+    // Keep the other operation's rotation record. This operation has changed nothing yet, and that record may hold the
+    // only copy of secrets that nodes use.
     const message = `aborted in Pending: the record and the node configs belong to operation ${owner} and were kept`;
     return act({ kind: 'abandon', uncordon: cordoned, keepsRecord: true }, 'Abandoning', message);
   }

@@ -1,6 +1,9 @@
 import type { Context } from './context.ts';
 
-/** Ichor reads every node before each batch. A fixed number of batches keeps the calls linear in the node count. */
+/**
+ * The most batches into which the workers are split by default. Ichor reads every node before each batch. A fixed
+ * number of batches keeps the calls linear in the node count.
+ */
 const BATCHES = 10;
 
 /** How many workers get a configuration at once, after the canary. */

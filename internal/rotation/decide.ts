@@ -50,7 +50,8 @@ function over(context: Context): Decision {
   const { metadata, status } = context.observation.operation;
   const open = context.tracks
     .map((track) => track.record(context))
-    // If a track replaces the bundle only after verification, the record found here may belong to a later operation.
+    // Ignore a rotation record that another operation wrote, if its track replaces the bundle only after verification.
+    // That record may belong to a later operation.
     .filter(({ exists, adoptedFrom, verification }) => exists && !(adoptedFrom && verification));
   const unsaved = open.filter(({ isSaved }) => !isSaved);
   if (unsaved.some(({ verification }) => verification === undefined)) {

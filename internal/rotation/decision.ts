@@ -91,16 +91,18 @@ export type Effect =
   | { readonly kind: 'write-repair-record'; readonly record: RepairRecord }
   | { readonly kind: 'revoke-stale-tokens' }
   | { readonly kind: 'restart-apid'; readonly machines: readonly string[] }
-  /** With `only`, during an abort, the other tracks keep their old secrets. */
+  /** Writes the new secrets to the bundle. An abort sets `only` to write just the join secrets. */
   | { readonly kind: 'replace-bundle'; readonly only?: 'join' }
   | { readonly kind: 'reset-authentication'; readonly uid: string }
   | { readonly kind: 'restart-kubelet'; readonly machine: string }
   | { readonly kind: 'publish-root-ca-bundle' }
   | { readonly kind: 'remove-root-ca-bundle' }
   | RestartEffect
-  /** Remove the record, settle the replaced bundle, release the finalizer. */
+  /** Removes the rotation records, applies `spec.previousBundle` to the old bundle, and releases the finalizer. */
   | { readonly kind: 'complete' }
-  /** Remove the record, unless it is another operation's, and the finalizer; the old certificate authorities stay. */
+  /**
+   * Ends an abort: removes the finalizer and, unless it is another operation's, the rotation record. The old CAs stay.
+   */
   | { readonly kind: 'abandon'; readonly uncordon: readonly string[]; readonly keepsRecord?: true };
 
 /**

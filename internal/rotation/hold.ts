@@ -80,7 +80,10 @@ export function waitsAfter(waits: readonly Wait[], decision: Decision, now: numb
 /** The faults of nodes that answer but are unhealthy. */
 const MADE_UNWELL = new Set<Reason>(['ProvingMachine', 'EtcdNotWhole', 'ApiServerNotReady', 'NodeNotReady']);
 
-/** A control plane on old CAs can break the others: it may lead etcd, or sign their kubelets' certificates. */
+/**
+ * Adds a hint to the message if another control plane is two stages behind. A control plane on old CAs can break other
+ * nodes: it may lead etcd, or sign their kubelets' certificates.
+ */
 function withLikelyCause(context: Context, blocker: Blocker): Blocker {
   const left = controlPlanes(context)
     .filter(isKnown)

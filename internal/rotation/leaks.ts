@@ -23,7 +23,7 @@ export function leakedTargets(replaced: readonly Target[]): readonly Target[] {
   return replaced.every(isJoinTarget) ? JOIN_TARGETS : TARGETS;
 }
 
-/** The entries for the secrets in `held` that have leaked. A key is the same key under any target. */
+/** The entries for the secrets in `held` that have leaked. They match by fingerprint, whatever the target. */
 export function leakedAmong(
   leaked: readonly LeakedSecret[],
   held: readonly Pick<HeldSecret, 'fingerprint'>[],

@@ -34,9 +34,10 @@ import {
 import { holdsVirtualIp } from './virtual-ip.ts';
 
 /**
- * The one rollout. It brings every node to the current config of every track: control planes one at a time, each
- * verified before the next (Talos does not coordinate API server restarts), then one worker as a canary, then the other
- * workers in batches. It runs in every reconcile, so a node that is new, was replaced or went back reopens the stage.
+ * The config rollout that all operations share. It brings every node to the current config of every track: control
+ * planes one at a time, each verified before the next (Talos does not coordinate API server restarts), then one worker
+ * as a canary, then the other workers in batches. It runs in every reconcile, so a node that is new, was replaced or
+ * went back reopens the stage.
  */
 export function pass(context: Context): Decision | undefined {
   const unknown = nodesApproved(context) ?? everyMachineKnown(context);
@@ -47,7 +48,10 @@ export function pass(context: Context): Decision | undefined {
   return (early && passWorkers(context, early)) ?? passControlPlanes(context) ?? passWorkers(context, context);
 }
 
-/** A changed node is verified before another one changes, even if an earlier node has meanwhile reverted its config. */
+/**
+ * Updates the control planes one at a time. A changed node is verified before another one changes, even if an earlier
+ * node has meanwhile reverted its config.
+ */
 function passControlPlanes(context: Context): Decision | undefined {
   const all = controlPlanes(context).filter(isKnown);
   const pending = all.filter((machine) => isPending(context, machine));
@@ -76,8 +80,8 @@ function passControlPlanes(context: Context): Decision | undefined {
 }
 
 /**
- * A node with an earlier config may still have a restart pending. If a track can check it, the node must have loaded
- * that config before it gets the next one.
+ * Blocks until a node has loaded its present config, if a track can check that, before it gets the next one. A restart
+ * for the present config may still be pending.
  */
 function unsettled(context: Context, machine: KnownMachine): Blocker | undefined {
   const tracks = context.tracks.filter((track) => track.unloaded !== undefined);
@@ -86,8 +90,9 @@ function unsettled(context: Context, machine: KnownMachine): Blocker | undefined
 }
 
 /**
- * The kube-controller-manager leader goes last if kubelets are about to request certificates. Nothing signs them for
- * about 15 s after it restarts, and a kubelet that waits for one cannot restart its kube-apiserver.
+ * The control plane to update next. The kube-controller-manager leader goes last if kubelets are about to request
+ * certificates. Nothing signs them for about 15 s after it restarts, and a kubelet that waits for one cannot restart
+ * its kube-apiserver.
  */
 function nextPlane({ observation }: Context, behind: readonly KnownMachine[]): KnownMachine | undefined {
   const { controllerManager } = observation.kubernetes;
@@ -100,7 +105,8 @@ function nextPlane({ observation }: Context, behind: readonly KnownMachine[]): K
 function passWorkers(context: Context, part: Context): Decision | undefined {
   const all = workers(context).filter(isKnown);
   const behind = all.filter((machine) => isPending(part, machine));
-  // A worker with the old Talos token gets no new certificate from trustd, so its reboot must not wait for that.
+  // Once all workers are updated, skip verifying those that still need a reboot. With the old Talos token they get no
+  // new certificate from trustd, so the reboot would wait forever.
   const due = all.filter((each) => (behind.length > 0 ? !behind.includes(each) : !bootChangeFor(context, each)));
   const blocker = firstAnswer(due, (machine) => unproved(part, machine));
   if (blocker !== undefined) return hold(context, blocker);
@@ -190,7 +196,7 @@ export function remember(
     // A CA change that did not take effect is always sent again, so it needs no digest. Other tracks may withdraw their
     // change, and then verify the node as it is.
     ...(impact.changesCas && tracksOf(context.observation.operation.spec).length === 1 ? {} : { configDigest }),
-    // The key track adds changes after the stage's reboot.
+    // A key change can follow this stage's reboot. Keep the fact that the node has rebooted for its CAs.
     ...(!impact.changesCas && hasRebooted(context, machine) && { rebooted: true }),
     appliedAt: timestamp(context),
   };

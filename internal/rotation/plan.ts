@@ -113,7 +113,7 @@ function commonNotes({ observation, setAside = [], settings, targets: cas }: Con
     changesSigner: changesSigner(targets),
     reboots,
   };
-  // After a leak, Rolling is the default and no choice of the user's.
+  // After a leak, Rolling is the default, so do not warn about it as if the user had chosen it.
   const restartWorkloads = isLeak && spec.restartWorkloads === 'Rolling' ? 'System' : spec.restartWorkloads;
   return [
     ...notes(

@@ -54,7 +54,7 @@ function stagesOfPlanes(context: Context): OperationStage[] {
  */
 export function furthestStage(context: Context): OperationStage {
   const { stage } = context.observation.operation.status;
-  // An operation that has found another one's record has changed nothing itself.
+  // In Pending with another operation's rotation record, the changes on the nodes are not this operation's.
   const isAdopting = stage === 'Pending' && context.tracks.some((track) => track.record(context).adoptedFrom);
   return isAdopting ? stage : latest([stage, ...stagesOfPlanes(context)]);
 }

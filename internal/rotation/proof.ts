@@ -73,7 +73,10 @@ export function unproved(context: Context, machine: KnownMachine): Blocker | und
   return problem === undefined ? undefined : proving(machine, problem);
 }
 
-/** Without a serving certificate, logs, exec and metrics fail on the node, so no other node may follow. */
+/**
+ * The blocker for a kubelet without a serving certificate, naming its CSR. Logs, exec and metrics fail on such a node,
+ * so the rollout must not continue to the next one.
+ */
 function servingCertificatePending({ observation }: Context, { name, talos }: KnownMachine): Blocker {
   const reading = observation.kubernetes.servingRequests;
   // Each kubelet process makes its own request, and approving an earlier one has no effect.
@@ -116,7 +119,7 @@ function provedAt(context: Context, machine: KnownMachine, target: TargetDescrip
 export function apiServerUnclear(context: Context, machine: KnownMachine): Blocker | undefined {
   const { apiServers } = machine.talos.value;
   if (apiServers === undefined || !anyRestartsApiServer(context)) return undefined;
-  // On a node that is cut off, it may be unable to start with the current config.
+  // Allow no kube-apiserver on a node that needs its next config to recover: it may be unable to start one until then.
   if (apiServers.length === 1 || (apiServers.length === 0 && context.cutOff?.has(machine.name))) return undefined;
   return {
     reason: 'ApiServerNotReady',

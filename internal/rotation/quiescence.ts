@@ -15,8 +15,8 @@ const PROXY_MARGIN_MS = 60_000;
 const ADOPTION_MS = CALL_DEADLINE_MS + PROXY_MARGIN_MS + 10_000;
 
 /**
- * After a lost reply, sends nothing until that call can no longer take effect. A reboot marker alone would not protect
- * quorum, because a request that timed out can arrive after the marker is cleared.
+ * After a lost reply, sends nothing until that call can no longer take effect. Recording a reboot in the status is not
+ * enough to protect quorum, because a request that timed out can arrive after that entry is cleared.
  */
 export function quiescence(context: Context): Decision | undefined {
   return firstAnswer(context.status.inFlight, (call) => settle(context, call));

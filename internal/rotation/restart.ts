@@ -5,8 +5,8 @@ import { type Blocker, type Decision, PROVING_RECHECK_MS, waitFor } from './deci
 import { configStageOf, type MachineObservation } from './observation.ts';
 import { anyRestartsApiServer } from './track.ts';
 
-// Every apply or reboot opens a record for its node. The record closes when the node's kube-apiserver is ready in a new
-// pod or boot, or when its deadline passes. While one is open, no control plane changes, forwards or backwards.
+// After an apply or a reboot, a node counts as restarting until its kube-apiserver is ready in a new pod or boot, or
+// until a deadline passes. Meanwhile, no control plane is updated or rolled back.
 
 /** The state of a node before an apply. */
 export type Applied = CaRotationStatus['applied'][number];
@@ -34,14 +34,17 @@ function openRestart(context: Context, machine: KnownMachine): Blocker | undefin
   return why === undefined ? undefined : { reason: 'ProvingMachine', message: `${name}: ${why}`, machines: [name] };
 }
 
-/** No restart follows an apply that did not happen. An apply of CAs alone has no digest on record. */
+/**
+ * Whether a recorded apply reached the node; if it did not, no restart follows. An apply of CAs alone records no config
+ * digest, so the stage of the node's config is compared instead.
+ */
 function hasLanded(context: Context, machine: KnownMachine, { configDigest, stage }: Applied): boolean {
   return configDigest === undefined
     ? configStageOf(stage) === furthestConfig(context, machine)
     : configDigest !== machine.talos.value.configDigest;
 }
 
-/** After a reboot, every process is new. */
+/** Whether this apply is expected to replace the node's kube-apiserver. False after a reboot, which has replaced it. */
 function restartsApiServer(context: Context, { role, talos }: KnownMachine, applied: Applied): boolean {
   if (role === 'worker' || !anyRestartsApiServer(context)) return false;
   return applied.bootID === talos.value.bootId && (applied.apiServerInstance ?? applied.apiServerPod) !== undefined;

@@ -97,7 +97,10 @@ function settled(context: Context): Decision | undefined {
   return mostUrgent(context.tracks.map((track) => track.settle(context)));
 }
 
-/** Tracks are independent within a stage, so one acts while another waits. A block stops them all. */
+/**
+ * Picks one of the tracks' decisions: a block, else an action, else a wait. Tracks are independent within a stage, so
+ * one may act while another waits, but a block stops them all.
+ */
 function mostUrgent(decisions: readonly (Decision | undefined)[]): Decision | undefined {
   const ofKind = (kind: Decision['kind']): Decision | undefined => decisions.find((each) => each?.kind === kind);
   return ofKind('blocked') ?? ofKind('act') ?? ofKind('wait');
@@ -116,8 +119,8 @@ export function replaceBundle(context: Context): Decision {
 }
 
 /**
- * A node that is lost after the last verification does not block completion. A node that changes must be verified
- * again.
+ * Runs the rollout steps until every track has passed its last verification. A node that is lost after the last
+ * verification does not block completion. A node that changes must be verified again.
  */
 function finalRollout(context: Context): Decision | undefined {
   const isVerified = context.tracks.every((track) => track.record(context).verification === 'passed');

@@ -36,8 +36,9 @@ export function withStopFirst(context: Context, decision: Decision): Decision {
 export const KUBEPRISM_RETURN_MS = 40_000;
 
 /**
- * If the cluster endpoint is a control plane, KubePrism has no upstream besides the API servers. A fast rollout would
- * stop the last one before KubePrism has taken the first one back.
+ * Before this node's API server stops, waits until another has been ready long enough for KubePrism to use
+ * it. If the cluster endpoint is a control plane, KubePrism has no upstream besides the API servers, so a
+ * fast rollout could leave it with none.
  */
 function awaitKubePrism(context: Context, machine: KnownMachine): Decision | undefined {
   const times = controlPlanes(context).flatMap(({ name, apiServer }) =>

@@ -3,7 +3,7 @@ import { act, type Decision, PROVING_RECHECK_MS, waitFor } from './decision.ts';
 import { hold } from './hold.ts';
 import type { TalosReading } from './observation.ts';
 
-/** Talos moves the address within about two seconds. */
+/** How long to wait for a virtual IP to move. Talos normally takes about two seconds. */
 const MOVE_MS = 15_000;
 
 /** Whether a control plane holds a virtual IP. It changes last where possible, so that the address moves only once. */
@@ -16,7 +16,10 @@ export function movableAddresses({ virtualIp }: TalosReading): readonly string[]
   return virtualIp === undefined || virtualIp.isPinned ? [] : virtualIp.held;
 }
 
-/** Talos moves a virtual IP when its holder's kubelet stops, and not when a container does. Ichor asks once. */
+/**
+ * Moves the virtual IP off this node by restarting its kubelet, once. Talos moves the address when the kubelet stops,
+ * but not when a container does.
+ */
 export function moveVirtualIp(context: Context, machine: KnownMachine): Decision | undefined {
   const { name } = machine;
   const move = context.status.virtualIpMove;
@@ -24,7 +27,7 @@ export function moveVirtualIp(context: Context, machine: KnownMachine): Decision
   if (move?.machine === name) {
     if (holdsVirtualIp(machine) && waitedSince(context, move.requestedAt) < MOVE_MS)
       return waitFor({ ...about, message: `${name}: waiting for the virtual IP to move` }, PROVING_RECHECK_MS);
-    // The apply records the kubelet that it is to replace.
+    // Wait for the kubelet to run, because the next apply records its start time to detect the next restart.
     if (machine.talos.value.kubelet.running) return undefined;
     return hold(context, { ...about, reason: 'ProvingMachine', message: `${name}: its kubelet is not running` });
   }

@@ -4,7 +4,10 @@ import { isTrust } from './model.ts';
 
 const ITEMS_IN_MESSAGE = 3;
 
-/** After a leak, a CA or key that someone added would outlive the rotation. The user must keep it or remove it. */
+/**
+ * After a leak, blocks while nodes trust a CA or key that is not in the bundle, because it would stay trusted after the
+ * rotation. The user must remove it or list it in `keepTrusted`.
+ */
 export function trustIsKnown({ access, operation }: Pick<Observation, 'access' | 'operation'>): Blocker | undefined {
   const unknown = (access?.items ?? []).filter(
     ({ kind, name }) => isTrust(kind) && !operation.spec.keepTrusted?.includes(name),

@@ -37,7 +37,10 @@ export interface AccessChanges {
 /** The most items that are reported as added, and as removed. */
 const MAX_CHANGES = 200;
 
-/** An item that could not be checked at the end does not count as removed. One that was not checked at the start is added. */
+/**
+ * Compares the access lists from the start and the end of a rotation. An item that could not be checked at the end does
+ * not count as removed. An item that could not be checked at the start counts as added.
+ */
 export function accessChanges(start: AccessList, end: AccessList): AccessChanges {
   const lacking = (list: AccessList, other: AccessList): AccessItem[] => {
     const known = new Set(other.items.map(itemText));

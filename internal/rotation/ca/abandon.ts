@@ -27,7 +27,8 @@ import { caImpact, furthestConfig, issuingNewCa } from './behind.ts';
 import { mayHoldBundle, rootCaBundleRemoved } from './stages/root-ca-bundle.ts';
 
 /**
- * Removes the new CAs from the nodes and pods. CAs from another operation's record stay until this one has resumed it.
+ * Removes the new CAs from the nodes and pods. If they come from another operation's rotation record, and this
+ * operation is still in Pending, they stay.
  */
 export function rollBack(context: Context): Decision | undefined {
   if (context.stage === 'Pending' && context.observation.store.adoptedFrom !== undefined) return undefined;
@@ -82,7 +83,10 @@ function takeBack(context: Context): Decision | undefined {
   return act({ kind: 'revert-config', machine: machine.name, to }, 'Reverting', message, { mark: { applied } });
 }
 
-/** Waits for a limited time. The abort then ends without that node, unless the new keys are still needed. */
+/**
+ * Waits a limited time for a node that delays the rollback. The abort then ends without that node, or blocks if the new
+ * keys are still needed.
+ */
 function patiently(context: Context, blocker: Blocker): Decision | undefined {
   if (isPatient(context)) return waitFor(blocker);
   const why = whyKept(context);
@@ -114,7 +118,7 @@ function isPatient(context: Context): boolean {
   return Math.min(sinceDeletion, sinceLastChange(context)) < context.settings.abandonPatienceMs;
 }
 
-/** No node stops trusting a new CA while another may serve a certificate from it. */
+/** Blocks while any node may serve a certificate from a new CA, because the others must keep trusting that CA. */
 function stillIssuing(context: Context): Blocker | undefined {
   const serving = askNodes(context, (node) => {
     const title = issuingNewCa(context, node)?.title;
@@ -156,7 +160,10 @@ function keepsTrusting(context: Context, { name, role, talos }: KnownMachine, ma
   );
 }
 
-/** A worker's apid copies its accepted CAs from a control plane when its config changes, and keeps them for hours. */
+/**
+ * Blocks while a rolled-back control plane still trusts a new CA. A worker's apid copies its accepted CAs from a
+ * control plane when its config changes, and keeps them for hours.
+ */
 function planeStillTrusting(context: Context): Blocker | undefined {
   const found = stillTrusting(context);
   return found?.machine.role === 'controlplane' ? found.blocker : undefined;
@@ -180,7 +187,8 @@ function strandedWorker(context: Context): KnownMachine | undefined {
 }
 
 /**
- * Talos merges configs that arrive in quick succession. A worker that must refresh its CAs would then see no change.
+ * Blocks until a worker has loaded the config that accepts the new Talos CA. Talos merges configs that arrive in quick
+ * succession, so an earlier rollback would look like no change, and apid would not refresh its CAs.
  */
 function stillLoading({ material }: Context, node: KnownMachine): Blocker | undefined {
   const issuer = material.talos?.new.fingerprint;
@@ -208,7 +216,10 @@ function hurried(context: Context, machine: KnownMachine): Decision | undefined 
   return machine.role === 'worker' ? undefined : kubeletRestart({ ...context, stage, tracks: [] }, machine);
 }
 
-/** Without the record nothing can be rolled back, but the status has the fingerprints of the new CAs. */
+/**
+ * Names the nodes that may keep the new CAs because the rotation record is gone and nothing could be rolled back. It
+ * finds them by the fingerprints in the status.
+ */
 function leftWithoutRecord({ observation, status }: Context): string[] {
   if (observation.store.material !== undefined || status.certificates.length === 0) return [];
   const holders = observation.machines.filter(({ talos }) => {

@@ -11,7 +11,7 @@ export function targetsOf({ operation, store }: Pick<Observation, 'operation' | 
   return sortCaTargets(store.material ? (Object.keys(store.material) as CaTarget[]) : caTargetsOf(operation.spec));
 }
 
-/** The costly readings that the next decision needs. */
+/** Which of the expensive reads of the cluster the next decision needs. */
 export function needsOf({ operation, store }: Pick<Observation, 'operation' | 'store'>): Needs {
   const { caRotation } = operation.status;
   const stage = operation.status.stage === 'Rewriting' ? 'Issuing' : operation.status.stage;

@@ -22,10 +22,13 @@ export interface SettleText {
   readonly ms: number;
 }
 
-/** Four restarts of apid, one after the other. */
+/** The estimated time for the apid restarts, assuming four in sequence. */
 const APID_MS = 30_000;
 
-/** On real Talos, publication took 7 to 20 s after a restart of kube-controller-manager. */
+/**
+ * The estimated time until every kube-root-ca.crt holds the new CA. On real Talos, that took 7 to 20 s after a restart
+ * of kube-controller-manager.
+ */
 const PUBLICATION_MS = 20_000;
 
 /** Whether a settle step waits for anything in this stage of this rotation. */

@@ -148,7 +148,10 @@ function planStage(context: Context, name: Exclude<CaStage, 'Done'>, durations: 
   };
 }
 
-/** The settle periods of Accepting and Finalizing start before a round of reboots and pass during it. */
+/**
+ * How much of a stage's settle time overlaps with reboots, and so adds nothing to the estimate. The settle periods of
+ * Accepting and Finalizing start before a round of reboots and pass during it.
+ */
 function overlapMs(context: Context, name: CaStage, { rebootMs }: Durations): number {
   const overlaps = (name === 'Accepting' || name === 'Finalizing') && anyTarget(context, (target) => target.rolled);
   return overlaps ? controlPlanes(context).length * rebootMs : 0;

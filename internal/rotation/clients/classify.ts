@@ -31,7 +31,10 @@ export function timelineOf(operation: TalosOperation): Timeline {
   };
 }
 
-/** What a rotation means for one caller; `undefined` if nothing. A log names a credential, but never its issuer. */
+/**
+ * Classifies a caller's credential, for example as old or switched; `undefined` if the rotation does not affect it.
+ * This is inferred from IDs and times, because a log never names a credential's issuer.
+ */
 export function stateOf(use: Use, credentials: Activity['credentials'], timeline: Timeline): ClientState | undefined {
   if (use.isOwn || use.credential === 'pod-token' || use.credential === 'rejected') return undefined;
   // A kubelet behind a load balancer is listed as a client, but it renews its own certificate.

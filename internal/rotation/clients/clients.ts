@@ -28,7 +28,7 @@ export function clientsOf({ uses, credentials }: Activity, timeline?: Timeline):
       name,
       ...use,
       firstSeen: Math.min(use.firstSeen, earlier?.firstSeen ?? use.firstSeen),
-      // A watch that is still open has not been counted yet.
+      // Count at least one request, because a watch that is still open is not in `use.requests` yet.
       requests: Math.max(use.requests, 1) + (earlier?.requests ?? 0),
       state,
       lastOldUse: state === 'old' || state === 'unknown' ? use.lastSeen : earlier?.lastOldUse,

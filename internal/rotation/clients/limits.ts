@@ -70,7 +70,7 @@ export function nodeList(names: readonly string[]): string {
   return names.length <= 4 ? names.join(', ') : `${names.slice(0, 3).join(', ')} and ${names.length - 3} more nodes`;
 }
 
-/** UTC, in whole seconds. */
+/** Formats a time as ISO 8601 in UTC, in whole seconds. */
 export function timeOf(time: number): string {
   return `${new Date(time).toISOString().slice(0, 19)}Z`;
 }

@@ -54,7 +54,7 @@ export const MAX_CALLERS = 10_000;
 /** The user of every call to the Talos API before Talos 1.14. */
 export const UNKNOWN_ROLE = '(unknown)';
 
-/** The organization that marks a Talos client certificate as issued by Ichor from this CA. apid logs it. */
+/** The subject organization (O) that marks a Talos client certificate as issued by Ichor from this CA. apid logs it. */
 export function talosMark(caFingerprint: string): string {
   return `${TALOS_MARK_PREFIX}${caFingerprint.slice(0, 16)}`;
 }
@@ -77,7 +77,7 @@ export function nameOf({ user, agent, address }: Pick<Caller, 'user' | 'agent' |
   return `${user}/${program || '-'}@${address || '-'}`.replaceAll(/[\s,]/g, '_');
 }
 
-/** A waiver is a client's name, or its name without the address. */
+/** Whether the user chose not to wait for this client. A waiver is the client's name, with or without its address. */
 export function isWaived(name: string, waivers: readonly string[] = []): boolean {
   return waivers.includes(name) || waivers.includes(name.slice(0, name.lastIndexOf('@')));
 }

@@ -15,7 +15,10 @@ export function coversRotation({ limits }: OldCredentialUse): boolean {
   return !limits.some((limit) => limit.startsWith(PARTIAL_LOGS));
 }
 
-/** `undefined` if no log was read. Clients that were first seen during the rotation come first. */
+/**
+ * Lists the clients that used an old or unknown credential after the rotation started; `undefined` if no log was read.
+ * Clients that were first seen during the rotation come first.
+ */
 export function oldCredentialUse({
   clients,
   operation,

@@ -8,7 +8,8 @@ export function everyMachineKnown(context: Context): Blocker | undefined {
   const { machines, clocksDiffer } = context.observation;
   const blocker = firstUnknown(context);
   const first = machines.find(({ talos }) => !talos.known)?.talos;
-  // Later, a wrong clock is usually that of a node that has just booted, and waiting fixes it.
+  // Report ClocksDisagree only before the start. Later, a wrong clock is usually that of a node that has just booted,
+  // and waiting fixes it.
   const isClock =
     context.stage === 'Pending' && (first?.known === false ? first.blamesClock === 'certainly' : clocksDiffer);
   return wrongExclusion(context) ?? (blocker && isClock ? { ...blocker, reason: 'ClocksDisagree' } : blocker);
@@ -19,7 +20,7 @@ function firstUnknown({ observation }: Context): Blocker | undefined {
   const hasPlane = machines.some(({ role }) => role === 'controlplane');
   const message = machinesIncomplete ?? (hasPlane ? undefined : 'no control plane was found');
   const incomplete = message === undefined ? undefined : ({ reason: 'MachineListIncomplete', message } as const);
-  // A stray Node also explains what is wrong with the machine that took its address.
+  // Report a Node that has no machine first, because it also explains the error from the machine that took its address.
   if (machinesIncomplete !== undefined && strayNodes.length > 0) return incomplete;
   return machines.map(whyUnknown).find((each) => each !== undefined) ?? incomplete;
 }

@@ -26,8 +26,8 @@ export function nodesReady(context: Context): Blocker | undefined {
 }
 
 /**
- * A replaced or reset node whose config has the revoked bootstrap token cannot register until it gets the new one. A
- * lost rotation may have revoked it before this one starts.
+ * Whether a replaced or reset node cannot register because its config has the revoked bootstrap token. An earlier
+ * rotation whose record was lost may have revoked the token before this one starts.
  */
 function cannotRegister(context: Context, machine: MachineObservation): boolean {
   const { observation } = context;
@@ -41,7 +41,10 @@ function cannotRegister(context: Context, machine: MachineObservation): boolean 
   return !anyOf(heldBy(context, machine, 'new'), ({ hasSecret }) => hasSecret);
 }
 
-/** An API server that has dropped the old CA refuses a kubelet that has not. Only its next config lets that kubelet in. */
+/**
+ * Whether an API server that has dropped the old CA refuses this node's kubelet, which has not. The kubelet can connect
+ * again only after the node gets its next config.
+ */
 function isShutOut(context: Context, machine: MachineObservation): boolean {
   if (configStageOf(context.stage) !== 'Dropping' || !isKnown(machine)) return false;
   const { kubelet, standing } = machine.talos.value;

@@ -60,7 +60,7 @@ export function replacementsOf({ metadata, status }: TalosOperation): Replacemen
 export function changesIn(operation: TalosOperation): SecretChange[] {
   const { metadata, spec, status } = operation;
   if (status.stage === 'Pending' || keepsKey(spec)) return [];
-  // Join secrets change node by node in Accepting, and a trial in a KubeSpan mesh can still be given up.
+  // No change is final in Accepting: join secrets still change node by node, and a KubeSpan trial can still roll back.
   const isFinal = (target: Target): boolean =>
     isAtLeast(status.stage, 'AwaitingCredentials') &&
     !abandonableAt(status.stage, isJoinTarget(target) ? [target] : targetsOfOperation(operation)).abandonable;
@@ -73,7 +73,7 @@ export function changesIn(operation: TalosOperation): SecretChange[] {
   }));
 }
 
-/** Replacements as changes. */
+/** Converts pairs of old and new fingerprints to history entries. `rest` supplies the other fields. */
 export function asChanges(
   replacements: readonly Replacement[],
   rest: (target: Target) => Omit<SecretChange, 'target' | 'from' | 'to'>,
@@ -96,7 +96,7 @@ export function undated(
   return { target, ...(from !== undefined && { from }), to, outcome, operation: '', startedAt };
 }
 
-/** Equal for the entries of one change, whatever their outcome. */
+/** An ID that is the same for all history entries of one change, whatever their outcome. */
 export function changeId({ target, from, to, uid, operation }: SecretChange): string {
   return [target, from, to, uid ?? operation].join(' ');
 }

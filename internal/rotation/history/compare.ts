@@ -22,7 +22,7 @@ export interface Comparison {
   readonly differences: readonly Difference[];
 }
 
-/** What is known of the order of secrets. */
+/** The two copies of the history of secret changes: the store's own, and the one published in the cluster. */
 export interface Histories {
   readonly own: History;
   /** The cluster's copy, which may be forged. */

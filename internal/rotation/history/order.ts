@@ -16,7 +16,7 @@ export function relation(history: History, target: Target, stored: string, onNod
   return isNodeAhead ? 'store-is-behind' : 'node-is-behind';
 }
 
-/** Whether one of the other values is provably newer. */
+/** Whether the history shows that one of `others` is newer than `value`. */
 export function isOlderThanAny(history: History, target: Target, value: string, others: readonly string[]): boolean {
   return others.some((other) => relation(history, target, value, other) === 'store-is-behind');
 }
@@ -26,7 +26,7 @@ export function replacementOf(history: History, target: Target, value: string): 
   return stepsOf(history, target).find(({ from, outcome }) => from === value && outcome !== 'begun');
 }
 
-/** The values that are older than `value`, or that have been replaced in any case. */
+/** The values of a secret that are older than `value`, and any others that a rotation has replaced for good. */
 export function valuesBehind(history: History, target: Target, value: string): string[] {
   const steps = stepsOf(history, target);
   return steps.flatMap(({ from, to, outcome }) =>

@@ -23,7 +23,7 @@ const TRIAL_MS = 180_000;
 /** The plan's text for the longest interruption: a full trial, plus the time that the old tunnels need to recover. */
 export const MESH_INTERRUPTION = 'traffic between nodes, etcd included, stops for up to 3.5 minutes';
 
-/** A commit must arrive before the first node rolls back. */
+/** How long after a trial starts Ichor may still commit it. The commit must arrive before any node rolls back. */
 const COMMIT_WITHIN_MS = TRIAL_MS - CALL_DEADLINE_MS - 15_000;
 
 const NO_IMPACT = { restartsApiServer: false, restartsKubelet: false, changesCas: false, isCutOff: false };
@@ -45,7 +45,10 @@ function whyUnsafe(context: Context): string | undefined {
   return length % 2 === 0 ? `a split of the ${length} control planes could leave neither half with quorum` : undefined;
 }
 
-/** A node gets another KubeSpan address with the new cluster ID: at once on Talos 1.9, otherwise at its next boot. */
+/**
+ * Refuses a new cluster identity if a node uses its KubeSpan address for etcd or as its node IP. That address changes
+ * with the cluster ID: at once on Talos 1.9, otherwise at its next boot.
+ */
 function whyRenumbered({ observation }: Context): string | undefined {
   const node = observation.machines.find((each) => nodeJoin(each)?.mesh?.meshAddress !== undefined);
   return (
@@ -54,7 +57,10 @@ function whyRenumbered({ observation }: Context): string | undefined {
   );
 }
 
-/** Each change of identity drops a node's peers, the rollback too. Only the discovery service brings them back. */
+/**
+ * Refuses a new cluster identity unless the nodes reach the discovery service. Every change of identity, even a
+ * rollback, drops a node's KubeSpan peers, and only that service restores them.
+ */
 function whyNoDiscovery(context: Context): string | undefined {
   for (const node of due(context)) {
     const error = nodeJoin(node)?.mesh?.discoveryError;

@@ -97,7 +97,7 @@ function whyLost(context: Context): string | undefined {
   const { new: values } = record.value;
   const [held, wanted] = [Object.keys(values).join(', '), joinTargets(context.observation).join(', ')];
   if (held !== wanted) return `joinrotation.yaml belongs to a rotation of ${held}; rotate those targets to finish it`;
-  // In Pending no node has the secrets, and a record that went missing has been replaced.
+  // Skip the comparison in Pending: no node has the secrets yet, and a missing joinrotation.yaml is created again.
   if (status.stage === 'Pending') return undefined;
   return (status.joinRotation?.secrets ?? []).every((each) => values[each.name] === each.new)
     ? undefined
@@ -122,8 +122,8 @@ function change(context: Context, node: KnownMachine): Change | undefined {
 }
 
 /**
- * A worker that boots without a trustd that accepts its token has no Talos API. So the workers change while one control
- * plane has the new token and the others still have the old one.
+ * Lets the workers change while one control plane has the new Talos token and the others still have the old one. A
+ * worker that boots without a trustd that accepts its token has no Talos API.
  */
 function workersFirst(context: Context): Context | undefined {
   const holds = (side: 'old' | 'new') => (node: KnownMachine) =>
@@ -163,8 +163,8 @@ function abort(whole: Context): Decision | undefined {
 }
 
 /**
- * While the other tracks roll back, a node may get a config with old tokens. An unreadable node no longer blocks the
- * abort.
+ * During an abort, replaces the tokens again on a node that got old ones while the other secrets were rolled back. At
+ * this point, an unreadable node no longer blocks the abort.
  */
 function staysReplaced(context: Context): Decision | undefined {
   if ((everyMachineKnown(context) ?? everyNodeRead(context)) !== undefined) return undefined;

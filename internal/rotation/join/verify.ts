@@ -36,7 +36,10 @@ export function revokeFirst(context: Context): Decision | undefined {
 /** How long the operation does other work before it retries a deletion that failed or was undone. */
 const REVOKE_RETRY_MS = 45_000;
 
-/** Up to Talos 1.12, a control plane with the old config creates the Secret again. So does a restore of etcd. */
+/**
+ * Deletes the old bootstrap token's Secret if it has come back. Up to Talos 1.12, a control plane with the old config
+ * creates the Secret again. So does a restore of etcd.
+ */
 export function revokeAgain(context: Context): Decision | undefined {
   const { spec, status } = context.observation.operation;
   const { hasOldSecret } = joinOf(context);
@@ -56,7 +59,10 @@ function revoke(context: Context): Decision {
 /** How long Talos gets to create a token's Secret. From 1.13 it never does for an ID that the cluster has had before. */
 const CREATION_MS = 60_000;
 
-/** Every control plane refuses the old tokens and accepts the new ones, and the old Secret has not come back. */
+/**
+ * Waits until every control plane refuses the old tokens and accepts the new ones. Deletes the old bootstrap token's
+ * Secret if it has come back.
+ */
 export function oldTokensRefused(context: Context): Decision | undefined {
   const { probes, hasOldSecret, lacksNewSecret } = joinOf(context);
   if (probes === undefined) return waitFor({ reason: 'ProvingRefusal', message: 'trying the old and the new tokens' });

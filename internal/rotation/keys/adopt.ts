@@ -43,8 +43,9 @@ export function adoptLayouts(found: readonly NodeLayout[]): EncryptionLayout {
 }
 
 /**
- * During a key removal, some nodes already have the write key under its final name, while the others still have the old
- * key under that name. No object needs the old key, or the updated nodes could not read that object.
+ * Leaves out an old key whose removal is unfinished. During a key removal, some nodes already have the write key under
+ * its final name, while the others still have the old key under that name. No object needs the old key, or the updated
+ * nodes could not read that object.
  */
 function withoutRemovedKeys(nodes: readonly NodeLayout[]): readonly NodeLayout[] {
   const writers = nodes.flatMap(({ layout }) => layout.flatMap(({ ciphers }) => ciphers.slice(0, 1)));
@@ -68,7 +69,7 @@ function mergeRule(resources: readonly string[], lists: readonly (readonly Ciphe
   );
 }
 
-/** A ciphertext names its key but not the key's bytes, so one name must mean one key. */
+/** Throws if two different keys have the same name, because a ciphertext identifies its key only by name. */
 export function refuseSharedNames(held: readonly { readonly holder: string; readonly cipher: Cipher }[]): void {
   for (const { holder, cipher } of held) {
     const other = held.find((each) => clashes(each.cipher, cipher));

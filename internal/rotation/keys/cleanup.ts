@@ -10,7 +10,10 @@ import { COMPACTION_RECHECK_MS, compactionMinutes } from './room.ts';
 /** A compaction and defragmentation in progress. */
 export type Cleanup = NonNullable<KeyRotationStatus['cleanup']>;
 
-/** The other members compact in the background, and a member counts its free pages only after later writes. */
+/**
+ * The wait between compacting etcd and defragmenting it. The other members compact in the background, and a member
+ * counts its free pages only after later writes.
+ */
 const COMPACTION_SETTLE_MS = 3_000;
 
 /** The decision to start a cleanup. `why` explains it. */
@@ -52,7 +55,10 @@ export function cleanUp(
   };
 }
 
-/** A member and its API server do not answer during a defragmentation, so the gates allow for it as after an apply. */
+/**
+ * Sets the time of a node's last apply to `time`, so that the gates give it the same grace period as after an apply. An
+ * etcd member and its API server do not answer during a defragmentation.
+ */
 export function disturbed(
   { shared: { status } }: KeyContext,
   name: string,

@@ -12,7 +12,10 @@ export function kmsPluginRuns({ observation: { withoutKmsPlugin = [] }, spec }: 
   };
 }
 
-/** Each control plane has its own plugin. Healthy plugins with different keys cannot read each other's objects. */
+/**
+ * Blocks if the KMS plugins of the control planes report different key IDs. Healthy plugins with different keys cannot
+ * read each other's objects.
+ */
 export function kmsKeyShared({ record, nodes }: KeyContext): Blocker | undefined {
   const target = record?.encryption && writerFor(finalLayout(record.encryption.route), 'secrets');
   if (target?.provider !== 'kms') return undefined;

@@ -21,7 +21,10 @@ export function pairPolicy(policies: readonly GoverningPolicy[] = []): Governing
   return policies.find(({ pair }) => pair !== undefined);
 }
 
-/** Only its policy changes the encryption key of a pair, because the Standby must have each key first. */
+/**
+ * Refuses a manual rotation of the encryption key on a cluster in a pair. Only the pair's RotationPolicy may change
+ * that key, because the Standby must have each key first.
+ */
 export function keyIsNotShared({ observation, targets, record, spec }: KeyContext): Blocker | undefined {
   const {
     metadata,

@@ -108,7 +108,10 @@ function encryptionOf(
   };
 }
 
-/** A generated name is derived from the key, which does not exist yet. */
+/**
+ * The plan's label for the key that encrypts Secrets. A generated name is shown as `key-<fingerprint>`, because it is
+ * derived from a key that does not exist yet.
+ */
 function writerLabel(layout: EncryptionLayout): string {
   const cipher = writerFor(layout, 'secrets');
   const isDraft = 'secret' in cipher && cipher.secret.equals(PLACEHOLDER);

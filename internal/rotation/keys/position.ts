@@ -5,7 +5,7 @@ import type { ConfigKeys, KeyRecord } from './observation.ts';
 import { layoutAt, POSITIONS, type Position } from './route.ts';
 import { type SignerStage, signerStage } from './signer.ts';
 
-/** The positions that this rotation passes through. */
+/** The key configs that this rotation passes through, in order: `Before`, then one for each step. */
 export function positionsOf(record: Pick<KeyRecord, 'encryption'> | undefined): readonly Position[] {
   return POSITIONS.slice(0, record?.encryption?.route.length ?? POSITIONS.indexOf('Remove') + 1);
 }
@@ -19,7 +19,7 @@ export function isAt(context: KeyContext, { keys }: KeyNode, position: Position)
   return hasLayout(record, keys.value, position) && (isStray || hasSigner(record, keys.value, stage));
 }
 
-/** Whether a config signs tokens with a key that a lost rotation left. */
+/** Whether a config signs tokens with a key from an earlier rotation whose record was lost. */
 export function signsWithStray({ observation }: KeyContext, { serviceAccount }: ConfigKeys): boolean {
   return observation.store.strays?.includes(serviceAccount?.issuer ?? '') === true;
 }

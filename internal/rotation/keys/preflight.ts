@@ -80,7 +80,10 @@ export function routeExists(context: KeyContext): Blocker | undefined {
   }
 }
 
-/** The scans see only the etcd that Talos runs, so an object elsewhere could lose its key unnoticed. */
+/**
+ * Blocks if an encrypted resource is stored in a separate etcd. Ichor scans only the etcd that Talos runs, so an object
+ * elsewhere could lose its key unnoticed.
+ */
 function oneEtcd({ nodes }: KeyContext, layout: EncryptionLayout): Blocker | undefined {
   for (const { name, keys } of nodes) {
     const resource = keys.value.flags.storedElsewhere.find((each) => writerFor(layout, each).provider !== 'identity');

@@ -1,7 +1,7 @@
 import { type Cipher, type EncryptionLayout, IDENTITY, type LayoutRule } from '../../../pkg/machineconfig/index.ts';
 import { KeyConflictError } from './adopt.ts';
 
-/** kube-apiserver does not start with one of these in its encryption config. */
+/** Resources that cannot be encrypted: kube-apiserver does not start if its encryption config lists one. */
 const FORBIDDEN =
   /^(apiserveripinfo|serviceipallocations|servicenodeportallocations|[^.]+\.(events\.k8s\.io|extensions))$/;
 

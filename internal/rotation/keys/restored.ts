@@ -14,7 +14,10 @@ export interface CurrentEncryption {
   readonly key: EncryptionKey;
 }
 
-/** `undefined` for a cluster that has no encryption key. `stored` are the keys of the bundle. */
+/**
+ * Combines a layout with the key that encrypts Secrets, falling back to the bundle's keys in `stored`. `undefined` for
+ * a cluster that has no encryption key.
+ */
 export function currentEncryption(
   layout: EncryptionLayout,
   stored: readonly EncryptionKey[],
@@ -54,7 +57,7 @@ export function rotationToCurrent({ layout }: CurrentEncryption): KeyRotationSpe
     purgeHistory: true,
   };
   if (isLocalKey(writer)) {
-    // A config allows names that a spec does not. The route then takes the name from the layout.
+    // A machine config allows key names that a spec does not. Omit such a name; `planRoute` takes it from the layout.
     const keyName = KeyRotationSpec.shape.keyName.safeParse(writer.name).data;
     return { ...common, provider: writer.provider, ...(keyName && { keyName }) };
   }

@@ -28,12 +28,12 @@ export function rewritten(context: KeyContext): Decision | undefined {
     return roomMade(context) ?? act(effect, 'Migrating', `${rewrite.done} of ${rewrite.total} objects rewritten`);
   const hasChanged = failed.some(({ kind }) => kind === 'Changed');
   if (remaining === undefined && !hasChanged) {
-    // The check writes test Secrets, which must be removed again if it is repeated after their removal.
+    // The check writes test Secrets. Record that, so that they are deleted even if an earlier set was already deleted.
     const fixtureWrittenAt = status.fixtureWrittenAt ?? timestamp(context.shared);
     return perform({ kind: 'verify-storage', step }, 'VerifyingKeys', { fixtureWrittenAt });
   }
   const message = [remaining, ...causesOf(failed)].filter(Boolean).join('; ');
-  // Each automatic retry would let the webhook change one more object.
+  // Never retry automatically after an admission webhook has changed an object: each retry would change one more.
   const retryMs = hasChanged ? NEVER : Math.min(FIRST_RETRY_MS * 2 ** (round - 1), LONGEST_RETRY_MS);
   if (isRetryDue(context, { time: finishedAt, generation }, retryMs))
     return roomMade(context) ?? act(effect, 'Migrating', `retrying; ${message}`);

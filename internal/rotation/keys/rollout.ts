@@ -38,7 +38,7 @@ const SCAN_VALID_MS = 300_000;
 
 type Rollout = Required<Pick<Track, 'restartsApiServer' | 'change' | 'unrendered' | 'unloaded' | 'awaitNode'>>;
 
-/** The key track's part in the rollout, for the position that the control planes must reach. */
+/** The rollout methods that bring every control plane to the key config that `goalOf` returns. */
 export function rolloutTo(goalOf: (context: KeyContext) => Position): Rollout {
   return {
     restartsApiServer: () => true,
@@ -70,7 +70,10 @@ function onNode<T>(
   };
 }
 
-/** A node that lags gets the previous position first, so that it can read whatever the next node starts to write. */
+/**
+ * The next key change that moves a node towards `goal`. A node that is several steps behind first gets the step before
+ * `goal`, so that it can read whatever the next node starts to write.
+ */
 function changeOf(context: KeyContext, node: KeyNode, goal: Position): Change | undefined {
   if (isAt(context, node, goal)) return undefined;
   const previous = POSITIONS.indexOf(goal) - 1;
@@ -106,7 +109,8 @@ function release(context: KeyContext, position: Position): Decision | undefined 
   if (status.scannedAt !== undefined && !isRetryDue(context, { time: status.scannedAt }, SCAN_VALID_MS))
     return undefined;
   const { unreadable } = status;
-  // Any other rotation returns to the rewrite when the scan finds an object.
+  // If the scan finds an object under an old key, a rotation normally rewrites the objects again. It cannot once a node
+  // has removed a leaked key, so it blocks.
   const cannotReturn = position === 'Remove' && hasRemovedLeakedKeys(context);
   if (cannotReturn && unreadable?.message !== undefined && !isRetryDue(context, unreadable, SCAN_VALID_MS))
     return blockedBy({ reason: 'ObjectUnreadable', message: unreadable.message });

@@ -13,9 +13,9 @@ export interface Database {
 /** The shares of the quota that a rewrite stays below, which leaves room for the cluster's own writes. */
 const MOST_IN_USE = 0.85;
 const LARGEST_FILE = 0.95;
-/** With less room than this share, a rewrite pauses. */
+/** A rewrite pauses when less than this fraction of the etcd quota is left for it. */
 const LEAST_ROOM = 0.02;
-/** With more than this share in use, a rotation does not start. */
+/** A rotation does not start if more than this fraction of the etcd quota is in use. */
 const MOST_AT_START = 0.8;
 
 /** How much can be written, even if no free page can be reused. */
@@ -46,12 +46,12 @@ export function sizesKnown(nodes: readonly KeyNode[]): Blocker | undefined {
   return undefined;
 }
 
-/** Whether a member is too full for the next slice of a rewrite. */
+/** Whether an etcd member is too full for the next batch of a rewrite. */
 export function lacksRoom(member: Database): boolean {
   return roomIn(member) < LEAST_ROOM * member.quotaBytes;
 }
 
-/** The size of the objects that one slice may write. A page of etcd can be half empty. */
+/** How many bytes one batch of a rewrite may write: half of the room left, because etcd pages can be half empty. */
 export function sliceBytes(members: readonly Database[]): number {
   return Math.min(...members.map(roomIn)) / 2;
 }
@@ -104,7 +104,10 @@ export function forecastRoom(
 /** How often a snapshot is taken to see whether the API servers have compacted etcd. */
 export const COMPACTION_RECHECK_MS = 120_000;
 
-/** The longest wait for the API servers: each compaction reaches only as far as the revision of the previous one. */
+/**
+ * The longest wait for the API servers to compact etcd. It takes two intervals, because each compaction reaches only
+ * the revision that was current at the previous one.
+ */
 export function compactionMinutes(compactionSeconds: number): number {
   return Math.ceil((2_000 * compactionSeconds + COMPACTION_RECHECK_MS) / 60_000);
 }

@@ -94,7 +94,7 @@ export function planRoute(before: EncryptionLayout, spec: KeyRotationSpec, key: 
     );
   }
   const rules = selectRules(before, spec.resources ?? []);
-  // The next rotation takes the current provider from this rule, so it must be the one with the plain KMS name.
+  // The rule for Secrets gets the KMS name without a suffix, because the next rotation reads the provider from it.
   const home = rules.findIndex(({ resources }) => resources === ruleFor(rules, 'secrets')?.resources);
   const finals = rules.map(({ resources: [resource = ''], ciphers }, index): Cipher => {
     if (index === home) return target;

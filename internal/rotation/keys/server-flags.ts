@@ -57,13 +57,13 @@ export function externalIssuerOf(
   return [issuer, args.get('service-account-jwks-uri')?.at(-1)].find(isExternal);
 }
 
-/** `group/resource#servers` */
+/** The resource in an `--etcd-servers-overrides` entry: `group/resource#servers` gives `resource.group`. */
 function overriddenResource(override: string): string {
   const [group, plural] = override.split(/[/#]/);
   return [plural, group].filter(Boolean).join('.');
 }
 
-/** A Go duration. */
+/** Converts a Go duration, such as `1h30m`, to seconds. */
 function secondsOf(duration: string): number {
   return [...duration.matchAll(/([\d.]+)([^\d.]+)/g)].reduce(
     (sum, [, count, unit = '']) => sum + Number(count) * (UNIT_SECONDS[unit] ?? 0),

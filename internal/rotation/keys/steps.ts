@@ -59,7 +59,7 @@ export function settleStep(context: KeyContext): Decision | undefined {
   const unfinished = firstOf(FINAL_RULES, context);
   if (unfinished !== undefined || status.verifiedAt !== undefined) return unfinished;
   const verified = { verifiedAt: timestamp(shared) };
-  // No gate applies after this, so the last call that needs an API server comes first.
+  // Delete the test Secrets now. That needs an API server, and no gate checks for one once `verifiedAt` is set.
   if (status.fixtureWrittenAt !== undefined)
     return perform({ kind: 'remove-fixture' }, 'VerifyingKeys', { ...verified, fixtureWrittenAt: undefined });
   return act({ kind: 'update-status' }, 'VerifyingKeys', 'every API server uses the new keys', { after: verified });

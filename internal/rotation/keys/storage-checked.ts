@@ -4,10 +4,13 @@ import { type KeyContext, perform } from './context.ts';
 import { isRetryDue } from './retry.ts';
 import { changesEncryption } from './targets.ts';
 
-/** Each check takes a snapshot of etcd. */
+/** The interval between checks of the stored objects. It is long because each check takes a snapshot of etcd. */
 const RECHECK_MS = 300_000;
 
-/** Longer than a healthy API server takes to become ready after Ichor has restarted it. */
+/**
+ * How long after a change Ichor waits before it looks for objects that an unready API server cannot decrypt. A healthy
+ * API server restarts and becomes ready in less time.
+ */
 const START_MS = 45_000;
 
 /** Before any node changes, finds what would stop the rewrite later. */

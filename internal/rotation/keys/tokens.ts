@@ -21,7 +21,10 @@ const EXTENDED_TOKEN_SECONDS = 3_607;
 const RENEWAL_SHARE = 0.8;
 const LONGEST_RENEWAL_SECONDS = 86_400;
 
-/** The kubelet's sync period, and the minute for which client libraries cache the file. */
+/**
+ * How long a renewed token takes to reach a client: the kubelet's sync period, plus the minute for which client
+ * libraries cache the file.
+ */
 const RELOAD_SECONDS = 180;
 
 /** How long no stale token may be used before the old key is dropped. */
@@ -106,7 +109,10 @@ function notRestarted(
     .filter(({ pods, stalled }) => pods > 0 || stalled === 'by-restart');
 }
 
-/** A workload with broken pods never becomes ready by itself, so Ichor does not wait for that. */
+/**
+ * Restarts the workloads that may have old tokens. If a workload's pods were already broken, Ichor does not wait for a
+ * rollout that someone else started, because it would never finish.
+ */
 function restartHolders(context: KeyContext, holders: readonly TokenHolder[]): RestartProgress {
   const stale = holders.map((holder) => {
     const { restart, ...rest } = holder;
@@ -121,7 +127,10 @@ function restartHolders(context: KeyContext, holders: readonly TokenHolder[]): R
   });
 }
 
-/** Other workloads get their new tokens from the kubelet. A CNI may request its own, which Ichor cannot see. */
+/**
+ * Blocks for up to 24 hours if a network workload cannot be restarted. Other workloads get their new tokens from the
+ * kubelet. A CNI may request its own, which Ichor cannot see.
+ */
 function networkRestarted({ shared, status }: KeyContext, held: readonly StaleWorkload[]): Decision | undefined {
   const network = held.filter(({ system }) => system === 'network');
   const waitMs = Math.min(CNI_TOKEN_MS, shared.settings.tokenWaitLimitMs ?? CNI_TOKEN_MS);
@@ -130,7 +139,10 @@ function networkRestarted({ shared, status }: KeyContext, held: readonly StaleWo
   return blockedBy({ reason: 'OldTokensInUse', message });
 }
 
-/** A client that never rereads its token file only shows in the API servers' count of stale tokens. */
+/**
+ * Waits until the API servers' count of stale token uses stays the same for five minutes, and blocks if it rises. Only
+ * that count reveals a client that never rereads its token file.
+ */
 function noStaleUse({ shared, status, nodes }: KeyContext, holders: readonly TokenHolder[]): Decision | undefined {
   const watching = 'to see whether a client still uses a cached token';
   const staleUses = nodes.reduce(

@@ -72,7 +72,10 @@ function whyLost({ observation, record, status }: KeyContext): string | undefine
     : 'keyrotation.yaml does not hold the keys that this rotation started with';
 }
 
-/** A record that an earlier operation left is reused, because its keys may be on the nodes already. */
+/**
+ * Stores the new keys, writes the test Secrets and checks etcd. A rotation record that an earlier operation left is
+ * reused, because its keys may be on the nodes already.
+ */
 function prepare(context: KeyContext): Decision | undefined {
   const { record, shared, status } = context;
   if (record === undefined) return perform({ kind: 'write-key-record' }, 'KeysStored');
@@ -114,7 +117,7 @@ function inStep(context: KeyContext): Decision | undefined {
   return blocker === undefined ? followNodes(context) : hold(context.shared, blocker);
 }
 
-/** Nothing is encrypted with the new key during Accepting, so a changed spec can replace it. */
+/** Plans the new encryption key again if the spec changes in Accepting, when nothing is encrypted with it yet. */
 function retargeted(context: KeyContext): Decision | undefined {
   const { record, spec, step } = context;
   if (step !== 'Add' || record?.encryption === undefined || record.encryption.request === routeRequest(spec))

@@ -42,7 +42,10 @@ export function withExcludedWorkers(observation: Observation, settings: Settings
   return note === undefined ? decision : { ...decision, message: `${note}. On the other nodes: ${decision.message}` };
 }
 
-/** An abort can neither roll back a worker that is unreachable, nor give it the join secrets that stay replaced. */
+/**
+ * Adds the unreachable excluded workers to the last message of an abort. An abort can neither roll back a worker that
+ * is unreachable, nor give it the join secrets that stay replaced.
+ */
 function namingAway(
   decision: Decision,
   { operation, join }: Observation,
@@ -67,7 +70,7 @@ function isWorthTaking(
   { observation, settings }: { readonly observation: Observation; readonly settings: Settings },
 ): boolean {
   const { reason, caRotation } = observation.operation.status;
-  // After a failed call the others get a turn, so that a worker that refuses every config cannot stop them.
+  // After a failed call the other nodes go first, so that a worker that refuses every config cannot stop them.
   if (decision.kind === 'act') return machinesOf(decision.effect).includes(name) && reason !== 'CallFailed';
   const changedAt = [
     caRotation.applied.find(({ machine }) => machine === name)?.appliedAt,

@@ -14,7 +14,7 @@ export function hasDroppedOldCas({ talos, node }: MachineObservation): boolean {
   return stages.includes('Dropping') && !stages.includes('Issuing');
 }
 
-/** A node that an exclusion may name. A stray Node never has the control plane role here. */
+/** A node that `excludeNodes` may name. A Node object without a machine never has the control plane role here. */
 export interface NamedNode {
   readonly name: string;
   readonly role?: string | undefined;
@@ -27,7 +27,10 @@ export function excludable(observation: Observation): NamedNode[] {
   return [...others.map(({ name }) => ({ name })), ...observation.machines];
 }
 
-/** Why excluding one of these names would have no effect. Unless the nodes are all `listed`, a name may be unknown. */
+/**
+ * Why excluding one of these names would have no effect. `listed` says that `nodes` is complete. If it is not, an
+ * unknown name is accepted, unless it is a node's address.
+ */
 export function invalidExclusion(
   operation: Operation,
   names: readonly string[],
@@ -70,7 +73,7 @@ export const RESET_WORKER = 'reset it at its console and apply a worker config g
 function recoverySteps(missed: readonly Operation[], names: readonly string[]): string {
   const leaked = missed.filter(({ spec }) => spec.rotation?.compromised).flatMap((each) => targetsOfOperation(each));
   const repair = `ichor config apply${leaked.length > 0 ? ` --approve-node ${names.length === 1 ? names[0] : 'NAME'}` : ''}`;
-  // Anyone with the leaked key could pose as a node on that CA.
+  // If the Talos CA leaked, the worker must be reset: anyone with that CA's key could pose as the worker.
   if (leaked.some((target) => isCaTarget(target) && TALOS_API_TARGETS.includes(target))) return RESET_WORKER;
   if (!missed.some(cutsOffTalosApi)) return `start it and run ${repair}`;
   return `if its Talos API still answers, run ${repair}. After a boot it has none, so ${RESET_WORKER}`;

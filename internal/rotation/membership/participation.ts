@@ -32,7 +32,7 @@ export type Participation = 'member' | 'unconcerned' | 'excluded' | 'retiring' |
 
 /** How a node takes part in an operation. */
 export function participationOf(operation: Operation, { name, role, stray }: Node): Participation {
-  // If a stray Node does hide a control plane, the etcd gate finds its member.
+  // Any Node without a machine may be excluded. If it is in fact a control plane, the etcd gate finds its member.
   const mayBeExcluded = role === 'worker' || stray !== undefined;
   if (mayBeExcluded && operation.spec.excludeNodes?.includes(name)) return 'excluded';
   if (role === 'worker') return concernsWorkers(operation) ? (stray ?? 'member') : 'unconcerned';

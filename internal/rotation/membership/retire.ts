@@ -18,7 +18,7 @@ function etcdOf({ talos }: MachineObservation): EtcdReading | undefined {
   return talos.known && talos.value.etcd?.known ? talos.value.etcd.value : undefined;
 }
 
-/** Only a member that has a leader knows the current list. */
+/** The etcd members. Uses the lists of members that see a leader, if any do, because only those lists are current. */
 function etcdMembers(context: Context): EtcdMember[] {
   const readings = controlPlanes(context).flatMap((plane) => etcdOf(plane) ?? []);
   const led = readings.filter(({ leaderId }) => leaderId !== undefined);
@@ -71,7 +71,7 @@ export function whyNotRetirable(context: Context, request: RetireRequest): strin
     : `only ${healthy} of ${members} etcd members are healthy, and a quorum is ${quorum}; restore etcd from a backup if the others are lost`;
 }
 
-/** A machine in maintenance mode has been wiped. */
+/** Whether the machine still answers. One in maintenance mode does not count, because it has been wiped. */
 function isAlive({ talos }: MachineObservation): boolean {
   return talos.known || (talos.why !== 'unreachable' && talos.why !== 'maintenance');
 }
@@ -91,7 +91,7 @@ export function retire(context: Context): Decision | undefined {
   const { applied, retiredNodes = [] } = context.status;
   const memberID = request.memberID ?? member?.id;
   const retired = { name, memberID, remaining: remaining - Number(isReplaced), retiredAt: timestamp(context) };
-  // A replacement with the same name has had none of the applies.
+  // Forget the applies to this node, because a replacement with the same name has received none of them.
   const after = {
     retiredNodes: [...retiredNodes, retired],
     applied: applied.filter(({ machine }) => machine !== name),
@@ -101,7 +101,10 @@ export function retire(context: Context): Decision | undefined {
   return act(effect, 'RetiringNode', `remove ${name} from etcd and Kubernetes`, { after });
 }
 
-/** Talos removes the old member by itself when an empty control plane joins under its name. */
+/**
+ * Whether a new control plane with the same name has already replaced the lost one in etcd. Talos removes the old
+ * member by itself when an empty control plane joins under its name.
+ */
 function isReplacedInPlace(context: Context, request: RetireRequest): boolean {
   const machine = controlPlanes(context).find(({ name }) => name === request.name);
   const own = machine && etcdOf(machine)?.memberId;

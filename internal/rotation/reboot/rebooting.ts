@@ -45,13 +45,19 @@ export function rebooting(context: Context): Decision | undefined {
     : back(context, machine);
 }
 
-/** A node without a clock battery serves a wrongly dated certificate until NTP answers. It counts as still booting. */
+/**
+ * Why a rebooting node cannot be read. A clock error counts as still booting, because a node without a clock battery
+ * serves a wrongly dated certificate until NTP answers.
+ */
 function whyAway(machine: MachineObservation): Blocker | undefined {
   const why = whyUnknown(machine);
   return why && !machine.talos.known && machine.talos.blamesClock ? { ...why, reason: 'MachineUnknown' } : why;
 }
 
-/** Releases before `etcdRebootSince` stored only the time of the last request. */
+/**
+ * Whether the reboot has passed its deadline, counted from the first request. Earlier releases did not store
+ * `etcdRebootSince`, so for them it counts from the last request.
+ */
 function isOverdue(context: Context): boolean {
   const { etcdRebootSince, etcdRestartedAt } = context.status;
   return elapsedSince(context, etcdRebootSince ?? etcdRestartedAt) > context.settings.rebootDeadlineMs;
@@ -67,7 +73,10 @@ function away(context: Context, name: string, why: Blocker | undefined): Decisio
     : waitFor({ reason: 'RebootingEtcd', message, ...(why?.machines && { machines: why.machines }) });
 }
 
-/** Ichor may have been killed between the marker and the call, so a reboot is overdue only after a second request. */
+/**
+ * Whether the reboot was requested a second time. Only then can it be overdue, because Ichor may have been killed
+ * between recording the first request and sending it.
+ */
 function wasAskedAgain({ status }: Context): boolean {
   return status.etcdRebootSince === undefined || status.etcdRestartedAt !== status.etcdRebootSince;
 }
@@ -144,7 +153,7 @@ function back(context: Context, machine: KnownMachine): Decision {
       etcdRestarted: [...context.status.etcdRestarted.filter((each) => each !== machine.name), machine.name],
     }),
   };
-  // Pods that return may need the storage at once.
+  // Readmit the node's storage before the uncordon, because pods that return may need it at once.
   return (
     readmit(context) ?? act(effect, 'RebootingEtcd', `${machine.name} has rebooted and etcd is healthy`, { after })
   );

@@ -33,7 +33,10 @@ export function rollUnlessServed(context: Context): Decision | undefined {
   );
 }
 
-/** On a node that came back two stages behind, the new certificate does not show which CAs etcd trusts. */
+/**
+ * Whether the node came back two stages behind and has not rebooted since. Its etcd may then serve the new certificate
+ * without trusting the new CA.
+ */
 function trustsTooLittle(context: Context, machine: MachineObservation): boolean {
   return isKnown(machine) && startedTooEarly(context, machine);
 }

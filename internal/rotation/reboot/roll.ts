@@ -45,9 +45,9 @@ export const NOT_DRAINING: StatusPatch = {
 };
 
 /**
- * Reboots nodes one at a time: evacuate, cordon, drain, give up leadership, write the marker, reboot. Control planes need
- * it to load the stage's etcd certificates, because Talos does not restart etcd for them. Any node may need it for a
- * track's boot change, and one reboot serves both.
+ * Reboots nodes one at a time: evacuate, cordon, drain, give up leadership, record the reboot in the status, reboot.
+ * Control planes need it to load the stage's etcd certificates, because Talos does not restart etcd for them. Any node
+ * may need it for a track's boot change, and one reboot serves both.
  */
 export function roll(context: Context): Decision | undefined {
   return rollOf(context, controlPlanes(context));
@@ -73,7 +73,7 @@ export function rollOf(context: Context, among: readonly MachineObservation[]): 
     // Only one node is cordoned at a time.
     waiting.find((machine) => machine.name === etcdDraining) ??
     waiting.find((machine) => bootChangeFor(context, machine)?.isDown) ??
-    // Its etcd refuses some members, so quorum would not survive the reboot of another.
+    // An etcd that started with outdated CAs refuses some members, so rebooting another node first would lose quorum.
     waiting.find((machine) => isRolled && machine.role === 'controlplane' && startedTooEarly(context, machine)) ??
     waiting.find((machine) => machine.name === context.status.evacuation?.machine) ??
     // Workers reboot while the remaining control planes still accept their old token.
@@ -90,7 +90,10 @@ export function rollOf(context: Context, among: readonly MachineObservation[]): 
   return prepare(context, next) ?? reboot(context, next);
 }
 
-/** The status has no record of when this node got its config, so only another boot proves that etcd has loaded it. */
+/**
+ * Records the boot ID of a node that has this stage's config but no recorded apply, so that it is rebooted. It is
+ * unknown when the node got the config, so only another boot proves that etcd has loaded it.
+ */
 function markUnmarked(context: Context, machine: KnownMachine): Decision {
   const message = `${machine.name} has the config for this stage, but no reboot is recorded; it will be rebooted`;
   const impact = { ...caImpact(context, machine), restartsApiServer: false };
@@ -148,7 +151,7 @@ function drain(context: Context, name: string): Decision | undefined {
   if (elapsedSince(context, context.status.drainTriedAt) < (isLate ? BLOCKED_RECHECK_MS : DRAIN_RETRY_MS)) {
     return isLate ? blockedBy(blocker) : waitFor(blocker);
   }
-  // Creation times have whole seconds.
+  // The cutoff is one second after the newest pod was created, because creation times have only whole seconds.
   const newest = Math.max(...reading.value.map(({ createdAt = 0 }) => createdAt));
   const { drainCutoff = new Date(newest + 1_000).toISOString() } = context.status;
   const mark = { drainTriedAt: timestamp(context), drainCutoff };

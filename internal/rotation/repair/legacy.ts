@@ -3,7 +3,10 @@ import type { Decision, StatusPatch } from '../decision.ts';
 import { adoption } from '../quiescence.ts';
 import { LEGACY_OWNER, repairOf } from './model.ts';
 
-/** Earlier releases kept a repair's progress in its record. The last call of such a repair may still land. */
+/**
+ * If an earlier release left its progress in the repair record, waits until the last call of that repair
+ * can no longer take effect.
+ */
 export function awaitLegacyCalls(context: Context): Decision | undefined {
   return repairOf(context).record.legacy && adoption(context, LEGACY_OWNER);
 }

@@ -116,8 +116,8 @@ export function secretObjection(seen: Seen): Objection | undefined {
 }
 
 /**
- * A key is removed from a node only if no data is lost, and another control plane shows that the bundle's key is in
- * use.
+ * Why the keys that have drifted must not be restored, if there is a reason. A key is removed from a node only if no
+ * data is lost, and another control plane shows that the bundle's key is in use.
  */
 function keyObjection(seen: Seen): Objection | undefined {
   const { secrets, expendableKeys, withOldKeys = [] } = repairOf(seen);

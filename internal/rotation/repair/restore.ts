@@ -70,7 +70,8 @@ export function change(context: Context, node: KnownMachine): Change | undefined
   );
   const targets = [...cas, ...keys, ...join];
   if (targets.length === 0) return undefined;
-  // A kubelet that was cut off may never have replaced the kube-apiserver, which then already has the right files.
+  // Expect no restart on a node that drift has cut off from the cluster. Its kubelet may never have replaced the
+  // kube-apiserver, which then already has the right files.
   const restarts = (property: 'restartsApiServer' | 'restartsKubelet'): boolean =>
     !isDown &&
     (join.some((target) => JOIN_DESCRIPTORS[target].restartsKubernetes) ||
@@ -86,7 +87,8 @@ export function change(context: Context, node: KnownMachine): Change | undefined
     message: (name) => `applying the config to ${name} (${targets.join(', ')})`,
     restartsApiServer: restarts('restartsApiServer') || (!isDown && (keys.length > 0 || restartsForEtcd)),
     restartsKubelet: restarts('restartsKubelet'),
-    // Reboots follow from the record, and the config digest shows whether the apply happened.
+    // False even if CAs change: the repair record says which nodes must reboot, and the config digest shows whether the
+    // apply happened.
     changesCas: false,
     isLagging: false,
     // An API server that cannot decrypt the stored Secrets never becomes ready, and nor does a node outside the mesh.
@@ -95,7 +97,7 @@ export function change(context: Context, node: KnownMachine): Change | undefined
   };
 }
 
-/** With KubeSpan, a node that has another cluster identity finds no peers. */
+/** Whether the node uses KubeSpan with an outdated cluster identity, and so finds no peers. */
 function isOutsideMesh(context: Context, node: KnownMachine, stale: readonly JoinTarget[]): boolean {
   const usesKubeSpan = repairOf(context).secrets.some((each) => each.machine === node.name && each.hasKubeSpan);
   return stale.some((target) => JOIN_DESCRIPTORS[target].delivery?.(node, { usesKubeSpan }) === 'mesh');

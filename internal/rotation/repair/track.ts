@@ -83,13 +83,16 @@ function repairable(context: Context): Decision | undefined {
   return blocker && hold(context, blocker);
 }
 
-/** Nothing else is sent until the last config has taken effect. */
+/** Waits until every node has loaded the CAs that it was just sent, so that nothing else is sent meanwhile. */
 function loaded(context: Context): Decision | undefined {
   const node = context.observation.machines.filter(isKnown).find((each) => loadingOn(context, each).length > 0);
   return node && waitFor({ reason: 'ProvingMachine', message: `${node.name} has not loaded the new config yet` });
 }
 
-/** Nodes that a revoked CA has cut off come first and with weaker gates: the cluster cannot be healthy without them. */
+/**
+ * Repairs the nodes that a revoked CA has cut off from the cluster. They go first and pass fewer gates, because the
+ * cluster cannot be healthy without them.
+ */
 function reconnect(context: Context): Decision | undefined {
   const known = context.observation.machines.filter(isKnown);
   const node = known.find((each) => isCutOffByDrift(context, each) || usesRevoked(context, each, RESTARTS_NOTHING));
@@ -111,8 +114,8 @@ function reconnect(context: Context): Decision | undefined {
 }
 
 /**
- * A restored kubelet may have had its certificate signed by a control plane that was still on the revoked CA. Talos
- * discards such a certificate when the kubelet starts.
+ * Restarts the kubelet of a repaired node that stays NotReady. The kubelet may have had its certificate signed by a
+ * control plane that was still on the revoked CA. Talos discards such a certificate when the kubelet starts.
  */
 function rejoinKubelet(context: Context): Decision | undefined {
   if (waitedSince(context, context.status.applied.at(-1)?.appliedAt) < LOAD_MS) return undefined;
@@ -159,7 +162,10 @@ function revokeEarly(context: Context): Decision | undefined {
   return oldTokenIds?.known && oldTokenIds.value.length > 0 && !isRecreated ? revokeTokens(context) : undefined;
 }
 
-/** Talos never deletes the Secret of a bootstrap token, so a restored node's earlier token would stay valid. */
+/**
+ * Deletes the Secrets of outdated bootstrap tokens. Talos never deletes them, so the token that a node had before its
+ * repair would stay valid.
+ */
 function revokeTokens(context: Context): Decision | undefined {
   const { record, oldTokenIds } = repairOf(context);
   if (record.staleTokenIds.length > 0) {
@@ -171,7 +177,10 @@ function revokeTokens(context: Context): Decision | undefined {
     : undefined;
 }
 
-/** API servers add their CAs to this ConfigMap and never remove one. They recreate it after it is deleted. */
+/**
+ * Deletes extension-apiserver-authentication if it holds an old CA. API servers add their CAs to this ConfigMap and
+ * never remove one. They recreate it after it is deleted.
+ */
 function resetAuthentication(context: Context): Decision | undefined {
   const { authentication } = context.observation.kubernetes;
   const [reason, name] = ['ResettingAuthentication', `the ConfigMap ${AUTHENTICATION}`] as const;

@@ -7,7 +7,7 @@ import type { Observation } from '../observation.ts';
 import type { SourceProblem, SourceReading } from './model.ts';
 import { changesTalosKeyType } from './targets.ts';
 
-/** A kubelet's Lease shows a node's clock to about ten seconds. */
+/** The tolerance for comparing clocks. A kubelet's Lease shows a node's clock to about ten seconds. */
 const CLOCK_RESOLUTION_MS = 15_000;
 
 /** Why the operation cannot start with its source bundle. */
@@ -30,7 +30,10 @@ export function sourceIsUsable(observation: Observation): Blocker | undefined {
   );
 }
 
-/** talosctl does not backdate its CAs, so a new one is not yet valid on a node whose clock is behind. */
+/**
+ * Finds the CAs of the source bundle that are not yet valid on a node or on this host. talosctl does not backdate its
+ * CAs, so this happens where a clock is behind.
+ */
 function clockProblems({ machines, now }: Observation, { cas }: SourceReading): SourceProblem[] {
   const clocks = [
     ...machines.flatMap(({ name, node }) =>

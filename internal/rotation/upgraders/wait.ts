@@ -9,7 +9,10 @@ import type { UpgraderReading } from './model.ts';
 /** After this time the wait is reported as a block. The rotation still continues when the upgrade ends. */
 const UPGRADE_LIMIT_MS = 3_600_000;
 
-/** Flux removes the fields of kubectl's own field managers, and leaves those of this one. */
+/**
+ * The start of the command that suspends or resumes tuppr. It sets this field manager because Flux keeps its fields,
+ * but removes those of kubectl's default managers.
+ */
 const ANNOTATE =
   'kubectl annotate talosupgrades,kubernetesupgrades --all --field-manager=flux-client-side-apply tuppr.home-operations.com/suspend';
 

@@ -23,7 +23,10 @@ export interface StaleWorkload {
   readonly stalled?: 'before' | 'by-restart';
   /** The next pod to evict. Set if a rollout could not finish, or something undid it. */
   readonly evict?: Eviction;
-  /** Pods that have replaced evicted ones, but are too young for their age to prove it. */
+  /**
+   * Pods that replaced evicted ones and must be marked as restarted. Given clock skew, their creation time is too close
+   * to the change to show that they started after it.
+   */
   readonly replacements?: readonly PodToEvict[];
 }
 

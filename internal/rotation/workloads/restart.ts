@@ -67,8 +67,8 @@ function rollingText({ owner, restart }: StaleWorkload): string {
 }
 
 /**
- * System workloads restart one role at a time, because new pods need the network and DNS. No restart starts while the
- * network is broken.
+ * Whether `next` must wait for a system workload. System workloads restart one role at a time, because new pods need
+ * the network and DNS. No restart starts while the network is broken.
  */
 function waitsForSystem(inOrder: readonly StaleWorkload[], next: StaleWorkload): boolean {
   return inOrder

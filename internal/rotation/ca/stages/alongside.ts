@@ -22,8 +22,8 @@ export function alongside(context: Context): Decision | undefined {
 }
 
 /**
- * Whether a control plane still issues with a CA from a lost rotation. While one does, pods need the root CA bundle
- * that the lost rotation published.
+ * Whether a control plane still issues with a CA from a rotation whose record was lost. While one does, pods need the
+ * root CA bundle that the lost rotation published.
  */
 function issuesWithStray(context: Context, target: Context['targets'][number]): boolean {
   const { strays } = context.observation.store;

@@ -5,7 +5,7 @@ import { act, type Decision, updateStatus, waitFor } from '../../decision.ts';
 import { someNames } from '../../names.ts';
 import { hasRebooted } from '../../proof.ts';
 
-/** apid drains its calls for 10 s, and Talos starts it again 5 s later. */
+/** How long to wait for apid to restart. apid drains its calls for 10 s, and Talos starts it again 5 s later. */
 const RESTART_MS = 45_000;
 
 const ATTEMPTS = 2;

@@ -28,7 +28,10 @@ export function authenticationReset(context: Context): Decision | undefined {
   return waitOut({ reason, message: watching }, left);
 }
 
-/** An API server publishes the CAs that it accepts, so one that refuses the old ones cannot publish them again. */
+/**
+ * Whether every API server refused the certificates from the old CAs. An API server publishes only the CAs that it
+ * accepts, so none can then write an old CA back to the ConfigMap.
+ */
 function everyServerRefuses({ observation, targets }: Context): boolean {
   return targets
     .filter(({ published }) => published !== undefined)

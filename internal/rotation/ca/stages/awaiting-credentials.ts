@@ -5,14 +5,17 @@ import { pass } from '../../pass.ts';
 import { roll } from '../../reboot/roll.ts';
 import { isPending } from '../../track.ts';
 
-/** A node that falls behind is repaired without waiting for the operator. Other trouble does not delay the hand-off. */
+/**
+ * During the hand-off, updates a node whose config has fallen behind, without waiting for the user's acknowledgement.
+ * Other faults do not delay the hand-off.
+ */
 export function repaired(context: Context): Decision | undefined {
   const decision = pass(context) ?? roll(context);
   const isAnyBehind = context.observation.machines.some((machine) => isKnown(machine) && isPending(context, machine));
   return decision?.kind === 'act' || isAnyBehind || context.status.etcdDraining !== undefined ? decision : undefined;
 }
 
-/** The operator takes the new talosconfig and kubeconfig before the old ones stop working. */
+/** Waits until the user acknowledges the new talosconfig and kubeconfig, before the old ones stop working. */
 export function acknowledged(context: Context): Decision | undefined {
   const given = context.observation.operation.metadata.annotations[HANDOFF_ANNOTATION];
   const expected = handoffToken(context.status);

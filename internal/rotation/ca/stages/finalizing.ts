@@ -6,7 +6,7 @@ import { CALL_DEADLINE_MS } from '../../quiescence.ts';
 import { allRefused, unverifiedChecks } from '../../refusals.ts';
 import { apidFailures } from './apid-restarted.ts';
 
-/** Every endpoint refuses a certificate of the old CAs. */
+/** Waits or blocks until every endpoint refuses client certificates from the old CAs. */
 export function oldCredentialsRefused(context: Context): Decision | undefined {
   const { refusals } = context.observation;
   // An empty list of probes does not show that the old credentials are refused.
@@ -27,7 +27,7 @@ export function quiet({ observation: { now, watchedSince }, settings, status }: 
   return waitOut({ reason: 'NotQuiescent', message }, left);
 }
 
-/** The result for the CAs, with what could not be verified. */
+/** The part of the completion message about the CAs, including what could not be verified. */
 export function outcome(context: Context): string {
   const names = context.targets.map((target) => target.name).join(', ');
   const { refusals } = context.observation;
@@ -35,7 +35,10 @@ export function outcome(context: Context): string {
   return `${names}: ${outcomeOf(context)}${unverifiedChecks(refusals)}${indirectChecks(refusals)}${apid ? `; ${apid}` : ''}`;
 }
 
-/** Ichor verifies nodes but not what running pods have loaded, so the message makes no claim about pods. */
+/**
+ * Says that the nodes no longer use the old CAs, and names the workloads that were not restarted. Ichor verifies nodes,
+ * but cannot verify what running pods have loaded.
+ */
 function outcomeOf({ status }: Context): string {
   const { total = 0, owners = [] } = status.staleWorkloads ?? {};
   if (total === 0 && status.rootCaBundle === undefined) return 'nothing is left on the old certificate authorities';

@@ -4,8 +4,9 @@ import { changesSigner } from '../../keys/targets.ts';
 import { bundleInUse, rootCaBundleRemoved } from './root-ca-bundle.ts';
 
 /**
- * After a leak, pods must stop trusting the old CA too. Once every API server serves the new one, the bundle is removed,
- * which makes every running pod stale again. That waits for the new service-account key, so one restart serves both.
+ * After a leak, removes the root CA bundle once every API server serves the new CA, so that pods stop trusting the old
+ * one too. Every running pod then needs another restart. The removal waits for the new service-account key, so that one
+ * restart covers both changes.
  */
 export function oldRootCaWithdrawn(context: Context): Decision | undefined {
   const { spec, status } = context.observation.operation;

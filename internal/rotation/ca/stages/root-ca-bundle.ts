@@ -6,10 +6,13 @@ import { someNames } from '../../names.ts';
 import type { KubernetesObservation, RootCaBundleReading } from '../../observation.ts';
 import { CALL_DEADLINE_MS } from '../../quiescence.ts';
 
-/** Time between two writes. Until API servers enforce a new policy, kube-controller-manager reverts each one. */
+/**
+ * The least time between two writes of the root CA bundle. kube-controller-manager reverts each write until the API
+ * servers enforce the new admission policy.
+ */
 const REPUBLISH_MS = 2_000;
 
-/** Time between two writes for new namespaces while nodes are being changed. */
+/** The least time between two writes of the root CA bundle to new namespaces while nodes are being changed. */
 const CATCH_UP_MS = 20_000;
 
 /** A kubelet syncs each pod's volumes once a minute, with up to 50% jitter. */
@@ -20,7 +23,7 @@ export function projectionMs(settings: Settings): number {
   return Math.min(KUBELET_SYNC_MS, settings.aggregatorSettleMs);
 }
 
-/** The root CA bundle, if this rotation uses one. A rotation that reached Issuing without it does not start one. */
+/** The root CA bundle, if this rotation uses one. A rotation that reached Issuing without it never uses it. */
 export function bundleInUse({
   operation,
   kubernetes,
@@ -90,7 +93,8 @@ export function rootCaProjected(context: Context): Decision | undefined {
   const status = context.status.rootCaBundle;
   if (bundle === undefined || status === undefined) return undefined;
   const waitMs = projectionMs(context.settings);
-  // A namespace's time is taken before its write, which may land much later. The status has a time after all writes.
+  // Each namespace's timestamp is taken before its ConfigMap is written, and that write may be slow. So also use
+  // `changedAt`, which is taken after all the writes.
   const latest = [...bundle.since.values()].reduce((a, b) => Math.max(a, b), Date.parse(status.changedAt));
   const ageMs = context.observation.now - latest;
   if (ageMs >= waitMs) return undefined;

@@ -15,7 +15,7 @@ export function workloadsRestarted(context: Context): Decision | undefined {
   const policy = context.observation.operation.spec.restartWorkloads;
   if (policy === 'Never' || (context.stage !== 'Issuing' && bundleInUse(context.observation) === undefined))
     return undefined;
-  // Owners get the list of workloads at the hand-off, so that comes first.
+  // With `Wait`, users restart the workloads themselves. They get the list at the hand-off, so do not wait before it.
   if (policy === 'Wait' && context.stage === 'Accepting') return undefined;
   const reading = context.observation.kubernetes.stalePods;
   if (reading === undefined)
@@ -30,7 +30,7 @@ export function workloadsRestarted(context: Context): Decision | undefined {
     symptom: 'started with the old root CA',
   });
   if (decision !== undefined || held.length === 0) return decision;
-  // Advice to replace old pods would take down a workload whose new pods fail.
+  // Report workloads whose new pods fail separately: the usual advice to replace the old pods would take them down.
   const failing = held.filter(({ stalled }) => stalled !== undefined);
   const refused = held.filter(({ stalled }) => stalled === undefined);
   const message = [

@@ -46,13 +46,15 @@ export const kubernetes: TargetDescriptor = {
     Accepting: [rootCaBundled, workloadsRestarted],
     AwaitingCredentials: [rootCaBundled, workloadsRestarted, rootCaProjected],
     Issuing: [rootCaBundled, rootCaPublished, workloadsRestarted, oldRootCaWithdrawn, workloadsListed],
-    // Except after a leak, the bundle stays through Dropping: until then kubelets may serve certificates from the old CA.
+    // Except after a leak, the root CA bundle stays through Dropping: until then kubelets may serve
+    // certificates from the old CA.
     Finalizing: [workloadsListed, rootCaBundleRemoved, authenticationReset],
   },
   alongside: {
     Accepting: [rootCaBundledEarly],
     AwaitingCredentials: [rootCaBundledEarly, workloadsListed],
-    // Without the bundle, pods are cut off from here on, so restarts don't wait for the workers.
+    // Without the root CA bundle, pods lose API access once the control planes serve the new CA. So workloads restart
+    // then, without waiting for the workers.
     Issuing: [rootCaBundledEarly, afterControlPlanes(rootCaPublished), afterControlPlanes(workloadsRestarted)],
     Dropping: [duringReboots(authenticationReset)],
   },
