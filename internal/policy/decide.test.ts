@@ -185,7 +185,7 @@ describe('a change to the encryption settings of a policy', () => {
     ['Accepting', ['retarget a'], []],
     ['Issuing', [], ['create a']],
   ] as const)(
-    'in %s leads to the actions %j at once and %j after the operation completes',
+    'during the stage %s of a rotation leads to the actions %j at once, and %j after that rotation completes',
     (stage, atOnce, afterwards) => {
       const world = adopted();
       world.step(WEEK);
@@ -198,7 +198,7 @@ describe('a change to the encryption settings of a policy', () => {
     },
   );
 
-  it('is the only thing that rotates a supplied key', () => {
+  it('is the only thing that rotates a key that the user supplies in a Secret', () => {
     const world = adopted({ etcdEncryption: { keySecretRef: { name: 'mine' } } });
 
     expect(world.step(10 * WEEK)).toEqual([]);

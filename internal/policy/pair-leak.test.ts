@@ -183,7 +183,7 @@ describe('the Standby side of a pair', () => {
     ['WaitingApproval', ['withdraw a']],
     ['Activating', []],
   ])(
-    'with a queued leak response, withdraws a pending revision only if the Active is not using it (%s)',
+    'aborts its pending key revision for a queued leak response, unless the Active uses that key (Active phase %s)',
     (phase, actions) => {
       const world = withPendingRevision('Standby');
       const [running] = world.cluster().operations;
@@ -211,7 +211,7 @@ describe('a pair is Ready only if the Standby can read what the Active writes', 
     ['Active', keys(1), { activeRevision: 0, phase: 'Prepared' }, 'Scheduled'],
     ['Standby', keys(1), { keys: manual }, 'StandbyCannotRead'],
     ['Standby', manual, { keys: keys(1) }, 'StandbyCannotRead'],
-  ])('the %s, with the keys %j and the peer report %j, sets the matching Ready reason', (role, own, report, reason) => {
+  ])('the %s compares its keys %j with the peer report %j to set its Ready reason', (role, own, report, reason) => {
     const world = atRevisionOne(role);
     world.cluster().keys = own;
     peerSays(world, report);

@@ -97,7 +97,7 @@ describe('the Active side of a pair', () => {
       peer(),
       { 'ichor.maesh.dev/approve': 'an earlier revision', 'ichor.maesh.dev/approved-by': 'ada' },
     ],
-  ])('records the approval as "%s"', (text, isUnconfirmed, reports, annotations) => {
+  ])('records who approved its key: "%s"', (text, isUnconfirmed, reports, annotations) => {
     const world = loaded('Active', 'timed-approval');
     world.reports = reports;
     world.policy.metadata.annotations = annotations;

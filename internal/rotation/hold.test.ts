@@ -13,7 +13,7 @@ function changed(status: Partial<CaRotationStatus>) {
   return contextOf({ ...observation, operation });
 }
 
-describe('hold', () => {
+describe('hold, which decides whether a fault causes a wait or a block,', () => {
   /** The reasons that gates report while a process or a node restarts. */
   const passing: readonly Reason[] = [
     'MachineUnknown',
@@ -62,7 +62,9 @@ describe('hold', () => {
 describe('a wait for a fault', () => {
   const off = (name) => ({ reason: 'MachineUnknown', message: `${name} is off`, machines: [name] });
 
-  /** The kind of each decision, as the given faults are seen at the given seconds, an hour after the last change. */
+  /**
+   * The decision kind for each `[seconds, fault]` in turn. Second 0 is an hour after the last change to the cluster.
+   */
   function kindsOf(...seen) {
     let waits = [];
     return seen.map(([seconds, blocker]) => {
@@ -87,7 +89,7 @@ describe('a wait for a fault', () => {
     expect(kindsOf([0, off('cp1')], [6, undefined], [900, off('cp1')]).at(-1)).toBe('wait');
   });
 
-  it('starts again for a fault that returns during a block', () => {
+  it('starts again for a fault that clears and returns while another fault blocks the operation', () => {
     const blocked = [
       [0, off('w1')],
       [200, off('w1')],

@@ -53,9 +53,9 @@ describe('a later rotation after a leak', () => {
   });
 
   it.each([
-    ['skips what an earlier part installed', stateOf(JOIN_TARGETS, JOIN_TARGETS), OTHERS, OTHERS],
-    ['keeps a leaked secret that the source shares', stateOf(TARGETS, []), OTHERS, TARGETS],
-    ['keeps what the source shares with a new leak', stateOf(TARGETS, TARGETS), JOIN_TARGETS, TARGETS],
+    ['skips secrets that the leak response already replaced', stateOf(JOIN_TARGETS, JOIN_TARGETS), OTHERS, OTHERS],
+    ['still targets a leaked secret that the source also has', stateOf(TARGETS, []), OTHERS, TARGETS],
+    ['targets every secret again after a new leak', stateOf(TARGETS, TARGETS), JOIN_TARGETS, TARGETS],
   ])('that uses a source bundle %s', (_what, state, differing, targets) => {
     expect(targetsAfterLeak(state, TARGETS, differing)).toEqual(targets);
   });

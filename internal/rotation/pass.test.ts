@@ -156,7 +156,7 @@ describe('the config rollout', () => {
     });
   });
 
-  it("replaces a node's entry from an earlier stage and removes the node from the rebooted list", () => {
+  it("replaces an updated node's previous apply in the status, and no longer lists the node as rebooted", () => {
     const status = {
       applied: [wasTold('cp1', 'Accepting'), wasTold('cp2', 'Accepting')],
       etcdRestarted: ['cp1', 'cp2'],
@@ -475,7 +475,7 @@ describe('a node that is two stages behind, as after a disk restore,', () => {
     });
   });
 
-  it('is the only exception: a node that is one stage behind and not Ready blocks the rotation', () => {
+  it('is the only kind updated while not Ready: a NotReady node that is one stage behind blocks the rotation', () => {
     const except = { w1: { stands: 'Accepting', ...notReady } as const };
 
     expect(decide(anObservation({ stage: 'Issuing', except }))).toMatchObject({
@@ -500,7 +500,7 @@ describe('isBehind', () => {
     ['Accepting', [false, true, true]],
     ['Issuing', [false, false, true]],
     ['Dropping', [false, false, false]],
-  ] as const)('a machine at %s is behind Accepting, Issuing, Dropping: %j', (stands, expected) => {
+  ] as const)('for a node at %s returns %j in Accepting, Issuing and Dropping', (stands, expected) => {
     expect(
       (['Accepting', 'Issuing', 'Dropping'] as const).map((stage) => behind(stage, ['talos'], { stands })),
     ).toEqual(expected);

@@ -46,13 +46,13 @@ describe('a deleted operation whose record is lost, past its point of no return'
       status: { certificates },
     });
 
-  it('is not released while a node still has the old CA', () => {
+  it('keeps its finalizer while a node still has the old CA', () => {
     const { old, new: next } = material.talos;
 
     expect(lost([{ name: 'talos', old: old.fingerprint, new: next.fingerprint }]).reason).toBe('PastPointOfNoReturn');
   });
 
-  it('is released once the nodes match a later bundle', () => {
+  it('loses its finalizer once the nodes match a later bundle', () => {
     expect(lost([{ name: 'talos', old: 'a'.repeat(64), new: 'b'.repeat(64) }]).effect).toEqual({
       kind: 'abandon',
       uncordon: [],

@@ -140,7 +140,7 @@ describe('a node that runs the config of the stage', () => {
     ['Accepting', 'Issuing'],
     ['Accepting', 'Dropping'],
     ['Issuing', 'Dropping'],
-  ] as const)('is verified in %s if it is already at %s', (stage, stands) => {
+  ] as const)('is also verified in %s if it already has the later config of %s', (stage, stands) => {
     expect(ask('cp1', { stage, targets: all, except: { cp1: { stands } } })).toBeUndefined();
     expect(ask('w1', { stage, targets: all, except: { w1: { stands } } })).toBeUndefined();
   });
@@ -322,7 +322,7 @@ describe('foundInstead', () => {
     return foundInstead(context, machine, TARGETS.talos);
   };
 
-  it('compares a node that is behind with the stage of the rotation', () => {
+  it('reports the found and the expected CA for a node that is one stage behind', () => {
     expect(found('Issuing', { stands: 'Accepting' })).toBe(
       'the Talos API is issued by a01da01da01da01d; expected afafafafafafafaf',
     );

@@ -51,7 +51,7 @@ describe('after a call whose reply was lost', () => {
     expect(decideAfter([lost(-30)], { boot: 'boot-2' })).toMatchObject({ mark: { inFlight: [] } });
   });
 
-  it.each(['boot-1', 'boot-2'])('a proxied call delays the rotation a minute longer, with the node in %s', (boot) => {
+  it.each(['boot-1', 'boot-2'])('a proxied call adds a minute to the wait, even after a reboot (%s)', (boot) => {
     expect(decideAfter([lost(69, { via: 'cp1' })], { boot })).toMatchObject({ kind: 'wait', reason: 'NotQuiescent' });
     expect(decideAfter([lost(70, { via: 'cp1' })], { boot })).toMatchObject({ mark: { inFlight: [] } });
   });
@@ -157,7 +157,7 @@ describe('after a call whose reply was lost', () => {
       reason: 'NotQuiescent',
       message: expect.stringContaining('the reply of cp2 to apply was lost; waiting 1 s'),
       recheckAfterMs: 1500,
-      // No reading from cp2 ends this wait.
+      // The wait watches cp2, although during an abort only time can end it.
       watch: ['cp2'],
     });
     expect(decideAfter([lost(10)], {}, { deleted: true })).toMatchObject({ reason: 'Reverting' });

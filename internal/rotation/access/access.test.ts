@@ -62,7 +62,7 @@ it('lists each unknown trusted key or CA once, including a CA that the bundle ho
   ]);
 });
 
-it('does not report what could not be checked as removed', () => {
+it('does not report a role binding as removed if bindings could not be read at the end of the rotation', () => {
   const [token, binding, added] = [
     { kind: 'bootstrap-token', name: 'a', detail: '' },
     { kind: 'cluster-admin', name: 'b', detail: '' },

@@ -29,7 +29,7 @@ describe('rolling back the new CAs on a node', () => {
     });
   });
 
-  it('rolls back by one stage if any target has passed Accepting', () => {
+  it('goes back only to the Accepting config if the node already issues with any new CA', () => {
     const standing = { talos: { stage: 'Issuing' as const } };
 
     expect(deleted({ targets: ['talos', 'kubernetes'], except: { w1: { standing } } })).toMatchObject({

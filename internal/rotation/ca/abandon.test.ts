@@ -20,7 +20,7 @@ describe('aborting a CA rotation', () => {
   });
 
   it.each(['Before', 'Accepting', 'Issuing', 'Dropping'] as const)(
-    'keeps the record and configs of another operation that it has not resumed yet, with nodes at %s',
+    'in Pending keeps the rotation record and the node configs that another operation left (nodes at %s)',
     (stands) => {
       const store = { material: material(['kubernetes']), adoptedFrom: 'uid-of-before' };
 
@@ -132,7 +132,7 @@ describe('aborting a CA rotation', () => {
     });
   });
 
-  it('continues when a worker has the accepted CAs of a rolled-back control plane and an old certificate', () => {
+  it('continues if the apid of a worker already trusts only the old CA before that worker is rolled back', () => {
     const w1 = { stands: 'Accepting', pki: { talosAccepted: [OLD.talos] } } as const;
     const except = { cp1: { stands: 'Before' }, w1 } as const;
 
@@ -178,7 +178,7 @@ describe('aborting a CA rotation', () => {
     });
   });
 
-  it('changes no node if the record is gone, because the new CAs are unknown', () => {
+  it('changes no node if the rotation record is gone, because the new CAs are unknown', () => {
     expect(deleted({ store: { material: undefined } })).toMatchObject({ effect: { kind: 'abandon' } });
   });
 
@@ -314,7 +314,7 @@ describe('aborting a CA rotation with an unreachable or unhealthy node', () => {
     });
   });
 
-  it('reports the new CAs as trusted, not as issuing, once Issuing is rolled back on every node', () => {
+  it('says that the new keys are kept because a node trusts their CA, once no node issues with them', () => {
     const except = { w1: { node: { ready: false, readyMessage: 'no heartbeat' } } };
 
     expect(later({ stage: 'Issuing', stands: 'Accepting', except })).toMatchObject({

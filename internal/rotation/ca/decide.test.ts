@@ -19,7 +19,7 @@ describe('the order of the stages', () => {
     [ALL, 'Pending > Accepting > AwaitingCredentials > Issuing > Dropping > Finalizing > Done'],
   ];
 
-  it.each(order)('is as expected for the targets %j', (targets, expected) => {
+  it.each(order)('runs from Pending to Done through the stages that the targets %j need', (targets, expected) => {
     const seen: CaStage[] = ['Pending'];
     for (let stage = seen.at(-1); stage !== undefined && stage !== 'Done' && seen.length < 10; stage = seen.at(-1)) {
       const store = stage === 'Pending' ? { material: material(targets) } : {};
@@ -164,7 +164,7 @@ describe('the decision of a CA rotation', () => {
     (['Pending', ...UNDER_WAY] as const).map((stage) => [stage, what, options, special[stage] ?? otherwise] as const),
   );
 
-  it.each(rows)('has the expected kind and reason in %s when %s', (stage, _what, options, [kind, reason]) => {
+  it.each(rows)('is the right action, wait or block in stage %s when %s', (stage, _what, options, [kind, reason]) => {
     const decision = decide(anObservation({ stage, ...options }));
 
     expect([decision.kind, decision.reason]).toEqual([kind, reason]);
@@ -209,7 +209,7 @@ describe('the cleanup after a CA rotation', () => {
 });
 
 describe('the cleanup after a CA rotation, when an older secrets.yaml was restored', () => {
-  it('keeps the record, which is the only copy of the secrets in use', () => {
+  it('keeps the rotation record, which is the only copy of the secrets in use', () => {
     const targets = ['talos', 'etcd'] as const;
 
     expect(decide(anObservation({ stage: 'Done', targets, store: { bundleReplaced: false } }))).toEqual({
@@ -346,18 +346,18 @@ describe('the targets of a CA rotation', () => {
     expect(targetsOf({ operation: { ...operation([]), spec }, store })).toEqual(['talos', 'kubernetes']);
   });
 
-  it('come from the spec, in API order, before the record is written', () => {
+  it('come from the spec, in API order, before the rotation record is written', () => {
     expect(targetsOf({ operation: operation(['etcd', 'talos', 'etcd']), store })).toEqual(['talos', 'etcd']);
   });
 
-  it('come from the record once it is written, whatever the spec says', () => {
+  it('come from the rotation record once it is written, whatever the spec says', () => {
     const recorded = { ...store, material: material(['kubernetes-aggregator']) };
 
     expect(targetsOf({ operation: operation(['talos']), store: recorded })).toEqual(['kubernetes-aggregator']);
   });
 });
 
-describe('needsOf', () => {
+describe('needsOf, which selects what to read from the cluster,', () => {
   function needs(stage: CaStage, targets: readonly CaTarget[], options: ObservationOptions = {}) {
     const read = needsOf(anObservation({ stage, targets, ...options }));
     return Object.entries(read).flatMap(([name, value]) => (value === true && name !== 'rebootRisks' ? [name] : []));
@@ -366,7 +366,7 @@ describe('needsOf', () => {
   it.each([
     ['etcd', true],
     ['talos', false],
-  ] as const)('requests the reboot risks for the target %s: %s', (target, expected) => {
+  ] as const)('requests the pre-reboot checks only for a CA that needs reboots (%s: %s)', (target, expected) => {
     expect(needsOf(anObservation({ stage: 'Pending', targets: [target] })).rebootRisks).toBe(expected);
   });
 
@@ -396,7 +396,7 @@ describe('needsOf', () => {
     expect(needs(stage, targets)).toEqual(expected);
   });
 
-  it('does not request refusal checks before the bundle is replaced', () => {
+  it('does not request probes with the old credentials before the bundle is replaced', () => {
     expect(needs('Finalizing', ['talos'], { store: { bundleReplaced: false } })).toEqual([
       'unlisted',
       'controlPlanePods',

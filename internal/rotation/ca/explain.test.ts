@@ -108,7 +108,7 @@ describe('explain', () => {
     expect(explain(operation)).toMatchObject({ reason, message: 'as it was written' });
   });
 
-  it('lists AwaitingCredentials if no targets are chosen yet', () => {
+  it('lists AwaitingCredentials as a next stage if no targets are chosen yet', () => {
     const { next } = explain(anOperation({ stage: 'Pending', targets: [] }));
 
     expect(next.map(({ stage }) => stage)).toContain('AwaitingCredentials');

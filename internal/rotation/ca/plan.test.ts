@@ -208,14 +208,14 @@ describe('the plan of a CA rotation', () => {
     [['kubernetes', 'kubernetes-aggregator'], { atLeast: 0, atMost: 0 }],
     [['etcd'], { atLeast: 6, atMost: 9 }],
     [ALL, { atLeast: 6, atMost: 9 }],
-  ] as const)('for %j counts the reboots as %j', (targets, reboots) => {
+  ] as const)('has reboots only for the etcd CA (targets %j, reboots %j)', (targets, reboots) => {
     expect(plan(targets).reboots).toEqual(reboots);
   });
 
   it.each([
     [['talos', 'kubernetes'], true],
     [['etcd', 'kubernetes-aggregator'], false],
-  ] as const)('for %j has a hand-off: %s', (targets, expected) => {
+  ] as const)('has a hand-off only if the talosconfig or kubeconfig changes (targets %j: %s)', (targets, expected) => {
     expect(plan(targets).stages.some((stage) => stage.name === 'AwaitingCredentials')).toBe(expected);
   });
 
@@ -302,7 +302,7 @@ describe('the plan of a CA rotation', () => {
     [['talos'], 'Dropping', 'nodes no longer trust the old CAs'],
     [['kubernetes-aggregator'], 'Dropping', 'nodes no longer trust the old CAs'],
     [['talos', 'kubernetes'], 'Issuing', 'certificates of the new kubernetes CA are already in use'],
-  ] as const)('for %j has its point of no return at %s', (targets, stage, why) => {
+  ] as const)('for the targets %j has its point of no return at %s', (targets, stage, why) => {
     expect(plan(targets).pointOfNoReturn).toEqual({ stage, why });
   });
 

@@ -315,7 +315,7 @@ describe('for any observation of a CA rotation', () => {
     });
   });
 
-  it('a node is rebooted only if its boot ID is the recorded one', () => {
+  it('a node is rebooted only if the status records its current boot ID', () => {
     always(({ each, decision }) => {
       if (decision.kind !== 'act' || decision.effect.kind !== 'reboot') return;
       const { machine: rebooted } = decision.effect;
@@ -424,7 +424,7 @@ describe('for any observation of a CA rotation', () => {
 });
 
 describe('the progress of a node is monotonic', () => {
-  it('a machine that is not behind a stage is not behind an earlier one', () => {
+  it('a node that has reached a stage also counts as having reached every earlier stage', () => {
     fc.assert(
       fc.property(fc.constantFrom(...STANDS), targets, fc.constantFrom('cp1', 'w1'), (stands, names, which) => {
         const behind = (['Accepting', 'Issuing', 'Dropping'] as const).map((stage) =>

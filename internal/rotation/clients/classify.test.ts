@@ -26,7 +26,7 @@ const CREDENTIALS = new Map([
   ['JTI=late', { firstSeen: 350, issuedAt: 350 }],
 ]);
 
-describe('stateOf', () => {
+describe('stateOf, which tells old client credentials from new ones,', () => {
   it.each<[string, Parameters<typeof aUse>[0], string | undefined]>([
     ['a certificate seen before Issuing', { lastSeen: 400 }, 'old'],
     ['a certificate that Ichor issued', { credentialId: 'X509SHA256=new' }, 'switched'],
@@ -63,7 +63,7 @@ describe('stateOf', () => {
   });
 });
 
-it('reads the timeline from an operation', () => {
+it('timelineOf reads from an operation when Issuing began and which credentials Ichor issued', () => {
   const operation = anOperation({ stage: 'Issuing', annotations: { [ISSUED_ANNOTATION]: 'aa,bb' } });
   const mark = talosMark(operation.status.caRotation.certificates[0]?.new ?? '');
 
@@ -82,7 +82,7 @@ it('clientsOf treats requests with different credentials and program versions as
   ]);
 });
 
-it('waives a client by its name, with or without the address', () => {
+it('a waiver, which skips the wait for a client, matches the client name with or without its address', () => {
   const name = nameOf({ user: 'Doe, Jo@example.com', agent: 'k9s (linux)', address: '::1' });
 
   expect(name).toBe('Doe__Jo@example.com/k9s@::1');

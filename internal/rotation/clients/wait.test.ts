@@ -34,7 +34,7 @@ describe('awaitClients', () => {
     expect(waitBefore('Dropping', aSummary([aClient(100, { state: 'switched' })]))).toContain('500 s');
   });
 
-  it('waits for certificates before Issuing, and for tokens only before Dropping', () => {
+  it('waits for clients with old certificates before Issuing, and with old tokens only before Dropping', () => {
     const token = aSummary([aClient(1, { credential: 'token' })]);
 
     expect(waitBefore('Issuing', aSummary([aClient(1)]))).toContain(NAME);
@@ -99,7 +99,7 @@ describe('summarize', () => {
     return { ...operation, status: { ...operation.status, clients } };
   };
 
-  it('keeps the clients that an earlier process saw, and keeps its covered period only if the logs have no gap', () => {
+  it('keeps the clients that an earlier process saw, and the period that its logs covered unless a gap follows', () => {
     const operation = withStatus(aSummary([aClient(90)], { covered: { from: ago(5_000), to: ago(80) } }));
 
     expect(summarize(anActivity([aUse('os:reader', 5)], 80), operation)).toMatchObject({

@@ -10,7 +10,7 @@ function verdict({ own = '', copy = '', planes, stored = 's', isRotating = false
   const described = (letter) => ({ value: letter.toLowerCase(), isRevoked: letter !== letter.toLowerCase() });
   const read = [...planes.replaceAll('-', '')];
   const differences = read.filter((letter) => letter !== 's').map(described);
-  // Entries of the copy are later than the store's, as a forger would date them.
+  // Entries in the cluster's copy of the history are later than the store's, as a forger would date them.
   const published = historyOf(`${own} ${copy}`).slice(historyOf(own).length);
   return verdictOf(
     { own: historyOf(own), published },

@@ -43,19 +43,19 @@ describe('replacementOf', () => {
     ['a>a', false],
     ['a>b b>a:begun', false],
     ['a>b b>a a>c', true],
-  ])('after the changes %s, reports the value a as replaced: %s', (changes, expected) => {
+  ])('reports the secret "a" as replaced only once that is final (history %s: %s)', (changes, expected) => {
     expect(replacementOf(historyOf(changes), 'talos', 'a') !== undefined).toBe(expected);
   });
 });
 
-it('counts the value of an abandoned change as used once another change has switched to it', () => {
+it('counts the new secret of an aborted rotation as used only once a later rotation has installed it', () => {
   expect(usedValues(historyOf('a>b:abandoned'))).toEqual(new Set());
   expect(abandonedValues(historyOf('a>b:abandoned'))).toEqual(new Set(['b']));
   expect(usedValues(historyOf('a>b:abandoned a>b'))).toEqual(new Set(['a', 'b']));
   expect(abandonedValues(historyOf('a>b:abandoned a>b'))).toEqual(new Set());
 });
 
-it('reports the last completed rotation to a value as its rotation time', () => {
+it('rotatedAt returns when the last rotation that installed a secret completed', () => {
   const history = historyOf('a>b b>a a>b b>c:replaced');
   expect(rotatedAt(history, 'talos', 'b')).toBe(history[2].completedAt);
   expect(rotatedAt(history, 'talos', 'c')).toBeUndefined();

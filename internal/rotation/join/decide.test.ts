@@ -12,7 +12,10 @@ const probed = (outcome) => ({
   hasOldSecret: known(false),
 });
 
-/** A rotation of both tokens on 3+1, in which the nodes in `changed` have the new ones. */
+/**
+ * The next decision in a rotation of both tokens on three control planes and one worker. The nodes in `changed` already
+ * have the new tokens.
+ */
 function decided({ changed = [], revokedAgo = 600, join = {}, status = {}, foreign = '', rollout = {}, ...options }) {
   const spec = { type: 'Rotation', rotation: { targets: [...(options.targets ?? []), ...TOKENS] } };
   const base = anObservation({
@@ -45,7 +48,7 @@ describe('a rotation of the join tokens', () => {
     ['changes the workers next, while each token is accepted by some trustd', { changed: ['cp1'] }, 'apply-config w1'],
     ['changes the other control planes last', { changed: ['cp1', 'w1'] }, 'apply-config cp2'],
     ["blocks on someone else's token", { foreign: 'cp2' }, 'blocked ForeignConfiguration'],
-    ['blocks without its record', { join: { record: known(undefined) } }, 'blocked RecordLost'],
+    ['blocks if its rotation record is missing', { join: { record: known(undefined) } }, 'blocked RecordLost'],
     ['waits while an old token is cached', { changed: ALL, join: probed('accepted') }, 'wait ProvingRefusal'],
     ['continues once the old tokens are refused', { changed: ALL, join: probed('refused') }, 'enter-stage'],
   ])('%s', (_name, options, expected) => {
@@ -57,8 +60,8 @@ describe('a new bootstrap token without a Secret', () => {
   const join = { ...probed('unknown'), lacksNewSecret: true };
 
   it.each([
-    ['is left to Talos at first', 5, 'wait ProvingRefusal'],
-    ['gets one after a minute', 61, 'create-bootstrap-secret'],
+    ['causes a wait at first, so that Talos can create the Secret', 5, 'wait ProvingRefusal'],
+    ['gets its Secret from Ichor after a minute', 61, 'create-bootstrap-secret'],
   ])('%s', (_name, seconds, expected) => {
     const observed = { changed: ALL, join, rollout: { stageStartedAt: ago(seconds) } };
 
@@ -66,23 +69,23 @@ describe('a new bootstrap token without a Secret', () => {
   });
 });
 
-describe('an old token that comes back', () => {
+describe('an old join token that becomes valid again', () => {
   const back = { changed: ALL, join: { hasOldSecret: known(true) } };
   const late = { ...back, stage: 'Finalizing' };
   const saved = { bundle: NEW, hasOldSecret: known(true) };
 
   it.each([
     ['is revoked in Accepting', { ...back, changed: ['cp1'] }, 'delete-bootstrap-secret'],
-    ['is revoked and reported later', late, 'delete-bootstrap-secret bootstrap-token'],
+    ['is revoked and also reported after Accepting', late, 'delete-bootstrap-secret bootstrap-token'],
     [
       'is revoked while a node is off',
       { ...back, except: { w1: { unknown: 'unreachable' } } },
       'delete-bootstrap-secret',
     ],
     ['is revoked in an abort', { ...back, deleted: true }, 'delete-bootstrap-secret'],
-    ['is left while the operation is paused', { ...back, paused: true }, 'wait PausedByUser'],
+    ['is not revoked while the operation is paused', { ...back, paused: true }, 'wait PausedByUser'],
     [
-      'does not starve the rollout',
+      'does not delay the rollout if it was revoked a second ago',
       { ...back, changed: [], revokedAgo: 1, status: { reason: 'RevokingToken' } },
       'apply-config cp1',
     ],
@@ -96,7 +99,7 @@ describe('an old token that comes back', () => {
   });
 });
 
-describe('an abort of the tokens and a CA', () => {
+describe('aborting a rotation of the join tokens and a CA', () => {
   it.each([
     ['before any change ends at once', { revokedAgo: null }, 'abandon'],
     ['after the revocation continues the rollout', {}, 'apply-config cp1'],

@@ -118,7 +118,7 @@ describe('a key rotation', () => {
     ['v1.34.0', 'v1.34.0', 'act KeysStored'],
     ['v1.33.9', 'v1.33.9', 'blocked KubernetesUnsupported'],
     ['v1.35.0', 'v1.34.0', 'blocked KubernetesUnsupported'],
-  ])('with API servers on Kubernetes %s and %s, decides %s at the start', (a, b, expected) => {
+  ])('starts only if all API servers run the same supported Kubernetes version (%s and %s: %s)', (a, b, expected) => {
     expect(decided(seen('Pending', [keysAt('Before', { version: a }), keysAt('Before', { version: b })]))).toContain(
       expected,
     );
@@ -140,7 +140,7 @@ describe('a key rotation', () => {
     [{ startedAt: undefined }, /^wait .*cp1: .*process_start_time_seconds/],
     [{ tokenKeys: [OLD] }, /^wait .*cp1: .*service-account keys/],
     [{ version: 'v1.37.0' }, /^blocked MembershipChanged: an upgrade is in progress/],
-  ])('verifies cp1, which reports %j, before it changes cp2', (server, expected) => {
+  ])('changes cp2 only once the API server of cp1 is verified (it reports %j)', (server, expected) => {
     expect(decided(seen('Accepting', [keysAt('Add', server), keysAt('Before')]))).toMatch(expected);
   });
 
@@ -165,7 +165,7 @@ describe('a key rotation', () => {
     expect(decided(seen('Accepting', keys, {}, {}, renaming))).toMatch(/^act ReadOnlyDeploy: .* on cp2/);
   });
 
-  it('does not change its target to a KMS plugin that a control plane lacks', () => {
+  it('blocks if the spec is changed in Accepting to a KMS plugin that a control plane lacks', () => {
     const kms = { name: 'vault', endpoint: 'unix:///@vault' };
     const observation = seen('Accepting', [keysAt('Add'), keysAt('Add')], {}, { kms });
 
@@ -203,7 +203,7 @@ describe('a key rotation', () => {
     [{}, 'wait WaitingApproval'],
     [{ tokenOverlapSeconds: 600 }, 'wait AwaitingTokens: waiting 540 s'],
     [{ awaitApproval: false }, 'act WritePromote'],
-  ])('with an external issuer and the spec %j, decides %s', (spec, expected) => {
+  ])('by default waits before signing if the token issuer is external (spec %j: %s)', (spec, expected) => {
     const keys = { ...keysAt('Add'), externalIssuer: 'https://oidc.example.com' };
     expect(decided(seen('Accepting', [keys, keys], { convergedAt: ago(60) }, spec))).toContain(expected);
   });
@@ -215,7 +215,7 @@ describe('a key rotation', () => {
     [6, 300, {}, 'act AwaitingTokens'],
     [6, 100, { oldTokens: 'Invalidate' }, 'not restarted with the new service-account key: default/Pod/web'],
   ])(
-    'waits, blocks or continues when %i stale token uses are counted %i s after a count of 5, with the spec %j: %s',
+    'by default keeps the old key until the stale token count stops rising (5, then %i after %i s, spec %j: %s)',
     (staleTokens, seconds, spec, expected) => {
       const status = {
         step: 'Promote',
@@ -230,14 +230,14 @@ describe('a key rotation', () => {
   );
 });
 
-describe('restarting workloads for their tokens', () => {
+describe('restarting workloads to renew their service-account tokens', () => {
   const { now } = anObservation({});
   const web = { owner: 'default/Deployment/web', pods: 2, restartable: true, lifetimes: [3_607] };
   const stuck = { ...web, owner: 'default/Deployment/stuck', restart: { message: '0 of 2 new pods are available' } };
   const unready = (pods: number, seconds: number) => ({ ...stuck, unready: { pods, since: now - seconds * 1_000 } });
   const restarted = { ...web, restart: { ...stuck.restart, since: now - 60_000 } };
 
-  /** The decision that follows any change of the status. */
+  /** Decides twice and returns the second decision, because the first may only list skipped workloads in the status. */
   function decidedWith(holders: TokenHolder[], restartWorkloads: 'Rolling' | 'Never' = 'Rolling'): string {
     const status = { step: 'Promote', convergedAt: ago(60), storageVerifiedAt: ago(30) } as const;
     const observe = (evidence: KeyRotationStatus['evidence'] = []): KeyObservation => {
@@ -274,7 +274,7 @@ describe('restarting workloads for their tokens', () => {
     expect(decidedWith(holders)).toMatch(expected);
   });
 
-  it('skips nothing unless restarts were requested', () => {
+  it('waits even for the tokens of a broken workload if restartWorkloads is Never', () => {
     expect(decidedWith([unready(2, 300)], 'Never')).toContain('waiting 3547 s');
   });
 });
@@ -298,8 +298,8 @@ describe('whyNotRetirable', () => {
   });
 });
 
-describe('after a leak, the scan that permits the removal of the old key', () => {
-  /** cp1 has removed the old key, and the others have this config. */
+describe('after a leak, the etcd scan that permits the removal of the old key', () => {
+  /** The decision after a leak, when cp1 has removed the old key and the other control planes are at step `others`. */
   function removing(others, watchedMs = 60_000) {
     const status = { step: 'Remove', scannedAt: ago(10) } as const;
     const { operation, ...rest } = seen('Dropping', [keysAt('Remove'), keysAt(others)], status);

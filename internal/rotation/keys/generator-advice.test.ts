@@ -10,13 +10,13 @@ function stepsAfter(from: string, to: string): string {
 }
 
 describe('advice for generated configs', () => {
-  it('tells an owner who pinned key2 in a patch which value to update', () => {
+  it('tells a user whose config patch sets the key named key2 which value to update', () => {
     expect(stepsAfter('key2', 'key2')).toMatch(
       /keep the patch.*secret of secretbox:key2.*secretboxencryptionsecret\.$/,
     );
   });
 
-  it('gives the new key name after a rotation that an earlier release planned to end on key2', () => {
+  it('gives the new key name after a rotation that renamed key1 to key2, as earlier releases did', () => {
     expect(stepsAfter('key1', 'key2')).toMatch(
       /^The key is now secretbox:key2, not secretbox:key1\..*\n.*keep the patch/,
     );

@@ -29,8 +29,8 @@ function textOf(layout: EncryptionLayout): string {
   return layout.map(({ resources, ciphers }) => `${resources}=${ciphers.map(cipherLabel).join(' ')}`).join('; ');
 }
 
-describe('planRoute', () => {
-  it('passes through a temporary name and ends on key2', () => {
+describe('planRoute, which plans the encryption config of each step,', () => {
+  it('gives the new key a temporary name first, and the name key2 once the old key is removed', () => {
     const [temporary, final] = [key('ichor-4bb06f8e4e3a', 7), key('key2', 7)];
     const route = planRoute(secrets(OLD), {}, NEW);
 
@@ -83,7 +83,7 @@ describe('planRoute', () => {
       'events=identity; *.*=secretbox:key2',
       true,
     ],
-  ])('reaches the expected final layout (%#)', (before, spec, expected, isPatched) => {
+  ])('derives the final keys from the current config and the spec (%#)', (before, spec, expected, isPatched) => {
     const final = finalLayout(planRoute(before, spec, NEW));
     expect([textOf(final), needsPatch(final)]).toEqual([expected, isPatched]);
   });
@@ -101,7 +101,7 @@ describe('planRoute', () => {
     },
   );
 
-  it.each(['key1', 'my key'])('returns to the stored names after a restore, with the key %s', (name) => {
+  it.each(['key1', 'my key'])('returns to the key names in the store after an etcd restore (key name %s)', (name) => {
     const layout = [...secrets(key(name, 7)), { resources: ['configmaps'], ciphers: [key('maps', 7, 'aesgcm')] }];
     const current = { layout, key: key(name, 7) };
     const restored = layout.map(({ resources }) => ({ resources, ciphers: [OLD] }));
@@ -110,7 +110,7 @@ describe('planRoute', () => {
     expect(finalLayout(planRoute(restored, spec, currentKeyMaterial(current)))).toEqual(layout);
   });
 
-  it('can follow a KMS key ID if Secrets are not in the first rule', () => {
+  it('leaves a KMS config unchanged in the next rotation, even if Secrets are not in the first rule', () => {
     const before = [{ resources: ['configmaps'], ciphers: [OLD] }, ...secrets(OLD)];
     const moved = finalLayout(planRoute(before, { kms: KMS }, NEW));
 
@@ -166,7 +166,7 @@ describe('adoptLayouts', () => {
   const adopt = (...layouts: EncryptionLayout[]): EncryptionLayout =>
     adoptLayouts(layouts.map((layout, index) => ({ name: `cp${index + 1}`, layout })));
 
-  it('reads with every key and writes with one that all nodes have', () => {
+  it('merges configs into one that decrypts with every key and encrypts with a key that all nodes have', () => {
     expect(adopt(secrets(key('b', 2), OLD), secrets(OLD))).toEqual(secrets(OLD, key('b', 2)));
   });
 

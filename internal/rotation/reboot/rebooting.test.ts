@@ -121,7 +121,7 @@ describe('the rotation, while a control plane reboots,', () => {
     const observation = asked(30);
     const machines = observation.machines.filter((machine) => machine.name !== 'cp2');
 
-    // Compare strictly, because a field of the reboot marker stays unless the patch removes it explicitly.
+    // Compare strictly, because a reboot field stays in the status unless the patch removes it explicitly.
     expect(decide({ ...observation, machines })).toStrictEqual({
       kind: 'act',
       effect: { kind: 'update-status' },
@@ -365,7 +365,7 @@ describe('a node that has rebooted', () => {
     ['wait', 500, { apiServer: 'failing: etcd' }],
     ['wait', 500, { node: { ...OURS, bootId: 'boot-1' } }],
   ])(
-    'leads to the decision %s if a worker has been unhealthy for %i s and its own state is %j',
+    'lets a NotReady worker block after 180 s only if it is healthy itself (%s after %i s, rebooted node %j)',
     (kind, seconds, own) => {
       const except = { w1: { node: { ready: false, readyMessage: 'no heartbeat' } } };
       const observation = asked(600, { ...ANOTHER, ...own }, { except });

@@ -98,7 +98,7 @@ describe('a repair', () => {
       'uncordon',
       'cp1',
     ],
-  ])('chooses %s', (_name, nodes, given, kind, machine) => {
+  ])('chooses as its next step %s', (_name, nodes, given, kind, machine) => {
     expect(decide(nodes, given)).toMatchObject({ effect: { kind, machine } });
   });
 

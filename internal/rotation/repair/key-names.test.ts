@@ -10,7 +10,10 @@ const keys = (names: string) =>
     .filter(Boolean)
     .map((name) => ({ ...KEY, name }));
 
-/** Each plane is its key's names, with `!` in front if its API server is not ready. */
+/**
+ * Runs `keyNamesOf`. Each string in `planes` lists the names that one control plane has for the key, with `!` in front
+ * if its API server is not ready.
+ */
 function compare(planes: string[], stored = '', more = {}) {
   const found = keyNamesOf({
     planes: planes.map((each, index) => ({
@@ -27,16 +30,16 @@ function compare(planes: string[], stored = '', more = {}) {
   return [found.all.map(({ name }) => name).join(' '), found.lacking.join(' '), found.withOtherNames.join(' ')];
 }
 
-describe('the names of the current encryption key', () => {
+describe('in a repair, the names of the current encryption key', () => {
   it('do not count as drift if the control planes agree and no patch specifies other names', () => {
     expect(compare(['key1', 'key1', '!key1'])).toEqual(['key1', '', '']);
   });
 
-  it('follow the control planes that are ready, not the majority', () => {
+  it('start with the name that the ready control planes write with, even if those are a minority', () => {
     expect(compare(['!key2', 'key1', '!key2'])).toEqual(['key1 key2', 'cp1 cp2 cp3', 'cp1 cp3']);
   });
 
-  it('keep the write key of a working cluster until every control plane can read the name in the patch', () => {
+  it('gain the name from the encryption patch for reading only, if the cluster works with another name', () => {
     expect(compare(['key2', 'key2'], 'key1')).toEqual(['key2 key1', 'cp1 cp2', 'cp1 cp2']);
     expect(compare(['key2 key1', 'key2 key1'], 'key1')).toEqual(['key2 key1', '', 'cp1 cp2']);
   });
@@ -45,7 +48,7 @@ describe('the names of the current encryption key', () => {
     expect(compare(['key2 key1', 'key2 key1'], '', { hasOwnKeys: true })).toEqual(['key2 key1', '', '']);
   });
 
-  it('are not given to a node before Talos 1.14', () => {
+  it('are not changed on a node before Talos 1.14, where key names are fixed', () => {
     expect(compare(['key2', '!key1'], '', { canRename: false })[1]).toBe('');
   });
 

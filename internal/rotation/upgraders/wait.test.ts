@@ -38,7 +38,7 @@ it.each([
   ['a leak response', { spec: { rotation: { compromised: true } } }],
   ['an abort', { deleted: true }],
   ['a drained node', { status: { etcdDraining: 'cp1' } }],
-])('delays %s only for a running upgrade Job', (_name, options) => {
+])('%s waits for an upgrade Job that is running, but not for one that has stalled', (_name, options) => {
   const stalled = tuppr(['TalosUpgrade cluster', 'Job upgrades/w1']);
   const running = tuppr(['Job upgrades/w1'], ['Job upgrades/w1']);
 

@@ -18,7 +18,7 @@ describe('workload restarts', () => {
     [['ceph/mon'], 'wait'],
     [['ceph/osd'], 'act'],
   ])(
-    'during a rollout under the disruption budget ceph/mon, give a workload under %s the decision %s',
+    'wait for a running rollout only if they share its disruption budget, ceph/mon (budget %s: %s)',
     (budgets, kind) => {
       const stale = [workload('a', { restart, budgets: ['ceph/mon'] }), workload('b', { budgets })];
       expect(progress(stale).decision?.kind).toBe(kind);

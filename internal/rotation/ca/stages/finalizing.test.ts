@@ -14,7 +14,7 @@ const apid = {
 const etcd = { what: 'etcd client certificate at 10.0.0.2:2379', message: 'it was let in' } as const;
 
 describe('the Finalizing stage', () => {
-  it('replaces the bundle first, in one step', () => {
+  it('starts by writing all the new CAs to the bundle in one step', () => {
     expect(decide(finalizing({ store: { bundleReplaced: false } }))).toEqual({
       kind: 'act',
       effect: { kind: 'replace-bundle' },
@@ -32,7 +32,7 @@ describe('the Finalizing stage', () => {
     });
   });
 
-  it('does not treat an empty list of refusal checks as verified', () => {
+  it('keeps waiting if the old credentials have not been tried on any endpoint', () => {
     expect(decide(finalizing({ refusals: [] }))).toMatchObject({ kind: 'wait', reason: 'ProvingRefusal' });
   });
 
@@ -45,7 +45,7 @@ describe('the Finalizing stage', () => {
     });
   });
 
-  it('retries an inconclusive refusal check, and blocks after three minutes', () => {
+  it('retries an inconclusive check that an old credential is rejected, and blocks after three minutes', () => {
     const refusals = [apid, { ...etcd, outcome: 'unknown', message: 'timeout' }] as const;
     const expected = { reason: 'ProvingRefusal', message: 'etcd client certificate at 10.0.0.2:2379: timeout' };
 

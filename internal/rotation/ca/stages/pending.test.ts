@@ -4,7 +4,7 @@ import { material } from '../../../../test/builders/rotation-material.ts';
 import { decide } from '../../decide.ts';
 
 describe('the Pending stage', () => {
-  it('writes the record after the checks pass and before any node is changed', () => {
+  it('writes the rotation record after the checks pass and before any node is changed', () => {
     expect(decide(anObservation({ stage: 'Pending', targets: ['etcd', 'talos'] }))).toEqual({
       kind: 'act',
       effect: { kind: 'write-record', targets: ['talos', 'etcd'] },
@@ -24,7 +24,7 @@ describe('the Pending stage', () => {
     });
   });
 
-  it('enters Accepting at once if the record exists, even with an unreachable node', () => {
+  it('enters Accepting at once if the rotation record exists, even with an unreachable node', () => {
     const observation = anObservation({
       stage: 'Pending',
       targets: ['talos'],
@@ -85,7 +85,7 @@ describe('the Pending stage', () => {
   it.each([
     ['while its operation is still running', { store: { otherOperations: ['rotate-0'] } }, 'ForeignOperation'],
     ['while the progress of a node is unknown', { except: { w1: { unknown: 'unreachable' } } }, 'MachineUnknown'],
-  ] as const)('does not resume from a record %s', (_what, options, reason) => {
+  ] as const)('does not resume from the rotation record of an earlier operation %s', (_what, options, reason) => {
     const store = {
       material: material(['talos']),
       adoptedFrom: 'uid-of-before',
@@ -98,7 +98,7 @@ describe('the Pending stage', () => {
     });
   });
 
-  it('blocks if the record is damaged when read back', () => {
+  it('blocks if the rotation record is damaged when read back', () => {
     const store = { material: material(['talos']), problems: ['talos: the key does not fit the certificate'] };
 
     expect(decide(anObservation({ stage: 'Pending', targets: ['talos'], store }))).toEqual({

@@ -42,7 +42,7 @@ describe('the root CA bundle', () => {
     expect(decide(observed({ policy: 'partial' }))).toMatchObject({ effect: { kind: 'publish-root-ca-bundle' } });
   });
 
-  it('is not started by a rotation that is already in Issuing', () => {
+  it('is not published if the rotation has reached Issuing without it', () => {
     expect(decide(observed(NONE, { stage: 'Issuing' }))).toMatchObject({ effect: { stage: 'Dropping' } });
   });
 
@@ -58,7 +58,7 @@ describe('the root CA bundle', () => {
     expect(decide(waited(86_400))).toMatchObject({ mark: { rootCaBundle: { projectingSince: ago(0) } } });
   });
 
-  it('delays Issuing by a wait that counts from the end of a slow write', () => {
+  it('gets its full time to reach running pods, counted from the end of a slow write', () => {
     const rootCaBundle = { state: 'Published', changedAt: ago(60), projectingSince: ago(10) } as const;
 
     expect(decide(observed({}, { stage: 'AwaitingCredentials', status: { rootCaBundle } })).message).toContain(
@@ -93,7 +93,7 @@ describe('before Kubernetes 1.30', () => {
   });
 });
 
-describe('nodes and workloads', () => {
+describe('during a Kubernetes CA rotation', () => {
   it('no application restarts while a network workload is restarting', () => {
     const restarting = { ...PROXY, restart: { message: '1 of 4 pods are new', since: NOW } };
 
@@ -134,7 +134,7 @@ describe('nodes and workloads', () => {
     ['1.12.6', true],
     ['1.12.7', false],
     ['1.13.0', false],
-  ])('a worker on Talos %s needs a reboot afterwards: %s', (version, needed) => {
+  ])('the plan advises rebooting workers afterwards only before Talos 1.12.7 (%s: %s)', (version, needed) => {
     const { warnings } = planOf(anObservation({ stage: 'Pending', except: { w1: { talos: { version } } } }));
 
     expect(warnings.join().includes('Reboot these workers')).toBe(needed);
@@ -146,7 +146,7 @@ describe('a process that takes over in Finalizing', () => {
     [5_000, 'NotQuiescent'],
     [60_000, 'Completed'],
   ])(
-    'reports after %i ms the reason %s, because the previous process may still be removing the root CA bundle',
+    'waits before it completes, in case the previous process is still removing the root CA bundle (after %i ms: %s)',
     (watchedMs, reason) => {
       const status = { stageStartedAt: ago(600), rootCaBundle: { state: 'Removed', changedAt: ago(300) } } as const;
 

@@ -131,7 +131,7 @@ describe('the hand-off', () => {
   });
 
   it.each(['talos=a01da01da01da01d,kubernetes=b01db01db01db01d', 'talos=afafafafafafafaf', 'yes'])(
-    'does not accept %s as the token',
+    'keeps waiting if acknowledged with the wrong token %s',
     (value) => {
       expect(decide(anObservation({ stage: 'AwaitingCredentials', ...handoff(value) })).reason).toBe(
         'AwaitingCredentials',

@@ -58,7 +58,7 @@ describe('a CA target descriptor', () => {
       [NEW['kubernetes-aggregator']],
       NEW['kubernetes-aggregator'],
     ],
-  ] as const)('%s reads only its own CAs', (target, accepted, shown, issuing) => {
+  ] as const)('for %s reads only the CAs of that target from a node', (target, accepted, shown, issuing) => {
     const pki = pkiAt('Issuing', [target]);
 
     expect(TARGETS[target].accepted(pki)).toEqual(accepted);
