@@ -8,11 +8,11 @@ const COLLECTION = ['api', 'v1', 'namespaces', 'kube-system', 'configmaps'] as c
  */
 export interface ClusterCopy {
   read(client: KubeClient): Promise<string | undefined>;
-  /** Idempotent. Errors: `conflict` if another client wrote in between. */
+  /** Stores the text that `change` returns. Idempotent. Errors: `conflict` if another client wrote in between. */
   update(client: KubeClient, change: (present: string | undefined) => string): Promise<void>;
 }
 
-/** The copy under `key` of the ConfigMap `kube-system/NAME`. */
+/** Gives access to the document that is stored under `key` in the ConfigMap `kube-system/NAME`. */
 export function clusterCopy(name: string, key: string): ClusterCopy {
   const call = { deadlineMs: 5_000, doing: `access the ConfigMap kube-system/${name}` };
   const readObject = (client: KubeClient): Promise<ConfigMapObject | undefined> =>

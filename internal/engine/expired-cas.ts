@@ -9,7 +9,9 @@ import { caOf } from '../../pkg/bundle/index.ts';
 import { readHistory } from '../store/cluster-history.ts';
 import type { ClusterState, EngineStore } from './ports.ts';
 
-/** The Kubernetes API depends on these. With an expired aggregator CA, an ordinary rotation still works. */
+/**
+ * The CAs whose expiry takes the Kubernetes API down. With an expired aggregator CA, an ordinary rotation still works.
+ */
 const VITAL: readonly CaTarget[] = ['kubernetes', 'etcd'];
 
 /** The Kubernetes and etcd CAs of the bundle that have expired, and that no rotation is replacing. */
@@ -29,7 +31,7 @@ export async function outlivedCa(store: EngineStore, { metadata, spec, status }:
   );
 }
 
-/** For example `the etcd CA expired at 2027-01-10T00:00:00.000Z`. */
+/** Says when these CAs expired, for example `the etcd CA expired at 2027-01-10T00:00:00.000Z`. */
 export function expiryText({ bundle }: ClusterState, targets: readonly CaTarget[]): string {
   const when = (target: CaTarget): string => new Date(caOf(bundle, target).certificate.notAfter).toISOString();
   return targets.map((target) => `the ${target} CA expired at ${when(target)}`).join(', and ');
@@ -40,7 +42,9 @@ export function replacingWords(targets: readonly CaTarget[]): string {
   return `cluster rotate --only ${targets.join()}`;
 }
 
-/** Puts the cause before a failure of the Kubernetes API, if a CA that the nodes still issue with has expired. */
+/**
+ * Prefixes the message of a Kubernetes API failure with its cause, if a CA that the nodes still issue with has expired.
+ */
 export function withExpiry(state: ClusterState, stage: OperationStage, now: number, failure: string): string {
   const expired = expiredCas(state, now);
   if (expired.length > 0)

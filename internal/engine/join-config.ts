@@ -17,14 +17,14 @@ import { engineTracks, observeOperation } from './tracks.ts';
 
 /** A machine config with which a node can join during a rotation. */
 export interface JoinConfig {
-  /** It holds private keys. */
+  /** The machine config, including its private keys. */
   readonly text: string;
   readonly role: MachineObservation['role'];
-  /** The secrets are those of the store's last record, and no control plane has confirmed them. */
+  /** True if the secrets come from the store alone, without a check against a control plane's config. */
   readonly isFromStore: boolean;
 }
 
-/** The config has the store's secrets, and the control planes were given others outside this rotation. */
+/** The user's config matches the store, but the control planes were given other secrets outside this rotation. */
 export class NodesChangedError extends EffectRefusedError {
   readonly targets: readonly Target[];
 
@@ -81,7 +81,10 @@ export async function renderImportedConfig(store: EngineStore, config: string, w
   return { text: withStrays(await store.readState(), config, where), role, isFromStore: true };
 }
 
-/** Other nodes may still have certificates from the CAs of a lost rotation. */
+/**
+ * Makes a config also trust the CAs left by a rotation whose store was lost. Other nodes may still have certificates
+ * from them.
+ */
 function withStrays({ lost, bundle }: ClusterState, config: string, where: string): string {
   return CA_TARGETS.reduce((text, target) => {
     const strays = lost?.certificates[target] ?? [];
@@ -89,7 +92,10 @@ function withStrays({ lost, bundle }: ClusterState, config: string, where: strin
   }, config);
 }
 
-/** The version only decides which configs are refused, and the rotation has checked the nodes' versions at its start. */
+/**
+ * The Talos version to render for when no control plane answers. A guess is enough: the version only decides which
+ * configs are refused, and the rotation checked the nodes' versions at its start.
+ */
 function assumedVersion({ status }: TalosOperation, config: string, where: string): string {
   const { minimumTalos, encryption } = readMachineConfig(config, where);
   // Talos 1.14 refuses a control plane without encryption.
@@ -105,7 +111,7 @@ async function refuseOtherBundle(
   if (targets.length > 0) throw new EffectRefusedError(`${where} differs from the store in ${targets.join(', ')}`);
 }
 
-/** The targets for which the config has a secret, but not the store's. It may trust others as well. */
+/** The targets for which the config has secrets, but lacks the store's. Additional trusted secrets are allowed. */
 async function unlikeStore(store: EngineStore, config: string, where: string): Promise<Target[]> {
   const { bundle } = await store.readState();
   const stored = [
@@ -124,7 +130,10 @@ function isKeyTarget(target: Target): boolean {
   return target === 'etcd-encryption' || target === 'service-account';
 }
 
-/** The secrets that a config has and its peer lacks. A control plane must also have every encryption key of its peer. */
+/**
+ * The targets for which `config` has a secret that `peer`, the config of a running control plane, lacks. If `config` is
+ * for a control plane, it must also have every encryption key of `peer`.
+ */
 function differences(
   config: string,
   peer: string,

@@ -15,8 +15,8 @@ import type { ClusterState } from './ports.ts';
 import type { Renderer } from './track.ts';
 
 /**
- * Extends the config of a stage to the stray CAs of a lost rotation. They stop issuing with the first apply, and stay
- * trusted for as long as the old CA does.
+ * Wraps `render` so that it also handles the CAs left on the nodes by a rotation whose store was lost. They stop
+ * issuing with the first apply, and stay trusted for as long as the old CA does.
  */
 export function withStrayCas(
   { lost }: ClusterState,
@@ -34,7 +34,7 @@ export function withStrayCas(
   }, render);
 }
 
-/** Extends the config of a stage to the stray service-account keys of a lost rotation, like {@link withStrayCas}. */
+/** Like {@link withStrayCas}, for the service-account keys left by a rotation whose store was lost. */
 export function withStraySigners({ lost, bundle }: ClusterState, stage: SignerStage, render: Renderer): Renderer {
   const strays = lost?.strays['service-account'] ?? [];
   if (strays.length === 0) return render;
@@ -47,7 +47,7 @@ export function withStraySigners({ lost, bundle }: ClusterState, stage: SignerSt
   };
 }
 
-/** Deletes the Secrets that make stray bootstrap tokens valid. Safe to repeat. */
+/** Deletes the Secrets of the bootstrap tokens left by a rotation whose store was lost. Safe to repeat. */
 export async function revokeStrayTokens({ observed, session }: Actor): Promise<void> {
   const strays = observed.state.lost?.strays['bootstrap-token'] ?? [];
   if (strays.length === 0) return;
@@ -60,7 +60,10 @@ export async function revokeStrayTokens({ observed, session }: Actor): Promise<v
   });
 }
 
-/** When an operation completes, removes what a lost rotation left of the same targets. Safe to repeat. */
+/**
+ * Cleans up after a rotation whose store was lost, for the targets that this operation has just rotated. Safe to
+ * repeat.
+ */
 export async function settleLostRotation(actor: Actor): Promise<void> {
   const { ports, observed, session } = actor;
   const { lost } = observed.state;

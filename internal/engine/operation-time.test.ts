@@ -99,7 +99,7 @@ describe('the clock of an operation', () => {
   });
 });
 
-describe("an error of this host's clock", () => {
+describe("the estimated error of this host's clock", () => {
   const jumped = (clockJumpMs) => anOperation({ caRotation: { ...pendingStatus().caRotation, clockJumpMs } });
   const nodes = (...ahead) =>
     ahead.map((clockAheadMs) => ({ node: { known: true, value: { ready: true, clockAheadMs } } }));

@@ -56,12 +56,17 @@ function lastWritten({ status }: TalosOperation): number {
 /** A smaller correction of the wall clock does not count as a jump. */
 const JUMP_MS = 5_000;
 
-/** The jump to store, so that the next process, which starts from the wall clock, does not count it as time waited. */
+/**
+ * The status patch that records a forward jump of this host's clock, if there was one. The next process starts from the
+ * wall clock, and must not count the jump as time waited.
+ */
 export function clockJump({ status }: TalosOperation, aheadMs: number): { clockJumpMs: number } | undefined {
   return aheadMs > (status.caRotation.clockJumpMs ?? 0) + JUMP_MS ? { clockJumpMs: Math.ceil(aheadMs) } : undefined;
 }
 
-/** A kubelet's Lease shows a node's clock to about ten seconds. */
+/**
+ * A smaller lead over the nodes' clocks is ignored, because a kubelet's Lease is only accurate to about ten seconds.
+ */
 const LEASE_RESOLUTION_MS = 15_000;
 
 /**

@@ -26,7 +26,7 @@ import { type Reconciled, type Shell, write } from './shell.ts';
 import type { EffectResult } from './track.ts';
 import { messageOf } from './unknown.ts';
 
-/** The next decision depends on the effect, so it follows at once. */
+/** The delay before the next reconcile after a successful effect. The next decision can follow at once. */
 const AFTER_EFFECT_MS = 0;
 
 /** The first retry delay. It doubles with each failure in a row. */
@@ -94,7 +94,10 @@ export async function perform(shell: Shell, observed: Observed, decision: Act): 
   return { decision, observation, operation, recheckAfterMs: AFTER_EFFECT_MS };
 }
 
-/** The record of the effect that follows covers the stop too: it names the same node and has the same deadline. */
+/**
+ * Stops a kube-apiserver before the main effect. The stop needs no in-flight entry in the status, because the main
+ * effect's entry names the same node and has the same deadline.
+ */
 async function stopFirst(shell: Shell, actor: Actor, effect: ApiServerStop): Promise<Stopping> {
   const { operation } = actor.observed.observation;
   const step = { effect, message: `${effect.machine}: stopping kube-apiserver so that it leaves the Service` };
@@ -112,7 +115,7 @@ interface Failure {
   readonly clearsCalls: boolean;
 }
 
-/** Clears the marker of a refused reboot, so that the reboot is requested again once every gate has passed. */
+/** Clears a refused reboot from the status, so that the reboot is requested again once every gate has passed. */
 const REBOOT_MARKER_GONE: StatusPatch = {
   etcdRebooting: undefined,
   etcdRebootBootID: undefined,
@@ -133,7 +136,7 @@ async function failed(
   const refused = what.outcome === 'refused';
   const patch: StatusPatch = {
     ...(what.clearsCalls ? { inFlight: rolloutOf(observation.operation.status).inFlight } : {}),
-    // A refused repetition says nothing about the first request, which may have arrived.
+    // Clear the reboot only if its first request was refused. If a repeat is refused, the first may still have arrived.
     ...(refused && what.decision.mark?.etcdRebooting !== undefined ? REBOOT_MARKER_GONE : {}),
   };
   const machine = machineNameOf(effect);
@@ -150,7 +153,9 @@ async function failed(
   return { decision, observation, operation: stored, recheckAfterMs };
 }
 
-/** The calls that may still land after a lost reply: those that change a machine. */
+/**
+ * The in-flight entries for an effect's config applies and reboots, which may take effect even if the reply is lost.
+ */
 function callsOf(observation: Observation, effect: Effect, until: number): RolloutStatus['inFlight'] {
   const isReboot = effect.kind === 'reboot';
   const machines = isReboot || isConfigEffect(effect) ? machinesOf(effect) : [];

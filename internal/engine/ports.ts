@@ -78,7 +78,7 @@ export interface EngineStore extends DocumentStore {
   readState(): Promise<ClusterState>;
   /** Writes the record durably and reads it back to verify it. Refuses to overwrite another operation's record. */
   writeRecord(record: RotationRecord): Promise<void>;
-  /** Idempotent. */
+  /** Removes the CA rotation record. Idempotent. */
   removeRecord(): Promise<void>;
   /** One atomic replacement; the old bundle is kept beside it. Idempotent: a bundle that holds the replacements already is left alone. */
   replaceBundle(expected: Fingerprint | string, replacements: BundleReplacements): Promise<void>;
@@ -125,9 +125,11 @@ export interface Ports {
   readonly retired?: readonly SecretsBundle[];
   /** The operation with the options that apply now, if those differ from the stored ones. They are never written. */
   readonly withOptions?: (operation: TalosOperation) => Promise<TalosOperation>;
-  /** Called before each effect and its marker. Throwing ends the run with neither. */
+  /**
+   * Called before an effect is recorded in the status and performed. If it throws, the run ends and neither happens.
+   */
   readonly beforeEffect?: (observation: Observation, effect: string) => Promise<void>;
-  /** Called after an effect's marker and audit entry are stored, just before the effect. Tests stop a process here. */
+  /** Called after an effect is recorded in the status and audit log, just before it runs. Tests stop a process here. */
   readonly afterMark?: (effect: string) => Promise<void>;
 }
 

@@ -18,7 +18,10 @@ import type { Shell } from './shell.ts';
 import { engineTracks, observeOperation } from './tracks.ts';
 import { messageOf, readingOf } from './unknown.ts';
 
-/** The effects of Pending that write only to the store, or to Kubernetes, which can check a write without making it. */
+/**
+ * The effects that a dry run performs. They belong to the stage Pending, and write only to the store or to Kubernetes,
+ * which has a server-side dry run.
+ */
 const REHEARSED: ReadonlySet<Effect['kind']> = new Set([
   'write-record',
   'write-key-record',
@@ -28,7 +31,9 @@ const REHEARSED: ReadonlySet<Effect['kind']> = new Set([
   'enter-stage',
 ] as const);
 
-/** More than the effects of Pending and the retries of one that fails. */
+/**
+ * The most steps in a dry run. It is enough for every effect of the stage Pending and the retries of one that fails.
+ */
 const MAX_STEPS = 16;
 
 /** The input for a dry run of an operation's start. */
@@ -80,7 +85,7 @@ export async function rehearseStart({
   return undefined;
 }
 
-/** The general advice for a failed call says that it will be retried, which is not true of a plan. */
+/** Rewords the error of a failed call for a plan. The usual advice promises a retry, and a plan does not retry. */
 function refusalOf(blocker: Blocker, { kind }: Effect): Blocker {
   if (blocker.reason !== 'CallFailed') return blocker;
   const message = blocker.message.replace(`${kind}: `, kind === 'write-fixture' ? 'cannot create a test Secret: ' : '');

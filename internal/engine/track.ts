@@ -38,20 +38,23 @@ export interface TrackStatus
 /** Changes the text of one machine config. */
 export type Renderer = (config: string, options: RenderOptions) => string;
 
-/** The half of a track that reads and writes. Its decisions are in `internal/rotation`. */
+/**
+ * The I/O of one track, which is one kind of work in an operation: rotating CAs, keys or join secrets, or repairing
+ * drift. The track's decisions are in `internal/rotation`.
+ */
 export interface EngineTrack {
   readonly readsWorkers: boolean;
   /** Replaces the common observation, for a track that always runs alone. */
   observeNodes?(input: ObserveInput): Promise<Observed>;
   /** Adds the track's readings to the common observation. */
   observe?(input: ObserveInput, base: Observed): Promise<Observed>;
-  /** `undefined` if the change has no part of this track. */
+  /** Returns the function that makes this track's edits to a machine config, or `undefined` if `change` has none. */
   renderer(actor: Actor, change: ConfigChange): Promise<Renderer | undefined>;
   /** Stores what must outlive the old bundle, and returns what the bundle still lacks. Safe to repeat. */
   replacements(actor: Actor): Promise<BundleReplacements>;
-  /** Safe to repeat. */
+  /** Removes this track's rotation record when the operation ends. Safe to repeat. */
   removeRecord(actor: Actor, end: 'complete' | 'abandon'): Promise<void>;
-  /** Pure. `caRotation` already has the update's patch. */
+  /** Computes this track's part of the status, without I/O. `caRotation` already has the update's patch. */
   report(update: StatusUpdate, caRotation: CaRotationStatus): TrackStatus;
 }
 

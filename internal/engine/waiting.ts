@@ -38,9 +38,10 @@ export interface StillWaitingInput extends ObserveInput {
 }
 
 /**
- * Decides again from a new reading of only the watched nodes, and returns the decision if it is still such a wait. Any
- * other decision, above all an action, needs a full observation. So does the same wait after five seconds, because
- * another node may have failed or the record may be damaged. A wait for a person can last days, and gets 90 seconds.
+ * Reads only the nodes that the operation waits for, and returns the new decision if it is to keep waiting for them.
+ * Any other decision, above all an action, needs a full observation. One is also due after five seconds, because
+ * another node may have failed or the rotation record may be damaged. A wait for the user can last days, so its limit
+ * is 90 seconds.
  */
 export async function stillWaiting(
   { observed, machines }: Waiting,
@@ -57,7 +58,7 @@ export async function stillWaiting(
     operation,
     machines: observed.observation.machines.map((old) => seen.find((each) => each?.name === old.name) ?? old),
   };
-  // The list of clients is what the person decides on, and it arrives in the background.
+  // While waiting for the user, refresh the list of clients. It is read in the background, and the user decides by it.
   const observation = wasUsersTurn
     ? input.clients.observe(input, { ...observed, observation: patched }).observation
     : patched;

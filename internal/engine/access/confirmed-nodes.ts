@@ -10,15 +10,19 @@ import { secretsInBundle, secretsOnNode } from '../leaks/held.ts';
 import type { Memory, Observed, ObserveInput } from '../observe/observe.ts';
 import { secretDrift } from '../observe/secret-drift.ts';
 
-/** Only one operation runs at a time, so an earlier one's list cannot change once this one has started. */
+/**
+ * Caches the nodes that an earlier rotation confirmed. Only one operation runs at a time, so that list cannot change
+ * once the current operation has started.
+ */
 const earlierLists = new WeakMap<Memory, { readonly uid: string; readonly nodes: Confirmed }>();
 
 type Confirmed = readonly ConfirmedNode[] | undefined;
 
 /**
- * Adds the nodes that an earlier rotation after a leak did not confirm, and that lack a current secret. A node that has
- * all of them got them from the user, so one that joined later needs no approval. A store without such a list, as after
- * an import, asks for approval of the nodes that hold a revoked secret.
+ * Adds to an observation the nodes that need the user's approval: those that the last rotation after a leak did not
+ * confirm and that lack a current secret. A node with every current secret got them from the user, so it needs no
+ * approval even if it joined later. If the store has no list of confirmed nodes, as after an import, the nodes that
+ * hold a revoked secret need approval.
  */
 export async function observeUnconfirmed(input: ObserveInput, observed: Observed): Promise<Observed> {
   const confirmed = await confirmedEarlier(input);
@@ -49,11 +53,13 @@ async function holdersOfRevoked({ ports, session, operation }: ObserveInput, obs
   if (operation.spec.rotation?.compromised) return [];
   const { bundle, previous = bundle } = observed.state;
   const machines = observed.observation.machines.filter(isKnown);
-  // A rotation adds the cluster's copy to the store before it changes a node.
+  // Only a repair also reads the cluster's copy of the list of leaked secrets. A rotation merges that copy into the
+  // store before it changes a node.
   const listed = isRepair(operation.spec)
     ? await knownLeaks(ports.store, session, machines)
     : await readLeaks(ports.store);
-  // Every node has the old secrets of a rotation in progress, and the encryption key of a restored backup.
+  // Ignore the secrets that every node may rightly have: the old secrets of a rotation in progress, and encryption
+  // keys, which a restored backup brings back.
   const own = leakedAmong(listed, secretsInBundle(previous));
   const revoked = listed.filter((each) => each.revoked && each.target !== 'etcd-encryption' && !own.includes(each));
   if (revoked.length === 0) return [];
@@ -65,7 +71,7 @@ async function confirmedEarlier({ ports: { store }, memory, operation }: Observe
   const { uid } = operation.metadata;
   const known = earlierLists.get(memory);
   if (known?.uid === uid && operation.status.caRotation.retiredNodes === undefined) return known.nodes;
-  // Earlier releases stored no list, so their operations count too.
+  // Earlier releases stored no list of confirmed nodes, so also derive one from each stored operation.
   const operations = await store.listOperations();
   const lists = [await readConfirmedNodes(store), ...operations.map(listOf)];
   const latest = lists

@@ -55,7 +55,7 @@ export async function readAccess(input: InventoryInput): Promise<AccessList> {
   const inKubernetes = (kind: AccessKind, what: string, list: (client: KubeClient) => Promise<AccessItem[]>) =>
     check([kind], what, () => session.anyKube(planes, list));
   const names = machines.map(({ name }) => name);
-  // The bundle is replaced only after the nodes have dropped the old CA, so the previous one does not count.
+  // Ignore the previous bundle's CA: the bundle is replaced only after the nodes have dropped that CA.
   const { bundle, record } = await store.readState();
   const authorities = [bundle.kubernetes, record?.targets.kubernetes].flatMap((ca) => ca?.certificate ?? []);
   const evidence = { holds: heldByNodes(session, machines), authorities };
@@ -104,7 +104,7 @@ export async function readAccess(input: InventoryInput): Promise<AccessList> {
   };
 }
 
-/** What the bundle and the records of a rotation in progress hold. */
+/** Reads the CAs, service-account keys and bootstrap token IDs of the bundle and of a rotation in progress. */
 async function readKnown(store: EngineStore): Promise<{ trust: KnownTrust; bootstrapIds: string[] }> {
   const state = await store.readState();
   const { bundle } = state;
@@ -123,7 +123,7 @@ async function readKnown(store: EngineStore): Promise<{ trust: KnownTrust; boots
   };
 }
 
-/** The running config first, then the one for the next boot if it differs. */
+/** Reads the CAs and keys that a node trusts in its running config and, if it differs, in its next boot's config. */
 async function readTrust(client: TalosMachine, node: string): Promise<NodeTrust[]> {
   const active = (await client.configuration('active')).config.expose();
   return [...new Set([active, (await readStoredConfig(client)) ?? active])].map((text) => {
@@ -135,7 +135,7 @@ async function readTrust(client: TalosMachine, node: string): Promise<NodeTrust[
   });
 }
 
-/** The union of what the control planes list, by ID; `undefined` if none answers. */
+/** Runs `read` on every control plane and merges the lists by ID. Returns `undefined` if no control plane answers. */
 async function askPlanes(
   { session, machines }: InventoryInput,
   check: Check,

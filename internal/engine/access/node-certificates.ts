@@ -7,7 +7,7 @@ const KUBELET_CLIENT_FILE = '/var/lib/kubelet/pki/kubelet-client-current.pem';
 /** Whether the kubelet of this node uses the certificate with this fingerprint. False if that cannot be read. */
 export type HeldByNode = (node: string, fingerprint: string) => Promise<boolean>;
 
-/** Asks the nodes themselves, each at most once. */
+/** Creates a check of whether a node's kubelet uses a client certificate. It reads each node at most once. */
 export function heldByNodes(session: Pick<Session, 'talos'>, machines: readonly ListedMachine[]): HeldByNode {
   const held = new Map<string, Promise<string[]>>();
   async function read(machine: ListedMachine | undefined): Promise<string[]> {

@@ -9,7 +9,9 @@ import { readAccess } from './inventory.ts';
 
 type Input = Pick<ObserveInput, 'ports' | 'session' | 'memory'>;
 
-/** Whether the operation checks the cluster's other access. */
+/**
+ * Whether the operation lists the access to the cluster that does not come from the bundle, as it does after a leak.
+ */
 export function checksAccess({ ports }: Pick<Input, 'ports'>, { spec }: TalosOperation): boolean {
   return hasLogs(ports.connections) && spec.rotation?.compromised === true;
 }
@@ -21,7 +23,7 @@ export async function observeAccess(input: Input, observed: Observed): Promise<O
   return { ...observed, observation: { ...observation, access: await accessOf(input, observation.operation) } };
 }
 
-/** Compares the access list with the one from the start. Never rejects. */
+/** Compares who has access to the cluster now with the list stored at the start of the operation. Never rejects. */
 export async function compareAccess(input: Input, operation: TalosOperation): Promise<AccessChanges> {
   try {
     const start = await readAccessBaseline(input.ports.store, operation.metadata.uid);

@@ -136,7 +136,7 @@ describe('the last step of an abort', () => {
     expect(removed).toEqual([]);
   });
 
-  it('fails and keeps the record if a node to uncordon could not be listed', async () => {
+  it('fails and keeps the rotation record if a node to uncordon could not be listed', async () => {
     const { actor, removed } = without('no API server listed the Nodes');
 
     await expect(act(actor, effect)).rejects.toThrow(
@@ -199,7 +199,7 @@ describe('the storage evacuation step around a reboot', () => {
     });
   });
 
-  it("dates the hook's result after this process's first observation, so it cannot pass for an old one", async () => {
+  it("timestamps the hook's result so that it cannot be mistaken for one from an earlier process", async () => {
     const { actor } = evacuating({ evacuationHook: '/opt/hook' }, true, Date.UTC(2026, 10, 5, 12));
 
     const { patch } = await act(actor, { kind: 'evacuate', machine: 'cp1' }, evacuationMarked);
@@ -272,7 +272,7 @@ describe('a drain or a cordon', () => {
     ['cordon', 10_000, ['cp2', 'cp1']],
     ['cordon', 600_000, ['cp2']],
   ] as const)(
-    'tries another API server only before the deadline: %s, with %i ms per request',
+    'tries another API server only before its deadline (a %s whose requests fail after %i ms)',
     async (kind, tookMs, expected) => {
       const { asked, actor } = slowly(tookMs);
 
@@ -340,7 +340,7 @@ describe('a node with a staged or trial config', () => {
     expect(took).toEqual(['w1']);
   });
 
-  it('is rolled back if the difference is only an apply that has not reached the disk', async () => {
+  it('is rolled back if its saved config differs only because the last apply is not yet on disk', async () => {
     const { actor, took } = keeping('older', true);
 
     await act(actor, { kind: 'revert-config', machine: 'w1', to: 'Before' });

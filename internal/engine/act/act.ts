@@ -122,7 +122,7 @@ async function applyAll(actor: Actor, names: readonly string[], change: ConfigCh
   );
   const failures = results.flatMap((result): unknown[] => (result.status === 'rejected' ? [result.reason] : []));
   if (failures.length === 0) return;
-  // If one call may still land, the whole batch stays in flight.
+  // Prefer an error with an unknown outcome: if one apply may still take effect, all stay recorded as in flight.
   throw failures.find((each) => outcomeOf(each) === 'unknown') ?? failures[0];
 }
 
@@ -147,7 +147,10 @@ async function complete(actor: Actor): Promise<void> {
   await releaseSource(actor);
 }
 
-/** Every step is safe to repeat. A node that has left the cluster is not uncordoned. */
+/**
+ * Finishes an abort: uncordons the nodes that are still in the cluster and, unless `keepsRecord` is set, removes the
+ * rotation records. Safe to repeat.
+ */
 async function abandon(
   actor: Actor,
   { uncordon: names, keepsRecord }: Extract<Effect, { kind: 'abandon' }>,

@@ -31,7 +31,8 @@ export async function alreadyAccepted(
     for (const change of held) {
       const stage = stageOf(config, change, `the config of ${name}`);
       if (stage === 'Accepting') found[change.target] = [...(found[change.target] ?? []), name];
-      // The order of a worker's list shows how far a rotation has come.
+      // Ichor infers a worker's stage from the order of its acceptedCAs, so a new CA listed first would look like
+      // Issuing.
       if (stage === 'Issuing') {
         throw new EffectRefusedError(
           `${name} lists the new ${change.target} CA before the current one in acceptedCAs. Put the current one first`,

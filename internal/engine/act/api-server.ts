@@ -5,7 +5,10 @@ import { type Actor, machineOf } from './actor.ts';
 import { timeLeft } from './apply.ts';
 import { type EffectOutcome, outcomeOf } from './effect-error.ts';
 
-/** An API server leaves the Service within a second, unless its endpoint reconciler is not the default one. */
+/**
+ * How long to wait for a stopped API server to leave the `kubernetes` Service. With the default endpoint reconciler, it
+ * leaves within a second.
+ */
 const LEAVE_DEADLINE_MS = 3_000;
 
 const POLL_MS = 250;
@@ -52,12 +55,12 @@ async function send(actor: Actor, { machine, container }: ApiServerStop, until: 
     const found = (await client.containers()).find(({ id }) => id.endsWith(`:${container}`));
     // If listing the containers took too long, the next effect has already begun, so it is too late to stop one.
     if (actor.ports.clock.monotonic() >= until) return;
-    // The ID makes a late or repeated call harmless to the next API server.
+    // Stop the container by ID, so that a late or repeated call cannot stop the API server that replaces it.
     if (found !== undefined) await client.stopContainer(found.id, { deadlineMs: timeLeft(actor, machine) });
   });
 }
 
-/** Asks the other API servers. `undefined` if none answers in time. */
+/** Reads the `kubernetes` Service's addresses from the other API servers. `undefined` if none answers in time. */
 async function readEndpoints(actor: Actor, stopped: string): Promise<readonly string[] | undefined> {
   const others = actor.observed.machines.filter(({ name, role }) => role === 'controlplane' && name !== stopped);
   const read = actor.session.anyKube(others, readServiceAddresses).catch(() => undefined);

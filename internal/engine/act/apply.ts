@@ -70,7 +70,8 @@ export async function changeConfig(
     await refuseOldSecrets(actor, before, config, where);
     const send = async (text: string, mode: ApplyHow): Promise<unknown> =>
       client.apply({ config: Secret.of('machine-config', text), ...mode }, await callOptions(actor, machine.name));
-    // A node that hides its STATE partition shows a trial only if a config was saved in this boot.
+    // Save the unchanged config before a trial. On a node that hides its STATE partition, Ichor can recognize the trial
+    // only if a config was saved in this boot.
     if (how.mode === 'TRY' && keptDigest === undefined) await send(before, { mode: 'NO_REBOOT' });
     await send(config, how);
     const after =

@@ -4,9 +4,7 @@ import type { HookAnswer } from '../ports.ts';
 import type { Actor } from './actor.ts';
 import { EffectRefusedError } from './effect-error.ts';
 
-/**
- * Calls the evacuation hook once. No result counts as a failure here: the next reconcile decides what to do with it.
- */
+/** Calls the evacuation hook once and returns its result, even a failure. The next reconcile decides how to react. */
 export async function askHook(
   actor: Actor,
   { name, address, node }: ListedMachine,
@@ -23,8 +21,8 @@ export async function askHook(
     node: node?.name ?? name,
     operation: operation.metadata.name,
   });
-  // Date the result after this process's first observation, to distinguish it from a result that another process got at
-  // that moment.
+  // Date the result at least 1 ms after this process first observed the operation. Otherwise it could be mistaken for a
+  // result that an earlier process stored.
   const at = Math.max(actor.time.now(operation), actor.time.since(operation) + 1);
   return { outcome, found, at: new Date(at).toISOString() };
 }

@@ -63,8 +63,8 @@ async function refuse(
 }
 
 /**
- * The cluster's copy of the history is consulted only if the store's history has no answer. It never stops a response
- * to a leak.
+ * Returns the changes that would put a replaced secret back into use. The cluster's copy of the history is consulted
+ * only if the store's history has no answer, and never for a rotation after a leak.
  */
 async function revivals({ ports, session, observed }: Sender, switches: readonly Switch[]): Promise<Switch[]> {
   if (switches.length === 0) return [];
@@ -75,7 +75,10 @@ async function revivals({ ports, session, observed }: Sender, switches: readonly
   return switches.filter((each) => isRevival(own, running, each) ?? isRevival(all, running, each));
 }
 
-/** A key rotation starts from a key that every control plane can read. One of them may never have stopped writing with it. */
+/**
+ * Exempts a change of the encryption key from the check if a control plane still encrypts with that key. A key rotation
+ * starts from a key that every control plane can read, and one of them may never have stopped writing with it.
+ */
 async function withoutSharedKey(
   { session, observed }: Sender,
   switches: readonly Switch[],

@@ -10,7 +10,8 @@ export async function restartKubelet(actor: Actor, machine: ListedMachine): Prom
   const { session, observed } = actor;
   const talos = observed.observation.machines.find(({ name }) => name === machine.name)?.talos;
   const moving = talos?.known ? movableAddresses(talos.value) : [];
-  // A kube-proxy that watches through the virtual IP misses changes for up to 30 s after the move.
+  // If the restart will move a virtual IP, first take the node out of the `kubernetes` Service. A kube-proxy that
+  // watches through the virtual IP misses changes for up to 30 s after the move.
   const withdrawal = moving.length > 0 ? await withdrawFromService(actor, machine) : undefined;
   let hasFailed = false;
   const isOver = async (): Promise<boolean> =>

@@ -36,7 +36,7 @@ export async function forfeitLeadership(actor: Actor, machine: ListedMachine): P
   await actor.session.talos(machine, (client) => client.etcd.forfeitLeadership());
 }
 
-/** Sends the reboot request directly to the node. The reboot marker is already stored in the status. */
+/** Sends the reboot request to the node. The caller has already recorded the reboot in the operation's status. */
 export async function reboot(actor: Actor, machine: ListedMachine): Promise<void> {
   const expected = actor.observed.observation.machines.find((each) => each.name === machine.name);
   await actor.session.talos(machine, async (client) => {

@@ -20,7 +20,10 @@ import { viaPlanes } from './kubernetes.ts';
 const PER_EFFECT = 500;
 const AT_ONCE = 8;
 
-/** Creates the admission policy, writes the bundle to the namespaces that lack it, and records when that was done. */
+/**
+ * Creates the admission policy that protects `kube-root-ca.crt`, writes the root CA bundle to the namespaces that lack
+ * it, and records the time.
+ */
 export async function publishRootCaBundle(actor: Actor, marked: OperationStatus): Promise<EffectResult> {
   const { operation, store } = actor.observed.observation;
   const material = store.material?.kubernetes;
@@ -33,7 +36,7 @@ export async function publishRootCaBundle(actor: Actor, marked: OperationStatus)
     await writeAll(actor, client, missing, (namespace) => ({
       namespace,
       pem,
-      // Reordering keeps the time: pods that started since then already have both CAs.
+      // Keep the original time if only the order of the CAs changes: pods that started since then have both CAs.
       bundledAt: new Date(since.get(namespace) ?? actor.time.now(operation)).toISOString(),
     }));
   });
@@ -42,8 +45,8 @@ export async function publishRootCaBundle(actor: Actor, marked: OperationStatus)
 }
 
 /**
- * Deletes the policy and writes the issuing CA alone. kube-controller-manager would write it too, but after many denied
- * updates its back-off is up to 1,000 s.
+ * Deletes the admission policy and resets `kube-root-ca.crt` to the issuing CA alone. kube-controller-manager would
+ * reset it too, but after many denied updates its back-off is up to 1,000 s.
  */
 export async function removeRootCaBundle(actor: Actor): Promise<void> {
   const { observation, state } = actor.observed;

@@ -11,7 +11,10 @@ const DELIVERY_MS = 200;
 
 const MOST_TRIES = 3;
 
-/** A virtual IP moves 1.2 to 2.1 s after the kubelet's restart. */
+/**
+ * The longest time to keep an API server out of the Service. A virtual IP moves 1.2 to 2.1 s after the kubelet's
+ * restart.
+ */
 const KEEP_MS = 5_000;
 const KEEP_POLL_MS = 100;
 
@@ -19,9 +22,9 @@ interface EndpointSlice extends KubeObject {
   readonly endpoints?: readonly { readonly addresses: readonly string[] }[] | null;
 }
 
-/** An API server that is out of the `kubernetes` Service. Each API server lists it again within 10 s. */
+/** An API server that Ichor took out of the `kubernetes` Service. Every API server restores its address within 10 s. */
 export interface Withdrawal {
-  /** Removes it again whenever it returns, until the condition holds or a few seconds have passed. Never throws. */
+  /** Removes the address again whenever it returns, until `isOver` is true or a few seconds pass. Never throws. */
   keepUntil(isOver: () => Promise<boolean>): Promise<void>;
 }
 
@@ -35,7 +38,8 @@ export async function withdrawFromService(actor: Actor, machine: ListedMachine):
   const others = observed.machines.filter(({ name, role }) => role === 'controlplane' && name !== machine.name);
   if (others.length === 0 || !(await hasReconciler(actor, machine).catch(() => false))) return undefined;
   const addresses = [machine.address, ...(machine.otherAddresses ?? [])];
-  // A conflict with an API server's own update needs another try, like a change.
+  // Resolves to true if the Service must be checked again: after a removal, or after a failure such as a conflict with
+  // an API server's own update.
   const remove = (): Promise<boolean> =>
     session.anyKube(others, (client) => removeEndpoint(client, addresses)).catch(() => true);
   const until = clock.monotonic() + DEADLINE_MS;
@@ -53,14 +57,17 @@ export async function withdrawFromService(actor: Actor, machine: ListedMachine):
   };
 }
 
-/** With another reconciler than the default one, nothing may restore the address. */
+/** Whether the API server uses the default endpoint reconciler. Another one might never restore a removed address. */
 async function hasReconciler({ session }: Actor, machine: ListedMachine): Promise<boolean> {
   const active = await session.talos(machine, (client) => client.configuration('active', { deadlineMs: DEADLINE_MS }));
   const type = readExtraArgs(active.config.expose()).apiServer.get('endpoint-reconciler-type')?.at(-1);
   return type === undefined || type === 'lease';
 }
 
-/** Returns whether it changed the slice. The last endpoint stays. */
+/**
+ * Removes these addresses from the `kubernetes` EndpointSlice, unless that would leave it empty. Returns whether the
+ * slice changed.
+ */
 async function removeEndpoint(client: KubeClient, addresses: readonly string[]): Promise<boolean> {
   const call = { path: SERVICE_SLICE_PATH, doing: 'update the kubernetes Service', deadlineMs: DEADLINE_MS };
   const { metadata, endpoints } = await client.request<EndpointSlice>({ ...call, method: 'GET' });

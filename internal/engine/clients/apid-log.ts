@@ -7,7 +7,7 @@ import type { LogSource, NodeLog } from './node-log.ts';
 /** A repeated read tries this many lines before it asks for the whole log. */
 const TAIL_LINES = 500;
 
-/** Talos keeps about 1 MiB. */
+/** The largest apid log that is read. Talos keeps about 1 MiB. */
 const MAX_BYTES = 8 * 1024 * 1024;
 
 /** The apid log of one node. It is a ring buffer in memory, so a reboot or a late read leaves a gap. */
@@ -18,7 +18,7 @@ export function createApidLog(ledger: Ledger, since: number): NodeLog {
   let lacksCredentials = false;
   let span: { from: number; to: number } | undefined;
 
-  /** Returns the line's time. */
+  /** Parses one log line, adds its request to the ledger, and returns the line's time. */
   function take(text: string | undefined, isFirst: boolean): number | undefined {
     const line = text === undefined ? undefined : parseApidLine(text);
     if (line === undefined) {

@@ -4,7 +4,7 @@ import type { Request } from './ledger.ts';
 
 /** What Ichor needs of one `audit.k8s.io/v1` Event. */
 export interface AuditEvent extends Request {
-  /** When the line was written. A watch ends long after it was authenticated. */
+  /** When the line was written. For a watch, that can be long after the request was authenticated. */
   readonly loggedAt: number;
   /** The ID of the token that this request created, unless a kubelet or controller will renew it. */
   readonly issuedId: string | undefined;
@@ -47,7 +47,7 @@ export function parseAuditEvent(line: string): AuditEvent | undefined {
     credential,
     credentialId,
     agent,
-    // The earlier addresses come from headers that the client chooses.
+    // Use the last source IP. The earlier ones come from headers that the client chooses.
     address: printable(lastOf(event.sourceIPs), 45),
     isOwn: isComponent || agent === 'ichor',
     time,

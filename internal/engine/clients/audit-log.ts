@@ -11,10 +11,10 @@ const CURRENT = 'kube-apiserver.log';
 const ROTATED = /^kube-apiserver-[-\dT.]+\.log(\.gz)?$/;
 const POLICY = '/system/config/kubernetes/kube-apiserver/auditpolicy.yaml';
 
-/** Enough for 100 MB over a slow link. */
+/** The timeout for reading one audit log file. Enough for 100 MB over a slow link. */
 const FILE_DEADLINE_MS = 600_000;
 
-/** A running API server renews its own Lease every ten seconds. */
+/** A log without events for this long counts as broken, because an API server renews its Lease every ten seconds. */
 const SILENT_MS = 600_000;
 
 /** The audit log of one API server: the current file and the rotated ones, back to `since`. */
@@ -40,7 +40,7 @@ export function createAuditLog(ledger: Ledger, since: number): NodeLog {
     last = Math.max(last, event.loggedAt);
     hasCertificateIds ||= event.credential === 'certificate';
     if (event.issuedId !== undefined) ledger.issued(event.issuedId, event.time);
-    // Where certificates have IDs, a user without one was authenticated by something else.
+    // If this API server logs certificate IDs, a request without an ID was authenticated by an external method.
     ledger.add(hasCertificateIds && event.credential === 'unknown' ? { ...event, credential: 'external' } : event);
   }
 

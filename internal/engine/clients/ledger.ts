@@ -22,7 +22,9 @@ type Writable<T> = { -readonly [Key in keyof T]: T[Key] };
 export class Ledger {
   readonly #options: LedgerOptions;
   readonly #clients = new Map<string, Writable<Use>>();
-  /** Routine callers are stored separately, so that pods and kubelets cannot fill the limited list of clients. */
+  /**
+   * Pods, cluster components and Ichor itself. They are kept apart so that they cannot fill the limited client list.
+   */
   readonly #routine = new Map<string, Writable<Use>>();
   readonly #credentials = new Map<string, { firstSeen: number; issuedAt?: number }>();
   #overflow: Activity['overflow'];
@@ -74,7 +76,7 @@ export class Ledger {
       });
     } else {
       const { requests: before = 0, lastSeen = 0 } = this.#overflow ?? {};
-      // No rotation waits for pods and components.
+      // Pods and cluster components do not advance `lastSeen`, because a rotation does not wait for them.
       this.#overflow = { requests: before + requests, lastSeen: isRoutine ? lastSeen : Math.max(lastSeen, time) };
     }
   }

@@ -29,7 +29,7 @@ export function usedElsewhere(
   };
 }
 
-/** An IPv6 address has many spellings, and may be a mapped IPv4 address. */
+/** Whether an IPv6 address is in the list, in any spelling or as a mapped IPv4 address. */
 function isListed(addresses: readonly string[], ipv6: string): boolean {
   const list = new BlockList();
   for (const each of addresses) list.addAddress(each, isIP(each) === 4 ? 'ipv4' : 'ipv6');

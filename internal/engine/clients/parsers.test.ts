@@ -87,7 +87,7 @@ describe('parseAuditEvent', () => {
 });
 
 describe('parseApidLine', () => {
-  it("separates a certificate's roles from the marker that shows that Ichor issued it", () => {
+  it("splits a certificate's organizations into Talos roles and the ichor:ca: ID that Ichor adds", () => {
     const line = anApidLine({ organizations: 'os:reader ichor:ca:ab12 os:etcd:backup', peer: '[2001:db8::1]:4000' });
     expect(parseApidLine(line)?.request).toMatchObject({
       ...{ user: 'os:etcd:backup+os:reader', credentialId: 'ichor:ca:ab12', address: '2001:db8::1' },

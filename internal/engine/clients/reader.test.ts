@@ -148,7 +148,7 @@ describe('the apid log reader', () => {
   });
 });
 
-it('the ledger limits the number of callers, and reports how many requests it left out', () => {
+it('the list of callers found in the logs is capped, and reports how many requests it left out', () => {
   const ledger = new Ledger({ since: 0 });
   const caller = { api: 'kubernetes', credential: 'token', agent: '', address: '', isOwn: false } as const;
   for (let index = 0; index < MAX_CALLERS + 7; index += 1)

@@ -18,7 +18,10 @@ type Node = Pick<ListedMachine, 'name' | 'address' | 'otherAddresses' | 'role'>;
 
 /** Reads the clients of a cluster from its logs. Each read continues where the last one stopped. */
 export interface ActivityReader {
-  /** Never rejects: a log that fails, or that `signal` cuts short, has a problem in its coverage. One read at a time. */
+  /**
+   * Reads the new log entries of these nodes. Never rejects: if a log fails or `signal` cuts it short, the result's
+   * `coverage` reports that. Do not call it concurrently.
+   */
   read(nodes: readonly Node[], signal: AbortSignal): Promise<Activity>;
 }
 
@@ -54,7 +57,7 @@ export function createActivityReader(options: ReaderOptions): ActivityReader {
         if (calls === undefined) throw new Error('this connection cannot read logs');
         return log.read({ logs: calls, readFile, version }, { now, signal });
       });
-      // The search for a route to the node doesn't end with the signal.
+      // Race against `signal`, because it does not cancel the session's search for a route to the node.
       await Promise.race([reading, aborted(signal, done.signal)]);
       return undefined;
     } catch (error) {

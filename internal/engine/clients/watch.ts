@@ -16,7 +16,7 @@ import { createSession, type Session } from '../session.ts';
 import { hasLogs } from './capability.ts';
 import { type ActivityReader, createActivityReader } from './reader.ts';
 
-/** A credential that is not seen in this time before a rotation may be reported as unknown. */
+/** How far before a rotation the logs are read. A credential not seen in that time may be reported as unknown. */
 export const LOOKBACK_MS = 3_600_000;
 
 /** The pause between two reads. Each transfers the current audit file again, compressed. */
@@ -25,12 +25,15 @@ const PAUSE_MS = { usual: 60_000, waitingAtMost: 30_000, waitingAtLeast: 2_000 }
 /** After a slow read, the pause is `factor` times the read's duration, unless a recent list of clients is needed. */
 const SLOW_READ = { factor: 30, atMostMs: 600_000 };
 
-/** How long the last read may delay the completion. */
+/**
+ * How long the final read of the logs may delay the end of an operation. `asked` applies after a leak, or if the
+ * operation waits for clients.
+ */
 const LAST_READ_MS = { usual: 2_000, asked: 30_000 };
 
 type Input = Omit<ObserveInput, 'operation'>;
 
-/** The reading of one operation's logs. */
+/** The state of the background log reader for one operation. */
 interface Run {
   readonly uid: string;
   readonly session: Session;

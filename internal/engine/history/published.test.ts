@@ -11,12 +11,12 @@ it.each([
   ['for an unknown secret', JSON.stringify([{ ...change, target: 'other' }])],
   ['with an escape sequence as its name', JSON.stringify([{ ...change, operation: '\u001b[2J' }])],
   ['oversized', JSON.stringify([change]) + ' '.repeat(600_000)],
-])('a published history that is %s is read as empty and replaced', (_what, text) => {
+])('an unusable rotation history in the cluster (%s) is read as empty and replaced', (_what, text) => {
   expect(parsePublished(text)).toEqual([]);
   expect(parsePublished(withPublished(text, [change]))).toEqual([change]);
 });
 
-it('publishing a history keeps the changes of another store, and the later outcome of a change that both have', () => {
+it('publishing an outdated rotation history keeps the newer entries and outcomes already in the cluster', () => {
   const theirs = historyOf('a>b b>c');
   expect(parsePublished(withPublished(JSON.stringify(theirs), historyOf('a>b:begun')))).toEqual(theirs);
 });

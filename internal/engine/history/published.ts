@@ -20,7 +20,7 @@ const SHARE = 25;
 /** Larger than any valid copy of the history. A longer text is not parsed. */
 const MAX_LENGTH = 512 * 1024;
 
-/** The changes in the text of a copy. One that is missing, damaged or oversized is empty. */
+/** Parses the cluster's copy of the history. A missing, damaged or oversized text gives an empty list. */
 export function parsePublished(text: string | undefined): SecretChange[] {
   if (text === undefined || text.length > MAX_LENGTH) return [];
   try {
@@ -30,7 +30,10 @@ export function parsePublished(text: string | undefined): SecretChange[] {
   }
 }
 
-/** The text of a copy with a store's changes added. Forged entries cannot push those out. */
+/**
+ * Adds a store's own changes to the text of the cluster's copy of the history. Forged entries in that text cannot push
+ * them out.
+ */
 export function withPublished(text: string | undefined, own: History): string {
   const ours = newestChanges(own, SHARE);
   const ids = new Set(ours.map(changeId));

@@ -12,9 +12,9 @@ type Recorder = Pick<Actor, 'ports' | 'session' | 'observed'>;
 const recorded = new WeakMap<Memory, string>();
 
 /**
- * Records the changes of an operation before its next effect. They follow the stored status, so an abort that wins the
- * race with the point of no return finds nothing recorded as replaced. A repair has no changes, and only publishes: etcd
- * may have been restored.
+ * Adds an operation's changes of secrets to the history before its next effect. They are derived from the stored
+ * status, so an abort just before the point of no return finds no secret recorded as replaced. A repair has no such
+ * changes, but still publishes the history to the cluster, because etcd may have been restored.
  */
 export async function recordChanges(actor: Recorder, memory: Memory): Promise<void> {
   const { operation } = actor.observed.observation;
@@ -30,14 +30,14 @@ export async function recordChanges(actor: Recorder, memory: Memory): Promise<vo
 /** Records how an aborted operation ended. It keeps the join secrets that reached a node. Idempotent. */
 export async function recordAbort(actor: Recorder): Promise<void> {
   const { ports, observed } = actor;
-  // A CA that the owner had the nodes accept is not a leftover.
+  // Do not record a CA as abandoned if the cluster's owner had configured nodes to accept it before the rotation.
   const own = changesIn(observed.observation.operation).filter(
     ({ target }) => !isCaTarget(target) || observed.state.record?.acceptedBy?.[target] === undefined,
   );
   if (own.length === 0) return;
   const current = await readValues(ports.store, observed.state.bundle);
   const completedAt = new Date(ports.clock.now()).toISOString();
-  // The operation may have taken over the record of an earlier one.
+  // Also close the unfinished history entries of an earlier operation whose rotation record this one took over.
   const begun = (await readChanges(ports.store)).filter(
     ({ target, to, completedAt: end }) => !end && own.some((each) => each.target === target && each.to === to),
   );

@@ -21,7 +21,7 @@ import { ownUnsaved } from './unsaved.ts';
 
 type ConfigCache = Map<string, { readonly digest: string; readonly value: Omit<NodeJoin, 'loaded'> }>;
 
-/** Cached for one run of the engine. */
+/** Caches what was read from each node's machine config, for one run of the engine. */
 const caches = new WeakMap<Memory, ConfigCache>();
 
 /** Adds the join secrets of every node, the record and the probes to an observation. */
@@ -47,7 +47,7 @@ export async function observeJoin(input: ObserveInput, base: Observed): Promise<
   };
   const observation: Observation = { ...base.observation, machines, join };
   if (record !== undefined) {
-    // A probe presents the new token.
+    // Probe only approved control planes, because a probe sends them the new token.
     const planes = machines.filter((node) => node.role === 'controlplane' && isApproved(observation, node));
     const isProbed = needsProbes(withoutSetAside(observation));
     const allowIndirect = operation.spec.unreachableEndpoints !== 'Hold';
@@ -113,7 +113,8 @@ async function withJoin(
     }),
   );
   if (!join.known || join.value.unsaved === undefined) return { ...machine, join };
-  // The gates protect someone else's staged or trial config. Ours may be overwritten.
+  // The staged or trial config is Ichor's own and may be overwritten, so hide it from the gates that protect such
+  // configs.
   return { ...machine, join, talos: { ...talos, value: { ...talos.value, keptDigest: digest } } };
 }
 

@@ -24,7 +24,7 @@ interface Trial {
   readonly target: JoinTarget;
   readonly field: 'talosToken' | 'bootstrapToken';
   readonly service: string;
-  /** The evidence that is used if the probe is not possible. */
+  /** The indirect evidence to report if this host cannot reach the service. */
   readonly evidence: string;
   port(node: MachineObservation): number;
   probe(input: ProbeInput, place: { host: string; port: number; token: Secret<'token'> }): Promise<TokenProbe>;
@@ -63,7 +63,7 @@ async function tryToken(input: ProbeInput, trial: Trial, node: MachineObservatio
   if (oldToken === undefined || newToken === undefined) return undefined;
   const place = { host: node.address, port: trial.port(node) };
   const about = { target: trial.target, what: `old token at ${trial.service} of ${node.name} (${joinAddress(place)})` };
-  // The new one first: an API server that has just started refuses every bootstrap token.
+  // Check first that the new token works, because an API server that has just started refuses every bootstrap token.
   const next = await trial.probe(input, { ...place, token: newToken });
   // Without a direct route to the node, whatever answered at its address may be another machine.
   const isOutOfReach = next.outcome === 'unreachable' || (next.outcome === 'unknown' && node.via !== undefined);

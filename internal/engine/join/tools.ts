@@ -2,7 +2,7 @@ import { readJoinSecrets, renderJoinSecrets, usesKubeSpan } from '../../../pkg/m
 import { type JoinSecrets, type JoinTarget, joinFingerprints, newJoinSecrets } from '../../../pkg/pki/index.ts';
 import type { NodeJoin } from '../../rotation/join/observation.ts';
 
-/** The random and the costly parts of the join track. The simulator makes them repeatable. */
+/** The random or slow functions of a join secret rotation. The simulator replaces them with repeatable ones. */
 export interface JoinTools {
   newSecrets(targets: readonly JoinTarget[]): JoinSecrets;
   readConfig(text: string, where: string): Omit<NodeJoin, 'loaded'>;

@@ -21,7 +21,7 @@ import { type EngineTrack, partOf, patched } from '../track.ts';
 import { observeJoin } from './observe.ts';
 import { JOIN_TOOLS } from './tools.ts';
 
-/** The two join tokens and the cluster identity. */
+/** The part of the engine that rotates the two join tokens and the cluster identity. */
 export const joinTrack: EngineTrack = {
   readsWorkers: true,
   observe: observeJoin,

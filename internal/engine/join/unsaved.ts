@@ -13,7 +13,10 @@ interface Node {
   readonly config: NodeJoin['config'];
 }
 
-/** Whether a node's saved config differs from the running one by the operation's own trial or staged token alone. */
+/**
+ * Explains a difference between a node's saved and running configs that this operation caused: its `trial` of the new
+ * cluster identity, or its `staged` Talos token. `undefined` for any other difference, or none.
+ */
 export async function ownUnsaved(
   { status }: TalosOperation,
   record: JoinRotationRecord | undefined,

@@ -19,14 +19,14 @@ export function keyActorOf(actor: Actor): KeyActor {
   return { ...actor, context: keyContextOf(actor.observed.observation) };
 }
 
-/** The record with its keys, read again just before they are used. */
+/** Reads the key rotation record again, just before its keys are used. Refuses the effect if the record is missing. */
 export async function storedRecord({ ports, observed }: KeyActor): Promise<StoredKeyRecord> {
   const record = await readKeyRecord(ports.store, observed.state.bundle);
   if (record === undefined) throw new EffectRefusedError('keyrotation.yaml is missing; nothing was changed');
   return record;
 }
 
-/** The route of a rotation that has the encryption key among its targets. */
+/** The encryption layout for each step of the rotation. Refuses the effect if the encryption key is not a target. */
 export function routeOf({ context }: KeyActor): Route {
   const route = context.record?.encryption?.route;
   if (route === undefined) throw new EffectRefusedError('this rotation does not change the encryption key');
@@ -43,7 +43,7 @@ export async function viaAnyServer<T>(
   return reading.value;
 }
 
-/** The operation's time, as the status writes it. */
+/** The current time on the operation's clock, in the ISO 8601 format that the status uses. */
 export function nowOf({ time, observed }: KeyActor): string {
   return new Date(time.now(observed.observation.operation)).toISOString();
 }

@@ -15,7 +15,7 @@ import { type KeyActor, nowOf, passed, routeOf, viaAnyServer } from './actor.ts'
 import { openEtcd } from './etcd-port.ts';
 import { countOf, isReadWith, knownKeys, prefixOf, withSnapshot } from './scan.ts';
 
-/** A defragmentation copies the whole database, which may be 8 GiB on a slow disk. */
+/** The timeout for defragmenting an etcd member. That copies the whole database, which may be 8 GiB on a slow disk. */
 const DEFRAGMENT_DEADLINE_MS = 900_000;
 
 function cleanupOf({ context }: KeyActor): Cleanup {
@@ -23,7 +23,7 @@ function cleanupOf({ context }: KeyActor): Cleanup {
   return context.status.cleanup;
 }
 
-/** Compacts etcd or, without a route to it, checks whether the API servers have. */
+/** Compacts etcd. If its client port is unreachable, checks instead whether the API servers have compacted it. */
 export async function compactEtcd(actor: KeyActor): Promise<EffectResult> {
   const cleanup = cleanupOf(actor);
   const opened = await openEtcd(actor);

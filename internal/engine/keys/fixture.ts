@@ -6,14 +6,14 @@ const LABEL = 'ichor.maesh.dev/key-rotation';
 
 /** Secrets with public contents that show which keys the API servers read and write with. */
 export interface TestSecrets {
-  /** Written before any key changes. */
+  /** The name of the test Secret that is written before any key changes. */
   readonly fixture: string;
-  /** Written through one node's API server during a check. */
+  /** The name of the test Secret that is written through this node's API server during a check. */
   probe(node: string): string;
   etcdKey(name: string, prefix: string): string;
-  /** Does nothing if it exists. */
+  /** Creates a test Secret, unless it exists. */
   create(client: KubeClient, name: string): Promise<void>;
-  /** Whether it exists. Throws if it cannot be read or its contents changed. */
+  /** Whether the test Secret exists. Throws if it cannot be read or its contents changed. */
   read(client: KubeClient, name: string): Promise<boolean>;
   remove(client: KubeClient, name: string): Promise<void>;
   removeAll(client: KubeClient): Promise<void>;

@@ -122,7 +122,10 @@ async function whyNoRoute(inspector: Inspector): Promise<string | undefined> {
   return undefined;
 }
 
-/** A name without its group, a singular or a typing error would be accepted by Kubernetes and encrypt nothing. */
+/**
+ * Returns a message for each entry of `spec.resources` that matches no stored resource. Kubernetes accepts a name
+ * without its group, a singular or a typing error, and then encrypts nothing for it.
+ */
 function unmatchedResources({ spec }: KeyContext, resources: readonly StoredResource[]): string[] {
   return (spec.resources ?? [])
     .filter((pattern) => !resources.some((resource) => coversResource(pattern, resource)))
@@ -151,7 +154,10 @@ function rehearsalWarnings(rehearsal: RewriteProgress): string[] {
   ].filter((each) => typeof each === 'string');
 }
 
-/** Finding the test Secret shows that the scan reads the etcd that the API servers write to. */
+/**
+ * Checks that every object in etcd is readable and that there is room to rewrite them. It first creates a test Secret:
+ * finding that shows that the scan reads the etcd that the API servers write to.
+ */
 export async function checkStorage(actor: KeyActor): Promise<EffectResult> {
   const secrets = secretsOf(actor);
   await viaAnyServer(actor, (client) => secrets.create(client, secrets.fixture));
@@ -166,7 +172,10 @@ export async function checkStorage(actor: KeyActor): Promise<EffectResult> {
   };
 }
 
-/** The scan only explains an ongoing wait, so a failed scan must not replace that wait's message. */
+/**
+ * Scans etcd for objects that no control plane can decrypt, to explain why the operation is waiting. A failed scan does
+ * not throw, because the error would replace the message of that wait.
+ */
 export async function findUnreadable(actor: KeyActor): Promise<EffectResult> {
   try {
     const message = describeUnreadable(await scan(actor));

@@ -18,8 +18,8 @@ const ENCRYPTION_FILE = '/system/secrets/kubernetes/kube-apiserver/encryptioncon
 const FILE_DEADLINE_MS = 10_000;
 
 /**
- * `/metrics` is megabytes long. The keys that it reports change only with the process or its file, and its counters
- * matter only after a rollout.
+ * How long an API server's `/metrics` is reused, because it is megabytes long. The keys that it reports change only
+ * with the process or its encryption config file, and its counters matter only after a rollout.
  */
 const SERVER_REUSE_MS = { usual: 15_000, loadedInRollout: 120_000 };
 
@@ -77,7 +77,10 @@ function hasLoaded(server: ServerKeys | undefined, fileHash: string, config: Con
   return server?.configHash === fileHash && hasTokenKeys;
 }
 
-/** A quota that was raised in the config takes effect only after a reboot, so the smaller one counts. */
+/**
+ * Reads etcd's database size and quota. The smaller of the configured and the running quota counts, because a raised
+ * quota takes effect only after a reboot.
+ */
 async function readDatabase(
   client: TalosMachine,
   { bootId, etcdService }: TalosReading,

@@ -18,7 +18,9 @@ import { type Entry, entryOf, readRollouts } from '../workloads/rollouts.ts';
 interface OldTokenOptions {
   readonly now?: number;
   readonly requests?: RestartRequests;
-  /** The new key, if the nodes accept several old ones. Any token of another key is then old. */
+  /**
+   * The new service-account key. Set if the nodes accept several old keys: a token of any other key then counts as old.
+   */
   readonly next?: ServiceAccountKey | undefined;
 }
 
@@ -92,7 +94,10 @@ async function listHolders(client: KubeClient, { createdUntil, startedAt, exclud
   });
 }
 
-/** If the API server's clock is behind, the replacement of a failed pod looks older than the switch too. */
+/**
+ * Whether a pod may be a replacement that is still starting: it never restarted, and was created around or after the
+ * switch to the new key. If the API server's clock is behind, such a pod looks older than the switch.
+ */
 function mayBeStarting({ metadata, status }: PodObject, switchedAt: number): boolean {
   const hasExited = status?.containerStatuses?.some(({ restartCount = 0 }) => restartCount > 0) === true;
   return !hasExited && (parseTime(metadata.creationTimestamp) ?? 0) > switchedAt - CLOCKS_APART_MS;

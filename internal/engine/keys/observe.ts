@@ -17,7 +17,7 @@ import { type NodeCache, observeNodeKeys } from './observe-node.ts';
 import { readOldTokens } from './observe-tokens.ts';
 import { KEY_TOOLS } from './tools.ts';
 
-/** Cached for one run of the engine. */
+/** Caches the slow readings of each control plane, for one run of the engine. */
 const caches = new WeakMap<Memory, Map<string, NodeCache>>();
 
 /** Adds the keys of the control planes and the key rotation record to an observation. */
@@ -92,8 +92,8 @@ function cacheOf(memory: Memory, node: string): NodeCache {
 }
 
 /**
- * Listing every pod is costly, so it is done only for the plan, and when old tokens are the last reason to keep the old
- * keys.
+ * Whether to search for tokens of the old service-account key. Listing every pod is costly, so it is done only for the
+ * plan, and when old tokens are the last reason to keep the old keys.
  */
 function needsTokens({ status: { keyRotation } }: TalosOperation): boolean {
   if (keyRotation === undefined) return true;

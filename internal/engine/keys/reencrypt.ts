@@ -12,7 +12,7 @@ import { currentLayouts, isReadWith, knownKeys, prefixOf, withSnapshot } from '.
 export interface UnreadableObject {
   /** Its key in etcd. */
   readonly key: string;
-  /** The encryption key that it named. */
+  /** The provider and name of the encryption key that the stored value refers to. */
   readonly from: string;
   /** The key that it is now under, or would be after a dry run. */
   readonly to?: string;
@@ -21,8 +21,9 @@ export interface UnreadableObject {
 }
 
 /**
- * Encrypts the objects that only a retired key opens with a key of every control plane, directly in etcd. The API
- * cannot do that, because it can neither read nor delete them. Their contents do not change.
+ * Finds the objects that only a retired key can decrypt, and re-encrypts them with a key that every control plane has.
+ * It writes directly to etcd, because the Kubernetes API can neither read nor delete them. Their contents do not
+ * change.
  */
 export async function reencryptUnreadable(dialer: EtcdDialer, dryRun: boolean): Promise<UnreadableObject[]> {
   const keys = await knownKeys(dialer);

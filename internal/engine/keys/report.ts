@@ -13,7 +13,7 @@ type History = KeyRotationStatus['history'];
 
 const HISTORY_LENGTH = 5;
 
-/** The key part of the status after a decision. */
+/** Computes the key rotation's part of the status after a decision. */
 export function reportKeys(update: StatusUpdate): TrackStatus {
   const context = keyContextOf(update.observation);
   const { operation, decision, stage, now } = update;
@@ -43,7 +43,10 @@ export function reportKeys(update: StatusUpdate): TrackStatus {
   };
 }
 
-/** Waits, failed calls and repeated rewrite rounds are not progress, so an alert on a stuck rotation fires. */
+/**
+ * Whether this status update advances `lastProgressAt`. Waits, failed calls and repeated rewrite rounds do not, so that
+ * an alert on a stuck rotation fires.
+ */
 function isProgress({ operation, stage }: StatusUpdate, before: KeyRotationStatus, after: KeyRotationStatus): boolean {
   const milestones = ({ step, applied, convergedAt, storageVerifiedAt, cleanup }: KeyRotationStatus): string =>
     [step, applied.at(-1)?.machine, convergedAt, storageVerifiedAt, cleanup?.defragmented.length].join();

@@ -17,7 +17,7 @@ type Rewrite = NonNullable<KeyRotationStatus['rewrite']>;
  */
 const SLICE_MS = 5_000;
 
-/** etcd commits every 100 ms, and only then reports its new size. */
+/** The pause after a short slice of rewrites. etcd commits every 100 ms, and only then reports its new size. */
 const COMMIT_MS = 250;
 
 const MAX_EVIDENCE_LENGTH = 4_000;
@@ -77,7 +77,10 @@ export function failedOf({ failures }: RewriteProgress): Rewrite['failed'] {
   }));
 }
 
-/** The next round will find nothing wrong with a changed object, so its name is recorded in the evidence. */
+/**
+ * Records in the status which objects had their content changed by a rewrite. The next round finds nothing wrong with
+ * them, so their names would otherwise be lost.
+ */
 function changesRecorded(actor: KeyActor, failed: Rewrite['failed']): StatusPatch {
   const changed = failed.filter(({ kind }) => kind === 'Changed');
   if (changed.length === 0) return {};

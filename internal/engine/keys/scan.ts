@@ -19,7 +19,7 @@ export interface Scanner {
   readonly ports: { readonly store: Pick<EngineStore, 'readDocument' | 'readState'> };
 }
 
-/** Enough for etcd's largest supported database over a slow link. */
+/** The timeout for reading an etcd snapshot. Enough for etcd's largest supported database over a slow link. */
 const SNAPSHOT_DEADLINE_MS = 1_800_000;
 
 /** Where the API servers keep their objects in etcd. */
@@ -28,8 +28,8 @@ export function prefixOf({ nodes }: KeyContext): string {
 }
 
 /**
- * The layouts that say which keys are in use. Once a control plane has removed a key, it is no longer one of them. A
- * control plane that went back to a retired write key does not count, unless all did.
+ * The control planes' encryption layouts that decide which keys count as in use. Once one control plane has removed a
+ * key, those that lag behind are left out. So is one that went back to encrypting with a retired key, unless all did.
  */
 export async function currentLayouts({ context, ports }: Scanner): Promise<EncryptionLayout[]> {
   const retired = await readRetiredKeys(ports.store);
@@ -66,7 +66,7 @@ export function withSnapshot<T>(
 
 /** The result of counting the objects in etcd by encryption key. */
 export interface Scan extends Census {
-  /** The groups of this cluster whose key no current control plane has. */
+  /** The groups of this cluster's objects whose encryption key no up-to-date control plane has. */
   readonly unreadable: readonly CensusGroup[];
 }
 

@@ -21,7 +21,10 @@ function describe(groups: readonly CensusGroup[]): string | undefined {
   return `still stored under ${[...labels].join(', ')}: ${namesOf(groups)}`;
 }
 
-/** A value that names one of these keys and that no known key opens may be damaged, so it counts too. */
+/**
+ * Whether a group of objects may need one of these keys. If no known key decrypts the objects, they may be damaged, so
+ * the key name stored with them decides.
+ */
 function mayNeed(group: CensusGroup, keys: readonly Cipher[]): boolean {
   return group.openedBy === undefined
     ? keys.some(({ provider, name }) => isUnder(group, { provider, keyName: name }))
@@ -37,8 +40,9 @@ export async function objectsNeeding(actor: KeyActor, keys: readonly Cipher[]): 
 }
 
 /**
- * Verifies that every API server reads the fixture and writes with the step's key, and that etcd holds nothing older.
- * An object that refused its rewrite passes only if the write key already opens it. One that cannot be read never does.
+ * Verifies that every API server reads the test Secret and encrypts with the step's key, and that etcd holds no object
+ * under an older key. An object whose rewrite was refused passes only if it is already under the step's key. An
+ * unreadable object never passes.
  */
 export async function verifyStorage(actor: KeyActor, step: KeyStep): Promise<EffectResult> {
   const { context } = actor;
@@ -88,7 +92,10 @@ interface Probed {
   readonly kmsKeyID: string | undefined;
 }
 
-/** Finding the probes in the snapshot also shows that it is newer than the rewrite. */
+/**
+ * Writes a test Secret through each API server, and checks in an etcd snapshot that `writer` encrypted it. Finding
+ * those Secrets also shows that the snapshot is newer than the rewrite.
+ */
 async function probeServers(actor: KeyActor, writer: Cipher): Promise<Probed> {
   const { session, context } = actor;
   const secrets = secretsOf(actor);
@@ -125,7 +132,10 @@ interface Expected extends Pick<Probed, 'kmsKeyID'> {
   readonly next: EncryptionLayout;
 }
 
-/** After a rewrite without failures, an object under a retained key came from elsewhere, as on a standby, and may stay. */
+/**
+ * The groups of objects that still need a rewrite. After a rewrite without failures, an object under a key that the
+ * next step keeps may stay: it came from elsewhere, as on a standby cluster.
+ */
 async function outdated(
   actor: KeyActor,
   { groups }: Census,

@@ -46,7 +46,10 @@ export async function writeKeyRecord(actor: KeyActor): Promise<void> {
   await ports.store.writeDocument(KEY_RECORD_DOCUMENT, text, { create: earlier === undefined });
 }
 
-/** Whether the owner has made the control planes accept a key. One that a lost rotation left is not the owner's. */
+/**
+ * Whether the cluster's owner has already made every control plane accept this service-account key. Throws if only some
+ * accept it. A key left by a rotation whose store was lost does not count.
+ */
 function isAccepted({ context }: KeyActor, key: ServiceAccountKey | undefined): true | undefined {
   if (key === undefined || context.observation.store.strays?.includes(key.fingerprint)) return undefined;
   const others = context.nodes.filter(({ keys }) => !keys.value.serviceAccount?.accepted.includes(key.fingerprint));
@@ -57,7 +60,10 @@ function isAccepted({ context }: KeyActor, key: ServiceAccountKey | undefined): 
   );
 }
 
-/** Replication into a standby can put objects under a key that no local API server has written with. */
+/**
+ * Refuses to withdraw these keys while an object in etcd needs one. Replication into a standby can put objects under a
+ * key that no local API server has written with.
+ */
 async function refuseIfUsed(actor: KeyActor, keys: readonly Cipher[]): Promise<void> {
   const used = await objectsNeeding(actor, keys);
   if (used !== undefined) throw new EffectRefusedError(`the new key cannot be withdrawn; ${used}`);
@@ -73,7 +79,7 @@ export async function releaseKeys(actor: KeyActor, position: Position): Promise<
   } else {
     const used = await objectsNeeding(actor, lost);
     if (used !== undefined && position === 'Remove' && hasRemovedLeakedKeys(actor.context)) {
-      // The remedy needs the old key in the store, which an older copy of it lacks.
+      // Recovering these objects needs the old key, and a store that was restored from an older copy lacks it.
       await saveOldKeys(actor);
       return { found: used, patch: { unreadable: { time: nowOf(actor), message: used } } };
     }
@@ -100,7 +106,7 @@ async function pruneOldKeys({ ports, context }: KeyActor): Promise<string | unde
   return pruned.length === 0 ? undefined : `pruned the retired keys ${someNames(pruned)}`;
 }
 
-/** Snapshots from before the rotation need the old keys. */
+/** Saves the old encryption keys as retired keys, because etcd snapshots from before the rotation need them. */
 async function saveOldKeys(actor: KeyActor): Promise<void> {
   const { ports, context } = actor;
   const route = routeOf(actor);

@@ -48,7 +48,7 @@ export function toolsFor(source: SecretsBundle | undefined, tools: KeyTools = KE
   };
 }
 
-/** Keeps the algorithm, because an external verifier may support no other. */
+/** Generates a service-account key with the old key's algorithm, because an external verifier may support no other. */
 function successorOf({ privateKey }: ServiceAccountKey): Promise<ServiceAccountKey> {
   const algorithm = keyAlgorithm(privateKey);
   const same = (['ecdsa-p256', 'ecdsa-p384', 'ecdsa-p521'] as const).find((each) => each === algorithm);

@@ -9,7 +9,7 @@ import { observeKeys } from './observe.ts';
 import { reportKeys } from './report.ts';
 import { saveKeys } from './store.ts';
 
-/** The etcd encryption key and the service-account key. */
+/** The part of the engine that rotates the etcd encryption key and the service-account key. */
 export const keyTrack: EngineTrack = {
   readsWorkers: false,
   observe: observeKeys,

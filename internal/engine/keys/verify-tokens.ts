@@ -37,8 +37,8 @@ export async function verifyTokens(actor: KeyActor, step: KeyStep): Promise<Effe
 }
 
 /**
- * Pods that are created after this time have a token of the new key. If a clock was set back, existing pods can be
- * dated later than any API server's current time.
+ * The time after which new pods have a token of the new key. It is never before the newest pod's creation: if a clock
+ * was set back, existing pods can be dated later than any API server's current time.
  */
 async function switchTime({ session, context }: KeyActor, serverTimes: readonly number[]): Promise<string> {
   const latestPod = await session.anyKube(context.nodes, latestPodCreation);
@@ -46,8 +46,9 @@ async function switchTime({ session, context }: KeyActor, serverTimes: readonly 
 }
 
 /**
- * The two test tokens repeat a fresh token's claims, so only the key can be the reason for a rejection. Returns the
- * API server's time, which is the clock that pods are created by.
+ * Checks which key one API server signs with, and whether it accepts tokens of the old and the new key. The two test
+ * tokens repeat a fresh token's claims, so only the key can be the reason for a rejection. Returns the API server's
+ * time, which is the clock that pods are created by.
  */
 async function check(client: KubeClient, node: string, { keys, signer, accepts }: Expected): Promise<number> {
   const fresh = await requestToken(client, 'default', 'default');

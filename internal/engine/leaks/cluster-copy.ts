@@ -5,22 +5,25 @@ import { clusterCopy } from '../cluster-copy.ts';
 /** An export from before a leak lacks the list of leaked secrets, so the cluster keeps a copy of the list. */
 const COPY = clusterCopy('ichor-leaked-secrets', 'secrets.json');
 
-/** The leaked credentials can write the copy, so it may fill only this much of a store's list. */
+/**
+ * The most entries to take from the cluster's copy of the list of leaked secrets. Leaked credentials can write that
+ * copy, so it must not be able to fill the store's list.
+ */
 export const MAX_FROM_COPY = MAX_LEAKED_SECRETS / 4;
 
-/** The newest entries. A copy that is missing or damaged is empty. */
+/** Reads the newest entries of the cluster's list of leaked secrets. A missing or damaged list is read as empty. */
 export async function readClusterCopy(client: KubeClient): Promise<LeakedSecret[]> {
   const text = await COPY.read(client);
   try {
     const newest = LeakedSecrets.parse(JSON.parse(text ?? '[]')).slice(-MAX_FROM_COPY);
-    // The schema allows a fraction of any length.
+    // Normalize the timestamps, because the schema allows fractional seconds of any length.
     return newest.map((entry) => ({ ...entry, listedAt: new Date(entry.listedAt).toISOString() }));
   } catch {
     return [];
   }
 }
 
-/** Replaces the copy. Idempotent. */
+/** Replaces the cluster's copy of the list of leaked secrets. Idempotent. */
 export function writeClusterCopy(client: KubeClient, leaked: readonly LeakedSecret[]): Promise<void> {
   return COPY.update(client, () => JSON.stringify(leaked));
 }

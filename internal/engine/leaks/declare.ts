@@ -23,8 +23,9 @@ export interface Nodes {
 }
 
 /**
- * The secrets that a `compromised` operation declares as leaked: what the store holds, unless the operation continues
- * the response to a leak in `leaked`. The new secrets of other operations always count.
+ * The secrets that a `compromised` operation declares as leaked. These are the secrets in the store, unless the
+ * operation only continues the response to a leak that `leaked` already lists. The new secrets of other operations
+ * always count.
  */
 export async function leakedSecrets(
   { store, clock }: Lister,
@@ -34,8 +35,8 @@ export async function leakedSecrets(
 ): Promise<HeldSecret[]> {
   const { bundle, previous = bundle, lost } = await store.readState();
   const targets = targetsOfOperation(response);
-  // An import during the response to a leak holds some of that response's new secrets. Those from a source bundle are
-  // kept.
+  // A store that was imported during a rotation after a leak holds some of that rotation's new secrets. If they come
+  // from a source bundle, they are kept and nothing is declared as leaked.
   const isRecovery = lost?.compromised === true && leaked.length > 0;
   if (isRecovery && response.spec.rotation?.to) return [];
   const state = { leaked, bundle: secretsInBundle(previous), now: clock.now() };
@@ -79,7 +80,10 @@ export async function secretsInRecords(store: EngineStore): Promise<HeldSecret[]
   return secretsInReplacements({ ...record?.targets, ...keys?.keys, join: join?.new ?? {} });
 }
 
-/** An abort in Pending may keep a record, and the next operation could not start with listed secrets. */
+/**
+ * The new secrets of an operation, from its rotation records and its source bundle. In Pending the records are skipped:
+ * an abort may keep one, and the next operation could not start if its secrets were listed as leaked.
+ */
 async function newSecretsOf(store: EngineStore, operation: TalosOperation): Promise<HeldSecret[]> {
   const source = operation.spec.rotation?.to && (await readingOf(() => sourceOf(store, operation)));
   return [
@@ -89,14 +93,20 @@ async function newSecretsOf(store: EngineStore, operation: TalosOperation): Prom
   ];
 }
 
-/** A bundle Secret that was restored has lost the copy of the source. The status names a CA by its certificate. */
+/**
+ * The new secrets that an operation's status names, with each CA identified by its certificate. Used if the stored copy
+ * of the source bundle is gone, as after the bundle Secret was restored.
+ */
 function secretsInStatus(operation: TalosOperation): HeldSecret[] {
   return TARGETS.flatMap((target) =>
     replacementsOf(operation).flatMap((each) => (each.target === target ? { target, fingerprint: each.new } : [])),
   );
 }
 
-/** The bundle holds only the newest encryption key. The patch, a key record and the control planes may have more. */
+/**
+ * Every encryption key in use. The bundle holds only the newest one, so the encryption patch, the key rotation record
+ * and the control planes are read too.
+ */
 async function keysInUse(store: EngineStore, nodes: Nodes | undefined): Promise<HeldSecret[]> {
   const { bundle } = await store.readState();
   const planes = nodes?.machines.filter(({ role, talos }) => role === 'controlplane' && talos.known) ?? [];

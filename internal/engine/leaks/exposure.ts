@@ -26,7 +26,7 @@ export interface Exposure {
 
 type Reader = Pick<Session, 'talos' | 'anyKube'>;
 
-/** The store's list, together with the cluster's copy if an API server is ready to serve it. */
+/** The store's list of leaked secrets, merged with the cluster's copy of that list if an API server is ready. */
 export async function knownLeaks(
   store: Pick<DocumentStore, 'readDocument'>,
   session: Reader,
@@ -61,7 +61,7 @@ export async function readExposure(
   const current = [...secretsInBundle(bundle), ...secretsInLayout(await readCurrentLayout(store, bundle))];
   const onNodes = found.flatMap(({ name, held = [] }) => held.map((secret) => ({ name, ...secret })));
   const byFingerprint = Map.groupBy(onNodes, ({ fingerprint }) => fingerprint);
-  // A key is listed once, and two targets may share it.
+  // Two targets may share a leaked key that is listed only once, so report it for each target that uses it.
   const exposed = leaked.flatMap((entry) =>
     [...Map.groupBy(byFingerprint.get(entry.fingerprint) ?? [], ({ target }) => target)].map(([target, holders]) => ({
       ...entry,

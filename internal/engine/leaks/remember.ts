@@ -37,7 +37,8 @@ export async function rememberLeaks(actor: Actor, entering: OperationStage): Pro
 
   const isOld = ({ fingerprint }: HeldSecret): boolean => !fresh.some((each) => each.fingerprint === fingerprint);
   const nodes = isStart ? { session, machines } : undefined;
-  // Later the bundle holds new secrets, which would look like a new leak. An earlier release may have listed nothing.
+  // Declare the leak at the start, because later the bundle holds new secrets, which would look like a new leak. The
+  // exception is an empty list: an earlier release may have started the operation without listing anything.
   const declares = isCompromised && (isStart || known.length === 0);
   const held = declares ? await leakedSecrets(ports, operation, known, nodes) : [];
   const added = entriesFor(held.filter(isOld), ports, operation.metadata.name);
@@ -50,7 +51,10 @@ export async function rememberLeaks(actor: Actor, entering: OperationStage): Pro
   return publish(actor, listed);
 }
 
-/** A repair must also work while Kubernetes is down, so a failure only goes to the audit log. The next stage tries again. */
+/**
+ * Writes the list of leaked secrets to the cluster. A repair must also work while Kubernetes is down, so a failure only
+ * goes to the audit log. The next stage tries again.
+ */
 async function publish({ session, observed }: Actor, leaked: readonly LeakedSecret[]): Promise<EffectResult> {
   const ready = readyPlanes(observed.observation.machines);
   try {
@@ -72,7 +76,10 @@ export async function revokeReplacedJoinSecrets({ ports: { store }, observed }: 
   );
 }
 
-/** An abort removes the new secrets from the store. If a leak was reported since they were stored, they have leaked. */
+/**
+ * Lists an operation's new secrets as leaked if a leak was reported since it was created. This must run before an abort
+ * removes them from the store.
+ */
 export async function declareBeforeAbort({ ports, observed }: Actor): Promise<void> {
   const { operation } = observed.observation;
   if (isLeakResponse(operation)) return;

@@ -13,8 +13,8 @@ const SLOW_MS = 1_000;
 const RETRY_MS = 30_000;
 
 /**
- * A node that is off costs a connection timeout on every route, and every observation would wait for that. So it is
- * tried only twice a minute, and at once when its Node is Ready again or its cordon changes.
+ * Creates a reader that retries a timed-out worker only twice a minute, or at once when its Node is Ready again or its
+ * cordon changes. Otherwise every observation would wait for a connection timeout on every route to it.
  */
 export function createSparingReader(clock: Pick<Clock, 'monotonic'>): SparingReader {
   const failures = new Map<

@@ -67,7 +67,7 @@ async function isReportedReady({ session, machine, running, now }: ApiServerInpu
   const [container, ...others] = running;
   if (container === undefined || others.length > 0) return false;
   const planes = session.network.controlPlanes();
-  // Either status lags, and may still describe the previous container.
+  // The pod's status lags in both Talos and Kubernetes, and may still describe the previous container.
   const isCurrent = (pod: PodReport | undefined): pod is PodReport => pod?.containerId.includes(container) === true;
   const ofTalos = await session.talos(machine, (client) => readStaticPodStatus(client, machine.name));
   const pod = isCurrent(ofTalos)

@@ -13,13 +13,14 @@ import { orAbsent } from './saved-config.ts';
 
 const FINGERPRINT = /^[0-9a-f]{64}$/;
 
-/** Far longer than Talos takes to stop etcd once it has written the files. */
+/** How long after Talos writes etcd's certificate files a restart may still begin. Talos needs far less time. */
 const RESTART_BEGINS_MS = 60_000;
 
 /**
- * Follows the etcd CAs of a control plane's config through Talos's controllers, from the last one back. Talos from 1.15
- * may restart etcd for them. A release that does so names the CAs in its resources, so those decide, not the version.
- * Read etcd's health after this: a match shows only that the previous process has ended.
+ * Reads whether Talos has yet to restart etcd for the configured etcd CAs, which Talos 1.15 and later may do. A release
+ * that does so names the CAs in its resources, so those decide, not the version. They are checked from Talos's last
+ * controller back to the first. Read etcd's health afterwards: matching CAs show only that the previous etcd process
+ * has ended.
  */
 export async function readEtcdRestart(
   client: TalosMachine,

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { NodeView } from '../../../pkg/kube/index.ts';
 import { clockAheadMs, createHeartbeats } from './heartbeats.ts';
 
-/** A clock that shows what it is given. */
+/** A monotonic clock that returns the given values, one per call. */
 function at(passed: number[]) {
   return { monotonic: () => passed.shift() ?? 0 };
 }

@@ -109,7 +109,10 @@ async function readAccess(
   });
 }
 
-/** The Lease holder is a hostname followed by a UUID. A Node's name may be longer than its hostname. */
+/**
+ * Finds the node that runs the leading kube-controller-manager. The Lease holder is a hostname followed by a UUID. A
+ * Node's name may be longer than its hostname.
+ */
 async function readControllerManager(client: KubeClient, machines: readonly string[]): Promise<string | undefined> {
   const lease = await readLease(client, { namespace: 'kube-system', name: 'kube-controller-manager' });
   const host = lease?.holder.replace(/_[^_]*$/, '') ?? '';
@@ -129,7 +132,7 @@ async function readRootCas(client: KubeClient, material: TargetMaterial | undefi
   return { total: all.length, stale: stale.map((each) => each.namespace) };
 }
 
-/** The root CA bundle, and then the workloads that started before it. */
+/** Reads the state of the root CA bundle, and then the workloads whose pods may lack the new CA. */
 async function observePods(input: KubernetesInput): Promise<Pick<KubernetesObservation, 'rootCaBundle' | 'stalePods'>> {
   const { needs, operation, rootCa, now, aheadMs, workloads = {} } = input;
   const expected = rootCa === undefined ? [] : bundleOf(operation, rootCa);
@@ -152,7 +155,10 @@ async function observePods(input: KubernetesInput): Promise<Pick<KubernetesObser
   };
 }
 
-/** When the drain began, to compare with pods. This host's clock can make that time later, but never earlier. */
+/**
+ * When the drain began, to compare with pod creation times. If this host's clock has jumped, the result can move later,
+ * but never earlier.
+ */
 export function drainSince({ status }: TalosOperation, aheadMs: number): number | undefined {
   const { drainStartedAt, drainCutoff } = status.caRotation;
   if (drainStartedAt === undefined || drainCutoff === undefined) return undefined;
@@ -171,7 +177,10 @@ async function readDraining(client: KubeClient, node: string, { session, operati
   });
 }
 
-/** The mirror pods of a retired or stray Node never become Ready, so only those of the machines count. */
+/**
+ * The names of the control plane pods on `machines` that are not Ready. Other Nodes are ignored, because the mirror
+ * pods of a retired or leftover Node never become Ready.
+ */
 async function readUnready(client: KubeClient, machines: readonly string[]): Promise<string[]> {
   // Select by label: DaemonSets alone can have thousands of pods in kube-system, and every observation reads this list.
   const labelSelector = `k8s-app in (${[...CONTROL_PLANE_APPS].join(',')})`;

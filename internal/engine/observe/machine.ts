@@ -142,13 +142,19 @@ async function readTalos(
   };
 }
 
-/** Names are not resolved, because this host's DNS may differ from the cluster's. */
+/**
+ * Whether `host` is a name or an address of this node. Names are not resolved, because this host's DNS may differ from
+ * the cluster's.
+ */
 function isHostOf({ name, address, otherAddresses = [] }: ListedMachine, host: string | undefined): boolean {
   if (host === undefined) return false;
   return [name, address, ...otherAddresses].includes(host) || (isIP(host) === 0 && host.startsWith(`${name}.`));
 }
 
-/** etcd's health counts only if it was read after the evidence that no restart is still to come. */
+/**
+ * Reads whether an etcd restart is due, and only then etcd's health. In the other order, the health could be that of
+ * the process from before the restart.
+ */
 async function readAfterEtcdRestart(
   client: TalosMachine,
   configured: readonly Fingerprint[],

@@ -185,8 +185,8 @@ export async function observe(input: ObserveInput, scope?: Scope): Promise<Obser
 }
 
 /**
- * Old credentials are probed last, because the probes add about twenty handshakes to each observation, which is too
- * many while the API servers are still settling.
+ * Whether the API servers have settled enough to probe with the old credentials. The probes come last, because they add
+ * about twenty handshakes to each observation.
  */
 function isSettled({ status }: TalosOperation, needs: { readonly authentication: boolean }): boolean {
   return (

@@ -4,7 +4,7 @@ import type { MachineObservation } from '../../rotation/observation.ts';
 /** Adds to each ready API server how long it has been ready, on a cluster whose endpoint is a control plane. */
 export type ReadyTimes = (machines: readonly MachineObservation[]) => readonly MachineObservation[];
 
-/** A server that was ready before the first observation counts from then. */
+/** Tracks how long each API server has been ready, counting from when this process first saw it ready. */
 export function createReadyTimes(clock: Pick<Clock, 'monotonic'>): ReadyTimes {
   const seen = new Map<string, { readonly process: string; readonly at: number }>();
   function timed(machine: MachineObservation): MachineObservation {

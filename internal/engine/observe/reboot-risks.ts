@@ -17,7 +17,7 @@ export type RebootRiskReader = (client: TalosMachine) => Promise<RebootRisks>;
 /** How long a result is reused. Public servers limit clients that ask often, and a failed query takes seconds. */
 const REUSE_MS = { answered: 20_000, failed: 60_000 };
 
-/** Longer than a failed attempt takes. */
+/** How far back to search Talos's log for a failed NTS query. It is longer than one failed attempt takes. */
 const NTS_RETRY_MS = 60_000;
 
 /** Creates a reader that remembers the answers of each node's time servers for a while. */
@@ -51,7 +51,10 @@ export function createRebootRiskReader(clock: Clock): RebootRiskReader {
   };
 }
 
-/** TimeCheck sends plain NTP, but NTS also needs a key exchange. Talos retries a failed one at once, and logs each failure. */
+/**
+ * Detects failing Network Time Security (NTS) queries from the node's log. Talos's TimeCheck call sends plain NTP, so
+ * it misses a failed NTS key exchange. Talos retries that exchange at once, and logs each failure.
+ */
 async function ntsFailure(client: TalosMachine): Promise<string | undefined> {
   const error = await orAbsent(
     ['unsupported', 'not-found'],

@@ -196,7 +196,7 @@ describe('etcd on its own subnet', () => {
     ['Dropping', true, true],
     ['Issuing', true, false],
     ['Dropping', false, false],
-  ] as const)('with the trusted CAs of %s and healthy=%s is verified indirectly: %s', (stands, healthy, expected) => {
+  ] as const)('in stage %s with healthy=%s counts as trusting only the new CA: %s', (stands, healthy, expected) => {
     const machine = aMachine({ targets: ['etcd'], stands, talos: { etcdService: { running: true, healthy } } });
 
     expect(reportsOnlyNew(REPORTS.etcd, machine, { old: OLD.etcd, new: NEW.etcd })).toBe(expected);

@@ -28,7 +28,7 @@ export interface RefusalInput {
   readonly issueLeaf: IssueLeaf;
 }
 
-/** One attempt at an endpoint of one machine. */
+/** The input for trying an old credential on one service of one node. */
 interface Attempt {
   readonly connections: Connections;
   readonly clock: Pick<Clock, 'now'>;
@@ -148,7 +148,7 @@ export interface ReachabilityInput {
 /** A port that this host cannot reach. */
 export interface UnreachableEndpoint {
   readonly port: number;
-  /** `etcd of cp1 (10.0.0.1:2379): why` */
+  /** A description for the user, in the form `etcd of cp1 (10.0.0.1:2379): REASON`. */
   readonly text: string;
 }
 

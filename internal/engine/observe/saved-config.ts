@@ -10,10 +10,10 @@ import { digestOf } from './standing.ts';
 
 const CONFIG_FILE = '/system/state/config.yaml';
 
-/** Files have a deadline of two minutes by default, in which the rest of the observation would go stale. */
+/** The timeout for reading the config file. In the default two minutes, the rest of the observation would go stale. */
 const FILE_DEADLINE_MS = 10_000;
 
-/** The ways in which a node says that it does not show a file. */
+/** The Talos errors that mean that a file is missing or hidden. */
 const NO_FILE: readonly TalosErrorKind[] = ['not-found', 'unsupported', 'refused', 'permission'];
 
 /** The config file on STATE. Talos 1.12 and later hides it, except in a container. */
@@ -52,7 +52,7 @@ export async function readSavedConfig(
   return active.version > 1n ? { keptDigest: UNKNOWN_DIGEST, ...hidden } : hidden;
 }
 
-/** Other phases than these two pass during a boot or a shutdown. */
+/** Reports a STATE volume that is missing or has failed. Its other phases occur in a normal boot or shutdown. */
 async function readStateProblem(client: TalosMachine): Promise<string | undefined> {
   const volume = (await orAbsent(['unsupported'], client.get(STATE_VOLUME)))?.spec;
   if (volume?.phase === 'missing') return 'is missing';

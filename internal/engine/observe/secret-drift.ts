@@ -46,7 +46,7 @@ interface ConfigSecrets {
 }
 
 interface Expected {
-  /** The bundle's values, and both sides of a rotation in progress. */
+  /** The join secrets that are not drift: the bundle's, and the old and new ones of a rotation in progress. */
   readonly join: readonly JoinFingerprints[];
   readonly signer: string;
   readonly encryption: string | undefined;
@@ -56,7 +56,10 @@ interface Expected {
 
 type Store = DocumentStore & Pick<ClusterStore, 'readState'>;
 
-/** By config digest, so that an idle cluster costs no further call. An entry takes half a kilobyte. */
+/**
+ * Caches each config's secrets by the config's digest, so that an unchanged config is not fetched again. An entry takes
+ * half a kilobyte.
+ */
 const known = new Map<string, ConfigSecrets>();
 const REMEMBERED = 10_000;
 
@@ -124,7 +127,7 @@ async function expectedOf(store: Store): Promise<Expected> {
   };
 }
 
-/** Where the bundle cannot describe the cluster's encryption, the patch holds the key in use. */
+/** The encryption key that the nodes should use: from the encryption patch if there is one, or else from the bundle. */
 async function encryptionKeyOf(store: Store, bundle: SecretsBundle): Promise<string | undefined> {
   const patch = await store.readDocument(ENCRYPTION_PATCH_DOCUMENT);
   if (patch !== undefined) return /\bsecret: "?([\w+/=]+)/.exec(patch)?.[1];

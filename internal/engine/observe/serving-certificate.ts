@@ -4,8 +4,8 @@ import { isTalosError, type TalosMachine } from '../../../pkg/talos/index.ts';
 import type { ServingRequest } from '../../rotation/observation.ts';
 
 /**
- * Lets nodes without these settings skip two reads. A false match is harmless: such a kubelet has a self-signed
- * certificate.
+ * Matches a config that may turn on signed kubelet serving certificates, so that other nodes skip two file reads. A
+ * false match is harmless: such a kubelet has a self-signed certificate.
  */
 const MAY_BOOTSTRAP = /serverTLSBootstrap|rotate-server-certificates/;
 

@@ -39,7 +39,10 @@ interface Candidate extends UnlistedMachine {
 /** The timeout of one probe. It is short, because every observation waits for it. */
 const ASK_MS = 3_000;
 
-/** The same timeout as for the other reads of a control plane, which run concurrently and may be proxied. */
+/**
+ * The timeout for listing discovery members. It equals that of the other reads of a control plane, which run
+ * concurrently and may be proxied.
+ */
 const LIST_MS = 10_000;
 
 /**

@@ -17,7 +17,7 @@ export interface WorkloadMemory {
 
 interface Scan {
   readonly key: string;
-  /** Until then the scan is reused even while restarts are awaited. */
+  /** Until this time, pods are not listed again, even while the operation waits for workloads to restart. */
   readonly freshUntil: number;
   bundledAt: ReadonlyMap<string, number>;
   entries: Entry[];

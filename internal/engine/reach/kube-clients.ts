@@ -30,7 +30,7 @@ export function userEndpoint({ kubernetesEndpoint, kubeconfigServer }: ClusterAc
   return { server: kubernetesEndpoint, serverName: isIP(host) === 0 ? undefined : SERVICE_NAME };
 }
 
-/** Long enough to try several API servers for the port-forward. */
+/** The timeout for opening a port-forward. It is long enough to try several API servers. */
 const TUNNEL_CONNECT_MS = 20_000;
 
 type Work<T> = (client: KubeClient) => Promise<T>;
@@ -198,7 +198,10 @@ export function isNoRoute(error: unknown): boolean {
   return error.status === undefined && error.outcome === 'not-done';
 }
 
-/** Throws the last failure, but never hides an API server's answer behind an address that has no route. */
+/**
+ * Runs the attempts in order and returns the first result. If all fail, it throws the last error, but prefers an API
+ * server's own error to a later "no route" error.
+ */
 export async function firstSuccess<T>(attempts: readonly (() => Promise<T>)[], otherwise: unknown): Promise<T> {
   let last = otherwise;
   for (const attempt of attempts) {

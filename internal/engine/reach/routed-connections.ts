@@ -8,7 +8,7 @@ import type { Route } from './routes.ts';
 /** Probes that are open at once. */
 const MAX_PROBES = 64;
 
-/** apid, trustd, etcd and the kubelet. Any other port is a kube-apiserver's. */
+/** The ports that use the Talos proxy: apid, trustd, etcd and the kubelet. Any other port is a kube-apiserver's. */
 const NODE_PORTS: ReadonlySet<number> = new Set([APID_PORT, TRUSTD_PORT, 2379, 2380, 10_250]);
 
 /** How long a port that has only ever dropped packets is skipped. Each try costs a timeout. */
@@ -35,7 +35,8 @@ export function createRoutedConnections(
     if (route === undefined || route.via !== undefined) return { host, port };
     const apid = splitAddress(route.address, APID_PORT);
     if (port === APID_PORT) return apid;
-    // The other ports of a host that forwards one port may lead anywhere.
+    // If apid is reached through a forwarded port, keep the node's own address: the forwarding host's other ports may
+    // lead anywhere.
     return { host: apid.port === APID_PORT ? apid.host : host, port };
   }
 

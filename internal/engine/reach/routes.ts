@@ -14,7 +14,10 @@ export function defaultRoute(machine: MachineRef, { access, nodes }: Network): R
   return { address: machine.address, verifyName: nodes.get(machine.name)?.mayBeShared };
 }
 
-/** Behind NAT or a port forward, the certificate names only the address inside the cluster. */
+/**
+ * A route to a node at another address, as behind NAT or a port forward. TLS verifies the node's address inside the
+ * cluster, because its certificate names only that one.
+ */
 function aliasRoute(machine: MachineRef, address: string): Route {
   return { address, servername: machine.address, verifyName: true };
 }

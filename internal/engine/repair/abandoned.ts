@@ -2,7 +2,10 @@ import { isKnown } from '../../rotation/context.ts';
 import { readRepairRecord, writeRepairRecord } from '../../store/index.ts';
 import type { Actor } from '../act/actor.ts';
 
-/** Records the boots whose etcd may have loaded the CA of an abandoned rotation, for `ichor config apply`. Idempotent. */
+/**
+ * Records the control planes' boot IDs when an etcd CA rotation is aborted. Their etcd may have loaded the abandoned
+ * CA, so `ichor config apply` must reboot them. Idempotent.
+ */
 export async function rememberAbandoned({ ports, observed }: Actor): Promise<void> {
   const { operation, machines } = observed.observation;
   if (operation.status.stage === 'Pending' || !operation.status.caRotation.targets.includes('etcd')) return;

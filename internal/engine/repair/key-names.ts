@@ -17,10 +17,13 @@ import type { SecretDriftReport } from '../observe/secret-drift.ts';
 
 const SNAPSHOT_DEADLINE_MS = 300_000;
 
-/** A snapshot is costly, so each operation or status reads one at most. */
+/** Caches the key names found in etcd, so that each operation or status check takes at most one costly snapshot. */
 const scanned = new WeakMap<ObserveInput['memory'], Promise<EncryptionKey[]>>();
 
-/** The names of the current key. `undefined` with a KMS, and while the nodes are between two keys. */
+/**
+ * Reads the names under which the cluster uses the current encryption key. `undefined` with a KMS, and while the nodes
+ * are changing from one key to another.
+ */
 export async function observeKeyNames(
   input: ObserveInput,
   bundle: SecretsBundle,
@@ -74,12 +77,12 @@ function named(key: EncryptionKey, label: { readonly provider: string; readonly 
   return provider === undefined ? [] : [{ ...key, provider, name: label.name }];
 }
 
-/** An API server that cannot decrypt a Secret fails this check from its start. */
+/** Whether the API server fails its `informer-sync` check, as it does from its start if it cannot decrypt a Secret. */
 function cannotListSecrets({ apiServer }: KnownMachine): boolean {
   return apiServer?.known === true && apiServer.value.message.includes('informer-sync');
 }
 
-/** A key under each name that Secrets were written with, the commonest first. */
+/** Returns `key` once for each name under which it has encrypted Secrets in etcd, the most used name first. */
 export function namesIn({ groups }: Pick<Census, 'groups'>, key: EncryptionKey): EncryptionKey[] {
   return groups
     .filter(({ directory, openedBy }) => directory === 'secrets' && openedBy?.secret.equals(key.secret))
@@ -101,7 +104,7 @@ function namesInEtcd(
     );
     return namesIn(census, key);
   };
-  // The API servers are reported as not ready in any case.
+  // A failed scan can be ignored, because the API servers are reported as not ready in any case.
   const names = scanned.get(memory) ?? read().catch(() => []);
   scanned.set(memory, names);
   return names;

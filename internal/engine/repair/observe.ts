@@ -30,7 +30,7 @@ import type { EngineStore } from '../ports.ts';
 import { readingOf } from '../unknown.ts';
 import { observeLeftovers } from './leftovers.ts';
 
-/** The common observation, of a cluster that a stale config may have taken down. */
+/** Observes the nodes for a repair. It works even if a stale config has taken the Kubernetes API down. */
 export async function observeNodes(given: ObserveInput): Promise<Observed> {
   const { ports, memory, operation } = given;
   const input = { ...given, identities: withRetired(given.identities, ports.retired ?? []) };
@@ -54,7 +54,8 @@ export async function observeDrift(input: ObserveInput, base: Observed): Promise
   const operations = await store.listOperations();
   const report = await secretDrift(store, session, observation.machines);
   const interrupted = await namesOfInterrupted(store, operations);
-  // What a rotation has put on the nodes and into Kubernetes is neither left over nor unloaded.
+  // If this repair interrupts a rotation, do not report that rotation's changes as leftovers or as secrets not yet
+  // loaded.
   const isRotating = interrupted.length > 0;
   const { rootCaBundle, ...leftovers } = isRotating ? {} : await observeLeftovers(input, base, { report, operations });
   const [secrets, unread] = [report.drift, new Map(report.unread)];
@@ -90,7 +91,8 @@ export async function observeDrift(input: ObserveInput, base: Observed): Promise
     JOIN_TARGETS.some(isOnNoPlane) || hasStaleKeys ? await knownLeaks(store, session, observation.machines) : [];
   const dead = leaks.filter((entry) => entry.revoked);
   const earlier = new Set([...JOIN_TARGETS.flatMap(retiredOf), ...dead.map(({ fingerprint }) => fingerprint)]);
-  // Objects may need an encryption key that only a node has, so the list of leaks does not make one expendable.
+  // A revoked service-account key may be dropped, but a leaked encryption key may not: objects in etcd may need it, and
+  // a node may have the only copy.
   const signers = dead.filter(({ target }) => target === 'service-account').map(({ fingerprint }) => fingerprint);
   const expendableKeys = new Set(
     hasStaleKeys ? [...(await storedKeysOf(store, state.bundle)), ...retiredOf('service-account'), ...signers] : [],

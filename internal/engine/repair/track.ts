@@ -46,7 +46,10 @@ export const repairTrack: EngineTrack = {
   report: ({ patch }) => (patch?.restored ? { repair: { restored: patch.restored } } : {}),
 };
 
-/** Gives a config the current key under these names. If it writes with that key already, it loses no key and no rule. */
+/**
+ * Writes the current encryption key into a config, under each of these names. A config that already encrypts with that
+ * key keeps all of its keys and rules.
+ */
 function restoreLayout(
   config: string,
   current: EncryptionLayout,

@@ -58,7 +58,10 @@ function repairsOf({ status }: TalosOperation, now: number): Evidence['checks'] 
   }));
 }
 
-/** No service refuses a discovery identity, so the evidence is what the nodes report. */
+/**
+ * The audit report's entry for the old cluster identity. No service rejects an old identity, so it cannot be probed,
+ * and the entry relies on what the nodes report.
+ */
 function identityProof({ status }: TalosOperation, machines: Observation['machines']): Evidence['probes'] {
   const target = 'cluster-identity';
   if (!status.joinRotation?.secrets.some(({ name }) => name === target)) return [];

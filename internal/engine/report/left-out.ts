@@ -5,11 +5,14 @@ import type { Evidence } from '../../store/evidence.ts';
 
 interface Place {
   readonly what: string;
-  /** The fingerprints that a node accepts there; `undefined` if it was not read. */
+  /** The fingerprints that this service or config of the node accepts; `undefined` if the node was not read. */
   read(node: MachineObservation): readonly (string | undefined)[] | undefined;
 }
 
-/** Where a worker accepts a secret. It only presents the tokens, so the control planes' refusal of those is complete. */
+/**
+ * For each target, where a worker might still accept the old secret. The join tokens are absent, because workers only
+ * present them and the control planes check them.
+ */
 const PLACES: Readonly<Record<string, Place>> = {
   talos: {
     what: 'old Talos CA at apid',
@@ -26,7 +29,9 @@ const PLACES: Readonly<Record<string, Place>> = {
   },
 };
 
-/** What each worker that an operation left out does with the old secrets. No probe of the other nodes covers it. */
+/**
+ * Reports whether each worker that the operation left out still accepts the old secrets. The probes skip those workers.
+ */
 export function leftOutProbes(
   { status }: TalosOperation,
   machines: readonly MachineObservation[],

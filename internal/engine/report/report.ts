@@ -26,7 +26,7 @@ export interface StatusInput {
   readonly decision: Decision;
   readonly observation: Observation;
   readonly patch: StatusPatch | undefined;
-  /** Set once the effect that leads there is done. */
+  /** The stage to enter. Set only after the effect that leads to it has finished. */
   readonly stage?: OperationStage | undefined;
 }
 
@@ -62,8 +62,8 @@ export function statusOf(input: StatusInput): OperationStatus {
 }
 
 /**
- * `caRotation` has the state of the rollout and its reboots for every operation type. A key rotation keeps the fields
- * that both parts have in `keyRotation` alone.
+ * Computes `status.caRotation`, which tracks the rollout and its reboots for every operation type. If a field also
+ * exists in `status.keyRotation`, a key rotation stores it only there.
  */
 function rolloutAfter({ operation: { spec, status }, patch, stage, now }: StatusUpdate): CaRotationStatus {
   const entered = stage === status.stage ? {} : { stageStartedAt: now, etcdRestarted: [] };

@@ -27,7 +27,7 @@ export async function givenBundle({
   return source && needsInterim(observed.state, source, targetsOfOperation(operation)) ? undefined : source;
 }
 
-/** Notes what is left to rotate, and removes the copy of the source. Safe to repeat. */
+/** Records what is left to rotate, and removes the store's copy of the source bundle. Safe to repeat. */
 export async function releaseSource({ ports: { store }, observed }: Actor): Promise<void> {
   const { operation } = observed.observation;
   const { excludeNodes, rotation: { to, compromised } = {} } = operation.spec;
@@ -39,7 +39,7 @@ export async function releaseSource({ ports: { store }, observed }: Actor): Prom
   const isDone = operation.status.stage === 'Done';
   const rotated = isDone ? targetsOfOperation(operation) : [];
   const hasStarted = operation.status.stage !== 'Pending';
-  // A refused leak response keeps no options for the next rotation, unless it has already recorded the leak.
+  // A rotation after a leak that never started passes its options to the next rotation only if it recorded the leak.
   const isOpen = hasStarted || (await readLeaks(store)).some((each) => each.operation === operation.metadata.name);
   if (source?.known && hasStarted && (isDone || hasAnyOf(bundle, source.value, operation)))
     await notePartialRotation(store, bundle, kept, { name: sourceName(to), bundle: source.value, rotated });
@@ -51,7 +51,10 @@ export async function releaseSource({ ports: { store }, observed }: Actor): Prom
   await removeSourceBundles(store, others);
 }
 
-/** An aborted rotation may have replaced the join secrets, or nothing. */
+/**
+ * Whether the bundle has the source's secret for any target of the operation. An aborted rotation may have replaced the
+ * join secrets, or nothing.
+ */
 function hasAnyOf(bundle: SecretsBundle, source: SecretsBundle, operation: TalosOperation): boolean {
   const differing = differingTargets(bundle, source);
   return targetsOfOperation(operation).some((target) => !differing.includes(target));

@@ -3,8 +3,9 @@ import { differingTargets, type SecretsBundle } from '../../../pkg/bundle/index.
 import type { ClusterState } from '../ports.ts';
 
 /**
- * Whether a rotation to `source` must go to generated secrets first. A lost rotation may have switched to a secret of
- * the source without removing the old one. Only replacing the secret in use removes that, so it takes two rotations.
+ * Whether the cluster must first rotate to generated secrets, and only then to `source`. A rotation whose store was
+ * lost may have switched to a secret of `source` without removing the old secret. Ichor removes that old secret only
+ * when it replaces the one in use, so two rotations are needed.
  */
 export function needsInterim(state: ClusterState, source: SecretsBundle, targets: readonly Target[]): boolean {
   const { bundle, previous = bundle, lost } = state;

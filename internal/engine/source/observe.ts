@@ -34,7 +34,10 @@ import { sourceOf } from './bundle.ts';
 import { hasKeyOf, needsInterim } from './interim.ts';
 import { takenByOthers } from './others.ts';
 
-/** Opening the archive is slow, and the history does not change while an operation holds the lock. */
+/**
+ * Caches the fingerprints of the secrets that the cluster has used. Opening the archive is slow, and the history does
+ * not change while an operation holds the lock.
+ */
 const histories = new WeakMap<Memory, ReadonlySet<string>>();
 
 /** Adds the source bundle to the observation of an operation that has one, until it starts. */
@@ -61,8 +64,8 @@ export async function observeSource(input: ObserveInput, observed: Observed): Pr
 }
 
 /**
- * The history identifies a CA by its certificate, and lists only the encryption keys that were used for writing. The
- * secrets that the store has kept supply the other keys.
+ * The fingerprints of every secret that the cluster is known to have used. The history identifies a CA only by its
+ * certificate, and lists only the encryption keys used for writing, so archived bundles and retired keys are read too.
  */
 async function readUsedSecrets(store: EngineStore): Promise<ReadonlySet<string>> {
   const kept = [
@@ -90,7 +93,8 @@ async function compare(comparison: Comparison, now: number): Promise<SourceReadi
   const differing = differingTargets(current, next);
   const setAside = await readSetAside(comparison.store, next);
   const isInterim = needsInterim(state, next, targetsOfOperation(comparison.operation));
-  // An interim rotation replaces that key first. The second one checks it again.
+  // Ignore problems with the encryption key if an interim rotation to generated secrets will replace it first. The
+  // rotation to the source bundle then checks it again.
   const isDeferred = ({ target }: SourceProblem): boolean =>
     isInterim && target === 'etcd-encryption' && hasKeyOf(current, next);
   const keyOf = (target: Target): string =>
@@ -121,7 +125,10 @@ async function compare(comparison: Comparison, now: number): Promise<SourceReadi
   };
 }
 
-/** A leaked secret must not be brought back. A rotation after a leak must not even keep one in the bundle. */
+/**
+ * Reports the secrets of the source bundle that have leaked. A leaked secret must not be brought back. A rotation after
+ * a leak must not even keep one in the bundle.
+ */
 function leaked({ listed, declared, operation, next }: Comparison, differing: readonly Target[]): SourceProblem[] {
   const refusesBundle = operation.spec.rotation?.compromised === true;
   // Ichor cannot distinguish a rerun of a finished leak response from a response to a second leak.
@@ -139,7 +146,10 @@ function leaked({ listed, declared, operation, next }: Comparison, differing: re
   });
 }
 
-/** The store that was lost held a copy of its rotation's source, and may be the one that leaked. */
+/**
+ * After a leak, reports the secrets of the source bundle that a lost store also held. That store had a copy of its own
+ * rotation's source bundle, and may be what leaked.
+ */
 function lostWithStore({ state: { lost }, operation, next }: Comparison): SourceProblem[] {
   if (lost === undefined || lost.compromised || operation.spec.rotation?.compromised !== true) return [];
   const strays = straysOf(lost);
@@ -149,7 +159,10 @@ function lostWithStore({ state: { lost }, operation, next }: Comparison): Source
     .map(({ target }) => ({ ...problemAt(target, problem), refusesBundle: true }));
 }
 
-/** An operation continues with the records that an earlier one left, so those must hold the same secrets. */
+/**
+ * Reports the targets for which an existing rotation record holds a different secret than the source bundle. An
+ * operation reuses the records that an earlier one left, so the two must agree.
+ */
 async function inOtherRecords({ store, state, next }: Comparison): Promise<SourceProblem[]> {
   const keys = await readKeyRecord(store, state.bundle);
   const join = await readJoinRecord(store, state.bundle);

@@ -27,8 +27,8 @@ const apart = (more = {}) => {
 const TOLERANT = { tolerations: [{ key: 'control-plane', operator: 'Exists' }] };
 
 /**
- * Reads one workload on a cluster with a tainted control plane and a worker. Each pod is its state and, optionally, its
- * creation in seconds after the change. It is named after its state and position.
+ * Reads one workload on a cluster with a tainted control plane and a worker. Each entry of `states` describes a pod:
+ * `ready 5` is ready and was created 5 s after the change. Pods are named by state and index, as in `ready-0`.
  */
 async function read(states, { kind = 'Deployment', pod = {}, spec = {}, status = {}, seconds = 0, ...more } = {}) {
   const { request, restartedAt, taints = [], budgets = [], ...query } = more;
@@ -138,7 +138,7 @@ describe('a workload that was partly unready before its restart', () => {
       CRASHING,
     ],
     [
-      'is held if its controller has not created a pod for minutes',
+      'is not restarted if its controller has not created a missing pod for minutes',
       ['ready'],
       { kind: 'StatefulSet', spec: { replicas: 2 }, seconds: 120 },
       'held: it has only 1 of 2 pods',
@@ -173,7 +173,7 @@ describe('a restart by evictions', () => {
     expect(await midway(states, seconds)).toBe(expected);
   });
 
-  it('marks replacement pods whose creation time would otherwise make them look older than the change', async () => {
+  it('annotates replacement pods created within the allowed clock skew, so they do not count as stale', async () => {
     expect(await midway(['pending 200', 'ready 5', 'ready 130'], 200, { skewMs: 120_000 })).toBe('mark ready-1');
   });
 });
@@ -189,7 +189,7 @@ describe('a rollout that Ichor requested', () => {
     [['ready', 'starting 0'], 590, {}, 'wait'],
     [['ready'], 30, { updatedReplicas: 0, conditions: [quota] }, 'held: it cannot create a pod: exceeded quota'],
   ])(
-    'is judged from its pods %j, its age of %i s and its status %j as: %s',
+    'is awaited unless it is stuck: pods %j after %i s with status %j give "%s"',
     async (states, seconds, status, expected) => {
       expect(await read(states, { ...surging, seconds, status: { ...surging.status, ...status } })).toBe(expected);
     },

@@ -71,7 +71,9 @@ function whyMissing({ name, object, now, changedAt }: Subject, pods: readonly Wo
     : undefined;
 }
 
-/** Evictions must not make a degraded workload worse. */
+/**
+ * Why a workload with stuck pods must not be restarted by evictions, or `undefined` if they would not make it worse.
+ */
 function whyNotEvicted(
   subject: Subject,
   pods: readonly WorkloadPod[],
@@ -117,8 +119,8 @@ function nextToEvict(pods: readonly WorkloadPod[]): WorkloadPod | undefined {
 }
 
 /**
- * Continues a restart by evictions, once as many pods are ready as before. A pod that was created less than `skewMs`
- * after the change counts as stale by its age, so it is marked.
+ * Continues a restart by evictions, once as many pods are ready as before. A replacement pod created less than `skewMs`
+ * after the change would look stale by its age, so it gets the restart annotation.
  */
 export async function nextRestartStep(
   { client, name, object, now, changedAt }: Subject,

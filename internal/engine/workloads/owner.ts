@@ -5,7 +5,7 @@ export function ownerText({ namespace, owner, name }: Pick<StalePods, 'namespace
   return `${namespace}/${owner}/${name}`;
 }
 
-/** The workload behind such a text. Throws for one that no rollout can restart. */
+/** Parses `NAMESPACE/KIND/NAME`. Throws unless the kind is Deployment, StatefulSet or DaemonSet. */
 export function parseOwner(text: string): WorkloadName {
   const [namespace, kind, name] = text.split('/');
   if (

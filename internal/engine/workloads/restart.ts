@@ -30,7 +30,7 @@ export async function restartOwner(actor: Actor, { owner, evict, replacements, f
   const note = (change: Partial<RestartRequest>): void => void Object.assign(restarts.get(owner) ?? {}, change);
   if (replacements !== undefined) {
     note({ isMarked: true });
-    // An unmarked pod is at worst restarted once more.
+    // Ignore failures: a pod that does not get the restart annotation is at worst restarted once more.
     for (const pod of replacements)
       await viaPlanes(actor, (client) => markRestarted(client, namespace, pod, at)).catch(() => undefined);
   } else if (evict === undefined) {

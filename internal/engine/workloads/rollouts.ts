@@ -94,7 +94,9 @@ function partition<T>(items: readonly T[], test: (item: T) => boolean): [T[], T[
   return [items.filter(test), items.filter((item) => !test(item))];
 }
 
-/** A workload has no stale pod once the last one is terminating, but its restart is not over. */
+/**
+ * The workloads whose restart is unfinished although they have no stale pod left, as when the last one is terminating.
+ */
 function awaitingNewPods(query: RolloutQuery, entries: readonly Entry[]): Entry[] {
   const listed = new Set(entries.map(({ workload }) => workload.owner));
   return [...query.requests]
@@ -123,7 +125,10 @@ function canStart(rollout: Rollout | undefined, all: readonly Entry[]): boolean 
   return !all.some(({ rollout: other }) => other !== 'replaced' && other?.restart && sharesBudget(rollout, other));
 }
 
-/** `replaced` if the workload is gone, or has finished a restart that was requested after the change. */
+/**
+ * Reads the progress of a workload's restart. Returns `replaced` if the workload is gone, or has finished a restart
+ * that was requested after the change.
+ */
 async function readRollout(
   client: KubeClient,
   placement: Placement,
