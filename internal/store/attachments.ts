@@ -25,7 +25,7 @@ const BLOCK = new RegExp(
 );
 const MARKER = new RegExp(`-----(?:BEGIN|END) ICHOR (${KEYS}|${HISTORY})`);
 
-/** An import writes no other name. */
+/** The file names that an attachment may have, so that an import cannot write any other file. */
 const Name = z.string().refine((name) => isRotationFile(name) || EXPORTED_DOCUMENTS.includes(name));
 
 /** Appends the attachments to the text of a bundle. */
@@ -64,7 +64,7 @@ function decode(block: string): Attachments | undefined {
     const json = Buffer.from(block.replaceAll(/[#\s]/g, ''), 'base64').toString('utf8');
     return new Map(z.array(z.tuple([Name, z.string()])).parse(JSON.parse(json)));
   } catch {
-    // The parser's message would quote keys.
+    // Drop the parser's error, because its message could quote secret keys.
     return undefined;
   }
 }

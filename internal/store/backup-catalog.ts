@@ -44,12 +44,12 @@ export type Backup = z.infer<typeof Backup>;
 
 const Catalog = z.object({ backups: z.array(Backup) });
 
-/** Oldest first. */
+/** Reads the catalog of etcd backups, oldest first. */
 export async function readBackups(store: Pick<DocumentStore, 'readDocument'>): Promise<Backup[]> {
   return (await readTyped(store, BACKUPS_DOCUMENT, Catalog))?.backups ?? [];
 }
 
-/** Lists the backups whose names are not listed yet. */
+/** Adds backups to the catalog, except those whose name is already in it. */
 export function addBackups(store: DocumentStore, backups: readonly Backup[]): Promise<void> {
   return updateTyped(store, BACKUPS_DOCUMENT, Catalog, (catalog) => {
     const listed = catalog?.backups ?? [];
@@ -59,7 +59,7 @@ export function addBackups(store: DocumentStore, backups: readonly Backup[]): Pr
   });
 }
 
-/** Idempotent. */
+/** Removes a backup from the catalog. Idempotent. */
 export function unlistBackup(store: DocumentStore, name: string): Promise<void> {
   return updateTyped(
     store,

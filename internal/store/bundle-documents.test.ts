@@ -91,7 +91,7 @@ describe('an export that is used as the bundle file', () => {
     expect(read('secrets.yaml')).not.toContain('ICHOR');
   });
 
-  it('is refused while it holds the new keys of a rotation, but not once the bundle has them', async () => {
+  it('is refused if an attached rotation record has keys that the bundle lacks, and not otherwise', async () => {
     const document = await aBundleDocument();
     const record = createRotationRecord(document.bundle, { etcd: await aNewCa('etcd') });
     const attachments = new Map([['rotation.yaml', writeRotationRecord(record)]]);
@@ -103,7 +103,7 @@ describe('an export that is used as the bundle file', () => {
     expect(await store.readState()).toMatchObject({ record: undefined });
   });
 
-  it('does not pass the record of a finished rotation in an earlier attachment block on to an import', async () => {
+  it('is read without a rotation record that only an older block of its attachments holds', async () => {
     const text = attach(attach(BUNDLE, new Map([['rotation.yaml', 'version: 1']])), await documentsWith('later'));
     const { rotation, documents } = await readExport(await openBundle(Buffer.from(text), { path: 'export' }));
     expect([rotation.size, documents.size]).toEqual([0, 2]);
@@ -169,7 +169,7 @@ describe('a directory whose owner changes the encryption of the bundle', async (
     },
   );
 
-  it('tells an added recipient who must run which command', async () => {
+  it('shows a new recipient who cannot decrypt the documents the command that re-encrypts them', async () => {
     const { open, put, path } = await aDirectory(await sealedFor([first]));
     await retire(await open(as(first)), 'kept');
     put(await sealedFor([first, second]));

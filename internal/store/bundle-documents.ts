@@ -22,8 +22,9 @@ export interface BundleDocuments extends DocumentStore {
 }
 
 /**
- * An export may be put in the place of the bundle at any time. Reads then see both sets of documents merged, and write
- * nothing. The bundle file changes only when a write contradicts its attachments, which would otherwise undo that write.
+ * Combines a store's documents with those attached to its bundle file, which a user may replace with an export at any
+ * time. Reads merge both sets and write nothing. The bundle file changes only when a write contradicts its attachments,
+ * which would otherwise undo that write.
  */
 export function bundleDocuments(files: DocumentStore, file: BundleFile): BundleDocuments {
   const readBundle = (): Promise<BundleDocument | undefined> =>
@@ -44,7 +45,7 @@ export function bundleDocuments(files: DocumentStore, file: BundleFile): BundleD
     return documents.size + rotation.size > 0 ? document : undefined;
   }
 
-  /** What a reader sees while `text` is stored. */
+  /** The content of the document `name` after its stored `text` is merged with the bundle's attachments. */
   async function merged(document: BundleDocument, name: string, text: string | undefined): Promise<string | undefined> {
     const texts = new Map(text === undefined ? [] : [[name, text]]);
     const draft: DocumentStore = {

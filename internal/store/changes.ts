@@ -24,8 +24,9 @@ export type HistoryStore = DocumentStore &
   Partial<Pick<ClusterStore, 'readArchive'>>;
 
 /**
- * The store's history: the recorded changes and those of its operations. For a store that has recorded none yet, it is
- * worked out from the other files. Opening the archive is slow, so `without-archive` leaves out what only it shows.
+ * Reads the history of the cluster's secrets: the recorded changes and those of the stored operations. If the store has
+ * recorded none yet, they are reconstructed from its other files. `without-archive` skips the archived bundles, which
+ * are slow to open.
  */
 export async function readChanges(store: HistoryStore, depth?: 'without-archive'): Promise<SecretChange[]> {
   const { changes, recalled } = await readHistory(store);
@@ -45,13 +46,19 @@ export async function keepChanges(store: HistoryStore, added: History = []): Pro
   return history;
 }
 
-/** The value of each secret that the store gives to the nodes. The key that encrypts may be in the patch or a KMS. */
+/**
+ * The fingerprint of each secret that the nodes should use. The encryption key may come from the encryption patch or a
+ * KMS instead of the bundle.
+ */
 export async function readValues(store: Pick<DocumentStore, 'readDocument'>, bundle: SecretsBundle): Promise<Values> {
   const [writer] = ciphersOf(await readCurrentLayout(store, bundle));
   return { ...secretFingerprints(bundle), 'etcd-encryption': writer && cipherFingerprint(writer) };
 }
 
-/** Git can set the bundle back and leave the encryption patch, so here the bundle's own key counts, except under a KMS. */
+/**
+ * Like {@link readValues}, but takes the encryption key from the bundle itself unless a KMS is in use. Git can revert
+ * the bundle and leave the encryption patch unchanged.
+ */
 export async function readBundleValues(
   store: Pick<DocumentStore, 'readDocument'>,
   bundle: SecretsBundle,
@@ -65,8 +72,8 @@ export async function readBundleValues(
 }
 
 /**
- * The changes in stored evidence, which outlives its operation. An operation that still exists takes precedence,
- * because it has more detail.
+ * Reads the changes of secrets from the `evidence-*.yaml` files of deleted operations. Operations that still exist are
+ * skipped, because their status has more detail.
  */
 async function inEvidence(store: DocumentStore, existing: readonly string[]): Promise<SecretChange[]> {
   const names = (await store.listDocuments()).flatMap((name) => /^evidence-(.+)\.yaml$/.exec(name)?.[1] ?? []);
@@ -82,8 +89,8 @@ async function inEvidence(store: DocumentStore, existing: readonly string[]): Pr
 }
 
 /**
- * Archived bundles and retired keys are older than the bundle, unless the bundle has been set back to one of them.
- * They add only values that no dated change mentions.
+ * Infers undated changes from the archived bundles and retired keys, for secrets that no dated change mentions. These
+ * count as older than the current bundle, unless it has been reverted to one of them.
  */
 async function inKeptSecrets(
   store: HistoryStore,

@@ -7,7 +7,7 @@ import { type DocumentStore, HISTORY_DOCUMENT } from './documents.ts';
 import { type Evidence, readEvidence } from './evidence.ts';
 import { readTyped, updateTyped } from './typed-document.ts';
 
-/** Keeps the document below a Secret's limit of 1 MiB. */
+/** The most changes that the history keeps per secret, so that it stays below a Kubernetes Secret's limit of 1 MiB. */
 const CHANGES_PER_SECRET = 150;
 
 const Text = z.string().max(253);
@@ -34,7 +34,7 @@ export type StoredCompletion = z.infer<typeof StoredCompletion>;
 /** What must be remembered of a cluster when its operations are deleted or recreated. It holds no secrets. */
 const ClusterHistory = z.object({
   changes: Changes.default([]),
-  /** `changes` includes what the other files of the store show. Earlier releases recorded no changes. */
+  /** True once `changes` includes those reconstructed from the store's other files. Earlier releases recorded none. */
   recalled: z.boolean().optional(),
   /** The fingerprints of the bundle that the store's documents were written for, and the UID of its TalosCluster. */
   owner: z.object({ secrets: z.record(z.string(), z.string().optional()), cluster: z.string().optional() }).optional(),
@@ -51,7 +51,7 @@ export async function readHistory(store: Pick<DocumentStore, 'readDocument'>): P
   return (await readTyped(store, HISTORY_DOCUMENT, ClusterHistory)) ?? ClusterHistory.parse({});
 }
 
-/** Writes only if something changes. `change` may run more than once. */
+/** Updates the stored history. Writes only if something changes. `change` may run more than once. */
 export function updateHistory(
   store: DocumentStore,
   change: (present: ClusterHistory) => Partial<ClusterHistory>,

@@ -9,7 +9,7 @@ export const CONFIRMED_NODES_DOCUMENT = 'confirmed-nodes.yaml';
 
 const ConfirmedNodes = z.object({ uid: z.string(), startedAt: z.string(), nodes: z.array(ApprovedNode) });
 
-/** `uid` and `startedAt` are those of the operation. */
+/** The nodes that a rotation after a leak confirmed, with that operation's UID and start time. */
 export type ConfirmedNodes = z.infer<typeof ConfirmedNodes>;
 
 /** `undefined` if the cluster has had no rotation after a leak. */

@@ -15,7 +15,7 @@ export const ENCRYPTION_PATCH_DOCUMENT = 'encryption-patch.yaml';
 /** The changes of the cluster's secrets, by fingerprint. */
 export const HISTORY_DOCUMENT = 'cluster-history.yaml';
 
-/** What a write expects to find. A document that already holds the new text satisfies both. */
+/** The preconditions of a write. Both count as met if the document already holds the new text. */
 export interface WriteCondition {
   /** The document must not exist yet. Errors: `exists`. */
   readonly create?: boolean;
@@ -29,9 +29,9 @@ export interface WriteCondition {
  */
 export interface DocumentStore {
   readDocument(name: string): Promise<string | undefined>;
-  /** Atomic, durable and read back. */
+  /** Writes a document atomically and durably, and reads it back to verify it. */
   writeDocument(name: string, text: string, options?: WriteCondition): Promise<void>;
-  /** Idempotent. */
+  /** Removes a document, if it exists. */
   removeDocument(name: string): Promise<void>;
   /** Sorted by name. */
   listDocuments(): Promise<readonly string[]>;
@@ -42,7 +42,7 @@ export function isDocumentName(name: string): boolean {
   return /^[a-z0-9][-a-z0-9]{0,122}\.yaml$/.test(name) && name !== 'secrets.yaml' && name !== 'rotation.yaml';
 }
 
-/** Errors: `malformed` for an invalid name. `where` names the store. */
+/** Throws a `malformed` StoreError if the document name is invalid. `where` names the store. */
 export function checkDocumentName(name: string, where: string): void {
   if (isDocumentName(name)) return;
   throw new StoreError(
@@ -68,7 +68,7 @@ export function documentsIn(texts: Map<string, string>): DocumentStore {
   };
 }
 
-/** A store calls this in the same atomic step as the write. */
+/** Throws if the precondition of a write is not met. A store calls this in the same atomic step as the write. */
 export function checkCondition(
   where: string,
   present: string | undefined,

@@ -1,7 +1,10 @@
 import { type JoinRotationRecord, parseJoinRotationRecord, type SecretsBundle } from '../../pkg/bundle/index.ts';
 import { type DocumentStore, JOIN_RECORD_DOCUMENT } from './documents.ts';
 
-/** Errors: `BundleError` if the record is damaged or does not belong to this bundle. */
+/**
+ * Reads the record of a join secret rotation, if there is one. Errors: `BundleError` if the record is damaged or does
+ * not belong to this bundle.
+ */
 export async function readJoinRecord(
   store: Pick<DocumentStore, 'readDocument'>,
   bundle: SecretsBundle,

@@ -41,10 +41,13 @@ const SuppliedKey = z.object({
   readKeys: z.array(z.object({ provider: z.enum(LOCAL_PROVIDERS), name: z.string(), secret: z.string() })).default([]),
 });
 
-/** The record is read in every reconcile, and parsing an RSA key is slow. */
+/** Caches the parsed key rotation record, because every reconcile reads it and parsing an RSA key is slow. */
 const parsed = new WeakMap<SecretsBundle, { readonly text: string; readonly record: StoredKeyRecord }>();
 
-/** Errors: `BundleError` if the record is damaged or does not belong to this bundle. */
+/**
+ * Reads the record of a key rotation, if there is one. Errors: `BundleError` if the record is damaged or does not
+ * belong to this bundle.
+ */
 export async function readKeyRecord(store: DocumentStore, bundle: SecretsBundle): Promise<StoredKeyRecord | undefined> {
   const text = await store.readDocument(KEY_RECORD_DOCUMENT);
   if (text === undefined) return undefined;

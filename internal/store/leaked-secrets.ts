@@ -10,7 +10,7 @@ export const LEAKED_SECRETS_DOCUMENT = 'leaked-secrets.yaml';
 
 const Document = z.object({ secrets: LeakedSecrets });
 
-/** Oldest first. Errors: `malformed`. */
+/** Reads the list of leaked secrets, oldest first. Errors: `malformed`. */
 export async function readLeaks(store: Pick<DocumentStore, 'readDocument'>): Promise<LeakedSecret[]> {
   return (await readTyped(store, LEAKED_SECRETS_DOCUMENT, Document))?.secrets ?? [];
 }

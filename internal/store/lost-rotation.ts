@@ -16,7 +16,9 @@ import { readKeyRecord } from './key-record.ts';
 import { readKeptOptions, readPartialRotation } from './source-bundle.ts';
 import { readTyped } from './typed-document.ts';
 
-/** Written by an import from nodes that are in the middle of a rotation. */
+/**
+ * The document that describes a rotation whose store was lost. An import writes it if the nodes are in mid-rotation.
+ */
 export const LOST_ROTATION_DOCUMENT = 'lost-rotation.yaml';
 
 /**
@@ -29,9 +31,12 @@ export interface LostRotation extends Readonly<KeptOptions> {
   readonly compromised: boolean;
   /** The uids of the lost operations. Their claim, cordons and test Secrets pass to this store. */
   readonly owners: readonly string[];
-  /** Fingerprints. Encryption keys are not listed, because a key rotation starts from whatever the nodes have. */
+  /**
+   * The fingerprints of the secrets that nodes use or trust besides the bundle's. Encryption keys are not listed,
+   * because a key rotation starts from whatever the nodes have.
+   */
   readonly strays: Readonly<Partial<Record<Target, string[]>>>;
-  /** The stray CAs. A node may still serve a certificate from one. */
+  /** The CAs that nodes use or trust besides the bundle's. A node may still serve a certificate from one. */
   readonly certificates: Readonly<Partial<Record<CaTarget, readonly Certificate[]>>>;
 }
 
@@ -52,7 +57,7 @@ function mapCas<A, B>(
   );
 }
 
-/** Errors: `malformed`. */
+/** Reads `lost-rotation.yaml`, if it exists. Errors: `malformed`. */
 export async function readLostRotation(store: Pick<DocumentStore, 'readDocument'>): Promise<LostRotation | undefined> {
   const stored = await readTyped(store, LOST_ROTATION_DOCUMENT, Stored);
   const parse = (pem: string): readonly Certificate[] => parseCertificates(pem, LOST_ROTATION_DOCUMENT);
@@ -60,9 +65,9 @@ export async function readLostRotation(store: Pick<DocumentStore, 'readDocument'
 }
 
 /**
- * Reads the lost rotation, without the stray secrets that the bundle or a rotation record holds. A rotation to the lost
- * rotation's source brings those secrets back, and must not remove them. If a split rotation has run since, its source
- * replaces the lost rotation's.
+ * Reads `lost-rotation.yaml`, and drops from its leftover secrets those that the bundle or a rotation record now holds.
+ * A rotation to the same source bundle brings those secrets back, and must not remove them. If a rotation to part of a
+ * source bundle has run since, that source replaces the lost rotation's.
  */
 export async function readStraysFor(
   store: DocumentStore,
@@ -70,10 +75,10 @@ export async function readStraysFor(
 ): Promise<LostRotation | undefined> {
   const lost = await readLostRotation(store);
   if (lost === undefined) return undefined;
-  // A damaged record blocks its operation.
+  // Ignore a damaged rotation record here, because it already blocks its own operation.
   const keys = await readKeyRecord(store, bundle).catch(() => undefined);
   const join = await readJoinRecord(store, bundle).catch(() => undefined);
-  // Two targets may share a CA, so a stray of one can be the bundle's for the other.
+  // Compare per target: two targets may share a CA, so it can be a leftover for one and current for the other.
   const own: Readonly<Record<string, string | undefined>>[] = [
     secretFingerprints(bundle),
     Object.fromEntries(CA_TARGETS.map((target) => [target, record?.targets[target]?.certificate.fingerprint])),
@@ -104,8 +109,8 @@ export async function markReplaced(store: DocumentStore, lost: LostRotation, don
 }
 
 /**
- * After a leak, stops recommending the source bundle of an earlier lost rotation. A lost leak response keeps its
- * source. Idempotent.
+ * After a leak, stops recommending the source bundle of a rotation whose store was lost, unless that rotation was
+ * itself a response to a leak. Idempotent.
  */
 export async function forgetLostSource(store: DocumentStore): Promise<void> {
   const lost = await readLostRotation(store);
@@ -113,7 +118,7 @@ export async function forgetLostSource(store: DocumentStore): Promise<void> {
   await store.writeDocument(LOST_ROTATION_DOCUMENT, lostRotationText({ ...lost, to: undefined }));
 }
 
-/** The fingerprints of every stray. */
+/** The fingerprints of all secrets that a lost rotation left on the nodes besides the bundle's. */
 export function straysOf(lost: LostRotation | undefined): string[] {
   return Object.values(lost?.strays ?? {}).flat();
 }

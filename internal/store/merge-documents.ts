@@ -13,8 +13,8 @@ import { addRetiredKeys, RETIRED_KEYS_DOCUMENT, readRetiredKeys } from './retire
 type Merge = (store: DocumentStore, source: DocumentStore, bundle: SecretsBundle) => Promise<void>;
 
 /**
- * The merge for each document, which writes only that document. The retired keys come first, because they receive the
- * keys of a displaced patch.
+ * For each document, the function that merges an export's version into a store and writes only that document. The
+ * retired keys come first, because they receive the keys of the encryption patch that the merge discards.
  */
 const MERGES: Readonly<Record<string, Merge>> = {
   async [RETIRED_KEYS_DOCUMENT](store, source, bundle) {

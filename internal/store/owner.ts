@@ -17,9 +17,9 @@ export function recordOwner(store: DocumentStore, bundle: SecretsBundle, cluster
 }
 
 /**
- * Whether a bundle belongs to the cluster that had the secrets `owner`: they share a secret, or a history links them.
- * `documents` came with the bundle. An earlier release's documents have no history, but list that cluster's key as
- * retired.
+ * Whether a bundle belongs to the cluster whose secrets had the fingerprints in `owner`: they share a secret, or the
+ * history links them. `documents` are the bundle's attachments. Those from an earlier release have no history, so it
+ * also counts if they list that cluster's encryption key as retired.
  */
 export async function isConnected(
   owner: Values,

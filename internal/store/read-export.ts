@@ -41,7 +41,7 @@ export function readExport(document: BundleDocument): Promise<ExportContent> {
   return content;
 }
 
-/** Whether only a cluster directory can finish what this export holds. */
+/** Whether the export holds an unfinished rotation, which can be finished only in a cluster directory. */
 export function isUnfinished({ documents, rotation }: ExportContent): boolean {
   return rotation.size > 0 || documents.has(LOST_ROTATION_DOCUMENT);
 }

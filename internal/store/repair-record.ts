@@ -6,7 +6,10 @@ import { readingFile } from './directory/text-file.ts';
 import type { DocumentStore } from './documents.ts';
 import { StoreError } from './error.ts';
 
-/** It holds no secret and is not encrypted: an abort must work for a user who cannot encrypt for every recipient. */
+/**
+ * The document in which repairs keep their state. It holds no secret and is not encrypted: an abort must work for a
+ * user who cannot encrypt for every recipient.
+ */
 export const REPAIR_DOCUMENT = 'config-apply.yaml';
 
 const Strings = z.array(z.string());
@@ -32,7 +35,7 @@ export async function readRepairRecord(store: Pick<DocumentStore, 'readDocument'
   return Object.keys(sent).length === 0 && reboot === undefined ? record : { ...record, legacy: { sent, reboot } };
 }
 
-/** Stores it durably. */
+/** Stores the repair record durably. */
 export function writeRepairRecord(store: DocumentStore, { legacy, ...record }: RepairRecord): Promise<void> {
   return store.writeDocument(REPAIR_DOCUMENT, stringify({ ...record, sent: {}, ...legacy }));
 }

@@ -39,7 +39,7 @@ it('pruning keeps the retired keys that a backup needs, and reports the pruned k
   expect(await kept()).toEqual([5, 4]);
 });
 
-it.each(['retired-keys.yaml', 'backups.yaml'])('neither overwrites nor quotes a damaged %s', async (name) => {
+it.each(['retired-keys.yaml', 'backups.yaml'])('pruning neither changes nor prints a damaged %s', async (name) => {
   const texts = new Map([[name, 'keys: [{secret: c2VjcmV0']]);
 
   const error = await pruneRetiredKeys(documentsIn(texts), { keep: 1, operation: 'a' }).catch(String);

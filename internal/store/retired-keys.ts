@@ -39,11 +39,13 @@ const RetiredKeys = z.object({
       operation: z.string(),
     }),
   ),
-  /** Written together with the removal, so that an interrupted rotation still reports it. */
+  /**
+   * The keys that were last pruned. Stored in the write that removes them, so a resumed rotation still reports them.
+   */
   lastPruned: z.object({ operation: z.string(), keys: z.array(z.string()) }).optional(),
 });
 
-/** The keys that the bundle and the encryption patch describe the cluster with. After a restore the nodes have others. */
+/** The encryption keys in the bundle and in the encryption patch. After an etcd restore, the nodes have other keys. */
 export async function readCurrentKeys(store: Reader, bundle: SecretsBundle): Promise<EncryptionKey[]> {
   return [
     ...bundleEncryptionKeys(bundle),
@@ -75,7 +77,7 @@ export function bundleEncryptionKeys(bundle: SecretsBundle): EncryptionKey[] {
   });
 }
 
-/** Newest first. */
+/** Reads the retired encryption keys, newest first. */
 export async function readRetiredKeys(store: Reader): Promise<RetiredKey[]> {
   return keysIn(await readTyped(store, RETIRED_KEYS_DOCUMENT, RetiredKeys));
 }

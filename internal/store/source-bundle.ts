@@ -21,7 +21,10 @@ const PartialRotation = z.object({
 });
 export type PartialRotation = z.infer<typeof PartialRotation>;
 
-/** After an abort or without a source, only the options are left to keep. */
+/**
+ * The stored form of a partial rotation. After an abort or without a source bundle, it holds only the options for the
+ * next rotation.
+ */
 const Document = PartialRotation.partial()
   .required({ bundle: true })
   .extend({
@@ -40,7 +43,10 @@ export function saveSourceBundle(store: DocumentStore, bundle: SecretsBundle): P
   return store.writeDocument(path, Buffer.from(bundleFromParts(bundle, { path }).expose()).toString('utf8'));
 }
 
-/** Errors: `missing`, `malformed` if the copy holds other secrets, or `BundleError`. */
+/**
+ * Reads the store's copy of the source bundle with this fingerprint. Errors: `missing`, `malformed` if the copy holds
+ * other secrets, or `BundleError`.
+ */
 export async function readSourceBundle(store: Reader, fingerprint: string): Promise<SecretsBundle> {
   const path = copyOf(fingerprint);
   const text = await store.readDocument(path);
@@ -83,7 +89,10 @@ export async function readPartialRotation(store: Reader, bundle: SecretsBundle):
   return PartialRotation.safeParse(await readCurrent(store, bundle)).data;
 }
 
-/** The source and the exclusions of a split or aborted rotation. Nothing once the bundle has changed again. */
+/**
+ * The source bundle and excluded nodes that the next rotation inherits from a partial or aborted one. Empty once the
+ * bundle has changed again.
+ */
 export async function readKeptOptions(store: Reader, bundle: SecretsBundle): Promise<KeptOptions> {
   const {
     source: name,

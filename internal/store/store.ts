@@ -83,7 +83,7 @@ export interface ClusterStore extends DocumentStore {
    * lock.
    */
   writeRecord(record: RotationRecord): Promise<void>;
-  /** Idempotent. Needs the lock. */
+  /** Removes the CA rotation record. Idempotent. Needs the lock. */
   removeRecord(): Promise<void>;
   /**
    * Replaces the bundle in one step and keeps the old one beside it. `expected` is the `bundleFingerprint` of the bundle

@@ -54,7 +54,7 @@ export interface BundleFiles extends WriteMeans {
 
 const PREVIOUS = /^secrets\.previous-[0-9a-f]{12}\.yaml$/;
 
-/** A derived key of 256 bits needs no stretching. */
+/** The scrypt work factor for archives. It is low, because the passphrase is a derived key of 256 bits. */
 const ARCHIVE_WORK_FACTOR = 10;
 
 /** Reads the cluster's bundle. Errors: `missing`; {@link BundleError} if it is damaged or cannot be decrypted. */
@@ -151,7 +151,10 @@ export async function detachBundleFile(at: BundleFiles): Promise<void> {
   await replaceUserFile(at, bundlePath(at), await document.withText((await readExport(document)).plain).write());
 }
 
-/** Opens a file beside the bundle. It may be encrypted as the bundle was before its owner changed that. */
+/**
+ * Decrypts a file that is stored beside the bundle. If the bundle's recipients have changed, the file may still be
+ * encrypted for the old ones, and the error says how to fix that.
+ */
 export async function openBeside(at: BundleFiles, bytes: Uint8Array, path: string): Promise<string> {
   try {
     return Buffer.from(await decryptFile(bytes, { path, ...at.credentials })).toString('utf8');
@@ -198,7 +201,7 @@ export async function resealRecordFile(at: BundleFiles): Promise<void> {
   await replaceFile(at, path, await (await readBundleFile(at)).seal(plain, path));
 }
 
-/** Archives or removes every kept bundle. See `ClusterStore.settlePrevious`. */
+/** Archives or removes every previous bundle that a rotation saved. See `ClusterStore.settlePrevious`. */
 export async function settlePreviousFiles(at: BundleFiles, choice: 'Archive' | 'Remove'): Promise<void> {
   const { bundle } = await readBundleFile(at);
   for (const name of await previousNames(at)) {
@@ -228,8 +231,8 @@ export async function replacedTalosCa(at: BundleFiles): Promise<boolean> {
 }
 
 /**
- * An encrypted bundle keeps its recipients. A plain one is encrypted with the current backup key: its own cluster secret
- * may have leaked, and it may hold secrets that are still in use.
+ * Writes a replaced bundle to `archive/`. An encrypted bundle keeps its recipients. A plain one is encrypted with the
+ * current backup key: its own cluster secret may have leaked, and it may hold secrets that are still in use.
  */
 async function archive(at: BundleFiles, kept: BundleDocument, current: SecretsBundle): Promise<void> {
   // Key rotations leave the CAs as they are, so their archives are named by the keys.
@@ -258,7 +261,7 @@ async function readRecordFile(at: BundleFiles, document: BundleDocument): Promis
   return record;
 }
 
-/** The kept bundle that holds exactly what the record replaces. */
+/** Finds the saved previous bundle that holds the CAs which the rotation record replaces. */
 async function previousOf(at: BundleFiles, record: RotationRecord): Promise<SecretsBundle | undefined> {
   for (const name of await previousNames(at)) {
     const kept = await openAt(at, join(at.directory, name));

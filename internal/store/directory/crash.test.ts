@@ -38,7 +38,7 @@ beforeAll(async () => {
   replacedBytes = await replaced.write();
 });
 
-/** Opening a bundle takes milliseconds, and thousands are opened here. */
+/** A caching `openBundle`. Opening a bundle takes milliseconds, and thousands are opened here. */
 function openOnce(...[bytes, options]: Parameters<typeof openBundle>): Promise<BundleDocument> {
   const text = Buffer.from(bytes).toString('latin1');
   const known = documents.get(text) ?? openBundle(bytes, options);

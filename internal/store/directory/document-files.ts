@@ -19,7 +19,10 @@ import { ensureDirectory, removeFile, replaceFile } from './atomic-file.ts';
 import { type BundleFiles, isSealedAlike, openBeside, readBundleFile } from './bundle-files.ts';
 import { isOwnDocument } from './layout.ts';
 
-/** These hold no secret. An abort writes them, and must work for a user who cannot encrypt for every recipient. */
+/**
+ * The documents that are never encrypted. They hold no secret, and an abort must be able to write them for a user who
+ * cannot encrypt for every recipient.
+ */
 const UNSEALED: readonly string[] = [REPAIR_DOCUMENT, HISTORY_DOCUMENT];
 
 /** Where a cluster directory keeps a document: a rotation record beside the bundle, the others in `documents/`. */
@@ -78,7 +81,7 @@ export async function sealDocument(
   text: string,
 ): Promise<Uint8Array> {
   const [name, plain] = [basename(path), Buffer.from(text)];
-  // Users give the patch to their own tools.
+  // Encrypt the encryption patch as YAML, not as opaque bytes, because users pass it to their own tools.
   return UNSEALED.includes(name)
     ? plain
     : bundle.seal(plain, path, name === ENCRYPTION_PATCH_DOCUMENT ? 'yaml' : 'bytes');
@@ -105,7 +108,7 @@ export async function plainKeyDocuments(files: BundleFiles['files'], directory: 
   return found;
 }
 
-/** A damaged age file counts too. Whoever reads it reports that. */
+/** Whether a file is encrypted. A damaged age file counts as encrypted, and is reported when it is read. */
 function isEncrypted(bytes: Uint8Array, path: string): boolean {
   try {
     return encryptionOf(bytes, path) !== undefined;

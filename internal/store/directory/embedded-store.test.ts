@@ -154,7 +154,7 @@ describe('a bundle in a store', () => {
     expect(readFileSync(at('secrets.yaml')).equals(written)).toBe(true);
   });
 
-  it('leaves no previous bundle behind if Remove is chosen', async () => {
+  it('leaves no copy behind after it is replaced, if previousBundle is Remove', async () => {
     const store = await openLocked();
     const { bundle } = await store.readBundle();
     await store.replaceBundle(bundleFingerprint(bundle), { etcd: await aNewCa('etcd') });
@@ -164,7 +164,7 @@ describe('a bundle in a store', () => {
     expect(readdirSync(directory).sort()).toEqual(['lock', 'secrets.yaml']);
   });
 
-  it('stays encrypted, as do the record, the previous bundle and the archive', async () => {
+  it('stays encrypted, as do the rotation record, the previous bundle and the archive', async () => {
     const passphrase = Secret.of('passphrase', 'a b c d');
     const credentials: AgeCredentials = { passphrase, scryptWorkFactor: 6 };
     const sealed = await createEnvelope(credentials, { armored: true }).seal(

@@ -63,7 +63,7 @@ export function createNodeFileSystem(): StoreFileSystem {
 
 async function readStoreFile(path: string): Promise<Uint8Array | undefined> {
   try {
-    // The audit trail only grows, and is not YAML.
+    // The size limit for YAML files does not apply to the audit trail (`.jsonl`), which keeps growing.
     return await absentAs(undefined, () =>
       path.endsWith('.jsonl') ? readFile(path) : readLimited(path, YAML_LIMITS.bytes),
     );

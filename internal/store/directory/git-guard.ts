@@ -66,7 +66,7 @@ export function storeGitRules(
       };
 }
 
-/** No rule of this directory reaches a bundle outside it. */
+/** The git ignore pattern for the bundle. There is none if the bundle is outside the directory that the rules cover. */
 function bundlePattern(name: string): string[] {
   return name.startsWith(`..${sep}`) ? [] : [gitPattern(name)];
 }

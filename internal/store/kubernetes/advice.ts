@@ -53,7 +53,10 @@ export function nextStepCommands(cluster: ObjectName, step: NextStep): string[] 
   return [ichor, `echo ${shellQuote(manifest)} | kubectl -n ${shellQuote(cluster.namespace)} create -f -`];
 }
 
-/** The spec of the operation that a step starts. A manifest can neither name a file nor trust a retired CA. */
+/**
+ * The TalosOperation spec for a recommended next step. `undefined` if a manifest cannot express the step, as when it
+ * names a local file or trusts a retired CA.
+ */
 function specOf({
   args = [],
   rotation,

@@ -5,10 +5,12 @@ import { CONFIG_MAP, labelsFor, type ObjectName, objectsOf, retryOnConflict, sel
 
 const KEY = 'audit.jsonl';
 
-/** An append rewrites a whole ConfigMap, so the trail is split into small ones. */
+/**
+ * The length at which the audit trail starts a new ConfigMap. It is small, because each append rewrites the ConfigMap.
+ */
 const SEGMENT_LENGTH = 32 * 1024;
 
-/** Older segments are deleted. */
+/** How many ConfigMaps of the audit trail are kept. Older ones are deleted. */
 const SEGMENTS = 64;
 
 /** The audit trail of one cluster, in numbered ConfigMaps. */

@@ -24,9 +24,11 @@ export interface BundleSecret {
   readonly transact: BundleTransaction;
   /** The bundle as it was last read. Makes a call only if it has not been read since the last write. */
   lastBundle(): Promise<BundleDocument>;
-  /** Errors: `missing` if neither Secret exists. */
+  /** Reads the bundle Secret and the recovery Secret. Errors: `missing` if neither Secret exists. */
   read(): Promise<NamedCopies>;
-  /** Stores receipts, and adds or removes the finalizers accordingly. */
+  /**
+   * Stores the digests of exported files, and keeps the finalizer on the Secrets only while they hold unexported keys.
+   */
   updateHold(receipts: readonly string[]): Promise<void>;
   /**
    * Makes one copy's bundle the authoritative one. Returns the Secret that the overwritten keys were moved to, if any.
@@ -50,7 +52,10 @@ export function bundleSecret(client: KubeClient, cluster: ObjectName, secretName
     new StoreError('missing', pathOf(name), 'not found. Create or restore it; Ichor never generates a bundle');
   let last: { readonly versions: string; readonly copies: KeyCopies } | undefined;
 
-  /** A user may be allowed to read only the bundle Secret. Then the controller's finding decides whether that is safe. */
+  /**
+   * Reads the recovery Secret. A user who may read only the bundle Secret continues without it, unless the controller
+   * has reported that the bundle Secret was reverted.
+   */
   async function readRecovery(): Promise<SecretObject | undefined> {
     try {
       return await recovery.read();
@@ -147,7 +152,7 @@ export function bundleSecret(client: KubeClient, cluster: ObjectName, secretName
         // A Secret whose keys Ichor has never changed stays exactly as the user wrote it.
         if (copies.recovery === undefined && storedReceipts(secret) === undefined) return;
         const receipts = [...copies.receipts, ...receiptsOf(keys).filter((each) => added.includes(each))];
-        // The recovery Secret goes last: once it is released it may disappear, and with it the right keys to compare.
+        // Update the recovery Secret last. Without its finalizer it may disappear, and with it the authoritative keys.
         const metadata = holdFor(secret, keys, receipts);
         if (secret !== undefined && !hasMetadata(secret, metadata)) await secrets.patch(secret, { metadata });
         await recovery.updateHold({ ...copies, receipts });

@@ -27,7 +27,7 @@ export function clusterLease({ namespace, name }: ObjectName): ObjectName {
   return { namespace, name: `ichor-${name}` };
 }
 
-/** Changes when any CA or key in the bundle is rotated, or one of the documents changes. */
+/** A digest that changes when any CA or key in the bundle is rotated, or one of the documents changes. */
 export function backupFingerprint(bundle: SecretsBundle, documents: readonly (string | undefined)[] = []): string {
   const keys = [bundle.secretboxEncryptionSecret?.expose(), bundle.aescbcEncryptionSecret?.expose()];
   const parts = [exportFingerprint(bundle), bundle.serviceAccount.fingerprint, ...keys, ...documents];

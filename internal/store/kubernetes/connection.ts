@@ -29,13 +29,16 @@ export interface Management extends Disposable {
   isOwnBundle(key: string): boolean;
 }
 
-/** The kubelet replaces a pod's token and CA file while it runs, and the hand-off replaces a kubeconfig. */
+/**
+ * How often the credential files are read again. The kubelet replaces a pod's token and CA file while it runs, and the
+ * hand-off replaces a kubeconfig.
+ */
 const RELOAD_MS = 60_000;
 
-/** Short, because a connection to a node that lost power stays silent. */
+/** The timeout of an API call. It is short, because a connection to a node that lost power stays silent. */
 const DEADLINE_MS = 10_000;
 
-/** Opens no connection before the first call. Throws a KubeconfigError. */
+/** Loads the kubeconfig of the management cluster, and connects on the first call. Throws a KubeconfigError. */
 export async function connectManagement(options: ManagementOptions): Promise<Management> {
   return new Connection(options, await loadKubeconfig(options));
 }
@@ -77,8 +80,9 @@ class Connection implements Management {
   }
 
   /**
-   * A bundle only parses if each CA comes with its private key. Whoever holds the key of a CA that we trust can already
-   * act as the API server, so trusting the CAs stored beside it grants nothing new. Any other bundle is ignored.
+   * Trusts the old and new Kubernetes CAs of a bundle if one of them is already trusted, and ignores any other bundle.
+   * This grants nothing new: a bundle only parses if each CA comes with its private key, and whoever holds the key of a
+   * trusted CA can already act as the API server.
    */
   followRotation(key: string, { bundle, previous, record }: ClusterState): void {
     const cas = [previous?.kubernetes, bundle.kubernetes, record?.targets.kubernetes].flatMap((ca) =>

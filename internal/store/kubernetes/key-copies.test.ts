@@ -32,7 +32,7 @@ it.each([
   ],
   ['an unknown bundle after an export', unknown, { isExported: true }, 'newer', unknown],
 ])(
-  'chooses the right copy of the keys when the bundle Secret holds %s',
+  'chooses between the keys in the bundle Secret and in the recovery Secret when the bundle Secret holds %s',
   async (_, own, state: { isExported?: boolean; record?: string }, standing, chosen) => {
     const kept = { 'secrets.yaml': current, ...(state.record && { [state.record]: btoa('new keys') }) };
     const { annotations } = holdFor(undefined, kept, state.isExported ? receiptsOf(kept) : []);

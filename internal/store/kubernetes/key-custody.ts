@@ -121,7 +121,10 @@ function keysOf(copies: NamedCopies, documents: readonly KeyDocument[]): StoredK
   };
 }
 
-/** Earlier releases recorded an export only as a fingerprint on the TalosCluster. */
+/**
+ * The digests of the files that count as exported in a store that an earlier release wrote. Earlier releases recorded
+ * an export only as a fingerprint on the TalosCluster.
+ */
 async function receiptsOfEarlierRelease(
   copies: NamedCopies,
   documents: readonly KeyDocument[],

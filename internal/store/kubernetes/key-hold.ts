@@ -5,11 +5,14 @@ import type { KubeObject } from '../../../pkg/kube/index.ts';
 /** Files by name, in base64, as in the data of a Secret. */
 export type SecretData = Readonly<Record<string, string>>;
 
-/** On a Secret: the receipts of its files that an export has carried, newest first. */
+/** The annotation on a Secret that lists the digests ("receipts") of its exported files, newest first. */
 const EXPORTED_ANNOTATION = 'ichor.maesh.dev/exported-files';
 const REMEMBERED = 64;
 
-/** A receipt is a digest of a file's content, so only someone who has read the keys can produce it. */
+/**
+ * The receipts that mark these files as exported. A receipt is a digest of a file's content, so only someone who has
+ * read the keys can produce it.
+ */
 export function receiptsOf(data: SecretData): string[] {
   return Object.values(data).map(receiptOf);
 }

@@ -92,7 +92,11 @@ export function operationStore(client: KubeClient, cluster: ObjectName): Operati
   };
 }
 
-/** Only the policy knows the role and what the other side has loaded. It sets new annotations with a new key. */
+/**
+ * Refuses to approve or change a key rotation of an Active/Standby pair, unless the change comes from its policy. Only
+ * the policy knows the cluster's role and which keys the other cluster has loaded. A change by the policy is recognized
+ * by the annotations that it sets with a new key.
+ */
 function checkPairRevision({ metadata, spec }: TalosOperation, change: OperationChange, where: string): void {
   const [before, after] = [spec.keyRotation, change.spec?.keyRotation];
   if (!metadata.annotations[RUN_ANNOTATIONS.checkValue] || !before?.awaitApproval) return;
@@ -151,7 +155,7 @@ function isMapping(value: unknown): value is Record<string, unknown> {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-/** Errors: `malformed`, naming each invalid field. */
+/** Validates and converts a TalosOperation resource. Errors: `malformed`, naming each invalid field. */
 export function parseOperation(resource: OperationResource): TalosOperation {
   try {
     return operationFromResource(resource);
@@ -163,12 +167,15 @@ export function parseOperation(resource: OperationResource): TalosOperation {
   }
 }
 
-/** Deleted, and kept only by another controller's finalizer. */
+/** Whether an operation is being deleted, and only another controller's finalizer keeps it. */
 function isReleased({ metadata }: TalosOperation): boolean {
   return metadata.deletionTimestamp !== undefined && metadata.finalizers.length === 0;
 }
 
-/** An invalid operation that never started must not stop the cluster's other operations. */
+/**
+ * Parses an operation, or returns an empty list if the controller rejects it. An invalid operation that never started
+ * must not stop the cluster's other operations.
+ */
 export function parseUnlessRejected(resource: OperationResource): TalosOperation[] {
   if (['NameReused', 'CompletionUnverified'].includes(resource.status?.reason ?? '')) return [];
   try {

@@ -78,7 +78,7 @@ async function replacedAfter({ keys: before, recovery, replaced }: KeyCopies, af
   const earlier = [before, keysIn(recovery)].filter((each) => each[BUNDLE_FILE] !== after[BUNDLE_FILE]);
   const bundles = (await Promise.all(earlier.map(bundleIn))).filter((each) => each !== undefined);
   if (bundles.length === 0) return [...replaced];
-  // A rotation may return to an earlier supplied key.
+  // Never list the new bundle as superseded: a rotation may return to a key that the user supplied earlier.
   const bundle = await bundleIn(after);
   const current = bundle === undefined ? [] : digestsOf(bundle);
   return [...bundles.map(bundleDigest), ...replaced].filter((digest) => !current.includes(digest));

@@ -15,7 +15,7 @@ const MERGED = /^merged-(\d+)\.json\.gz\.age$/;
 /** Bounds what a tampered merged archive can make the controller allocate. */
 const MAX_PLAIN_BYTES = 64 * 1024 * 1024;
 const FULL_PLAIN_BYTES = MAX_PLAIN_BYTES / 8;
-/** A derived key of 256 bits needs no stretching. */
+/** The scrypt work factor for merged archives. It is low, because the passphrase is a derived key of 256 bits. */
 const WORK_FACTOR = 10;
 const REMEMBERED_OPERATIONS = 1_000;
 

@@ -6,7 +6,7 @@ import { BUNDLE_FILE } from '../key-files.ts';
 import type { SecretObject } from './file-secrets.ts';
 import { objectsOf, SECRET } from './objects.ts';
 
-/** Cluster API keeps a bundle under `bundle`. */
+/** The data keys to try if the user names none. Cluster API keeps a bundle under `bundle`. */
 const USUAL_KEYS = [BUNDLE_FILE, 'bundle'];
 
 /**

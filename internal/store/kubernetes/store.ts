@@ -49,7 +49,7 @@ export interface KubernetesStoreOptions extends ObjectName {
 
 /** A cluster's state in custom resources and its bundle Secret. Failed API calls throw KubeErrors. */
 export interface KubernetesStore extends ClusterStore, KeyCustody, ObjectName, Pick<BundleDocuments, 'stored'> {
-  /** Errors: `missing`. */
+  /** Reads the TalosCluster. Errors: `missing`. */
   readCluster(): Promise<TalosCluster>;
   listMachines(): Promise<readonly TalosMachine[]>;
   /** The bundle to rotate to, from a Secret in the cluster's namespace. */
@@ -67,7 +67,7 @@ export interface KubernetesStore extends ClusterStore, KeyCustody, ObjectName, P
 
 const LEASE_LOST = 'this replica no longer holds the Lease';
 
-/** Makes no call before the first use. */
+/** Opens the store of one TalosCluster. It makes no API call until it is first used. */
 export function openKubernetesStore(
   management: Pick<Management, 'client'> & Partial<Pick<Management, 'followRotation' | 'isOwnBundle'>>,
   options: KubernetesStoreOptions,
@@ -178,7 +178,10 @@ export function openKubernetesStore(
   };
 }
 
-/** Checks the lock before a write, and again after it: the engine acts on a node as soon as its marker is stored. */
+/**
+ * Wraps a client so that it checks the lock before and after each write. The second check matters because the engine
+ * changes a node as soon as it has recorded that step in the status.
+ */
 function fenced(client: KubeClient, lock: { isHeld(): boolean }, where: string): KubeClient {
   return {
     ...client,
