@@ -6,7 +6,7 @@ import { LabError } from './lab-error.ts';
 export interface LabAddresses {
   /** Where the cluster's endpoint listens. */
   readonly endpoint: string;
-  /** Counted from 1. */
+  /** The address of the control plane with this number, counted from 1. */
   controlPlane(number: number): string;
   worker(number: number): string;
 }

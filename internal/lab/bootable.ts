@@ -1,7 +1,7 @@
 import { checkConfig, type Placement, Refusal } from '../simulator/index.ts';
 import { LabError } from './lab-error.ts';
 
-/** Errors: `usage` for a config that this version of Talos refuses. */
+/** Checks that a node can boot with its config. Errors: `usage` if this version of Talos refuses the config. */
 export function checkBootable({ name, role, config }: Omit<Placement, 'address'>, version: string): void {
   try {
     checkConfig({ name, role, version }, config);

@@ -86,7 +86,7 @@ describe('the certificates of a lab', () => {
     }
   });
 
-  it("include a worker's, signed with the CA key of a control plane, which stays the same across calls", async () => {
+  it("are issued only once for a worker, with the CA key from a control plane's config", async () => {
     const certificates = await learned();
     const { fingerprint } = bundle.talos.certificate;
 

@@ -17,7 +17,7 @@ import { inputsOf, type LeafSubject, leafProfile, usesOf } from './leaf-profiles
 import { askedNames } from './other-inputs.ts';
 import type { Certificates, LeafUse } from './served.ts';
 
-/** The certificates of one lab; `now` is its clock, in milliseconds since the epoch. */
+/** Creates the certificate store of one lab. `now` is the lab's clock, in milliseconds since the epoch. */
 export function createCertificates(options: { now(): number }): Certificates {
   const cas = new Map<Fingerprint, Certificate>();
   const signers = new Map<Fingerprint, { readonly targets: readonly CaTarget[]; readonly ca: CertificateAndKey }>();
@@ -42,7 +42,7 @@ export function createCertificates(options: { now(): number }): Certificates {
         const issuer = ca.certificate.fingerprint;
         const leaf = await issueLikeTalos(ca, leafProfile(subject, use, options.now()));
         const key = keyOf(subject.name, use, issuer);
-        // A concurrent call may have issued it meanwhile. Keep the first one, because it may already be in use.
+        // A concurrent call may have issued this certificate meanwhile. Keep that one, because it may be in use.
         const inputs = inputsOf(subject, use);
         if (leaves.get(key)?.inputs === inputs) return;
         leaves.set(key, { leaf, inputs });
@@ -69,7 +69,7 @@ export function createCertificates(options: { now(): number }): Certificates {
       for (const target of CA_TARGETS) {
         const ca = signingCaOf(configuration, target);
         if (ca === undefined) continue;
-        // One CA may serve several targets.
+        // One CA may be used for several targets, such as Kubernetes and etcd, so keep those already recorded.
         const { targets = [] } = signers.get(ca.certificate.fingerprint) ?? {};
         signers.set(ca.certificate.fingerprint, { targets: [...new Set([...targets, target])], ca });
       }
@@ -108,7 +108,7 @@ export function createCertificates(options: { now(): number }): Certificates {
   };
 }
 
-/** Talos signs with any CA, even one that has expired. Only the peer refuses the result. */
+/** Issues a certificate from any CA, even an expired one, as Talos does. Only the TLS peer refuses the result. */
 function issueLikeTalos(ca: CertificateAndKey, profile: LeafProfile): Promise<CertificateAndKey> {
   return issueLeaf(ca, { ...profile, anySigner: true, now: Math.min(profile.now, ca.certificate.notAfter) });
 }

@@ -5,7 +5,7 @@ import type { LabWorld } from './served.ts';
 /** The inputs for an admin kubeconfig. */
 export interface KubeconfigParts {
   readonly clusterName: string;
-  /** `https://127.77.1.10:6443` */
+  /** The URL of the Kubernetes API, such as `https://127.77.1.10:6443`. */
   readonly server: string;
   readonly trust: readonly Certificate[];
   readonly certificate: Certificate;

@@ -36,7 +36,7 @@ export function serveEtcdMetrics(lab: LabWorld, machine: SimMachine): Served {
   };
 }
 
-/** The port of the first URL. The host is ignored, because a lab node has only one address. */
+/** The port of the first URL in `listen-metrics-urls`. The host is ignored, because a lab node has one address. */
 function metricsPort(startedWith: string | undefined): number | undefined {
   if (startedWith === undefined) return undefined;
   const given = asFields(asFields(JSON.parse(startedWith)).extraArgs)['listen-metrics-urls'];

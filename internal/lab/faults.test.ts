@@ -40,7 +40,7 @@ describe('LAB_FAULTS', () => {
   });
 
   it.each(LAB_FAULTS.map((fault) => [fault.name, fault] as const))(
-    '%s changes the state of the cluster, unless it affects only connections',
+    'the fault %s changes the state of the cluster, unless it affects only connections',
     async (name, fault) => {
       const world = aWorld();
       const before = look(world);

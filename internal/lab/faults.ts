@@ -155,7 +155,7 @@ export interface FaultInForce {
   readonly fault: string;
   /** Absent for a fault of the whole cluster. */
   readonly machine: string | undefined;
-  /** RFC 3339. */
+  /** When the fault was injected, in RFC 3339 format. */
   readonly since: string;
 }
 

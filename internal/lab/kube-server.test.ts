@@ -338,7 +338,7 @@ async function versionOf(client: KubeClient): Promise<string> {
   return metadata.resourceVersion;
 }
 
-/** The first event after a version. */
+/** Starts a watch at this resourceVersion, and returns its first event. */
 async function nextOf(client: KubeClient, resourceVersion: string): Promise<string> {
   for await (const { type } of client.watch({ path: '/api/v1/namespaces', resourceVersion, doing: 'watch' }))
     return type;

@@ -9,7 +9,7 @@ import { writePrivate } from './private-file.ts';
 /** The record that marks a directory as used by a lab, for other processes to read. */
 export interface LabRecord {
   readonly process: ProcessIdentity;
-  /** RFC 3339. */
+  /** When the lab was started, in RFC 3339 format. */
   readonly startedAt: string;
   /** Whether the lab created the directory, and so removes it when it stops. */
   readonly madeDirectory: boolean;

@@ -52,7 +52,7 @@ export interface Lab extends AsyncDisposable {
   status(): LabStatus;
   /** Reboots a node. Errors: `usage` for an unknown node; `refused` if it is off or already rebooting. */
   reboot(machine: string): void;
-  /** Errors: as {@link Faults.start}. */
+  /** Injects a fault. Errors: as {@link Faults.start}. */
   break(fault: string, machine?: string): void;
   /** Ends the matching faults, or all faults if nothing is named. */
   mend(fault?: string, machine?: string): readonly FaultInForce[];
@@ -82,7 +82,7 @@ export async function startLab(options: LabOptions): Promise<Lab> {
       if (apiServerPort !== undefined) await checkFree(name, address, apiServerPort);
     }
     await makeFolder(directory);
-    // A rehearsal writes credentials that the real cluster accepts.
+    // Keep these files out of Git, because a lab that copies a real cluster writes credentials that work there too.
     const keyFiles = ['secrets.yaml', 'talosconfig', 'kubeconfig'];
     await keepOutOfGit(directory, {
       ignore: [...keyFiles.map((name) => `${name}*`), 'lab/*.yaml'],

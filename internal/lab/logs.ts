@@ -1,6 +1,6 @@
 /** One line of what happened to a machine, or to the cluster. */
 export interface LogLine {
-  /** RFC 3339. */
+  /** When the line was logged, in RFC 3339 format. */
   readonly at: string;
   /** The node's name, or `cluster` for a line that is not about one node. */
   readonly machine: string;

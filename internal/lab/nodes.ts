@@ -28,7 +28,7 @@ export type ChangedNode = Pick<SimMachine, 'name' | 'role' | 'address'>;
 /** How many addresses a lab has for each role. */
 const ADDRESSES: Readonly<Record<Role, number>> = { controlplane: 19, worker: 60 };
 
-/** Time for the servers of a lost machine to release its ports. */
+/** How long to wait for a replaced node's servers to release their ports, before its replacement starts. */
 const RELEASE_MS = 200;
 
 /** Adds, replaces or moves a node. Errors: `usage` for a wrong name, role or config; `refused`; `addresses`. */
@@ -63,7 +63,7 @@ async function boot(lab: LabWorld, addresses: LabAddresses, change: NodeChange):
   }
   const config = change.config ?? machine.persistent;
   await learn(lab, { name, role, address: machine.address }, config);
-  // The power loss is the user's consent to lose etcd with it.
+  // The user has already powered this node off, so destroy it even if etcd loses its quorum for good.
   if (!machine.isUp) destroyNode(world, machine);
   if (loseNode(world, machine)) {
     lab.changed();
@@ -93,7 +93,7 @@ function checkNewName(lab: LabWorld, name: string): void {
   if (isTaken(lab, name)) throw new LabError('usage', `the lab already has a node ${name}`);
 }
 
-/** The first name and address of a role that no node has. */
+/** Finds the first unused name and the first unused address for a new node of this role. */
 async function freePlace(lab: LabWorld, addresses: LabAddresses, role: Role): Promise<Omit<ChangedNode, 'role'>> {
   const numbers = Array.from({ length: ADDRESSES[role] }, (_, index) => index + 1);
   const name = numbers

@@ -29,11 +29,14 @@ import { type Copy, replaceKeys } from './replace-keys.ts';
 export interface RehearsalOptions {
   /** A directory with `secrets.yaml` and machine configurations, or a bundle alone. */
   readonly from: string;
-  /** New keys, certificates and tokens in the place of the real ones. */
+  /** Whether to replace the real cluster's keys, certificates and tokens with new ones. */
   readonly replaceKeys: boolean;
   /** The credentials that decrypt an encrypted bundle. */
   readonly credentials: BundleCredentials;
-  /** Reads the running cluster, if the directory does not name its nodes. Resolves with none if it cannot. */
+  /**
+   * Reads the nodes of the running cluster, if the configs in the directory do not name them. Resolves with an empty
+   * list if the cluster cannot be read.
+   */
   readonly liveNodes?: (() => Promise<readonly LiveNode[]>) | undefined;
 }
 
@@ -48,7 +51,7 @@ export interface LiveNode {
 export interface Rehearsal {
   readonly controlPlanes: number;
   readonly workers: number;
-  /** Where those numbers come from. */
+  /** Where the node counts come from: the running cluster, the machine configs, or the defaults. */
   readonly topology: 'cluster' | 'configs' | 'assumed';
   /** The oldest version in the running cluster, if it was read. */
   readonly talosVersion: string | undefined;
@@ -80,7 +83,7 @@ export async function readRehearsal(options: RehearsalOptions): Promise<Rehearsa
   const workers = found.filter((each) => each.view.role === 'worker');
   return {
     controlPlanes: countOf(planes, 3),
-    // Named control planes with no worker config are a cluster without workers.
+    // If the control plane configs have hostnames and there is no worker config, the cluster has no workers.
     workers: countOf(workers, namesNodes(planes) && workers.length === 0 ? 0 : 1),
     topology: live.length > 0 ? 'cluster' : namesNodes(found) ? 'configs' : 'assumed',
     talosVersion: live.map((each) => each.talosVersion).sort((a, b) => a.localeCompare(b, 'en', { numeric: true }))[0],
@@ -98,7 +101,10 @@ export async function readRehearsal(options: RehearsalOptions): Promise<Rehearsa
   };
 }
 
-/** Configs beside the bundle are the user's choice. Generated ones may be stale, so the running cluster comes before them. */
+/**
+ * Finds the machine configs to copy. It prefers the user's own configs beside the bundle if they have hostnames, then
+ * the running cluster's, then templates beside the bundle. Configs that Ichor generated come last: they may be stale.
+ */
 async function findConfigs({
   from,
   liveNodes,

@@ -6,11 +6,14 @@ import type { ApiUser } from '../simulator/kube/index.ts';
 export const AUDIT_DIRECTORY = '/var/log/audit/kube';
 const AUDIT_FILE = 'kube-apiserver.log';
 
-/** A real API server keeps ten files of 100 MB. A lab keeps its logs in memory. */
+/**
+ * The size at which the audit log is rotated. A real API server keeps ten files of 100 MB, but a lab keeps its logs in
+ * memory.
+ */
 const AUDIT_FILE_BYTES = 1024 * 1024;
 const AUDIT_BACKUPS = 3;
 
-/** As in Talos. */
+/** The size of apid's log buffer, which is the same as in Talos. */
 const APID_BYTES = 1024 * 1024;
 
 interface LogFile {
@@ -58,7 +61,7 @@ export function auditRequest(machine: SimMachine, request: AuditedRequest, now: 
   for (const name of rotated.slice(0, -AUDIT_BACKUPS)) files.delete(name);
 }
 
-/** The audit files of a control plane. The API server's own Lease renewal is written whenever they are read. */
+/** Returns a control plane's audit log files. Each call first logs a Lease renewal by the API server, if it runs. */
 export function auditFilesOf(machine: SimMachine, now: number): ReadonlyMap<string, Readonly<LogFile>> {
   const user = { name: 'system:apiserver', groups: ['system:masters'] };
   const uri = '/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/apiserver';
@@ -78,11 +81,11 @@ export interface LoggedCall {
 
 let sequence = 0;
 
-/** Appends to apid's ring buffer, which is lost with the boot. */
+/** Logs a call in apid's ring buffer, which is lost when the node reboots. */
 export function logApidCall(boot: object, { path, code, organizations, metadata }: LoggedCall, now: number): void {
   const log = apidLogs.get(boot) ?? emptyFile();
   apidLogs.set(boot, log);
-  // Talos logs microseconds, which make each line unique.
+  // Talos timestamps have microseconds, which make each line unique. A counter supplies those digits here.
   sequence = (sequence + 1) % 1_000;
   const [day = '', clock] = new Date(now).toISOString().slice(0, -1).split('T');
   const time = `${day.replaceAll('-', '/')} ${clock}${String(sequence).padStart(3, '0')}`;

@@ -26,9 +26,9 @@ export interface MachineStatus {
 /** A lab as `ichor lab status` shows it. */
 export interface LabStatus {
   readonly directory: string;
-  /** Process that serves it. */
+  /** The ID of the process that runs the lab. */
   readonly pid: number;
-  /** RFC 3339. */
+  /** When the lab was started, in RFC 3339 format. */
   readonly startedAt: string;
   readonly bootSeconds: number;
   /** URL of the Kubernetes API. */
@@ -49,7 +49,7 @@ export function machineStatus(world: World, machine: SimMachine, faults: readonl
     address,
     talosVersion: version,
     state: stateOf(machine, faults),
-    // The boots of a node that was added count from a multiple of 1,000.
+    // The boot counter of a node that was added later starts at a multiple of 1,000, so remove that offset.
     reboots: (boot % 1_000) - 1,
     node: NODE_WORDS[node?.ready ?? 'Unknown'],
     schedulable: node?.unschedulable !== true,

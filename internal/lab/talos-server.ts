@@ -161,7 +161,10 @@ function portsOf(lab: LabWorld, machine: SimMachine, serve: Services): readonly 
   return [apid, trustd, etcd(ETCD_CLIENT_PORT, 'etcd-server'), etcd(ETCD_PEER_PORT, 'etcd-peer')];
 }
 
-/** The members of a lab's etcd talk in memory, so the peer port has only its handshake. */
+/**
+ * Serves gRPC on one connection to an etcd port. The simulated members communicate in memory, so the peer port
+ * completes TLS handshakes but implements no calls.
+ */
 function serveEtcd(lab: LabWorld, routes: readonly Route<LabWorld>[], { socket }: TlsClient): void {
   const session = performServerHandshake(socket);
   session.on('error', () => undefined);

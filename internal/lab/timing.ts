@@ -30,7 +30,8 @@ export function labTiming(bootSeconds: number): Timing {
     etcdStart: scaled(MEASURED.etcdStart),
     podsAfterBoot: scaled(MEASURED.podsAfterBoot),
     eviction: scaled(MEASURED.eviction),
-    // Faster control loops would cost more than they save, and slower than real ones would break what waits for them.
+    // Limit the speed of the control loops. Very fast loops cost more than they save, and loops slower than
+    // real ones would make clients that wait for them time out.
     pace: Math.min(1, Math.max(FASTEST_PACE, scale)),
   };
 }

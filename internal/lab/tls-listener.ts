@@ -137,7 +137,7 @@ function admit(wire: Wire, raw: Socket, { material, alpn, now, onClient, onRefus
   server.on('tlsClientError', () => wire.stream.destroy());
   server.on('secureConnection', (socket: TLSSocket) => {
     socket.on('error', () => undefined);
-    // TLS runs over a stream, which has no address of its own.
+    // Copy the client's address from the TCP socket, because the TLS socket wraps a plain stream that has none.
     Object.defineProperties(socket, {
       remoteAddress: { value: raw.remoteAddress },
       remotePort: { value: raw.remotePort },

@@ -33,7 +33,7 @@ export function wireOver(raw: Socket): Wire {
     },
     write(chunk: Buffer, _encoding, done) {
       sent?.push(chunk);
-      // Never complete the write, because a sender is not notified of lost packets.
+      // While frozen, never complete the write, because a real sender is not notified of lost packets.
       if (isFrozen) return;
       if (raw.destroyed) done();
       else raw.write(chunk, () => done());

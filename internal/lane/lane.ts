@@ -26,7 +26,7 @@ export interface LaneTarget extends Pick<LaneContext, 'audit' | 'bundle' | 'chan
   readonly readContext: ReadContext;
 }
 
-/** One run of the lane. */
+/** The options for one run of the lane, which is the series of test rotations behind `ichor cluster verify`. */
 export interface LaneRun
   extends Pick<LaneContext, 'reports' | 'ask' | 'say' | 'clock'>,
     Pick<LaneOptions, 'yes' | 'only' | 'powerOff' | 'powerOn'> {

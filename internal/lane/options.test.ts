@@ -29,7 +29,7 @@ describe('readOptions', () => {
 });
 
 describe('STEPS', () => {
-  it('cover every item of the first and second verification checklists', () => {
+  it('cover every item of both hardware verification checklists', () => {
     const stands = STEPS.flatMap((step) => step.stands);
 
     for (const [list, length] of [

@@ -142,7 +142,7 @@ async function etcdPki(client: TalosMachine): Promise<EtcdPki> {
   };
 }
 
-/** What `kubectl top nodes` asks for. */
+/** Counts the nodes in the metrics API, as `kubectl top nodes` lists them. Undefined if that API is not installed. */
 async function nodeMetrics(client: KubeClient): Promise<number | undefined> {
   try {
     const { items } = await client.request<{ readonly items: readonly unknown[] }>({

@@ -33,10 +33,10 @@ export interface ExtensionApi {
   readonly message: string;
 }
 
-/** One secret, tried in one place. */
+/** The result of trying to use one secret against one server. */
 export interface SecretTrial {
   readonly target: Target;
-  /** Such as `apid on w1`. */
+  /** The server that the secret was tried against, such as `apid on w1`. */
   readonly where: string;
   readonly outcome: 'works' | 'refused' | 'unknown';
 }

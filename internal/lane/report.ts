@@ -43,7 +43,7 @@ function stepText(step: StepReport): string[] {
   ];
 }
 
-/** A pipe would end the cell. */
+/** Escapes text for a Markdown table cell, which a pipe or a newline would end. */
 function cell(text: string): string {
   return text.replaceAll('|', '\\|').replaceAll('\n', ' ');
 }

@@ -28,7 +28,7 @@ export async function collectSnapshot(chunks: AsyncIterable<Uint8Array>): Promis
     : { ok: false, problem: `its ${bytes.length} bytes do not end in their SHA-256` };
 }
 
-/** Whether these bytes end in the SHA-256 of all before it. */
+/** Whether a snapshot is complete: its last 32 bytes are the SHA-256 of the bytes before them. */
 export function isWhole(bytes: Uint8Array): boolean {
   if (bytes.length <= 32) return false;
   const sum = createHash('sha256').update(bytes.subarray(0, -32)).digest();
@@ -48,7 +48,10 @@ export async function openSnapshot(path: string, bundle: SecretsBundle): Promise
   return { whole: isWhole(bytes), sha256: Buffer.from(bytes.subarray(-32)).toString('hex') };
 }
 
-/** The key is 256 random bits: stretching it would cost time and add nothing. */
+/**
+ * Sets up age encryption with the bundle's backup key as the passphrase. The scrypt work factor is low, because the key
+ * is already 256 random bits.
+ */
 function envelopeOf(bundle: SecretsBundle) {
   const passphrase = Secret.of('passphrase', backupKey(bundle).expose());
   return createEnvelope({ passphrase, scryptWorkFactor: 10 }, { armored: false });

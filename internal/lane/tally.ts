@@ -11,7 +11,7 @@ export interface Watched {
   readonly boots: Readonly<Record<string, number>>;
   /** The most control planes whose Talos API was unreachable at the same time. */
   readonly silentAtOnce: number;
-  /** Longest time without `/readyz`, per control plane, ms. */
+  /** The longest time that each control plane's API server failed `/readyz`, in ms. */
   readonly longestUnreadyMs: Readonly<Record<string, number>>;
   /** How often no API server was ready. */
   readonly allUnready: number;
@@ -26,7 +26,7 @@ export interface Watched {
 
 /** One observation of the cluster. A value that could not be read is `undefined`. */
 export interface Look {
-  /** Monotonic, ms. */
+  /** The monotonic time of the observation, in ms. */
   readonly at: number;
   readonly nodes: readonly { readonly name: string; readonly cordoned: boolean }[] | undefined;
   readonly headers: readonly string[] | undefined;

@@ -16,12 +16,12 @@ import { kubeconfigCredentials, startTraffic, type Traffic, type TrafficReport }
 export interface DemoOptions {
   /** The command that starts ichor. */
   readonly program: readonly string[];
-  /** Rotates only the two keys. */
+  /** Rotates only the service-account key and the etcd encryption key. */
   readonly keys?: boolean;
   readonly controlPlanes: number;
   readonly workers: number;
   readonly bootSeconds: number;
-  /** As `rotate-ca --settle` takes it, `2s`. */
+  /** The settle time to pass to `--settle`, such as `2s`. */
   readonly settle: string;
   /** Where `ichor` prints: the terminal of this process, or nowhere. */
   readonly stdio: 'inherit' | 'ignore';

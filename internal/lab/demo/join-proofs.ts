@@ -6,7 +6,7 @@ import type { MachineStatus } from '../status.ts';
 import { proof } from './key-proofs.ts';
 import type { Proof } from './proofs.ts';
 
-/** Tries the old join tokens on every control plane. */
+/** Checks that the cluster identity has changed, and that every control plane refuses the old join tokens. */
 export async function proveJoinSecrets(
   planes: readonly MachineStatus[],
   old: SecretsBundle,

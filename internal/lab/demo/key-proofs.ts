@@ -13,7 +13,10 @@ import type { Proof } from './proofs.ts';
 const SECRETS = '/api/v1/namespaces/default/secrets';
 const VALUE = btoa('written before the rotation');
 
-/** Stores a Secret and takes a token through each API server. Returns the checks to run with the new bundle. */
+/**
+ * Before the rotation, stores a Secret and requests a service-account token through each API server. Returns a function
+ * that runs the checks after the rotation, given the new bundle.
+ */
 export async function prepareKeyProofs(
   planes: readonly MachineStatus[],
   kubeconfig: () => Promise<string>,

@@ -16,7 +16,7 @@ import type { MachineStatus } from '../status.ts';
 
 /** One check after the rotation, and its result. */
 export interface Proof {
-  /** `cp1: the Talos API refuses the old talosconfig`. */
+  /** What was checked, such as `cp1: the Talos API refuses the old talosconfig`. */
   readonly what: string;
   readonly holds: boolean;
   /** A description of what was observed. */

@@ -7,7 +7,7 @@ export interface TrafficCredentials {
   readonly key: string;
 }
 
-/** One request of a steady client. */
+/** One request that the demo's background traffic sends to an API server. */
 export interface Call {
   readonly method: 'GET' | 'PATCH';
   readonly path: string;
@@ -19,7 +19,7 @@ export class BadAnswerError extends Error {
   override readonly name = 'BadAnswerError';
 }
 
-/** One kept-alive agent per server. */
+/** Creates a connection pool for these credentials, with one keep-alive HTTPS agent per server. */
 export function connect({ ca, cert, key }: TrafficCredentials) {
   const agents = new Map<string, Agent>();
   const close = () => {

@@ -11,7 +11,7 @@ export interface Outage {
   readonly longestMs: number;
 }
 
-/** What steady clients of the Kubernetes API saw. */
+/** The failures and outages that the demo's background clients saw on the Kubernetes API. */
 export interface TrafficReport {
   /** Number of requests, not counting retries. */
   readonly requests: number;
@@ -37,7 +37,7 @@ export interface TrafficReport {
   readonly failedAttempts: Readonly<Record<string, number>>;
 }
 
-/** Steady readers and writers that run until they are stopped. */
+/** Clients that read from and write to the Kubernetes API continuously, until they are stopped. */
 export interface Traffic extends AsyncDisposable {
   /** What was seen so far. */
   report(): TrafficReport;
@@ -52,10 +52,13 @@ export interface TrafficOptions {
   /** URL of every API server. */
   readonly servers: readonly string[];
   readonly credentials: TrafficCredentials;
-  /** Default 2 of each. */
+  /** The number of reading clients. Defaults to 2, as does `writers`. */
   readonly readers?: number;
   readonly writers?: number;
-  /** Pause between a client's requests; default 50. Availability is sampled at this interval, or 100 ms if longer. */
+  /**
+   * The pause between a client's requests, in ms; default 50. Availability is sampled at the same interval, but at most
+   * once every 100 ms.
+   */
   readonly everyMs?: number;
   /** Timeout for one attempt; default 3000. */
   readonly timeoutMs?: number;
@@ -204,7 +207,7 @@ async function countLostWrites(request: SteadyRequest, acknowledged: ReadonlyMap
   return lost;
 }
 
-/** Uses server-side apply, which both creates and updates. */
+/** Builds a request that writes `sequence` to a ConfigMap. Server-side apply creates the ConfigMap if necessary. */
 function applyConfigMap(name: string, sequence: number): Call {
   const body = { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name }, data: { sequence: String(sequence) } };
   const path = `/api/v1/namespaces/${NAMESPACE}/configmaps/${name}?fieldManager=ichor-traffic&force=true`;

@@ -115,7 +115,7 @@ function discovered(path: string, accept: string | undefined): HttpReply | undef
   return discovery(path, accept);
 }
 
-/** Refuses to create a resource that the lab cannot create, even if the request body is unreadable. */
+/** The 405 reply to a POST for a resource that the lab cannot create. It does not depend on the request body. */
 function neverCreated(method: string, path: string): ApiReply | undefined {
   const route = method === 'POST' ? routeOf(path) : undefined;
   if (route === undefined || route.name !== undefined || route.resource.create !== undefined) return undefined;

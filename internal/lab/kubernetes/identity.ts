@@ -6,7 +6,7 @@ import type { ApiUser } from '../../simulator/kube/index.ts';
 export interface Credentials {
   /** The client certificate, verified or not. */
   readonly certificate: Certificate | undefined;
-  /** Names in lower case. */
+  /** The request headers, by lower-case name. */
   readonly headers: Readonly<Record<string, string | readonly string[] | undefined>>;
 }
 
@@ -17,7 +17,7 @@ export interface ClientCas {
   readonly requestheader: readonly Certificate[];
   /** Milliseconds since the epoch. */
   readonly now: number;
-  /** Absent where no bearer token is accepted. */
+  /** Finds the user of a bearer token. Absent if the server accepts no bearer tokens. */
   readonly userOfToken?: (token: string) => ApiUser | undefined;
 }
 
@@ -27,7 +27,7 @@ export type Identified =
   | { readonly kind: 'anonymous' }
   | { readonly kind: 'refused'; readonly why: string };
 
-/** `--requestheader-allowed-names` of Talos. */
+/** The common name that a front proxy's certificate must have. Talos sets it in `--requestheader-allowed-names`. */
 const FRONT_PROXY = 'front-proxy-client';
 
 const AUTHENTICATED = 'system:authenticated';

@@ -64,7 +64,7 @@ export function createPort(options: PortOptions): Port {
       alpn: ['h2', 'http/1.1'],
       now: options.now,
       onClient({ socket }) {
-        // Node.js clears this flag only on sockets from its own TLS server. HTTP/2 would wait for that forever.
+        // HTTP/2 waits until `secureConnecting` is false, but Node.js clears it only on its own TLS server's sockets.
         Object.assign(socket, { secureConnecting: false });
         (socket.alpnProtocol === 'h2' ? http2 : http1).emit('connection', socket);
       },

@@ -1,4 +1,4 @@
-/** How a field is read. */
+/** How a protobuf field is decoded into its JSON value. */
 export type FieldType =
   | 'text'
   | 'raw'
@@ -140,7 +140,7 @@ const KINDS: Readonly<Record<string, Message>> = {
   },
 };
 
-/** The message of a kind; undefined for one that is not described. */
+/** The protobuf field layout of a Kubernetes kind, or undefined if the kind is not in `KINDS`. */
 export function messageOf(apiVersion: string, kind: string): Message | undefined {
   return KINDS[`${apiVersion} ${kind}`];
 }

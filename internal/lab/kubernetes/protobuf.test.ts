@@ -51,7 +51,7 @@ describe('readProtobuf', () => {
     [body('v1', 'ConfigMap', Buffer.from([0x0a, 0x80])), 'it ends within a number'],
     [body('v1', 'ConfigMap', Buffer.from([0x0b])), 'it has a field of wire type 3'],
     [body('v1', 'ConfigMap', number(1, 1)), 'a field is a number where bytes were expected'],
-  ])('refuses %o: %s', (sent, why) => {
+  ])('refuses the request body %o with the error "%s"', (sent, why) => {
     expect(() => readProtobuf(sent)).toThrow(new ProtobufError(why));
   });
 });

@@ -4,7 +4,7 @@ import type { ApiReply, Change, Column, Resource } from '../../simulator/kube/in
 /** In which form a client wants objects: whole, as the rows of a table, or their metadata alone. */
 export type Form = 'object' | 'table' | 'metadata';
 
-/** Reads an Accept header: the first form in it that is served. */
+/** Returns the first form in an Accept header that the lab supports. Defaults to whole objects. */
 export function formOf(accept: string | undefined): Form {
   for (const part of (accept ?? '').split(',')) {
     if (!/^\s*application\/json\s*(;|$)/.test(part)) continue;

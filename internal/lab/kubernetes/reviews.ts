@@ -6,7 +6,7 @@ export interface Review {
   readonly group: 'authentication.k8s.io' | 'authorization.k8s.io';
   readonly kind: string;
   readonly plural: string;
-  /** The status of the answer. */
+  /** Builds the `status` field of the reply. */
   answer(user: ApiUser, spec: unknown): object;
 }
 
@@ -24,7 +24,7 @@ const OPEN_PATHS = {
 
 const isAdministrator = (user: ApiUser): boolean => user.groups.includes('system:masters');
 
-/** `kubectl auth whoami` and `kubectl auth can-i`. */
+/** The self-subject reviews that `kubectl auth whoami` and `kubectl auth can-i` send. */
 export const REVIEWS: readonly Review[] = [
   {
     group: 'authentication.k8s.io',

@@ -20,7 +20,7 @@ export interface LoggedEvent {
   readonly id: string;
   readonly at: number;
   readonly actorId: string;
-  /** `talos/runtime/machine.…`, not the prefix that protobuf libraries expect. */
+  /** The payload type, such as `talos/runtime/machine.…`. Talos does not use the standard protobuf URL prefix. */
   readonly typeUrl: string;
   readonly value: Buffer;
 }

@@ -52,12 +52,12 @@ export const FILE_ROUTES: readonly Route<Session>[] = [
   })),
 ];
 
-/** The messages in which Talos sends bytes. */
+/** Splits content into the Data messages in which Talos streams bytes. */
 export function* dataOf(content: Buffer): Generator<{ metadata: undefined; bytes: Buffer }> {
   for (const bytes of chunksOf(content)) yield { metadata: undefined, bytes };
 }
 
-/** The calls to apid, or what machined notes about another service. */
+/** The lines of a log: the controller log, apid's calls, or the state changes of any other service. */
 function logOf(boot: Boot, id: string): string[] | undefined {
   if (id === CONTROLLER_LOG) return controllerLogOf(boot.machine, boot.lab.world.clock.now());
   if (id === 'apid') return apidCallsOf(boot).map((line) => line.trimEnd());

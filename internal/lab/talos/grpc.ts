@@ -24,7 +24,7 @@ export const CODE = {
   unauthenticated: 16,
 } as const;
 
-/** How Go spells them in `rpc error: code = …`. */
+/** The name of each gRPC status code, as Go prints it in `rpc error: code = …`. */
 export const CODE_NAMES: Readonly<Record<number, string>> = {
   0: 'OK',
   1: 'Canceled',
@@ -61,7 +61,7 @@ export const UPLOAD_PATH = '/machine.MachineService/EtcdRecover';
 
 /** One call that came in. */
 export interface Call {
-  /** `/machine.MachineService/Version`. */
+  /** The method's path, such as `/machine.MachineService/Version`. */
   readonly path: string;
   readonly headers: IncomingHttpHeaders;
   /** Fires when the caller goes away. */

@@ -5,7 +5,7 @@ import { planeOf } from '../../simulator/index.ts';
 import { CODE, GrpcError, type Route, unary } from './grpc.ts';
 import { answering, type Session } from './session.ts';
 
-/** Client certificates that the machine issues. */
+/** The Talos API method that issues a client certificate for a talosconfig. */
 export const IDENTITY_ROUTES: readonly Route<Session>[] = [
   unary(MachineServiceService.generateClientConfiguration, async ({ boot }: Session, { roles, crtTtl }) => {
     const { lab, machine } = boot;

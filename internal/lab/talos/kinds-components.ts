@@ -40,7 +40,7 @@ export const COMPONENT_KINDS: readonly Kind[] = [
     return { proto: SchedulerConfigSpec.encode(spec).finish(), yaml: spec };
   }),
   componentKind('BootstrapManifestsConfigs', 'BootstrapManifestsConfig', 'manifests', ({ machine }) => {
-    // A lab has neither proxy nor DNS, and no network between pods.
+    // Report kube-proxy, CoreDNS and the CNI as disabled, because a lab has no real pod network.
     const spec = {
       server: machine.view.endpoint ?? '',
       clusterDomain: 'cluster.local',

@@ -13,7 +13,7 @@ import { addressBytes } from './address.ts';
 import type { BootFacts } from './boot.ts';
 import type { Kind, MadeResource } from './resource-store.ts';
 
-/** Configuration, services, status, boot and network of the machine itself. */
+/** The Talos resources for a node's own config, services, status, boot and network. */
 export const RUNTIME_KINDS: readonly Kind[] = [
   {
     type: 'MachineConfigs.config.talos.dev',

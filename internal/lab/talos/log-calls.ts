@@ -8,7 +8,7 @@ import { fileOf } from './files.ts';
 import { CODE, GrpcError, type Route, streaming } from './grpc.ts';
 import type { Session } from './session.ts';
 
-/** List, for the audit directory only, and Copy, for single files. */
+/** The Talos API methods for fetching audit logs. List supports only the audit directory, and Copy only files. */
 export const LOG_ROUTES: readonly Route<Session>[] = [
   streaming(MachineServiceService.list, function* ({ boot }: Session, { root }) {
     if (root.replace(/\/$/, '') !== AUDIT_DIRECTORY) {

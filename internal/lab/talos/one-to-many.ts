@@ -7,7 +7,7 @@ import { CODE_NAMES, type GrpcError } from './grpc.ts';
  * which it appends.
  */
 
-/** A length-delimited field number 1. */
+/** The protobuf tag byte of field number 1, with the length-delimited wire type. */
 const FIELD_1 = 0x0a;
 
 /** The reply of one machine to a unary call, with its name in every message. */
@@ -26,7 +26,7 @@ export function failedMessage(hostname: string, { code, message }: GrpcError): B
   return field(metadata({ hostname, error, status: { code, message, details: [] } }));
 }
 
-/** A unary reply that holds just that message. */
+/** Wraps one message as a unary reply. */
 export function asReply(message: Buffer): Buffer {
   return field(message);
 }
@@ -49,7 +49,7 @@ function varint(value: number): Buffer {
   return Buffer.from([...bytes, rest]);
 }
 
-/** The contents of every field 1; a unary reply of Talos has no other. */
+/** Splits a unary Talos reply into its messages. They are all in protobuf field 1, and there is no other field. */
 function fieldsOf(reply: Buffer): Buffer[] {
   const found: Buffer[] = [];
   for (let at = 0; at < reply.length; ) {

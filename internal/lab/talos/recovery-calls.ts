@@ -5,10 +5,13 @@ import type { Boot } from './boot.ts';
 import { CODE, GrpcError, type Route, UPLOAD_PATH, unary } from './grpc.ts';
 import { answering, type Session } from './session.ts';
 
-/** The snapshot that a node was sent in this boot. */
+/** The etcd snapshot that was uploaded to a node with EtcdRecover during its current boot. */
 const uploaded = new WeakMap<Boot, Buffer>();
 
-/** Ichor never calls it, so it is not in the generated service. Its reply has the fields of Bootstrap's. */
+/**
+ * The definition of the EtcdRecover method. Ichor never calls it, so it is not in the generated service. Its reply has
+ * the same fields as the reply to Bootstrap.
+ */
 const ETCD_RECOVER = {
   path: UPLOAD_PATH,
   requestDeserialize: (bytes: Buffer): Data => Data.decode(bytes),

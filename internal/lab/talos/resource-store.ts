@@ -6,10 +6,10 @@ import { KINDS } from './kinds.ts';
 
 /** A kind of Talos resource, and how to list its resources on a node. */
 export interface Kind {
-  /** `Members.cluster.talos.dev`. */
+  /** The full type name, such as `Members.cluster.talos.dev`. */
   readonly type: string;
   readonly namespace: string;
-  /** `Member`. */
+  /** The display name, such as `Member`. */
   readonly display: string;
   /** Holds keys or the whole configuration: os:admin only. */
   readonly isSensitive?: boolean;
@@ -60,7 +60,7 @@ export interface ResourceStore {
   observe(): void;
 }
 
-/** The store of a boot. */
+/** Creates the store of a node's Talos resources for one boot. */
 export function createResourceStore(facts: BootFacts): ResourceStore {
   const known = new Map<string, { readonly resource: StoredResource; readonly digest: string }>();
   const watches = new Map<Kind, Set<(change: ResourceChange) => void>>();

@@ -16,7 +16,7 @@ describe('Talos API roles', () => {
     ['os:admin', `${M}/ApplyConfiguration`, true],
     ['os:impersonator', `${M}/Version`, false],
     ['system:masters', `${M}/Version`, false],
-  ])('%s may call %s: %s', (role, path, allowed) => {
+  ])('decide whether the role %s may call the method %s (allowed: %s)', (role, path, allowed) => {
     expect(mayCall([role], path)).toBe(allowed);
   });
 

@@ -1,6 +1,9 @@
 import type { Certificate } from '../../../pkg/pki/index.ts';
 
-/** Who may call what: the table of `internal/app/machined/pkg/system/services/machined.go`. Methods that it does not name need os:admin. */
+/**
+ * The roles that may call each Talos API method, from Talos's `internal/app/machined/pkg/system/services/machined.go`.
+ * Methods that are not listed need os:admin.
+ */
 
 const ADMIN = 'os:admin';
 const OPERATOR = 'os:operator';
@@ -54,7 +57,10 @@ export function maySee(roles: readonly string[]): boolean {
   return roles.some((role) => [ADMIN, OPERATOR, READER].includes(role));
 }
 
-/** The roles in a client certificate: every organization of its subject, several in one attribute set as Go writes them. */
+/**
+ * The roles in a client certificate, which are the organizations in its subject. Go writes several organizations as one
+ * attribute set (`O=a + O=b`).
+ */
 export function rolesOf(certificate: Certificate): readonly string[] {
   return certificate.subject
     .split(/,\s*|\s+\+\s+/)

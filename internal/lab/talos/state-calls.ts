@@ -12,7 +12,10 @@ import type { Kind, ResourceChange, StoredResource } from './resource-store.ts';
 import { maySee, maySeeSecrets } from './roles.ts';
 import type { Session } from './session.ts';
 
-/** The COSI state of a machine, for reading (`internal/app/resources/access.go`, cosi-project/runtime `pkg/state/protobuf/server`). */
+/**
+ * The read-only COSI methods for a node's Talos resources (`internal/app/resources/access.go`, cosi-project/runtime
+ * `pkg/state/protobuf/server`).
+ */
 export const STATE_ROUTES: readonly Route<Session>[] = [
   unary(StateService.get, (session: Session, { namespace, type, id }) => {
     const kind = accessible(session, namespace, type);
@@ -60,7 +63,7 @@ interface Watching {
   readonly withContents: boolean;
 }
 
-/** An empty message first, then the present state, then every change. */
+/** Streams a resource watch: an empty message first, then the current state, then every change. */
 async function* watch({ session, kind, call, id, withContents }: Watching): AsyncGenerator<WatchResponse> {
   const { resources } = session.boot;
   const queue = createQueue<ResourceChange>(call.signal);

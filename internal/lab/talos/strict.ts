@@ -9,7 +9,7 @@ const MACHINE_FIELDS: ReadonlySet<string> = new Set([
   'nodeTaints',
 ]);
 
-/** Fields of its `cluster` part. */
+/** Fields of the `cluster` part of the v1alpha1 document. */
 const CLUSTER_FIELDS: ReadonlySet<string> = new Set([
   ...['id', 'secret', 'controlPlane', 'clusterName', 'network', 'token', 'aescbcEncryptionSecret'],
   ...['secretboxEncryptionSecret', 'ca', 'acceptedCAs', 'aggregatorCA', 'serviceAccount', 'apiServer'],

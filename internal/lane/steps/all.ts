@@ -11,7 +11,7 @@ import { checkEnd, rotate, rotateArgs } from '../rotate.ts';
 import { checkRoll, checkTrustFiles } from './etcd.ts';
 import { watchOldSecrets } from './old-secrets.ts';
 
-/** Runs a leak response, tries to abort it too late, and exports the bundle afterwards. */
+/** Rotates all secrets as after a leak, tries to abort past the point of no return, and then exports the bundle. */
 export const all: Step = {
   id: 'all',
   title: 'Rotate all secrets as after a leak, try to abort past the point of no return, and try the old secrets',
@@ -62,7 +62,10 @@ function targetsFor({ machines }: LaneContext): readonly Target[] {
   return isOlder ? TARGETS.filter((each) => each !== 'etcd-encryption' && each !== 'service-account') : TARGETS;
 }
 
-/** The backup key and the encryption key have both changed, so this needs the retired ones. */
+/**
+ * Checks that ichor can still decrypt the snapshot from before the rotation. The backup key and the encryption key have
+ * both changed, so ichor must use the retired keys.
+ */
 async function checkEarlierSnapshot({ ichor, memory, reports }: LaneContext, checks: Checks): Promise<void> {
   if (memory.snapshot === undefined) return;
   const folder = await mkdtemp(join(reports, 'decrypted-'));

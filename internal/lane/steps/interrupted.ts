@@ -28,9 +28,9 @@ export const interrupted: Step = {
   },
 };
 
-/** @returns the control plane whose reboot was interrupted */
+/** Kills ichor twice around one reboot of an etcd CA rotation. Returns the name of the rebooted control plane. */
 async function killTwice(context: LaneContext, checks: Checks): Promise<string | undefined> {
-  // The controller keeps working between two CLI runs, so no part of its trail may be skipped.
+  // A controller keeps working between two CLI runs, so every run must search the audit log from this position.
   const from = context.controller === undefined ? undefined : (await context.audit()).length;
   const first = await startAndAwait(context, from, (line) => line.effect === 'reboot' && line.phase === 'before');
   first.run.kill();

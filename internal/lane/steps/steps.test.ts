@@ -106,7 +106,7 @@ describe('the lane step "etcd"', () => {
     ],
   ];
   for (const [name, harm, expected] of wrong) {
-    it(`detects ${name}`, async () => {
+    it(`fails a check when it observes ${name}`, async () => {
       const { context } = aLane(async (_args, world, run) => {
         // Keep the fault in place for several observations, then restore the cluster and rotate correctly.
         await world.looks();
@@ -391,7 +391,7 @@ describe('the check of the old secrets', () => {
     ['works', 'refused', 'refused', 'false the new one fails at etcd on cp1'],
     ['unknown', 'unknown', 'unknown', 'etcd: unreachable or unused before, so not checked'],
   ])(
-    'reports the result for: old secret before = %s, old secret after = %s, new secret = %s',
+    'reports its verdict if the old secret gives "%s" before a rotation and "%s" after it, and the new one "%s"',
     async (before, after, control, expected) => {
       assert.deepEqual(await found(before, after, control), [expected]);
     },
