@@ -5,8 +5,9 @@ import { endpointsChanged, startApiServer } from './transitions.ts';
 import type { World } from './world.ts';
 
 /**
- * `Restart` of a kube-apiserver container. The process leaves the Service at once and exits when its watches end, or is
- * killed. The kubelet then starts another container in the same pod, unless it has replaced the pod by then.
+ * Simulates the Talos `Restart` call on a kube-apiserver container. The process leaves the Service at once, and exits
+ * when its watches end or it is killed. The kubelet then starts another container in the same pod, unless it has
+ * replaced the pod by then.
  */
 export function stopApiServer(world: World, machine: SimMachine, id: string): void {
   const server = machine.plane?.apiServer;
@@ -24,7 +25,7 @@ export function stopApiServer(world: World, machine: SimMachine, id: string): vo
       later(world, machine, [1_000, 1_000], restart);
       return;
     }
-    // Talos compares the next config with what it rendered last, whichever container runs.
+    // Keep the encryption keys that Talos last rendered across the restart: it compares the next config with them.
     const rendered = server.dueKeys ?? server.storageKeys;
     startApiServer(world, machine, world.random(`${machine.name}/restart/${instance}`));
     server.dueKeys = rendered;

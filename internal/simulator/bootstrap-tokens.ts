@@ -17,7 +17,7 @@ const NAMESPACE = 'kube-system';
 /** kube-apiserver remembers an accepted token this long. */
 const CACHE_MS = 10_000;
 
-/** The Secrets in Talos's manifest inventory, by world. */
+/** For each simulated cluster, the bootstrap token Secrets that Talos has recorded in its manifest inventory. */
 const inventories = new WeakMap<World, Set<string>>();
 
 /** When each API server's cached acceptance of a token expires, by process instance and token. */
@@ -52,7 +52,10 @@ export function applyBootstrapManifest(world: World, machine: SimMachine): void 
   inventory.add(name);
 }
 
-/** The inventory is stored in etcd, so after a restore it lacks the tokens that came later. */
+/**
+ * Recreates missing bootstrap token Secrets after an etcd restore. Talos's manifest inventory is stored in etcd, so it
+ * no longer lists the tokens that were added after the snapshot.
+ */
 export function reapplyBootstrapManifests(world: World): void {
   inventories.delete(world);
   for (const plane of world.planes().filter(({ isUp }) => isUp)) applyBootstrapManifest(world, plane);

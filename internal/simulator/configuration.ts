@@ -4,10 +4,13 @@ import type { CertificateAndKey } from '../../pkg/pki/index.ts';
 import { SERVER_TLS_BOOTSTRAP } from './kubelet-serving.ts';
 import { VIRTUAL_IP } from './virtual-ip.ts';
 
-/** `typed` has the Kubernetes material in the documents of Talos 1.14, and `typed-etcd` also has those of 1.15 for etcd. */
+/**
+ * The format of a machine config. `legacy` has everything in the v1alpha1 document, `typed` has the Kubernetes secrets
+ * in the typed documents of Talos 1.14, and `typed-etcd` also uses the etcd documents of Talos 1.15.
+ */
 export type GeneratedShape = 'legacy' | 'typed' | 'typed-etcd';
 
-/** The shape that talosctl generates for a version. */
+/** The config format that talosctl generates for a Talos version. */
 export function shapeFor(version: string): GeneratedShape {
   if (talosHas(version, 'etcdDocuments')) return 'typed-etcd';
   return talosHas(version, 'kubernetesDocuments') ? 'typed' : 'legacy';

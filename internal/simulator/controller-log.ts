@@ -3,7 +3,10 @@ import type { SimMachine } from './machine.ts';
 
 const COLOURS = { INFO: 34, ERROR: 31 } as const;
 
-/** The lines of a node's controller log that Ichor reads: a client that keeps failing has just failed. */
+/**
+ * Builds the part of a node's controller log that Ichor reads. If discovery or NTS is failing, the log has an error for
+ * it with the current time.
+ */
 export function controllerLogOf({ hardware, version }: SimMachine, now: number): string[] {
   const line = (level: keyof typeof COLOURS, message: string, controller: string): string => {
     const shown = talosHas(version, 'colouredLogLevels') ? `\u001b[${COLOURS[level]}m${level}\u001b[0m` : level;

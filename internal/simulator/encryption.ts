@@ -8,11 +8,11 @@ import type { World } from './world.ts';
 export interface StorageKey {
   readonly provider: string;
   readonly name: string;
-  /** For KMS, the plugin's endpoint. */
+  /** The key in base64, or the plugin's endpoint for KMS. */
   readonly secret: string;
 }
 
-/** One rule of an EncryptionConfiguration. The first key writes. */
+/** One rule of an EncryptionConfiguration. New values are encrypted with the first key. */
 export interface StorageRule {
   readonly resources: readonly string[];
   readonly keys: readonly StorageKey[];
@@ -32,7 +32,7 @@ interface WrittenProvider {
 /** No encryption. */
 export const IDENTITY: StorageKey = { provider: 'identity', name: '', secret: '' };
 
-/** The fields before Talos 1.14, with the names that Talos gives their keys. */
+/** The config fields for encryption keys before Talos 1.14, and the name that Talos gives the key in each. */
 const LEGACY_FIELDS = [
   { provider: 'secretbox', name: 'key2', field: /^ +secretboxEncryptionSecret: ["']?([\w+/=]+)/m },
   { provider: 'aescbc', name: 'key1', field: /^ +aescbcEncryptionSecret: ["']?([\w+/=]+)/m },

@@ -2,13 +2,13 @@ import type { EtcdEntry } from '../../pkg/etcd/index.ts';
 import type { SimMachine } from './machine.ts';
 import type { World } from './world.ts';
 
-/** What fills the database files of etcd. Tests may set the sizes. */
+/** The sizes and contents of etcd's database files. Tests may set the sizes. */
 export interface EtcdDisk {
   /** The quota that the members were started with. */
   quotaBytes: number;
-  /** The live data. */
+  /** The size of the live data. */
   liveBytes: number;
-  /** What each superseded revision adds. */
+  /** The bytes that each superseded revision adds to the database. */
   revisionBytes: number;
   /** How long a superseded revision is kept before the API servers compact it. */
   retentionMs: number;
@@ -20,7 +20,7 @@ export interface EtcdDisk {
 
 const disks = new WeakMap<World, EtcdDisk>();
 
-/** The disk of a world's etcd, after the compactions that are due. */
+/** Returns the disk state of a simulated etcd, after running any compaction that is due. */
 export function etcdDiskOf(world: World): EtcdDisk {
   let disk = disks.get(world);
   if (disk === undefined) {
@@ -37,7 +37,7 @@ function inUse({ liveBytes, history, revisionBytes }: EtcdDisk): number {
   return liveBytes + history.length * revisionBytes;
 }
 
-/** A file grows only when its free pages are used up. */
+/** Returns a member's database file with its size updated. The file grows only when its free pages are used up. */
 function fileOf(disk: EtcdDisk, { name }: SimMachine): { bytes: number; freed: EtcdEntry[] } {
   const file = disk.files.get(name) ?? { bytes: 0, freed: [] };
   disk.files.set(name, file);
@@ -54,7 +54,7 @@ function compact(world: World, disk: EtcdDisk, before: number): void {
   disk.history = disk.history.slice(freed.length);
 }
 
-/** Keeps the revision that a write replaced. Beyond the quota, etcd raises its alarm. */
+/** Adds an overwritten revision to etcd's history. Raises the NOSPACE alarm if the data then exceeds the quota. */
 export function supersede(world: World, entry: EtcdEntry): void {
   const disk = etcdDiskOf(world);
   disk.history.push({ ...entry, at: world.clock.monotonic() });
@@ -67,7 +67,7 @@ export function compactEtcd(world: World): void {
   world.trace('etcd compacted');
 }
 
-/** How Talos starts etcd, as far as Ichor reads it. */
+/** The command line of the etcd process, with only the arguments that Ichor reads. */
 export function etcdCommandLine(world: World): string {
   const { quotaBytes } = etcdDiskOf(world);
   return `/usr/local/bin/etcd --cert-file=/system/secrets/etcd/server.crt --quota-backend-bytes=${quotaBytes}`;

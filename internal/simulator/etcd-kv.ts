@@ -11,8 +11,8 @@ export function etcdGet(world: World, key: string): EtcdEntry | undefined {
 }
 
 /**
- * Overwrites an object in etcd. Only its encryption key is modelled: the control plane key that decrypts the value, if
- * any.
+ * Overwrites an object directly in etcd. The simulator records only which control plane's encryption key decrypts the
+ * new value. If none does, the object becomes unreadable.
  */
 export function etcdPut(world: World, entry: EtcdEntry): void {
   const object = storedObjects(world).find((each) => etcdKeyOf(each) === entry.key);

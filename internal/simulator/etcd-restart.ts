@@ -7,23 +7,26 @@ import { startMember } from './membership.ts';
 import type { Span } from './timing.ts';
 import type { World } from './world.ts';
 
-/** Not measured. Talos should take milliseconds, but a long delay exposes a health check that comes too early. */
+/**
+ * The delay from a change of the etcd CAs until Talos stops etcd. It was not measured. Talos should take milliseconds,
+ * but a long delay exposes a health check that Ichor runs too early.
+ */
 const UNTIL_STOP: Span = [0, 10_000];
 
 /**
- * Whether Talos restarts etcd and kube-apiserver when the set of etcd CAs changes. It is not known which release will.
- * Here the prereleases of 1.15 do not, like beta.1, and its releases do.
+ * Whether Talos restarts etcd and kube-apiserver when the set of etcd CAs changes. The first release to do so is not
+ * known. The simulator assumes that 1.15 releases do, and that their prereleases do not, as is the case for beta.1.
  */
 function restartsForEtcdCas({ version }: Pick<SimMachine, 'version'>): boolean {
   return talosHas(version, 'etcdRestartsItself') && !version.includes('-');
 }
 
-/** The set of etcd CAs in a node's files, if its Talos reports that. */
+/** A fingerprint of the etcd CAs in a node's files. Undefined if its Talos version does not report one. */
 export function writtenEtcdCas(machine: SimMachine): string | undefined {
   return restartsForEtcdCas(machine) ? caSetFingerprint(prints(machine.taken.etcd?.bundle ?? [])) : undefined;
 }
 
-/** The set that etcd runs with, or will start with. */
+/** A fingerprint of the CAs that etcd has loaded, or will load at its next start if it is stopped. */
 export function startedEtcdCas(machine: SimMachine): string | undefined {
   const etcd = machine.plane?.etcd;
   return restartsForEtcdCas(machine) && etcd?.isRunning ? caSetFingerprint(etcd.pool) : writtenEtcdCas(machine);

@@ -15,8 +15,8 @@ function censusOf(bytes: Buffer, watch: string[] = []): Promise<Census> {
   return takeCensus({ snapshot: () => Readable.from([bytes.subarray(0, -5), bytes.subarray(-5)]), watch });
 }
 
-describe('the census of a snapshot', () => {
-  it('counts only the newest revision of each key', async () => {
+describe('counting the objects in an etcd snapshot by encryption key', () => {
+  it('counts only the newest revision of each object', async () => {
     const old = Array.from(
       { length: 700 },
       (_, index) => [`/registry/secrets/a/s${index}`, 'k8s:enc:secretbox:v1:key2:x'] as const,

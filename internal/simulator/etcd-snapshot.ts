@@ -127,7 +127,7 @@ function metaPage(transaction: number, pages: bigint): Buffer {
   meta.writeUInt32LE(MAGIC, 0);
   meta.writeUInt32LE(FORMAT, 4);
   meta.writeUInt32LE(PAGE_BYTES, 8);
-  // 12: flags. 16: the root bucket's page, 24: its sequence.
+  // The flags (offset 12) and the root bucket's sequence (24) stay zero. Offset 16 is the root bucket's page.
   meta.writeBigUInt64LE(ROOT_PAGE, 16);
   meta.writeBigUInt64LE(2n, 32);
   meta.writeBigUInt64LE(pages, 40);

@@ -97,7 +97,7 @@ export function createEtcd(options: {
     linkOneWay(a, b);
     linkOneWay(b, a);
   };
-  // A hot path: it runs for every call of every observation.
+  // Counts the voters without allocating an array, because this runs for every call of every observation.
   const quorum = (): number => {
     let count = 0;
     for (const member of etcd.members) if (!member.learner) count += 1;

@@ -1,9 +1,9 @@
 import { talosHas } from '../../pkg/machineconfig/index.ts';
 import type { SimMachine } from './machine.ts';
 
-/** What sets a physical machine apart from a container. Tests change it at any time. */
+/** Conditions of a physical machine that a container lacks, such as disk and clock faults. Tests may change them. */
 export interface Hardware {
-  /** The config file on STATE cannot be read through the API, as from Talos 1.12. */
+  /** Whether the API refuses to read the config file on the STATE partition, as it does since Talos 1.12. */
   hidesState?: boolean;
   /** Why the STATE volume has failed. A config is then accepted but not saved. */
   stateError?: string | undefined;

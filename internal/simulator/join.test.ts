@@ -36,7 +36,7 @@ function aCluster(target: JoinTarget, options: Partial<WorldOptions> = {}) {
 }
 
 describe('machine.token', () => {
-  it('if unknown to trustd, takes the API of a worker down from its next reboot until trustd gets it', async () => {
+  it('leaves a rebooted worker without a Talos API certificate until trustd has the same token', async () => {
     const { world, cp1, w1, apply, pass } = aCluster('talos-token');
     apply(w1);
     await pass(30);
@@ -73,7 +73,7 @@ describe('cluster.token', () => {
     ]);
   });
 
-  it('is accepted from the cache for ten seconds after its Secret is deleted', async () => {
+  it('stays valid in the API server cache for ten seconds after its Secret is deleted', async () => {
     const { world, cp1, cp2, old, pass, deleteOldSecret } = aCluster('bootstrap-token');
     expect(bootstrapUser(world, cp1, old)?.name).toBe(`system:bootstrap:${old.slice(0, 6)}`);
     deleteOldSecret();
@@ -85,7 +85,7 @@ describe('cluster.token', () => {
   it.each([
     ['1.12.11', true],
     ['1.13.9', false],
-  ])('on Talos %s, a control plane with the old config recreates its Secret: %s', async (talosVersion, isBack) => {
+  ])('has its deleted Secret recreated at boot only before Talos 1.13 (%s: %s)', async (talosVersion, isBack) => {
     const { world, cp2, old, pass, deleteOldSecret } = aCluster('bootstrap-token', { talosVersion, shape: 'legacy' });
     deleteOldSecret();
     beginReboot(world, cp2);
@@ -93,7 +93,7 @@ describe('cluster.token', () => {
     expect(hasBootstrapSecret(world, old)).toBe(isBack);
   });
 
-  it('gets a kubelet a certificate only while its Secret exists', async () => {
+  it('lets a kubelet obtain a certificate only while the bootstrap token Secret exists', async () => {
     const { world, cp1, w1, apply, pass, deleteOldSecret } = aCluster('bootstrap-token');
     deleteOldSecret();
     w1.kubelet.clientIssuer = undefined;
@@ -117,7 +117,7 @@ describe('the cluster identity', () => {
   });
 
   it.each(['typed', 'legacy'] as const)(
-    'partitions a KubeSpan mesh when changed on one node, until try mode rolls back (%s)',
+    'partitions a KubeSpan mesh when changed on one node, until try mode rolls back (%s config)',
     async (shape) => {
       const { world, cp3, apply, pass } = aCluster('cluster-identity', { kubeSpan: true, shape });
       apply(cp3, 'TRY');
@@ -139,7 +139,7 @@ describe('the cluster identity', () => {
   });
 });
 
-it('starts a new apid a few seconds after a restart', async () => {
+it('a simulated apid serves again a few seconds after it is restarted', async () => {
   const { world, w1, pass } = aCluster('talos-token');
   restartApid(world, w1);
   expect(w1.apid.state).toBe('restarting');

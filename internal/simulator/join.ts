@@ -29,16 +29,16 @@ export interface Apid {
 /** Talos waits five seconds before it restarts a service. */
 const APID_RESTART: Span = [5_000, 6_000];
 
-/** An estimate, not a measurement: discovery, then a WireGuard handshake. */
+/** How long a node takes to rejoin the KubeSpan mesh: discovery, then a WireGuard handshake. This is an estimate. */
 const MESH_RECOVERY: Span = [5_000, 30_000];
 
-/** What Talos loads from a config. */
+/** Reads the join secrets of a config, their fingerprints, and whether KubeSpan is enabled. */
 export const joinOf = once((config): LoadedJoin => {
   const secrets = readJoinSecrets(config);
   return { secrets, fingerprints: joinFingerprints(secrets), hasKubeSpan: usesKubeSpan(config) };
 });
 
-/** Loads the join secrets of the active config, and returns whether a target changed. */
+/** Loads the join secrets of the active config. Returns a function that tells whether a given secret changed. */
 export function loadJoin(world: World, machine: SimMachine): (target: JoinTarget) => boolean {
   const [before, next] = [machine.join, joinOf(machine.config)];
   machine.join = next;
@@ -51,7 +51,10 @@ export function loadJoin(world: World, machine: SimMachine): (target: JoinTarget
   return changed;
 }
 
-/** Peers come from the discovery service alone, so a node that cannot reach it has none. */
+/**
+ * Sets when a node's KubeSpan tunnels work again. Peers come only from the discovery service, so a node that cannot
+ * reach it stays out of the mesh and retries.
+ */
 function rejoinMesh(world: World, machine: SimMachine): void {
   const now = world.clock.monotonic();
   if (machine.hardware.cannotDiscover) {
@@ -62,7 +65,7 @@ function rejoinMesh(world: World, machine: SimMachine): void {
   machine.meshJoinedAt = now + draw(world.random(`${machine.name}/mesh/${now}`), MESH_RECOVERY) * world.timing.pace;
 }
 
-/** Whether two nodes have loaded the same value. */
+/** Whether two nodes have loaded the same value of this join secret. */
 export function shares(target: JoinTarget, a: SimMachine, b: SimMachine): boolean {
   return a.join.fingerprints[target] === b.join.fingerprints[target];
 }

@@ -34,7 +34,7 @@ export interface SimKubernetes {
   readonly workloads: Workloads;
   /** `kube-root-ca.crt` by namespace, in PEM. */
   readonly rootCas: Map<string, string>;
-  /** The root CA bundle annotation of that ConfigMap, by namespace. */
+  /** The annotation that Ichor sets on `kube-root-ca.crt` when it writes the root CA bundle there, by namespace. */
   readonly bundledAt: Map<string, string>;
   authentication: AuthenticationMap | undefined;
   /** The namespaces that clients created or changed. Any other has the cluster's creation time. */
@@ -68,7 +68,7 @@ export interface SimKubernetes {
   deleteAuthentication(world: World): void;
 }
 
-/** A leader that is gone is replaced when its lease has run out. */
+/** The duration of kube-controller-manager's leader Lease. A leader that is gone is replaced after this time. */
 const LEASE_MS = 15_000;
 /** How long a new leader takes to publish the root CA. The measured time from a fresh start is 7 s. */
 const PUBLISH_MS = 5_000;
@@ -136,7 +136,7 @@ export function createKubernetes(): SimKubernetes {
       const { kubelet } = machine;
       if (!machine.isUp || machine.isCutOff || !kubelet.isRunning || machine.isStandalone) return;
       if (!isServed(world, machine)) {
-        // A heartbeat that fails again closes every connection of the kubelet (`onRepeatedHeartbeatFailure`).
+        // After repeated heartbeat failures, a kubelet closes all its connections (`onRepeatedHeartbeatFailure`).
         kubelet.upstream = undefined;
         return;
       }

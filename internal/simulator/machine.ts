@@ -34,20 +34,23 @@ export interface Kubelet extends Running {
 
 /** kube-apiserver. It loads its etcd CAs, keys and port at startup, and reloads its other files when they change. */
 export interface ApiServer extends Running {
-  /** The instance with which its pod began; `undefined` while there is no pod. */
+  /** Identifies its pod by the `instance` number of the pod's first process. Undefined while there is no pod. */
   pod: number | undefined;
   etcdPool: readonly Fingerprint[];
   /** The instance of the etcd process that it is connected to. An open connection is never verified again. */
   etcdLink: number | undefined;
-  /** Keys of encryption at rest; the first one writes. */
+  /** The keys for encryption at rest. New values are encrypted with the first one. */
   storageKeys: readonly StorageKey[];
-  /** The same keys, by the resources that they encrypt. */
+  /** The keys of `storageKeys`, grouped by the resources that they encrypt. */
   storageRules: readonly StorageRule[];
-  /** The keys that Talos has rendered since it started. The same config again causes no second restart. */
+  /**
+   * The encryption keys that Talos last wrote to disk, if it has done so since this process started. Applying the same
+   * keys again does not cause a second restart.
+   */
   dueKeys?: readonly StorageKey[] | undefined;
   /** The last instance that could list every Secret. */
   syncedInstance?: number;
-  /** Set while Talos cannot write its key files: the config that they were last written from. */
+  /** While Talos cannot update the API server's key files, the config from which they were last written. */
   staleKeyFiles?: string | undefined;
   /** The machine config that it started with. */
   config: string;
@@ -67,7 +70,7 @@ export interface ControllerManager extends Running {
 /** etcd. It loads its trusted CAs at startup, and its own certificates at every handshake. */
 export interface EtcdProcess extends Running {
   pool: readonly Fingerprint[];
-  /** The CA in the pool that lasts longest. When it expires, the model drops the open connections too. */
+  /** The trusted CA that expires last. When it expires, the simulator also drops etcd's open connections. */
   lastToExpire: Certificate | undefined;
   /** The image, arguments and subnets that it started with. Undefined in simulations where only CAs change. */
   startedWith: string | undefined;
@@ -188,7 +191,7 @@ export interface MachineSeed {
   readonly isStandalone: boolean;
 }
 
-/** A joining node numbers its boots and process instances from its own multiple of this. */
+/** The gap between the boot and process counters of nodes. Each added node counts from its own multiple of this. */
 const APART = 1_000;
 
 /** Creates a node. An existing node is already running with its config loaded, and a new one has yet to boot. */

@@ -99,7 +99,7 @@ function caOf(issuing: Certificate | undefined, accepted: readonly Certificate[]
   return issuing === undefined ? undefined : { issuing, accepted: listed(issuing, accepted, 14) };
 }
 
-/** 1.14 lists the issuing CA first, older versions last. */
+/** Orders CAs as Talos lists them: the issuing CA comes first since Talos 1.14, and last in older versions. */
 function listed(issuing: Certificate | undefined, accepted: readonly Certificate[], minor: number): Certificate[] {
   if (issuing === undefined) return [...accepted];
   const others = accepted.filter((each) => each.fingerprint !== issuing.fingerprint);

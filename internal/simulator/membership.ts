@@ -52,7 +52,7 @@ function vote(world: World, machine: SimMachine, onVoting: () => void): void {
 
 /** Retries until etcd accepts the request, as `talosctl reset` and operators do, then calls `onDone`. */
 function insist(world: World, machine: SimMachine, attempt: () => boolean, onDone: () => void): void {
-  // The node has been replaced.
+  // Stop retrying if the node has been replaced.
   if (world.find(machine.name) !== machine) return;
   if (attempt()) onDone();
   else world.clock.schedule(INSIST_MS, () => insist(world, machine, attempt, onDone));

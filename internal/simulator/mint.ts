@@ -26,7 +26,7 @@ const DAY_MS = 86_400_000;
  * would otherwise dominate their run time. Leaves are cached by CA and subject. No trace hash depends on their bytes.
  */
 export interface Mint extends Issuer {
-  /** When its worlds begin; milliseconds since the epoch. */
+  /** The start time of the simulations that use these certificates, in milliseconds since the epoch. */
   readonly startsAt: number;
   /**
    * Returns a generation of a CA. A run replaces generation 0 with generation 1, and the others are for earlier
@@ -58,7 +58,7 @@ export interface MintOptions {
 /** Creates a mint with `generations` generations of every CA. */
 export async function createMint(generations = 3, options: MintOptions = {}): Promise<Mint> {
   const { startsAt = WORLD_START, madeAt, bornWith } = options;
-  // Leaves are signed once, regardless of the CA's validity. `issue` checks that when it hands one out.
+  // Leaves are signed once, even by an expired CA. `issue` checks the CA's expiry each time it returns a leaf.
   const lasting = { now: startsAt, validityMs: 3_000 * DAY_MS, anySigner: true };
   const cas = new Map<CaTarget, CertificateAndKey[]>();
   const leaves = new Map<Fingerprint, CertificateAndKey>();

@@ -63,7 +63,8 @@ function created(kind: string, status: object): ApiReply {
 }
 
 /**
- * The newest Kubernetes version for each Talos version too old for the simulator's default. Only the metrics show it.
+ * The Kubernetes version for each Talos minor version that is too old to run the simulator's default. It is the newest
+ * that this Talos supports, and appears only in the API server's metrics.
  */
 const OLDER_KUBERNETES: Readonly<Record<number, string>> = { 9: 'v1.32.4', 10: 'v1.33.6' };
 
@@ -93,13 +94,13 @@ function publicKeysOf({ config }: ApiServer): KeyObject[] {
   return tokenKeysOf(config).accepted.map((pem) => publicKeyOf(pem)());
 }
 
-/** Wraps the key in a function, because `once` would freeze it. */
+/** Parses and caches a public key. The key is wrapped in a function, because `once` would otherwise freeze it. */
 const publicKeyOf = once((pem) => {
   const key = createPublicKey(pem.replaceAll('EC PUBLIC', 'PUBLIC'));
   return () => key;
 });
 
-/** Only the signature is checked. */
+/** Whether one of the API server's service-account keys signed this token. The claims are not checked. */
 function isSignedFor(server: ApiServer, token: string): boolean {
   const [header, claims, signature = ''] = token.split('.');
   return publicKeysOf(server).some((key) =>

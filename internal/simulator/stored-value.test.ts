@@ -6,7 +6,7 @@ import { createEncryptionKey } from '../../pkg/pki/index.ts';
 import { snapshotOf } from './etcd-snapshot.ts';
 import { storedValue } from './stored-value.ts';
 
-describe.each(['secretbox', 'aescbc', 'aesgcm'] as const)('two %s keys with the same name', (provider) => {
+describe.each(['secretbox', 'aescbc', 'aesgcm'] as const)('two %s encryption keys with the same name', (provider) => {
   const [old, current] = [1, 2].map((byte) =>
     createEncryptionKey(provider, 'key2', (size) => Buffer.alloc(size, byte)),
   );
@@ -38,7 +38,7 @@ describe.each(['secretbox', 'aescbc', 'aesgcm'] as const)('two %s keys with the 
     expect(keyThatOpens([old, renamed], entryOf('x', renamed))).toBe(renamed);
   });
 
-  it('form separate groups in a census', async () => {
+  it('have their objects counted separately in an etcd snapshot', async () => {
     const snapshot = snapshotOf('3.6.0', [entryOf('a', old), entryOf('b', current), entryOf('c', current)]);
 
     const { groups } = await takeCensus({ snapshot: () => Readable.from([snapshot]), keys: [current] });

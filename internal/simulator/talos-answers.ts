@@ -91,7 +91,7 @@ export function checkApidRestart({ apid }: SimMachine): void {
   if (apid.failsToRestart) throw refusal('refused', 'error pulling metrics');
 }
 
-/** EtcdDefragment. @throws {Refusal} */
+/** Handles EtcdDefragment by dropping the member's free pages. @throws {Refusal} */
 export function defragmentEtcd(world: World, machine: SimMachine): void {
   servingEtcd(world, machine, 'EtcdDefragment');
   dropFreePages(world, machine);
@@ -151,13 +151,13 @@ export function planeOf(machine: SimMachine, call: string): NonNullable<SimMachi
   throw refusal('unsupported', `${call} is only available on control plane nodes`);
 }
 
-/** @throws {Refusal} if the node's etcd is absent, stopped or unhealthy */
+/** Checks that the node's etcd can serve a call. @throws {Refusal} if it is absent, stopped or unhealthy */
 function servingEtcd(world: World, machine: SimMachine, call: string): void {
   if (!planeOf(machine, call).etcd.isRunning) throw refusal('refused', 'etcd is not running');
   if (!world.etcd.isHealthy(machine)) throw refusal('timeout', 'context deadline exceeded');
 }
 
-/** EtcdMemberList. @throws {Refusal} */
+/** Handles the EtcdMemberList call. @throws {Refusal} */
 export function etcdMembers(world: World, machine: SimMachine): readonly EtcdMember[] {
   servingEtcd(world, machine, 'EtcdMemberList');
   // A membership change replaces the array, so it can serve as the cache key.
@@ -172,7 +172,7 @@ const membersOf = shared(({ members }: { readonly members: readonly SimMember[] 
   }),
 );
 
-/** EtcdStatus. @throws {Refusal} */
+/** Handles the EtcdStatus call. @throws {Refusal} */
 export function etcdStatus(world: World, machine: SimMachine): EtcdStatus {
   servingEtcd(world, machine, 'EtcdStatus');
   const { leader } = world.etcd;
@@ -204,7 +204,7 @@ const statusOf = shared(
   }),
 );
 
-/** EtcdAlarmList. @throws {Refusal} */
+/** Handles the EtcdAlarmList call. @throws {Refusal} */
 export function etcdAlarms(world: World, machine: SimMachine): readonly EtcdAlarm[] {
   servingEtcd(world, machine, 'EtcdAlarmList');
   const memberId = memberIdOf(world, machine.name);
@@ -249,7 +249,7 @@ interface ServicesFacts {
   readonly kubelet: number;
   readonly isKubeletRunning: boolean;
   readonly isKubeletHealthy: boolean | undefined;
-  /** Undefined on workers. */
+  /** The instance number of the etcd process. Undefined on workers. */
   readonly etcd: number | undefined;
   readonly isEtcdRunning: boolean;
   readonly isEtcdHealthy: boolean | undefined;
@@ -259,7 +259,7 @@ const servicesOf = sharedByAll(({ boot, kubelet, etcd, ...facts }: ServicesFacts
   const lasting = (id: string): ServiceFact => ({ id, instance: boot, isRunning: true, isHealthy: true });
   const ofPlane = (service: ServiceFact): ServiceFact[] => (etcd === undefined ? [] : [service]);
   const { isKubeletRunning, isKubeletHealthy, isEtcdRunning, isEtcdHealthy } = facts;
-  // By ID, as Talos lists them.
+  // The services are sorted by ID, as Talos lists them.
   return [
     { ...lasting('apid'), instance: facts.apid },
     lasting('auditd'),
@@ -288,7 +288,7 @@ export function containersOf({ name, plane }: SimMachine): readonly ContainerSta
   });
 }
 
-/** Instances of the static pods; undefined for one that does not run. */
+/** The process instance number of each static pod, or undefined if the pod is not running. */
 interface PodsFacts {
   readonly machine: string;
   readonly apiServerPod: number | undefined;

@@ -37,7 +37,10 @@ function beats(world: World): () => void {
   };
 }
 
-/** Each API server adds its CAs once a minute, and soon after its start. */
+/**
+ * Returns the periodic task in which API servers add their CAs to the extension-apiserver-authentication ConfigMap.
+ * Each does so once a minute, and soon after it starts.
+ */
 function publishes(world: World): () => void {
   const published = new Map<string, number>();
   let turn = 0;

@@ -32,7 +32,7 @@ export interface Timing {
   readonly pace: number;
 }
 
-/** The pace of real Talos. */
+/** The durations that were measured on real Talos. */
 export const MEASURED: Timing = {
   controllers: [300, 1_500],
   signing: [200, 1_000],
@@ -51,8 +51,8 @@ export const MEASURED: Timing = {
 };
 
 /**
- * Shorter durations for exhaustive searches. They depend only on the order of events, and their cost grows with the
- * number of observations.
+ * Shorter durations for exhaustive fault searches. A search depends only on the order of events, and its cost grows
+ * with the number of observations.
  */
 export const BRISK: Partial<Timing> = {
   staticPodPoll: [500, 3_000],

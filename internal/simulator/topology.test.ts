@@ -16,7 +16,7 @@ function aWorld() {
   };
 }
 
-it('keeps the Node and etcd member of a lost control plane, and blocks a replacement until that member goes', async () => {
+it('keeps the Node and etcd member of a lost node, and admits a replacement once the member is removed', async () => {
   const { world, pass, nodes, members } = aWorld();
   const cp3 = world.find('cp3');
   loseNode(world, cp3);

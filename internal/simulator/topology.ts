@@ -6,7 +6,7 @@ import type { World } from './world.ts';
 /** How a node leaves: `reset` is graceful, as with `talosctl reset`, and `lost` is without warning. */
 export type Departure = 'reset' | 'lost';
 
-/** The name and address of a machine. What is absent stays as it was. */
+/** The new name and address of a machine. An omitted field keeps its current value. */
 export interface Place {
   readonly name?: string | undefined;
   readonly address?: string | undefined;
@@ -37,8 +37,8 @@ export function destroyNode(world: World, machine: SimMachine): ReturnType<typeo
 }
 
 /**
- * Loses a machine, if it is not lost yet, and boots an empty one in its place. Under the same name, the new kubelet takes
- * over the Node. Under another name, the Node is left behind. `undefined` if etcd cannot lose the machine.
+ * Destroys a machine, if it still exists, and boots an empty one in its place. With the same name, the new kubelet
+ * takes over the Node. With another name, the old Node remains. Returns `undefined` if etcd would lose its quorum.
  */
 export function replaceNode(
   world: World,
@@ -69,7 +69,7 @@ export function moveNode(
   if (name !== machine.name) {
     leaveNodeBehind(world, machine);
     moved.node = undefined;
-    // Its client certificate names the old Node.
+    // Discard the kubelet's client certificate, because it was issued for the old Node name.
     moved.kubelet.clientIssuer = undefined;
   } else if (moved.node !== undefined) moved.node.resourceVersion += 1;
   world.exchange(machine, moved);
@@ -119,7 +119,10 @@ export function leave(world: World, machine: SimMachine, how: Departure, tidyMs:
   if (removeMember !== undefined) world.clock.schedule(tidyMs, () => removeMember(remove));
 }
 
-/** A machine is lost, and `emptyMs` later an empty one boots under its name and address, with its first or last config. */
+/**
+ * Destroys a machine, and `emptyMs` later boots an empty one with the same name and address. The new machine gets the
+ * old one's original (`born`) or latest (`last`) config.
+ */
 export function replace(
   world: World,
   machine: SimMachine,

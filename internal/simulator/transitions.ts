@@ -101,7 +101,7 @@ export function takeUp(world: World, machine: SimMachine): void {
   }
   const { plane } = machine;
   if (plane === undefined) return;
-  // The view names the encryption keys but lacks their bytes.
+  // Read the encryption keys from the config text, because the parsed view has their names but not their bytes.
   const keys = storageKeysOf(machine.config);
   const hasOtherKeys = JSON.stringify(keys) !== JSON.stringify(plane.apiServer.dueKeys ?? plane.apiServer.storageKeys);
   plane.apiServer.dueKeys = keys;
@@ -135,7 +135,7 @@ function restartForEtcdCas(world: World, machine: SimMachine, before: SimMachine
   restartStaticPods(world, machine);
 }
 
-/** The Talos resources that each depend on a single input. */
+/** For each group of config fields, the Talos resources that depend on that group alone. */
 const ALONE: readonly (readonly [keyof OtherInputs, readonly string[]])[] = [
   ['machineNames', ['CertSAN/api']],
   ['apiServerNames', ['CertSAN/k8s']],
@@ -207,7 +207,7 @@ export function restartKubelet(world: World, machine: SimMachine): void {
     const random = world.random(`${machine.name}/kubelet/${kubelet.instance}`);
     kubelet.readyAt = world.clock.monotonic() + draw(random, world.timing.kubeletHealthy);
     if (kubelet.clientIssuer === undefined || !kubelet.trust.includes(kubelet.clientIssuer)) {
-      // This includes a kubelet that stopped before it received its certificate.
+      // Request a new client certificate, also if the kubelet stopped before its last request was answered.
       kubelet.clientIssuer = undefined;
       askForCertificate(world, machine);
     }

@@ -5,7 +5,7 @@ import type { World } from './world.ts';
 /** The address that control planes share if their configs have a virtual IP. */
 export const VIRTUAL_IP = '10.5.0.250';
 
-/** The lease of a candidate's etcd session. */
+/** How long an unreachable control plane stays in the virtual IP election: the lease of its etcd session. */
 const LEASE_MS = 60_000;
 
 interface Candidate {
@@ -14,7 +14,7 @@ interface Candidate {
   renewedAt: number;
 }
 
-/** Talos elects the holder in etcd, where candidates queue in the order in which they came. */
+/** The candidates for the virtual IP in each cluster, in the order in which they joined the election in etcd. */
 const queues = new WeakMap<World['etcd'], Candidate[]>();
 
 /**
@@ -32,7 +32,7 @@ export function electVirtualIp(world: World): readonly Candidate[] {
   for (const machine of world.planes().filter(hasVirtualIp)) {
     const isQueued = queue.some((each) => each.machine === machine && each.boot === machine.boot);
     if (isQueued || machine.isRebooting || machine.isCutOff || !world.etcd.isHealthy(machine)) continue;
-    // A holder that finds its own entry from an earlier boot resigns it.
+    // A node that still holds the virtual IP from an earlier boot gives it up, and joins the end of the queue.
     if (queue[0]?.machine === machine) queue.shift();
     queue.push({ machine, boot: machine.boot, renewedAt: now });
   }
@@ -44,13 +44,16 @@ function hasVirtualIp({ config }: SimMachine): boolean {
   return config.includes(VIRTUAL_IP);
 }
 
-/** The control plane that has the address on its link. */
+/** The control plane that currently holds the virtual IP. */
 export function virtualIpHolder(world: World): SimMachine | undefined {
   const [first] = electVirtualIp(world);
   return first?.machine.boot === first?.boot ? first?.machine : undefined;
 }
 
-/** Talos drops the static pods' statuses when the kubelet stops. The holder then resigns, and queues again. */
+/**
+ * Makes a node give up the virtual IP and rejoin the election. Talos does this when the kubelet stops, because the
+ * statuses of the static pods disappear.
+ */
 export function releaseVirtualIp(world: World, machine: SimMachine): void {
   if (!hasVirtualIp(machine) || virtualIpHolder(world) !== machine) return;
   later(world, machine, [1_200 * world.timing.pace, 2_100 * world.timing.pace], () => {

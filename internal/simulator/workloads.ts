@@ -115,7 +115,7 @@ export function createWorkloads(): Workloads {
     }
   }
 
-  /** Without a free node, a rollout waits for its first new pod for ever. */
+  /** Reconciles a Deployment whose pods need a host port. Its rollout stalls while no node has that port free. */
   function controlWithHostPort(world: World, deployment: SimDeployment, pods: readonly SimPod[]): void {
     const [free] = freeNodes(world, deployment);
     const pending = pods.find(({ node }) => node === undefined);
@@ -146,7 +146,7 @@ export function createWorkloads(): Workloads {
     });
   }
 
-  /** One pod of the DaemonSet at a time is replaced on its machine. */
+  /** Advances the DaemonSet's rollout by replacing one outdated pod on the same node. */
   function restartDaemon(world: World): void {
     const template = workloads.daemonsRestartedAt;
     const old = workloads.pods.find((pod) => pod.owner === 'DaemonSet' && pod.template !== template);

@@ -69,7 +69,7 @@ export interface Foundation<M extends Issuer> {
   readonly onTrace?: (line: TraceLine) => void;
 }
 
-/** One line of the trace. It is symbolic, so that it is identical on every host. */
+/** One line of the simulation's event trace. It has names instead of key material, so it is the same on every host. */
 export interface TraceLine {
   /** Virtual milliseconds since the start. */
   readonly at: number;

@@ -57,7 +57,10 @@ export function refuseUnreadable(world: World, machine: SimMachine, route: Route
   return failure(500, 'InternalError', `Internal error occurred: ${why}`);
 }
 
-/** Every accepted write moves the object to the API server's write key, even if nothing in it changed. */
+/**
+ * After a successful write, records the object as encrypted with the API server's first key. This happens even if the
+ * write changed nothing.
+ */
 export function encryptWritten(
   world: World,
   machine: SimMachine,
@@ -69,7 +72,7 @@ export function encryptWritten(
   storeUnder(world, { resource, namespace, name, key: keysFor(machine, resource)[0] ?? IDENTITY });
 }
 
-/** Records the key of an object. Its revision under another key stays in etcd's history. */
+/** Records which key encrypts an object. If the key changed, the previous revision stays in etcd's history. */
 export function storeUnder(world: World, object: StoredObject): void {
   const { resource, namespace, name } = object;
   const { storage, secrets } = world.kubernetes;

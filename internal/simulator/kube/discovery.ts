@@ -3,7 +3,7 @@ import { groupVersions, RESOURCES } from './registry.ts';
 import type { ApiReply } from './request.ts';
 import { apiVersionOf, type Resource } from './resource.ts';
 
-/** The discovery that Ichor itself uses. The lab serves the full form that kubectl needs. */
+/** Answers the API discovery requests that Ichor sends. The lab serves the full discovery that kubectl needs. */
 export function discover(path: string): ApiReply | undefined {
   if (path === '/version') return { status: 200, body: { gitVersion: KUBERNETES_VERSION } };
   const served = groupVersions().find(

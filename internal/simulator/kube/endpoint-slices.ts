@@ -4,10 +4,10 @@ import { AGE_COLUMN, NAME_COLUMN } from './columns.ts';
 import { listOf } from './fields.ts';
 import { stored } from './stored.ts';
 
-/** Each API server writes the slice every 10 s. */
+/** How often each API server rewrites the EndpointSlice of the `kubernetes` Service. */
 const RECONCILE_MS = 10_000;
 
-/** The addresses that the last edit kept, and when an API server undoes it. */
+/** The addresses that a client's last edit left in the EndpointSlice, and when an API server reverts that edit. */
 const edits = new WeakMap<World['kubernetes'], { readonly kept: readonly unknown[]; readonly until: number }>();
 
 function isEditedOut({ kubernetes, clock }: World, address: string): boolean {

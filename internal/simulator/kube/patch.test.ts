@@ -12,7 +12,7 @@ describe('patches', () => {
     [{ a: [1, 2] }, { a: [3] }, { a: [3] }],
     [{ a: { b: 1 } }, { a: 'text' }, { a: 'text' }],
     [{}, { a: { b: null, c: 1 } }, { a: { c: 1 } }],
-  ])('a merge patch of %j by %j is %j', (before, patch, after) => {
+  ])('patching %j with the merge patch %j gives %j', (before, patch, after) => {
     expect(patched(before, patch, MERGE)).toEqual(after);
   });
 
@@ -33,7 +33,7 @@ describe('patches', () => {
     [{ a: { b: 1 } }, { a: { $patch: 'delete' } }, {}],
     [{ a: 1 }, { $retainKeys: ['a'], b: 2 }, { a: 1, b: 2 }],
     [{ unschedulable: true }, { unschedulable: null }, {}],
-  ])('a strategic merge patch of %j by %j is %j', (before, patch, after) => {
+  ])('patching %j with the strategic merge patch %j gives %j', (before, patch, after) => {
     expect(patched(before, patch, STRATEGIC)).toEqual(after);
   });
 
@@ -52,7 +52,7 @@ describe('patches', () => {
     ],
     [{ a: 1 }, [{ op: 'move', from: '/a', path: '/b' }], { b: 1 }],
     [{ a: { x: 1 } }, [{ op: 'copy', from: '/a', path: '/b' }], { a: { x: 1 }, b: { x: 1 } }],
-  ])('a JSON patch of %j by %j is %j', (before, patch, after) => {
+  ])('patching %j with the JSON patch %j gives %j', (before, patch, after) => {
     const kept = structuredClone(before);
 
     expect(patched(before, patch, JSON_PATCH)).toEqual(after);
@@ -66,7 +66,7 @@ describe('patches', () => {
     [[{ op: 'add', path: '/b/c', value: 1 }], 'there is nothing to hold /b/c'],
     [[{ op: 'grow', path: '/a' }], 'the operation "grow" is not known'],
     [{}, 'a JSON patch is a list of operations'],
-  ])('a JSON patch %j is refused: %s', (patch, why) => {
+  ])('the JSON patch %j is refused with the error "%s"', (patch, why) => {
     expect(() => patched({ a: 1 }, patch, JSON_PATCH)).toThrow(new PatchError(why));
   });
 });

@@ -128,7 +128,7 @@ export const SIGNING_REQUESTS = stored({
   own: ownRequests,
 });
 
-/** API services: one for each group that is served, all of them by the API server itself. */
+/** APIServices: one for each API group. All are local, so none points to an extension API server. */
 export function apiServices(versions: () => readonly { group: string; version: string }[]): Resource {
   const objectOf = ({ group, version }: { group: string; version: string }): KubeObject => ({
     metadata: {

@@ -41,7 +41,7 @@ export interface Resource {
   readonly columns: readonly Column[];
   /** Every object as it is now, in any order. */
   list(world: World): readonly KubeObject[];
-  /** One object, where that is cheaper than the whole list. */
+  /** Finds one object by name. Defined only if that is cheaper than listing all objects. */
   find?(world: World, name: string): KubeObject | undefined;
   /** Stores a new object. Returns a reply only if it rejects the object. */
   create?(world: World, object: KubeObject): ApiReply | undefined;
@@ -60,12 +60,12 @@ export interface Subresource {
   serve(world: World, object: KubeObject, request: ApiRequest): ApiReply;
 }
 
-/** `v1`, or `apps/v1`. */
+/** The `apiVersion` of a resource, such as `v1` or `apps/v1`. */
 export function apiVersionOf({ group, version }: Pick<Resource, 'group' | 'version'>): string {
   return group === '' ? version : `${group}/${version}`;
 }
 
-/** `nodes`, or `deployments.apps`. */
+/** The plural name of a resource with its group, such as `nodes` or `deployments.apps`. */
 export function qualifiedName({ group, plural }: Resource): string {
   return group === '' ? plural : `${plural}.${group}`;
 }

@@ -15,7 +15,7 @@ const pod = {
   status: { phase: 'Running' },
 };
 
-describe('selectors of a list', () => {
+describe('the selectors of a list request', () => {
   it.each([
     ['labelSelector', 'app=web', true],
     ['labelSelector', 'app==web,tier=front', true],
@@ -32,7 +32,7 @@ describe('selectors of a list', () => {
     ['fieldSelector', 'spec.nodeName=w1,status.phase!=Succeeded,status.phase!=Failed', true],
     ['fieldSelector', 'status.phase!=Running', false],
     ['fieldSelector', 'metadata.name=web-1', true],
-  ])('%s %s matches the pod: %s', (kind, selector, picks) => {
+  ])('filter a pod by the %s "%s" (matches: %s)', (kind, selector, picks) => {
     const selected = selectionOf(PODS, undefined, { [kind]: selector });
 
     expect(selected.ok && selected.selection.matches(pod)).toBe(picks);
@@ -48,7 +48,7 @@ describe('selectors of a list', () => {
     [{ fieldSelector: 'spec.other=x' }, 'field label not supported: spec.other'],
     [{ fieldSelector: 'nonsense' }, 'invalid field selector'],
     [{ labelSelector: 'a b c' }, 'unable to parse the label selector "a b c"'],
-  ])('%j is a bad request: %s', (query, message) => {
+  ])('are rejected with status 400 for the invalid query %j, with the message "%s"', (query, message) => {
     const selected = selectionOf(PODS, undefined, query);
 
     expect(selected.ok ? undefined : selected.reply).toMatchObject({
