@@ -92,7 +92,7 @@ export async function anOddCertificate(options: OddOptions = {}): Promise<Certif
   return { certificate: parseCertificate(`${made.toString('pem')}\n`), key: parsePrivateKey(pem) };
 }
 
-/** A P-256 CA under a root that is thrown away. */
+/** An intermediate P-256 CA. The key of the root that signed it is discarded. */
 export async function anIntermediate(name: string, options: OddOptions = {}): Promise<CertificateAndKey> {
   return anOddCertificate({
     subject: `O=Example, CN=${name}`,

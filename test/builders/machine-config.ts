@@ -41,7 +41,7 @@ async function makeMaterial(encryptionKeyName: string): Promise<ClusterMaterial>
   };
 }
 
-/** The change of every target from one generation to the next. */
+/** Builds one change for each CA and key, from its value in `before` to its value in `after`. */
 export function changesBetween(before: ClusterMaterial, after: ClusterMaterial): Change[] {
   return [
     { target: 'talos', old: before.talos, new: after.talos },

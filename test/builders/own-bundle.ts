@@ -4,7 +4,7 @@ import { bundleFromParts, type SecretsBundle } from '../../pkg/bundle/index.ts';
 import type { CertificateAndKey } from '../../pkg/pki/index.ts';
 import { anIntermediate, anOddCertificate, oddKeys } from './certificates.ts';
 
-/** Nine new secrets. */
+/** Generates a bundle of nine new secrets. */
 export async function aNewBundle(now = Date.now()): Promise<SecretsBundle> {
   return (await newBundle(now)).bundle;
 }

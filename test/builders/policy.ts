@@ -24,7 +24,7 @@ type Spec = Partial<z.input<typeof RotationPolicySpec>>;
 type Cluster = { -readonly [Field in keyof ObservedCluster]: ObservedCluster[Field] } & { status: TalosClusterStatus };
 
 export const HOUR = 3_600_000;
-/** A Monday. */
+/** The time at which policy tests start, which is a Monday. */
 export const START = '2026-03-02T00:00:00.000Z';
 export const CHECK_VALUE = '0123456789abcdef';
 
@@ -45,7 +45,7 @@ export function aSeed(revision: number, derivedHere: string = CHECK_VALUE): Obse
   return { bundle, checkValue: derivedHere, keyFingerprint: `key-${revision}`, settings: 'first' };
 }
 
-/** A policy over clusters whose operations the test moves by hand. */
+/** A rotation policy and its clusters, in memory. No rotation runs: the test sets the status of each operation. */
 export class PolicyWorld {
   readonly approvals: object[] = [];
   readonly targets: RunTarget[] = [];
@@ -99,7 +99,10 @@ export class PolicyWorld {
     this.cluster(name).status.conditions = [{ type: 'Ready', status, reason: '', message: '', lastTransitionTime }];
   }
 
-  /** Lets time pass and reconciles once. Returns the actions as text. With `crash`, only the status is stored. */
+  /**
+   * Advances time, reconciles the policy once, and returns its actions as text. With `crash`, the policy's status is
+   * stored but the actions are not carried out.
+   */
   step(afterMs = 0, { crash = false } = {}): string[] {
     this.now += afterMs;
     const { status, actions } = decidePolicy(this);

@@ -44,7 +44,7 @@ export function aCertificate(fingerprint: Fingerprint, overrides: Partial<Certif
   };
 }
 
-/** Old and new certificate authorities of the targets, as the record holds them. */
+/** The old and new CA of each target, as a rotation record holds them. */
 export function material(targets: readonly CaTarget[]): Partial<Record<CaTarget, TargetMaterial>> {
   return Object.fromEntries(
     targets.map((target) => [target, { old: aCertificate(OLD[target]), new: aCertificate(NEW[target]) }]),

@@ -38,7 +38,7 @@ export interface OperationOptions {
   readonly status?: Partial<CaRotationStatus>;
 }
 
-/** Builds a rotation of the given targets in the given stage, with no markers and no change in flight. */
+/** Builds a rotation of the given targets in the given stage. Its status lists no applied or in-flight changes. */
 export function anOperation(options: OperationOptions = {}): TalosOperation {
   const { stage = 'Accepting', targets = ['talos', 'kubernetes'] } = options;
   const status: CaRotationStatus = {
@@ -85,7 +85,7 @@ export function anOperation(options: OperationOptions = {}): TalosOperation {
   };
 }
 
-/** Conditions of a rotation whose waits are over. */
+/** The status conditions of a rotation in which every settle time has passed. */
 const SETTLED: readonly OperationCondition[] = [
   aCondition('AggregatorAccepted', 'True', 1000),
   aCondition('AuthenticationReset', 'True', 1000),

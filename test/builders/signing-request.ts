@@ -4,7 +4,7 @@ import { Pkcs10CertificateRequestGenerator, SubjectAlternativeNameExtension } fr
 
 /** An Ed25519 key pair in WebCrypto's form. */
 export async function aKeyPair(): Promise<webcrypto.CryptoKeyPair> {
-  // Typed as a key or a pair; for Ed25519 it is a pair.
+  // The declared return type is a key or a key pair. For Ed25519 it is always a pair.
   const keys: unknown = await webcrypto.subtle.generateKey({ name: 'Ed25519' }, true, ['sign', 'verify']);
   return keys as webcrypto.CryptoKeyPair;
 }

@@ -46,7 +46,7 @@ export function relabelObjects({ kubernetes }: World, label: Pick<StorageKey, 'p
   for (const [name, object] of atRest) atRest.set(name, { ...object, key: { ...object.key, ...label } });
 }
 
-/** The output of a command that ended as expected. */
+/** Asserts that a command exited with the expected code, and returns its standard output. */
 export function exited({ code, stdout, stderr }: CliRun, expected: keyof typeof EXIT_CODES = 'ok'): string {
   expect(code, stderr).toBe(EXIT_CODES[expected].code);
   return stdout;

@@ -14,10 +14,10 @@ import { output } from '../support/run.ts';
 import { toolPath } from '../tools/tools.ts';
 import { type ClusterMaterial, changesBetween } from './machine-config.ts';
 
-/** Version contracts that Ichor supports, oldest first. */
+/** The Talos config versions (version contracts, as in `--talos-version`) that Ichor supports, oldest first. */
 export const CONTRACTS = ['v1.9', 'v1.10', 'v1.11', 'v1.12', 'v1.13', 'v1.14'] as const;
 
-/** What `talosctl gen secrets` and `gen config` make for one contract. */
+/** The output of `talosctl gen secrets` and `talosctl gen config` for one Talos config version. */
 export interface GeneratedCluster {
   readonly contract: string;
   readonly secretsPath: string;
@@ -26,7 +26,7 @@ export interface GeneratedCluster {
   readonly worker: string;
 }
 
-/** Runs talosctl for one contract in `directory/contract`. */
+/** Generates secrets and configs with talosctl for one Talos config version, in `directory/contract`. */
 export async function generateCluster(contract: string, directory: string): Promise<GeneratedCluster> {
   const folder = join(directory, contract);
   mkdirSync(folder, { recursive: true, mode: 0o700 });
@@ -75,7 +75,7 @@ export function readMaterial(secretsPath: string): ClusterMaterial {
   };
 }
 
-/** The changes from one generated cluster to another's material; the new encryption key gets a name of its own. */
+/** The changes that rotate the secrets of `before` to those of `after`, with a new encryption key named `key3`. */
 export function rotationOf(before: ClusterMaterial, after: ClusterMaterial): Change[] {
   return changesBetween(before, { ...after, encryption: createEncryptionKey('secretbox', 'key3') });
 }

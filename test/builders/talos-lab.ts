@@ -34,7 +34,7 @@ export interface TalosLabShape {
 /** The loopback addresses depend on the process ID, so that concurrent test runs on one host do not collide. */
 const PREFIX = `127.${128 + ((process.pid >> 8) & 0x7f)}.${process.pid & 0xff}`;
 
-/** A tenth of what a boot was measured to take. */
+/** The boot time of a lab node: a tenth of the time measured on real components. */
 const BOOT_SECONDS = 1.3;
 
 /** Starts the lab. Delays are a tenth of those measured on real components. */

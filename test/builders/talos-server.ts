@@ -36,7 +36,7 @@ export interface TalosServerOptions {
 export interface TalosServer {
   readonly address: string;
   readonly port: number;
-  /** What a client needs: trust in the CAs and an admin certificate by the first. */
+  /** The client's TLS identity: the CAs to trust, and an admin certificate signed by the first of them. */
   readonly identity: Identity;
   /** Every call that arrived, oldest first. */
   readonly received: readonly { readonly path: string; readonly metadata: Metadata }[];

@@ -64,7 +64,7 @@ describe('ichor etcd backup', () => {
     await writeFile(file, (await readFile(file, 'utf8')).replace(key, Buffer.alloc(32, 7).toString('base64')));
   }
 
-  it('writes a private, encrypted file, lists it with its key, and prunes older ones', async () => {
+  it('writes an encrypted, owner-only backup, lists it with its encryption key, and prunes older backups', async () => {
     using folder = await backedUp();
 
     const second = await json<Backup>(folder, 'etcd backup now --keep 1');
@@ -83,7 +83,7 @@ describe('ichor etcd backup', () => {
     });
   });
 
-  it('records the versions, and prints them in the command that generates the config', async () => {
+  it('records the Talos and Kubernetes versions, and prints them in the config generation command', async () => {
     using folder = await backedUp();
     const { name, talosVersion, kubernetesVersion } = folder.backup;
 
@@ -153,7 +153,7 @@ describe('ichor etcd backup', () => {
     );
   });
 
-  it('opens backups from before and after a new cluster identity, also from an export', async () => {
+  it('decrypts backups from before and after a cluster identity rotation, also with an exported bundle', async () => {
     using folder = await backedUp();
     await json(folder, `etcd backup decrypt ${folder.backup.name} --to plain.db`);
     const store = await openEmbeddedStore({ directory: folder.path, clock });
@@ -182,7 +182,7 @@ describe('ichor etcd backup', () => {
     expect(await readFile(join(folder.path, 'db.patch.yaml'), 'utf8')).toContain(key);
   });
 
-  it('finds the key of a plain snapshot among keys of the same name, with or without its checksum', async () => {
+  it('finds which of several same-named keys encrypted a raw etcd snapshot, with or without a checksum', async () => {
     using folder = await backedUp();
     await json(folder, `etcd backup decrypt ${folder.backup.name} --to plain.db`);
     const snapshot = await readFile(join(folder.path, 'plain.db'));
@@ -192,7 +192,7 @@ describe('ichor etcd backup', () => {
     await retireKeys(store, [parseEncryptionKey('secretbox', 'key2', key)], { now: 1, operation: 'first' });
     await retireKeys(store, [createEncryptionKey('secretbox', 'key2')], { now: 2, operation: 'second' });
     await replaceKey(folder);
-    // Decrypts again for comparison: a patch starts with the current key, which has just changed.
+    // Decrypt again to get the expected config patch. A patch lists the current key first, and that key just changed.
     await json(folder, `etcd backup decrypt ${folder.backup.name} --to again.db`);
 
     for (const name of ['talosctl.db', 'copy.db']) {

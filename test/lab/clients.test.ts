@@ -68,7 +68,7 @@ describe('ichor cluster clients and access', () => {
     expect(await ichor('cluster clients --since yesterday')).toMatchObject({ code: 2 });
   });
 
-  it('lists nothing on a clean cluster, then an added CA, added tokens and an added admin binding', async () => {
+  it('finds no extra access on a new cluster, and lists a CA, tokens and an admin binding added later', async () => {
     expect(await ichor('cluster access')).toMatchObject({
       code: 0,
       stdout: expect.stringContaining('Found no access'),

@@ -36,7 +36,7 @@ describe('drift in keys and join secrets', () => {
     await check().finally(() => (before === undefined ? rm(file) : writeFile(file, before)));
   }
 
-  it('blocks config apply if the bundle may be the stale side', async () => {
+  it('blocks config apply if the bundle differs from the control planes and may be out of date', async () => {
     const { trustdToken, secretboxEncryptionSecret } = lab.world.bundle;
     expect(await failed()).toEqual([]);
     await withFile(
@@ -59,7 +59,7 @@ describe('drift in keys and join secrets', () => {
     );
   });
 
-  it('is reported for a node with other join secrets, unless a rotation record explains them', async () => {
+  it('is reported for a node whose join secrets match neither the bundle nor an unfinished rotation', async () => {
     const worker = lab.world.find('w1') as SimMachine;
     storeConfiguration(lab.world, worker, renderJoinSecrets(worker.config, other), { staged: false });
     const drift = JOIN_TARGETS.map((target) => `w1, ${target}: does not have the bundle's value`);

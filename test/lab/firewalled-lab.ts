@@ -36,7 +36,10 @@ export async function forwardPort(host: string, port: number): Promise<string> {
   return `127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
-/** Starts a 3+1 lab for the tests of a file, with the means to reach it through a firewall. */
+/**
+ * Starts a lab of three control planes and one worker for a test file. Returns helpers that run Ichor against it with
+ * some addresses blocked.
+ */
 export function firewalledLab() {
   const folder = aFolder();
   let lab: Lab;

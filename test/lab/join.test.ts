@@ -53,7 +53,7 @@ describe.each(['1.14.1', '1.12.11'])('the Talos and Kubernetes clients, on a lab
     home[Symbol.dispose]();
   });
 
-  it('tell an accepted trustd token from a refused one and from no answer', async () => {
+  it('report whether trustd accepted a token, refused it or gave no answer', async () => {
     const { trustdToken: token, talos: ca, etcd } = lab.world.bundle;
     const good = { host, trust: [ca.certificate], token };
     const changes = [{}, { token: OTHER }, { trust: [etcd.certificate] }, { port: 50_002 }];

@@ -11,7 +11,7 @@ const WORKER = /\.31:/;
 const CLUSTER_ENDPOINT = /\.10:/;
 
 describe('Ichor, with a cluster behind a firewall', { timeout: 300_000 }, () => {
-  it.each(['http://me:secret@', 'socks5://'])('connects through the proxy-url %s', async (prefix) => {
+  it.each(['http://me:secret@', 'socks5://'])('connects through a proxy-url of the form %s', async (prefix) => {
     using proxy = await forwardProxy('me:secret');
     edit('talosconfig', /^( +)endpoints:/m, `$1proxy-url: ${prefix}${proxy.address}\n$&`);
     edit('kubeconfig', /^( +)server:/m, `$1proxy-url: ${prefix}${proxy.address}\n$&`);
@@ -20,7 +20,7 @@ describe('Ichor, with a cluster behind a firewall', { timeout: 300_000 }, () => 
     expect(proxy.targets).toEqual(expect.arrayContaining([`${addressOf('w1')}:50000`, `${addressOf('cp3')}:6443`]));
   });
 
-  it('uses an explicit node address', async () => {
+  it('reaches a blocked node at the address given with --node-address', async () => {
     const address = await forwardPort(addressOf('w1'), 50_000);
 
     expect(await rotate(WORKER, '--dry-run', '--node-address', `w1=${address}`)).not.toMatch(
@@ -28,7 +28,7 @@ describe('Ichor, with a cluster behind a firewall', { timeout: 300_000 }, () => 
     );
   });
 
-  it('does not use an explicit address that leads to another node', async () => {
+  it('does not use a --node-address that leads to a different node', async () => {
     const output = await rotate(WORKER, '--dry-run', '--node-address', `w1=${addressOf('cp2')},w9=127.0.0.1:1`);
 
     expect(output).toContain('The address set for w1 is unreachable or leads to another node');
@@ -47,7 +47,7 @@ describe('Ichor, with a cluster behind a firewall', { timeout: 300_000 }, () => 
     expect(lab().world.find('cp2')?.isRebooting).toBe(false);
   });
 
-  it('warns in the plan about a Kubernetes endpoint without a route', async () => {
+  it('warns in the plan if the Kubernetes endpoint is unreachable from this host', async () => {
     expect(await rotate(CLUSTER_ENDPOINT, '--dry-run')).toContain(
       'The Kubernetes endpoint does not work from this host',
     );

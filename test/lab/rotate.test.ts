@@ -8,7 +8,7 @@ import { startLab } from '../../internal/lab/index.ts';
 import { createSystemClock } from '../../pkg/clock/index.ts';
 import { aCliEnvironment, aFolder } from '../builders/cli.ts';
 
-it('replaces all nine secrets after a leak, with shared applies and one write of the bundle', async () => {
+it('replaces all nine secrets after a leak, with five applies to the control plane and one bundle write', async () => {
   const home = aFolder();
   const lab = await startLab({
     directory: home.path,
@@ -63,7 +63,7 @@ it('replaces all nine secrets after a leak, with shared applies and one write of
   await ichor(`etcd backup decrypt ${backup.name} --to restored.db`);
 });
 
-it('plans a rotation after a leak in 45 lines and five warnings, and offers a backup', async () => {
+it('keeps the plan for a rotation after a leak within 45 lines and five warnings, and offers a backup', async () => {
   using home = aFolder();
   await using _lab = await startLab({
     directory: home.path,

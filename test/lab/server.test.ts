@@ -80,14 +80,14 @@ describe('the local server', () => {
     expect(await apiClient(url, { token, grpc: true }).getSession({})).toMatchObject(session);
   });
 
-  it.each([undefined, 'wrong'])('refuses every route with the token %s', async (given) => {
+  it.each([undefined, 'wrong'])('refuses every route if the bearer token is %s', async (given) => {
     const codes = await callEveryRoute(apiClient(url, { token: given }), { cluster, name: 'x' });
 
     expect(new Set(Object.values(codes))).toEqual(new Set(['Unauthenticated']));
   });
 
-  describe('with unfinished requests', () => {
-    /** Resolves with the status of the response, or with `reset`. */
+  describe('with requests whose body never ends', () => {
+    /** Sends a request whose body never ends. Resolves with the response status, or `reset` if the stream is reset. */
     function unfinished(session: ClientHttp2Session, headers: object = {}): Promise<unknown> {
       const path = '/ichor.v1.RotationService/GetSession';
       const stream = session.request({
@@ -107,11 +107,11 @@ describe('the local server', () => {
       return session;
     }
 
-    it.each([{}, { authorization: 'Bearer wrong' }])('refuses %j without waiting for the body', async (headers) => {
+    it.each([{}, { authorization: 'Bearer wrong' }])('returns 401 at once for the headers %j', async (headers) => {
       expect(await unfinished(open(), headers)).toBe(401);
     });
 
-    it('bounds the token reviews in progress, and still serves a user who has signed in', async () => {
+    it('limits concurrent token reviews, and still serves a user who has signed in', async () => {
       await api.getSession({});
       const { authenticate } = access;
       const reviewed = Promise.withResolvers<void>();
@@ -133,7 +133,7 @@ describe('the local server', () => {
       await expect.poll(() => unfinished(session), PATIENT).toBe(401);
     });
 
-    it('bounds the requests of one user, and frees their slots when the client disconnects', async () => {
+    it('limits concurrent requests per user, and frees their slots when the client disconnects', async () => {
       await api.getSession({});
       const session = open();
 
@@ -144,7 +144,7 @@ describe('the local server', () => {
     });
   });
 
-  it('refuses another Origin or Host', async () => {
+  it('refuses a request whose Origin or Host header names another site', async () => {
     expect((await post('GetSession', {}, { Origin: url })).status).toBe(200);
     for (const Origin of ['http://127.0.0.1:1', 'null'])
       expect((await post('GetSession', {}, { Origin })).status).toBe(403);
@@ -178,7 +178,7 @@ describe('the local server', () => {
     ],
     ['not_found', 'cluster other not found', { cluster: 'other' }],
     ['resource_exhausted', '65536', { cluster: 'x'.repeat(70_000) }],
-  ])('answers a bad request with %s: %s', async (code, message, body) => {
+  ])('rejects a bad CreateOperation request with code %s and the message "%s"', async (code, message, body) => {
     expect(await (await post('CreateOperation', { cluster, ...body })).json()).toEqual({
       code,
       message: expect.stringContaining(message),
@@ -201,7 +201,7 @@ describe('the local server', () => {
 });
 
 describe("the server's API for operations", () => {
-  it('spells out the default targets in a plan', async () => {
+  it('plans a rotation of the Talos and Kubernetes CAs if the request names no targets', async () => {
     const { caTargets, plan } = await api.planOperation({ cluster });
 
     expect(caTargets).toEqual(['talos', 'kubernetes']);
@@ -210,7 +210,7 @@ describe("the server's API for operations", () => {
     expect(plan?.downtimeSeconds).toBeGreaterThan(0);
   });
 
-  it('rotates a key and reports on it', async () => {
+  it('rotates the etcd encryption key and returns a report of the operation', async () => {
     const request = { cluster, keyTargets: ['etcd-encryption'] };
     expect(await api.planOperation(request)).toMatchObject({
       caTargets: [],

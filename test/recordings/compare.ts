@@ -93,7 +93,7 @@ const BY_WORKLOADS: readonly string[] = ['publish-root-ca-bundle', 'restart-work
 const BY_TIMING: readonly string[] = ['restart-kubelet'];
 
 function isCompared({ effect, outcome }: RecordedStep): boolean {
-  // A refused effect was not done.
+  // A refused effect changed nothing in the cluster, so it is not compared.
   return ![...BY_CHANCE, ...BY_WORKLOADS, ...BY_TIMING].includes(effect) && outcome !== 'refused';
 }
 
@@ -115,7 +115,10 @@ function orderDifferences(recorded: Recording, replayed: Recording): string[] {
   return [`${after}: recorded ${before[index] ?? 'the end'}, replayed ${now[index] ?? 'the end'}`];
 }
 
-/** Moves a reset that overlapped with the reboots of Dropping to its place in Finalizing. */
+/**
+ * If extension-apiserver-authentication was reset during Dropping, moves that step to its place in Finalizing. Both
+ * orders are valid, so they must compare as equal.
+ */
 function resetInFinalizing(steps: readonly RecordedStep[]): readonly RecordedStep[] {
   const early = steps.find(({ effect, stage }) => effect === 'reset-authentication' && stage === 'Dropping');
   if (early === undefined) return steps;
@@ -147,7 +150,10 @@ function planesOf(machines: Recording['machines']): string[] {
   return machines.filter(({ role }) => role === 'controlplane').map(({ name }) => name);
 }
 
-/** Undoes the move of the leading control plane to the end of Dropping. Any other order is left unchanged. */
+/**
+ * Sorts the control planes' applies in Dropping by node, if only the last one is out of order. The engine applies to
+ * the kube-controller-manager leader last, and the leader is arbitrary. Any other order is left unchanged.
+ */
 function whoeverLeads(steps: readonly RecordedStep[], planes: readonly string[]): readonly RecordedStep[] {
   const place = ({ machine }: RecordedStep): number => planes.indexOf(machine ?? '');
   const isTold = (step: RecordedStep): boolean =>

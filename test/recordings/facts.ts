@@ -108,7 +108,7 @@ const APID: Port = { name: 'apid', port: 50_000, target: 'talos', alpn: ['h2'], 
 const PLANE_PORTS: readonly Port[] = [
   { name: 'trustd', port: 50_001, target: 'talos', alpn: ['h2'], asks: false },
   { name: 'kube-apiserver', port: 6443, target: 'kubernetes', alpn: ['h2'], asks: false },
-  // gRPC alone: Talos gives HTTP/1.1 a port of its own (`--listen-client-http-urls`).
+  // This port serves only gRPC, because Talos moves etcd's HTTP/1.1 to another port (`--listen-client-http-urls`).
   { name: 'etcd', port: 2379, target: 'etcd', alpn: ['h2'], asks: true },
   { name: 'etcd peer port', port: 2380, target: 'etcd', alpn: [], asks: true },
 ];
@@ -191,7 +191,7 @@ async function readServer(means: FactMeans, address: string, server: HttpServer)
   return { [`${name} takes`]: isUnknown ? UNKNOWN : taken.map(({ role }) => role).join(' ') || '-' };
 }
 
-/** Longer than any rotation that is recorded. */
+/** The validity of the client certificates for probes. It is longer than any recorded rotation. */
 const TRIAL_VALIDITY_MS = 12 * 3_600_000;
 
 const leaves = new WeakMap<FactMeans, Map<string, ReturnType<IssueLeaf>>>();

@@ -14,7 +14,10 @@ export interface WatchedMachine {
   readonly role: 'controlplane' | 'worker';
 }
 
-/** The observer uses the engine's own interfaces, so it watches real nodes, labs and simulations in the same way. */
+/**
+ * The observer's dependencies. They are the engine's own interfaces, so it watches real nodes, labs and simulations in
+ * the same way.
+ */
 export interface ObserverOptions extends Pick<FactMeans, 'connections' | 'issueLeaf'> {
   readonly clock: Clock;
   readonly machines: readonly WatchedMachine[];

@@ -76,5 +76,5 @@ export async function startRecorder(options: RecorderOptions): Promise<Recorder>
   };
 }
 
-/** An empty record state. The rotation record has been deleted by now, so the targets come from the operation. */
+/** A store state without a rotation record. A finished rotation has none, so the targets come from the operation. */
 const NOTHING = { material: undefined, bundleReplaced: false, problems: [], otherOperations: [] };

@@ -15,7 +15,7 @@ const Step = z.strictObject({
   outcome: z.enum(['ok', 'refused', 'unknown']),
   /** The number of consecutive attempts. It is absent if there was only one. */
   tries: z.int().optional(),
-  /** kube-apiserver was stopped just before. */
+  /** Set if kube-apiserver was stopped just before this effect. */
   stopsFirst: z.literal(true).optional(),
   /**
    * The resources that were updated and the static pods and services that restarted, until the next effect of this kind
@@ -28,7 +28,7 @@ const Step = z.strictObject({
 
 const End = z.strictObject({
   stage: z.enum(CA_STAGES),
-  /** By target, which CA the bundle holds. */
+  /** For each target, whether the bundle holds the `old` or the `new` CA. */
   bundle: z.record(z.string(), z.string()),
   machines: z.record(
     z.string(),
@@ -87,10 +87,10 @@ const Recording_ = z.strictObject({
  */
 export type Recording = z.infer<typeof Recording_>;
 
-/** See the schema of the same name. */
+/** One effect of the engine, and what it changed on its node. */
 export type RecordedStep = z.infer<typeof Step>;
 
-/** See the schema of the same name. */
+/** The state of the cluster at the end of a recorded rotation. */
 export type RecordedEnd = z.infer<typeof End>;
 
 /** A recording that includes observations of the nodes. */
@@ -98,7 +98,7 @@ export type WatchedRecording = Recording & {
   readonly [Part in 'before' | 'beforehand' | 'end']: NonNullable<Recording[Part]>;
 };
 
-/** See the schema of the same name. */
+/** Facts about a node's PKI, by name. Each value names the CAs involved, such as `old new`. */
 export type Facts = Readonly<z.infer<typeof Facts>>;
 
 /** Parses a recording. If it is invalid, the error names the file and the field. */

@@ -18,7 +18,7 @@ export interface Roles {
   learn(record: RotationRecord): void;
 }
 
-/** Roles in a rotation of a cluster with this bundle; the new CAs are learnt when they are made. */
+/** Creates the mapping of CAs to `old` and `new`. The bundle's CAs are the old ones, and `learn` adds the new ones. */
 export function createRoles(bundle: SecretsBundle): Roles {
   const known = new Map(
     CA_TARGETS.map((target) => [target, [['old', caOf(bundle, target)]] as [Role, CertificateAndKey][]]),

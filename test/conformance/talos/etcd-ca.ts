@@ -10,7 +10,7 @@ import type { Subject } from './target.ts';
 
 const CLIENT_PORT = 2379;
 const PEER_PORT = 2380;
-/** Longer than the 20 s in which a kubelet would find a changed static pod. */
+/** How long to watch for static pod restarts. A kubelet takes up to 20 s to notice a changed manifest. */
 const POD_QUIET_MS = 25_000;
 const ETCD_ONLY = [...ETCD_CHAIN, ...ALWAYS].sort();
 const ETCD_TRUST_FILE = '/system/secrets/etcd/ca.crt';

@@ -7,7 +7,7 @@ import { seeRow } from './rows.ts';
 import { change, PATIENT, until } from './subject.ts';
 import type { Subject } from './target.ts';
 
-/** A port for an etcd argument whose effect is visible from outside the process. */
+/** The port for etcd's `listen-metrics-urls`. An open port shows from outside that the argument has taken effect. */
 const METRICS_PORT = 2_381;
 const METRICS_URL = `http://0.0.0.0:${METRICS_PORT}`;
 const ETCD_SPEC = ['EtcdConfig', 'EtcdSpec'];
@@ -59,7 +59,7 @@ export function etcdFieldsAfterReboot(subject: () => Subject): void {
   });
 }
 
-/** Whether something accepts connections there. */
+/** Whether this port of the node accepts TCP connections. */
 function listens(machine: TalosMachine, port: number): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = connect({ host: machine.address, port, timeout: 5_000 });

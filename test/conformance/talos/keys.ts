@@ -132,7 +132,7 @@ export function keysConformance(subject: () => Subject): void {
       two = createEncryptionKey('secretbox', 'two');
     });
 
-    /** Adds a rule after those that are there. */
+    /** Returns a config edit that appends an encryption rule with these providers. */
     const withRule = (providers: readonly object[]) => (documents: ConfigDocuments) => {
       const document = documents.of('KubeEtcdEncryptionConfig');
       if (document === undefined) throw new Error('this suite needs a KubeEtcdEncryptionConfig');

@@ -155,7 +155,7 @@ function factsOf(subject: () => Subject, changes: StagedChanges) {
       kubeletTrusts: prints((await subject().first.get(KUBELET_SECRETS))?.spec.accepted)?.map(name),
     };
   };
-  /** Which keys and CAs the control plane has, by name, in order. */
+  /** Reads the control plane's other CAs and keys in order, as labels such as `old` and `new`. */
   const otherFacts = async () => {
     const found = await root();
     const aggregator = caOf(await changes.change('kubernetes-aggregator'));

@@ -5,7 +5,7 @@ import { type Lab, startLab } from '../../../internal/lab/index.ts';
 import { realTarget } from './real-target.ts';
 import type { TalosTarget } from './target.ts';
 
-/** A tenth of what a boot was measured to take. */
+/** The boot time of a lab node: a tenth of the time measured on real components. */
 const BOOT_SECONDS = 1.3;
 
 /**

@@ -64,7 +64,7 @@ export const KUBERNETES_ROW = [
 /** A config change that a test applies, checks and reverts. */
 export interface Row {
   readonly edit: (documents: ConfigDocuments) => void;
-  /** What the change updates besides the config itself, named as `moved` names it. */
+  /** The resources and services that the change updates besides the config, in the format that `moved` returns. */
   readonly moves: readonly string[];
   /** Runs extra checks on the node while the change is applied. */
   readonly look?: () => Promise<void>;

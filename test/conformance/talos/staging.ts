@@ -12,7 +12,7 @@ export function signedBy(leaf: Certificate | undefined, ca: CertificateAndKey): 
   return new X509Certificate(leaf.pem).verify(new X509Certificate(ca.certificate.pem).publicKey);
 }
 
-/** Applies the stage of one change, or of several at once. */
+/** Applies one rotation stage to a node's config, for one secret or for several at once. */
 export async function bring(
   machine: TalosMachine,
   change: Change | readonly Change[],

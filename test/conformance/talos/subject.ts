@@ -13,10 +13,10 @@ import type { Subject, TalosTarget } from './target.ts';
 
 const LEASE_HOLDERS = ['pod:kube-controller-manager', 'pod:kube-scheduler'];
 
-/** For tests that wait for reboots and restarted pods; a busy host takes many times as long as an idle one. */
+/** A long timeout for tests that wait for reboots and pod restarts, which take many times longer on a busy host. */
 export const PATIENT = { timeout: 1_800_000 };
 
-/** Makes the clients of a target; `close` ends them. */
+/** Creates a Talos client for each node of the cluster under test. `close` closes them all. */
 export function openSubject(target: TalosTarget): Subject & { close(): void } {
   const machines = new Map(
     target.machines.map((machine) => {
