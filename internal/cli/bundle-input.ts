@@ -10,7 +10,7 @@ export interface BundleInput {
   readonly bytes: Uint8Array;
   /** The input's name in messages. */
   readonly path: string;
-  /** Absent for standard input. */
+  /** The absolute path of the file. Absent for standard input. */
   readonly file: string | undefined;
 }
 

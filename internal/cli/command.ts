@@ -41,7 +41,7 @@ export interface Invocation {
   readonly usedAlias?: boolean;
   readonly environment: CliEnvironment;
   readonly output: Output;
-  /** Every command of the program. A command that imported this list would import itself. */
+  /** Every command of the program. It is passed in, because importing the list from a command would be circular. */
   readonly commands: readonly Command[];
 }
 

@@ -18,7 +18,7 @@ COMP_WORDS=(ichor ${quoted}); COMP_CWORD=${words.length}; _ichor; printf '%s\\n'
 }
 
 describe('completion in bash', () => {
-  it('offers nouns, verbs and options', async () => {
+  it('offers commands, subcommands and options', async () => {
     assert.deepEqual(await offered('cl'), ['cluster']);
     assert.deepEqual(await offered('etcd', ''), ['backup', 'reencrypt']);
     assert.deepEqual(await offered('etcd', 'backup', 'de'), ['decrypt', 'delete']);

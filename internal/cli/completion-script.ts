@@ -19,7 +19,7 @@ export function completionScript(shell: Shell, table: readonly Command[]): strin
   }
 }
 
-/** `--output` and `-o` of `-o, --output <format>`. */
+/** The names of an option, such as `-o` and `--output` for `-o, --output <format>`. */
 function namesOf({ flags }: OptionSpec): string[] {
   return flags.split(/[ ,]+/).filter((part) => part.startsWith('-'));
 }
@@ -114,7 +114,7 @@ function fishScript(commands: readonly Command[]): string {
   return `${[...new Set(lines)].join('\n')}\n`;
 }
 
-/** `etcd` and `etcd backup` for `etcd backup now`. */
+/** The parent commands of a command, such as `etcd` and `etcd backup` for `etcd backup now`. */
 function groupsOf(path: readonly string[]): string[] {
   return path.slice(1).map((_, index) => path.slice(0, index + 1).join(' '));
 }

@@ -21,7 +21,7 @@ async function storedIdentity(target: OpenedTarget): Promise<ClusterIdentity> {
     const { context } = parseTalosconfig(await target.store.readTalosconfig(), 'talosconfig');
     return { name: context, endpoint: (await target.store.endpoints()).join(', ') };
   } catch {
-    // Not every command needs a talosconfig, and those that do report its faults themselves.
+    // Fall back to the directory name. A command that needs the talosconfig reports a missing or invalid one itself.
     return { name: basename(target.directory), endpoint: undefined };
   }
 }

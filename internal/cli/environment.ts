@@ -14,7 +14,7 @@ export interface TextSink {
   readonly rows?: number | undefined;
 }
 
-/** Prompts the user on the terminal. Without a terminal there is no `Ask`, so every prompt returns an answer. */
+/** Prompts the user on the terminal. It exists only if there is a terminal, so a prompt can always be answered. */
 export interface Ask {
   /** Asks a yes-or-no question. Any answer other than yes counts as no. */
   confirm(question: string): Promise<boolean>;

@@ -16,7 +16,7 @@ export type OpenedTarget = OpenCluster | RegisteredCluster;
 export interface TargetOptions extends OpenOptions {
   /** What the command's NAME argument names. Default: the cluster. */
   readonly names?: 'cluster' | 'operation';
-  /** The command changes nothing, so it may use the controller even if the user named nothing. */
+  /** Set if the command changes nothing. It may then fall back to the controller even without a NAME argument. */
   readonly readOnly?: boolean;
 }
 
@@ -41,7 +41,8 @@ export async function openTarget(invocation: Invocation, how: TargetOptions): Pr
     return await openCluster(invocation, how);
   } catch (error) {
     if (!(error instanceof StoreError) || error.kind !== 'missing') throw error;
-    // `rotate-ca --yes` in the wrong directory must not rotate whichever cluster kubectl points to.
+    // Without NAME, only read-only commands fall back to the controller. `rotate-ca --yes` in the wrong directory must
+    // not rotate whichever cluster kubectl points to.
     if (argument === undefined && how.readOnly !== true) throw error;
     const { fallBackToController } = await import('./kubernetes/open-registered.ts');
     return fallBackToController(invocation, names, error);
@@ -56,7 +57,10 @@ export function refuseOptions(options: OptionValues, names: readonly string[], w
   throw new CliError('usage', `--${flag} ${why}`, 'Nothing was changed.');
 }
 
-/** The name that the nodes must report. A TalosCluster is looked up by its own name, which may differ from theirs. */
+/**
+ * The cluster name that the nodes must report, from the NAME argument. `undefined` for a TalosCluster, where NAME is
+ * the resource's name and may differ from the one in the machine configs.
+ */
 export function expectedName(target: OpenedTarget, { argument }: Invocation): string | undefined {
   return target.kind === 'directory' ? argument : undefined;
 }
@@ -67,7 +71,8 @@ export function locationOf(target: OpenedTarget): string {
 }
 
 /**
- * Who is running operations on the cluster. The Helm chart's user roles may not read the Lease that names the replica.
+ * The process or controller replica that runs the cluster's operations. The replica is `unknown` if the user may not
+ * read its Lease, as with the Helm chart's user roles.
  */
 export async function runnerOf(target: OpenedTarget): Promise<Runner | undefined> {
   if (target.kind === 'directory') return liveLockOwner(target.store);

@@ -32,7 +32,7 @@ export function optionGroups({ options }: Command): (readonly [heading: string, 
   return [[UNGROUPED, others] as const, ...grouped].filter(([, members]) => members.length > 0);
 }
 
-/** `output` for `-o, --output <format>`. */
+/** The long name of an option, such as `output` for `-o, --output <format>`. */
 export function longNameOf({ flags }: OptionSpec): string | undefined {
   return /--([\w-]+)/.exec(flags)?.[1];
 }

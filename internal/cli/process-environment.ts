@@ -46,7 +46,7 @@ export function createProcessEnvironment(): CliEnvironment {
   };
 }
 
-/** The first interrupt stops the command between two effects. The second exits immediately. */
+/** Handles an interrupt. The first stops the command after its current step, and the second exits immediately. */
 function leave(leaving: AbortController): void {
   if (leaving.signal.aborted) process.exit(exitCode('detached'));
   leaving.abort();

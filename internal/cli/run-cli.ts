@@ -22,7 +22,7 @@ export async function runCli(
   commands: readonly Command[] = COMMANDS,
 ): Promise<number> {
   let exit: ExitName = 'ok';
-  // Registering every option of every command would slow each start.
+  // Register only the invoked command, because registering every option of every command would slow each start.
   const named = commands.filter(({ path }) => path.every((word, index) => word === argv[index]));
   const program = createProgram(named.length > 0 ? named : commands, {
     environment,

@@ -5,7 +5,7 @@ export type Host = Pick<NodeJS.Process, 'argv' | 'env' | 'execArgv' | 'execPath'
   readonly execve?: (file: string, args: readonly string[], env: NodeJS.ProcessEnv) => void;
 };
 
-/** Commands that roll a change out or read logs, and so produce far more garbage than they keep. */
+/** The long-running commands that get a small heap. Most of what they allocate is short-lived. */
 const LONG: ReadonlySet<string> = new Set([
   'cluster clients',
   'cluster rotate',
@@ -17,9 +17,9 @@ const LONG: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * By default V8's young generation grows to 67 MB, more than all that a rotation keeps, and its old one to twice the
- * live data. `--expose-gc` lets the reader of etcd snapshots free its buffers. V8 reads these flags only when it starts,
- * and a `#!` line cannot carry them everywhere.
+ * Node.js flags that keep the heap small. By default V8's young generation grows to 67 MB, more than a rotation's live
+ * data, and its old generation to twice the live data. `--expose-gc` lets the reader of etcd snapshots free its
+ * buffers. V8 reads these flags only when it starts, and a `#!` line cannot pass them on every system.
  */
 export const SMALL_HEAP_FLAGS = [
   '--max-semi-space-size=4',

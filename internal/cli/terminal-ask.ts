@@ -10,7 +10,7 @@ export async function confirmOnTerminal(
   stderr: TextSink,
   leaving: AbortController,
 ): Promise<boolean> {
-  // The longest answer must fit on the last line too.
+  // Wrap with a placeholder for "yes", so that the typed answer fits on the prompt's last line.
   const prompt = wrapFor(stderr, `${question} [y/N]_yes`).slice(0, -'_yes'.length);
   const answer = await line(`${prompt} `, leaving, process.stderr);
   return /^y(es)?$/i.test(answer.trim());
@@ -44,7 +44,7 @@ async function line(
   } catch (cause) {
     throw new CliError('detached', 'interrupted at a prompt', undefined, cause);
   } finally {
-    // Readline has its own listener, which stops the echo. Without it, the next prompt echoes each key twice.
+    // Remove only our `close` listener. Readline's own stops the echo, or the next prompt would echo each key twice.
     terminal.off('close', onEndOfInput);
     terminal.close();
   }

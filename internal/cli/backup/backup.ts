@@ -76,7 +76,7 @@ export async function backupNow(invocation: Invocation): Promise<ExitName> {
       'warning: a rotation of join secrets is in progress, and the old cluster secret still opens this backup. After a leak, replace it when the rotation is complete.',
     );
   }
-  // An older backup may hold the only readable copy of those objects.
+  // Prune nothing if some objects use an unknown key, because an older backup may hold their only readable copy.
   const deleted = keep === undefined || unknown.length > 0 ? [] : await pruneBackups(store, keep);
   await output.result(
     { ...backup, deleted },
@@ -161,7 +161,10 @@ export async function backupDecrypt(invocation: Invocation): Promise<ExitName> {
   return 'ok';
 }
 
-/** Without the two flags, talosctl generates a config for its own versions, which may be several releases later. */
+/**
+ * The restore step that runs `talosctl gen config`. It pins the Talos and Kubernetes versions of the backup, because
+ * talosctl defaults to its own versions, which may be several releases later.
+ */
 function generateLine({ talosVersion, kubernetesVersion, patch }: DecryptedBackup): string {
   const takesPatch = patch !== undefined && (!talosVersion || talosHas(talosVersion, 'kubernetesDocuments'));
   const command = [

@@ -22,7 +22,7 @@ export function accessLines({ items, unread }: AccessList): string[] {
   ];
 }
 
-/** For a plan: who will be cut off. */
+/** The lines of a plan that list the clients that will lose API access unless they get new credentials. */
 export function previewLines({ clients, complete, limits }: ClientList): string[] {
   const none = complete
     ? 'The logs show no client that this rotation cuts off.'

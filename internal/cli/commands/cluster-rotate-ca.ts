@@ -14,7 +14,10 @@ import {
 } from '../command.ts';
 import { WORKLOAD_OPTIONS } from '../workload-options.ts';
 
-/** Duplicated here so that printing the help does not load the API module. A test checks that the lists match. */
+/**
+ * The values of `--ca`. The list is a copy of the API module's, so that printing the help does not load that module. A
+ * test checks that the lists match.
+ */
 const TARGETS: readonly CaTarget[] = ['talos', 'kubernetes', 'etcd', 'kubernetes-aggregator'];
 
 /** `ichor cluster rotate-ca` */

@@ -12,7 +12,7 @@ import {
 import { EXCLUDE_NODE_OPTION } from '../workload-options.ts';
 import { clusterRotateCa } from './cluster-rotate-ca.ts';
 
-/** Duplicated here so that printing the help does not load the API module. */
+/** The values of `--key`, copied from the API module so that printing the help does not load it. */
 const TARGETS: readonly KeyTarget[] = ['etcd-encryption', 'service-account'];
 
 /** The options that mean the same as in `rotate-ca`. */

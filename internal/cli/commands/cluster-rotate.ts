@@ -4,7 +4,7 @@ import type { Command } from '../command.ts';
 import { clusterRotateCa } from './cluster-rotate-ca.ts';
 import { clusterRotateKey } from './cluster-rotate-key.ts';
 
-/** Duplicated here so that printing the help does not load the API module. */
+/** The values of `--only`, copied from the API module so that printing the help does not load it. */
 const TARGETS: readonly Target[] = [
   'talos',
   'kubernetes',

@@ -36,7 +36,8 @@ export const controller: Command = {
     },
   ],
   async run(invocation) {
-    // Reading this installs the signal handlers. Until then, process 1 of a container ignores SIGTERM.
+    // The `interrupted` getter installs the signal handlers, so read it first. Without them, PID 1 of a container
+    // ignores SIGTERM.
     const { interrupted } = invocation.environment;
     const { runController } = await import('../controller/run-controller.ts');
     return interrupted.aborted ? 'ok' : runController(invocation);

@@ -71,7 +71,10 @@ export async function runConfigApply(invocation: Invocation): Promise<ExitName> 
   return unapproved.length === 0 ? 'ok' : 'check-failed';
 }
 
-/** With nothing to repair, the cluster may still have findings that a repair does not fix. */
+/**
+ * The closing message of a run that changed nothing. If there was nothing to repair, it also lists the findings that a
+ * repair does not fix.
+ */
 async function unchangedText(
   invocation: Invocation,
   cluster: OpenedTarget,
@@ -82,7 +85,10 @@ async function unchangedText(
   return ['Nothing was changed.', ...assessmentLines(invocation, cluster, assessment)].join('\n');
 }
 
-/** Someone else may have written the spec of a TalosOperation, so this host runs only the hook that its user named. */
+/**
+ * Creates the runner of evacuation hooks. For a TalosCluster it runs only the program given with `--evacuation-hook`,
+ * because someone else may have written the spec of the TalosOperation.
+ */
 function hookFor({ environment }: Invocation, cluster: OpenedTarget, named: string | undefined): EvacuationHook {
   const isLocal = cluster.kind === 'directory';
   const directory = isLocal ? cluster.directory : tmpdir();

@@ -7,7 +7,10 @@ import { CliError } from '../cli-error.ts';
 import type { CliEnvironment } from '../environment.ts';
 import type { RegisteredCluster } from '../kubernetes/open-registered.ts';
 
-/** The controller holds the Lease briefly whenever it rechecks a refused operation. */
+/**
+ * How often to retry taking the cluster's Lease. The controller holds the Lease briefly whenever it rechecks a refused
+ * operation.
+ */
 const POLL_MS = 1_000;
 
 /**

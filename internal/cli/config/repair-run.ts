@@ -6,7 +6,7 @@ import { type OpenedTarget, remedyCommands } from '../open-target.ts';
 import { createStepPrinter, stepOf } from '../progress/steps.ts';
 import { requester } from '../requester.ts';
 
-/** How the CLI names a repair and shows its progress. */
+/** The options for running a repair from the CLI: its name, its requester and its progress output. */
 export async function repairRun(invocation: Invocation, cluster: OpenedTarget): Promise<RepairRun> {
   const { clock, interrupted } = invocation.environment;
   const printStep = createStepPrinter(invocation.output, clock, remedyCommands(invocation, cluster));

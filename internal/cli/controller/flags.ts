@@ -9,7 +9,7 @@ export interface ControllerFlags
   readonly listen: { readonly host: string | undefined; readonly port: number };
 }
 
-/** Errors: `usage`, naming the flag. */
+/** Parses the flags of `ichor controller`. Errors: `usage`, naming the invalid flag. */
 export function controllerFlags(options: OptionValues): ControllerFlags {
   const allowedHooks = list(options, 'allowEvacuationHook') ?? [];
   const relative = allowedHooks.find((path) => !path.startsWith('/'));

@@ -18,7 +18,7 @@ export async function runController({ options, environment }: Invocation): Promi
   const { env, clock, workingDirectory, interrupted, version } = environment;
   const { listen, ...flags } = controllerFlags(options);
   const uiAddress = uiAddressOf(options);
-  // On a large host, V8 lets the heap grow to several times its live size between full collections.
+  // Limit heap growth. On a large host, V8 lets the heap grow to several times its live size between full collections.
   setFlagsFromString('--heap-growing-percent=25');
   const log = createStreamLogger(environment.stderr, text(options, 'logLevel') ?? 'info');
   using management = await connectManagement({
@@ -50,7 +50,7 @@ export async function runController({ options, environment }: Invocation): Promi
   log.info('shutting down');
   // The probes keep answering until the current steps have finished.
   await controller[Symbol.asyncDispose]();
-  // Calls to nodes that do not answer would keep the process alive until their deadlines.
+  // Force the exit, because calls to unreachable nodes would keep the process alive until their deadlines.
   setTimeout(() => process.exit(0), 500).unref();
   return 'ok';
 }

@@ -11,8 +11,8 @@ import type { RegisteredCluster } from '../kubernetes/open-registered.ts';
 import { commandFor } from '../open-target.ts';
 
 /**
- * The hand-off of a user who may not read the bundle Secret, and so gets no credentials. It always asks first: if nobody
- * has the new ones, everyone loses access to the cluster.
+ * Acknowledges the hand-off without issuing credentials, for a user who may not read the bundle Secret. It always asks
+ * first: if nobody has the new credentials, everyone loses access to the cluster.
  */
 export async function acknowledgeOnly(invocation: Invocation, cluster: RegisteredCluster): Promise<ExitName> {
   const { environment, options, output } = invocation;

@@ -72,7 +72,10 @@ interface Opened {
   readonly view: ClusterView;
 }
 
-/** Returns the line that says what to do next. */
+/**
+ * Writes the new credentials as `*.new`. If `acknowledged` names an operation, also switches to them and acknowledges
+ * its hand-off. Returns the line that says what to do next.
+ */
 async function handOver(
   invocation: Invocation,
   { cluster, view }: Opened,

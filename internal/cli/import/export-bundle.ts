@@ -43,7 +43,7 @@ const FORMATS: Readonly<Record<string, ExportFormat>> = {
   'changed-fields': 'changed-fields',
 };
 
-/** The commands that the printed steps pass an export to. */
+/** For each `--format`, the command that the user loads the export with. */
 const READERS: Readonly<Record<string, string>> = { terraform: 'terraform import', 'cluster-api': 'kubectl apply' };
 
 /** `ichor cluster bundle-export` */
@@ -60,7 +60,7 @@ export async function runExport(invocation: Invocation): Promise<ExitName> {
   const how = { path: path ?? 'standard output', format, recipients: list(options, 'recipient') };
   const { bundle, ...checked } = format === 'original' ? { warnings: [] } : await checkedForTool(invocation, cluster);
   const warnings = [...(outdated ? [outdatedWarning(outdated)] : []), ...checked.warnings];
-  // Read this first: saving an export may allow the Secrets that it reads to be deleted.
+  // Check for missing keys before the export, because saving it may allow their Secrets to be deleted.
   const missing = format === 'original' ? await missingKeyNotes(cluster.store, cluster.kind === 'deleted') : [];
   const backup = format === 'original' ? await backUp(cluster, how) : undefined;
   const { exported, steps } = backup
@@ -95,7 +95,10 @@ export async function runExport(invocation: Invocation): Promise<ExitName> {
   return 'ok';
 }
 
-/** Secrets with unexported keys outlive their TalosCluster, as when the namespace is deleted. */
+/**
+ * Opens the cluster to export, or its remaining Secrets if the TalosCluster is gone. Secrets with unexported keys
+ * outlive their TalosCluster, as when the namespace is deleted.
+ */
 async function openSource(invocation: Invocation): Promise<OpenedTarget | DeletedCluster> {
   try {
     return await openTarget(invocation, { bundle: true });
@@ -157,7 +160,10 @@ async function checkDestination(
   await checkOverwrite(store, path, existing, isOutdated);
 }
 
-/** The warnings for an export to another tool, and the bundle to export if it is not the stored one. */
+/**
+ * Checks that the bundle may be exported for another tool, and returns the warnings. If no control plane answers during
+ * a rotation, `--format talosctl` also gets a recovery bundle to export instead of the stored one.
+ */
 async function checkedForTool(
   { options, environment }: Invocation,
   cluster: OpenedTarget | DeletedCluster,

@@ -12,9 +12,9 @@ import { CliError } from '../cli-error.ts';
 import { flag, type Invocation, list, text } from '../command.ts';
 import { defaultTalosconfigOf } from '../open-cluster.ts';
 
-/** A bundle and a talosconfig, as the command line names them. */
+/** The bundle and talosconfig to import, read from the sources given on the command line. */
 export interface ImportSource extends NewDirectory {
-  /** With `--offline`, the name and endpoints of the talosconfig context. */
+  /** The cluster's name and endpoint. With `--offline`, they come from the talosconfig context. */
   readonly cluster: VerifiedBundle['cluster'];
   readonly context: string;
   readonly lost?: VerifiedBundle['lost'];
@@ -31,7 +31,8 @@ export async function readImportSource(invocation: Invocation): Promise<ImportSo
   const talosconfig = writeTalosconfig({ context: context.name, contexts: { [context.name]: context } });
   const file = secrets === undefined ? undefined : await readSecrets(invocation, secrets, context.trust);
   const source = { talosconfig, talosconfigPath, context: context.name, origin: file?.origin };
-  // During a rotation the nodes match neither the old keys nor the new ones. The resumed rotation checks every node.
+  // An export of an unfinished rotation is not compared with the nodes, which match neither the old keys nor the new
+  // ones. The resumed rotation checks every node.
   const isPending = file !== undefined && isUnfinished(await readExport(file.document));
   if (isPending)
     output.say(
@@ -56,7 +57,10 @@ export async function readImportSource(invocation: Invocation): Promise<ImportSo
   return { ...source, ...verified };
 }
 
-/** An ignored `--identity` would let the user believe that the imported bundle is encrypted. */
+/**
+ * Rejects the options that have no effect without `--secrets`. An ignored `--identity` would let the user believe that
+ * the imported bundle is encrypted.
+ */
 function refuseUnusedOptions(options: Invocation['options']): void {
   if (flag(options, 'offline')) {
     throw new CliError('usage', '--offline requires --secrets', 'Without it, the bundle is read from a control plane.');
@@ -75,7 +79,7 @@ async function readSecrets(
   const input = await readBundleInput(invocation, '--secrets', name);
   const { bytes, path, file } = input;
   const isEncryptedAgain = list(options, 'recipient') !== undefined && encryptionOf(bytes, path) !== undefined;
-  // The documents of an age export are encrypted again, which needs its recipients.
+  // With `--recipient`, an encrypted input and its attached documents are re-encrypted, which requires `--identity`.
   if (isEncryptedAgain && text(options, 'identity') === undefined) {
     throw new CliError(
       'usage',
@@ -84,6 +88,6 @@ async function readSecrets(
     );
   }
   const extracted = await openBundleInput(invocation, input, { trust });
-  // The path of a shell's process substitution means nothing later.
+  // Do not record a `/dev/fd/` path from process substitution as the origin: it is gone after this command.
   return { ...extracted, path, origin: { ...extracted.source, path: file?.startsWith('/dev/fd/') ? undefined : file } };
 }

@@ -2,7 +2,7 @@ import { KeyRotationSpec, type KeyTarget, keyTargetsOf } from '../../../api/v1al
 import { CliError } from '../cli-error.ts';
 import { flag, list, type OptionValues, text } from '../command.ts';
 
-/** The flag behind each field of the spec, what it takes, and the key that it concerns. */
+/** For each field of the key rotation spec: its flag, the values that it accepts, and the key that it applies to. */
 const FLAGS: Readonly<Record<string, readonly [flag: string, expected: string, target?: KeyTarget]>> = {
   provider: ['--provider', 'secretbox, aescbc, aesgcm or kms', 'etcd-encryption'],
   kms: ['--kms', 'NAME=unix:///PATH', 'etcd-encryption'],
@@ -62,7 +62,7 @@ export function readKeySpec(options: OptionValues): KeyRotationSpec {
   throw new CliError('usage', `${name}: expected ${expected}`);
 }
 
-/** Errors: `usage` for a flag that would have no effect on a new rotation. */
+/** Checks the key options of a new rotation. Errors: `usage` for a flag that would have no effect. */
 export function checkNewRotation(spec: KeyRotationSpec, selector: string): void {
   if (spec.awaitApproval === false) throw new CliError('usage', '--approve: no key rotation is in progress');
   for (const [field, [name, , target]] of Object.entries(FLAGS)) {

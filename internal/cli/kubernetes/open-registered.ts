@@ -38,10 +38,16 @@ export interface RegisteredCluster extends AsyncDisposable {
   isSelfHosted(): Promise<boolean>;
 }
 
-/** Long enough for the only control plane of a self-hosted cluster to reboot. */
+/**
+ * How long Kubernetes calls are retried. It is enough for a reboot of the only control plane of the cluster that runs
+ * the controller.
+ */
 const RETRY_WINDOW_MS = 600_000;
 
-/** A wrong address or a missing CRD looks like a restart, so most commands give up quickly on their first call. */
+/**
+ * How long most commands retry their first Kubernetes call. It is short, because a wrong address or a missing CRD looks
+ * like an API server restart.
+ */
 const FIRST_CALL_WINDOW_MS = 5_000;
 
 /** Opens the TalosCluster that the command line selects. Errors: `not-found`, `usage`, `unreachable`. */
@@ -92,7 +98,10 @@ function givenDirectory({ options, environment }: Invocation): string | undefine
   return given === undefined ? undefined : resolve(environment.workingDirectory, given);
 }
 
-/** The uid keeps clusters of the same name in different namespaces or contexts apart. */
+/**
+ * The default local directory for a TalosCluster's credentials. The uid keeps clusters of the same name in different
+ * namespaces or contexts apart.
+ */
 function defaultDirectory({ environment }: Invocation, { metadata }: TalosCluster): string {
   return join(environment.homeDirectory, '.ichor', 'clusters', `${metadata.name}-${metadata.uid.slice(0, 8)}`);
 }
@@ -120,7 +129,7 @@ function registered(
   };
   return {
     kind: 'controller',
-    // The flags apply to this command's own connections, not to the controller's.
+    // `--k8s-endpoint` and `--node-address` apply to this command's own connections, not to the controller's.
     store: { ...store, access: async () => ({ ...(await store.access()), ...(await ownRoute()), ...access }) },
     client,
     resource,

@@ -74,7 +74,10 @@ function usesDirectory(invocation: Invocation): boolean {
   return true;
 }
 
-/** Here `--context` is kubectl's, and NAME is the user's choice rather than a name to check. */
+/**
+ * Reads the bundle and talosconfig as `cluster import` does, with two differences. `--talos-context` selects the
+ * context, because `--context` is kubectl's here. NAME is the user's choice, so it is not checked.
+ */
 function fromFiles(invocation: Invocation): Promise<Source> {
   const options = { ...invocation.options, context: invocation.options.talosContext };
   return readImportSource({ ...invocation, argument: undefined, options });

@@ -9,7 +9,7 @@ const now = Date.now();
 const [oldCa, newCa] = [await aCa('talos', { now }), await aCa('kubernetes', { now })];
 const answer = () => ({ json: { ok: true } });
 
-/** Calls the server with a kubeconfig that trusts only the old CA, and with a hand-off signed by `ca`. */
+/** Calls the server with a client that trusts only the old CA, and falls back to a kubeconfig issued by `ca`. */
 async function call(server: KubeServer, ca: typeof newCa | undefined) {
   const kubeconfig = ca && (await aKubeconfig(ca, now, { server: 'https://127.0.0.1:1' })).expose();
   const files = { read: async () => ({ kubeconfig, talosconfig: undefined }), path: String };
@@ -21,7 +21,7 @@ async function call(server: KubeServer, ca: typeof newCa | undefined) {
   return client.request({ method: 'GET', path: '/version', doing: 'read the version' }).finally(() => client.close());
 }
 
-it("uses the new credentials at the user's server address once the old CA is gone", async () => {
+it('retries at the same address with the new kubeconfig once the API server has dropped the old CA', async () => {
   await using server = await startKubeServer({ answer, ca: newCa, onlyClientsOf: newCa });
 
   expect(await call(server, newCa)).toEqual({ ok: true });
@@ -37,7 +37,7 @@ it.each([
   expect(server.seen).toEqual([]);
 });
 
-it("connects through the user's server and proxy only if the cluster hosts the controller", async () => {
+it('reuses the server and proxy of the kubeconfig only if the rotated cluster also runs the controller', async () => {
   const { bundle } = await aBundleDocument();
   const state = { bundle, previous: undefined, record: undefined };
   const route = { server: 'https://127.0.0.1:16443', serverName: 'api', proxy: 'http://127.0.0.1:3128' };

@@ -20,7 +20,7 @@ export function commandLength(words: readonly string[]): number {
   const end = words.findIndex((word, index) => {
     const previous = words[index - 1];
     if (previous === undefined) return false;
-    // Next to an option, such a word may be a value or the name of a cluster.
+    // A word in `PROSE` does not end the command next to an option, where it may be a value or a cluster name.
     const isProse = PROSE.has(word) && !previous.startsWith('-') && !words[index + 1]?.startsWith('-');
     return isProse || /.[.,;:)"`]$/.test(previous) || word.startsWith('(');
   });

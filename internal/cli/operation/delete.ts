@@ -49,7 +49,10 @@ export async function deleteOperation(invocation: Invocation): Promise<ExitName>
   return await rollBack(invocation, cluster, name);
 }
 
-/** Without a name, only `delete` falls back to the newest completed operation. */
+/**
+ * The operation to abort or delete. Without NAME and with none in progress, `operation delete` takes the newest
+ * completed operation, and `operation abort` fails.
+ */
 async function operationFor(invocation: Invocation, cluster: OpenedTarget): Promise<TalosOperation> {
   const operation = await findOperation(cluster.store, invocation.argument);
   if (isUnderWay(operation) || invocation.argument !== undefined || invocation.usedAlias === true) return operation;

@@ -29,7 +29,7 @@ export async function explainOperation(invocation: Invocation): Promise<ExitName
   const { phase, conditions, clients } = operation.status;
   const value = { ...explanation, uid, phase, conditions, clients, runner: holder, ...source };
   const advice = adviceText(explanation, remedyCommands(invocation, cluster));
-  // For a finished operation, the same command would start another rotation.
+  // Suggest the resume command only for an unfinished operation. Otherwise it would start another rotation.
   const needsResume = holder === null && isUnderWay(operation) && !operation.spec.paused;
   const resume = commandFor(invocation, cluster, resumeCommand(operation).replace('ichor ', ''));
   const text = [
@@ -46,7 +46,10 @@ export async function explainOperation(invocation: Invocation): Promise<ExitName
   return 'ok';
 }
 
-/** This comes last, so that the advice is on the screen however long the history is. */
+/**
+ * The lines with the operation's state, reason and advice. They are printed last, so that the advice is on the screen
+ * however long the history is.
+ */
 function whyText(explanation: Explanation, source: Diagnosis['source']): string[] {
   const { state, needsSomebody, since, reason, message, advice, effect, next } = explanation;
   return [

@@ -45,7 +45,7 @@ export function operationFactLines({ metadata, spec, status }: TalosOperation): 
   ];
 }
 
-/** `cp1: evacuate since …: NotYet, exit code 75` */
+/** Formats the state of an evacuation hook call, such as `cp1: evacuate since …: NotYet, exit code 75`. */
 function evacuationText({ machine, call, since, answer }: EvacuationStatus): string {
   const said = answer === undefined ? 'no answer yet' : `${answer.outcome}, ${answer.found}`;
   return `${machine}: ${call} since ${since}: ${said}`;

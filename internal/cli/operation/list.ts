@@ -26,7 +26,10 @@ export async function listOperations(invocation: Invocation): Promise<ExitName> 
   return 'ok';
 }
 
-/** A longer list of targets is only counted, so that the table fits 80 columns. `operation get` names them. */
+/**
+ * The maximum width of a list of targets. A longer list is shown as a count, so that the table fits 80 columns.
+ * `operation get` names the targets.
+ */
 const TARGETS_COLUMNS = 16;
 
 function targetsText(targets: readonly string[]): string {

@@ -15,7 +15,10 @@ const TYPICAL_MS: Readonly<Record<Step, number>> = { plane: 15_000, worker: 5_00
 /** The duration of the final verification. */
 const PROOFS_MS = 15_000;
 
-/** The restarts of apid after a new Talos CA, and the last scans of etcd after a new encryption key. */
+/**
+ * The extra time that Finalizing takes for a target: apid restarts after a new Talos CA, and etcd is scanned again
+ * after a new encryption key.
+ */
 const CLEAN_UP_MS: Readonly<Partial<Record<Target, number>>> = { talos: 15_000, 'etcd-encryption': 20_000 };
 
 /** Estimates a rotation's remaining time from the duration of its steps so far. */
@@ -26,7 +29,7 @@ export interface Estimator {
 
 /** The durations, in ms, that are known before this run has measured any. */
 export interface KnownDurations {
-  /** The settle period of Accepting; two minutes if absent. */
+  /** The settle time in the Accepting stage; two minutes if absent. */
   readonly settleMs?: number | undefined;
   /** How long a control plane of this cluster took to reboot in earlier rotations. */
   readonly rebootMs?: number | undefined;
@@ -42,7 +45,7 @@ export function createEstimator({
   let before: { readonly counts: Record<Step, number>; readonly at: number } | undefined;
 
   function costOf(step: Step): number {
-    // The median, because the first step after a wait includes that wait.
+    // Use the median, because the duration of the first step after a wait includes that wait.
     const times = measured[step].toSorted((a, b) => a - b);
     return times[Math.floor((times.length - 1) / 2)] ?? typical[step];
   }
@@ -86,7 +89,10 @@ export function createEstimator({
   };
 }
 
-/** The wait for old tokens can take hours. Only its message says how much of it is left. */
+/**
+ * The time left in the wait for old service-account tokens, which can take hours. It is parsed from the status message,
+ * the only place that has it.
+ */
 function tokenWaitMs({ reason, message }: Picture): number {
   return reason === 'AwaitingTokens' ? Number(/^waiting (\d+) s /.exec(message)?.[1] ?? 0) * 1_000 : 0;
 }

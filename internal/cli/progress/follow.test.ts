@@ -202,12 +202,12 @@ describe('the estimate of the remaining time', () => {
 
     assert.equal(
       createEstimator({ rebootMs: 90_000, settleMs: 2_000 }).look(rolled, 0),
-      // The reboots take 45 s more each, and no part of the settle period outlasts them.
+      // Each of the two reboots takes 45 s longer, and the 75 s of settle time after the reboot no longer apply.
       left + 2 * 45_000 - 75_000,
     );
   });
 
-  it('counts the restarts that give the encryption key its final name', () => {
+  it('includes the API server restarts that rename the new encryption key at the end', () => {
     const picture = { ...onePlane(3), targets: ['talos', 'etcd-encryption'], finalRestarts: 6 } as const;
 
     assert.equal(createEstimator().look(picture, 0), 6 * 15_000 + 50_000);

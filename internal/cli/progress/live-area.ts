@@ -1,19 +1,19 @@
 import type { TextSink } from '../environment.ts';
 
-/** One state of the area. Each text is empty or ends with a newline. */
+/** What one redraw of the live display prints. `above` and `below` are empty or end with a newline. */
 export interface Content {
-  /** Printed once. It stays when the area is redrawn. */
+  /** Text that is printed once above the display, and stays after a redraw. */
   readonly above: string;
-  /** Redrawn each time. None may be wider than the terminal. */
+  /** The lines that are redrawn each time. None may be wider than the terminal. */
   readonly lines: readonly string[];
-  /** Left untouched while it stays the same, so that a command in it can be selected. */
+  /** Text under the display. It is not redrawn while unchanged, so that the user can select a command in it. */
   readonly below: string;
 }
 
 /** The rows at the bottom of a terminal that are redrawn in place. */
 export interface LiveArea {
   draw(content: Content): void;
-  /** Leaves the area as it is. The next one starts under it. */
+  /** Leaves the current rows on the screen. The next `draw` starts below them. */
   release(): void;
 }
 

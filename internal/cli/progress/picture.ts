@@ -31,7 +31,7 @@ export interface Row {
   readonly cells: Readonly<Record<Column, Cell>>;
 }
 
-/** The stages of the whole cluster, in order. */
+/** One stage of the rotation, and whether the cluster has completed it. */
 export interface StageMark {
   readonly stage: Exclude<OperationStage, 'Pending' | 'Done'>;
   readonly state: 'done' | 'current' | 'todo';
@@ -102,7 +102,7 @@ function cellOf(machine: MachineObservation, { operation, decision }: Seen, colu
   const current = CONFIG_STAGES.indexOf(configStageOf(status.stage));
   if (wanted < current || status.stage === 'Done') return 'done';
   if (wanted > current) return 'todo';
-  // The rollout of this column is finished: Accepting's in AwaitingCredentials, and Dropping's in Finalizing.
+  // AwaitingCredentials and Finalizing apply no CA config, so the column before them (Accepting, Dropping) is done.
   if (status.stage !== column && machine.talos.known) return 'done';
   const { etcdRebooting, etcdDraining } = status.caRotation;
   if (etcdRebooting === machine.name) return 'rebooting';

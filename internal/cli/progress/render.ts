@@ -131,7 +131,7 @@ function painter(color: boolean): (text: string, style: Style) => string {
   return (text, style) => (color ? styleText(style, text, { validateStream: false }) : text);
 }
 
-/** `42 s`, `3 min 10 s`, `1 h 5 min`. */
+/** Formats a duration, such as `42 s`, `3 min 10 s` or `1 h 5 min`. */
 export function duration(ms: number): string {
   const seconds = Math.round(ms / 1000);
   if (seconds < 60) return `${seconds} s`;

@@ -6,7 +6,10 @@ import { contextOf } from '../../rotation/tracks.ts';
 import { keyPictureOf } from '../keys/picture.ts';
 import { type Look, type Picture, pictureOf } from './picture.ts';
 
-/** The live display of any operation: the nodes as its leading track shows them, and the stages of all tracks. */
+/**
+ * Builds the live display for any mix of targets. The node rows show the CA rotation if there is one, or else the key
+ * rotation. The list of stages covers all targets.
+ */
 export function rotationPictureOf(look: Look): Picture {
   const { operation, observation } = look;
   const { stage } = operation.status;

@@ -28,7 +28,7 @@ it('prints an expected wait once, and its details only with --verbose', () => {
   expect(linesFor(RESTART, true)).toEqual(RESTART.map(({ message }) => `ProvingMachine: ${message}`));
 });
 
-it('prints the cause of a block, and shows when the rotation moves again', () => {
+it('prints why a rotation is blocked, and prints the current step again once it resumes', () => {
   const lines = linesFor([REFUSED, { ...REFUSED, isBlocked: true }, REFUSED]);
 
   expect(lines[1]).toBe(`blocked, ProvingMachine: ${REFUSED.message}`);

@@ -65,7 +65,7 @@ export function createStepPrinter(
       );
     }
     if (step.isBlocked || output.verbose) printInFull(step);
-    // The heading of the next stage already says that this one is verified, and the summary says how it ended.
+    // Skip StageProved and Completed, because the next stage heading and the final summary already report them.
     else if (step.reason !== 'StageProved' && step.reason !== 'Completed') printOnce(briefly(step));
   };
 }

@@ -8,7 +8,10 @@ import { section } from './plan-text.ts';
 import { staleCopiesFor } from './stale.ts';
 import { followUpLines } from './summary.ts';
 
-/** What is left to do after an abort. If it changed the bundle, that is the same as after a completed rotation. */
+/**
+ * The findings and next steps to print after an abort. If the abort left new join secrets in the bundle, they include
+ * the same steps as after a completed rotation.
+ */
 export async function afterAbort(
   invocation: Invocation,
   cluster: OpenedTarget,

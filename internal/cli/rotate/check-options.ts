@@ -6,7 +6,10 @@ import { type OpenedTarget, refuseOptions } from '../open-target.ts';
 import { evacuationHookOf } from './request.ts';
 import { checkRecipients } from './sealing.ts';
 
-/** These configure the process that runs the rotation, or the files of a cluster directory. */
+/**
+ * The options that are refused with the controller. They configure the process that runs the rotation, or the files of
+ * a cluster directory.
+ */
 const DIRECTORY_OPTIONS = ['settle', 'takeOver', 'recipient', 'log', 'metricsFile'];
 
 /** Checks the options that depend on where the operation runs. Errors: `usage`. */

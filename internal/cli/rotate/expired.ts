@@ -12,7 +12,7 @@ import type { ExitName } from '../exit-codes.ts';
 import { expectedName, type OpenedTarget, remedyCommands } from '../open-target.ts';
 import { section } from './plan-text.ts';
 
-/** What replacing expired CAs needs from the rotate command. */
+/** The inputs that a rotate command passes to `replaceExpired`. */
 export interface Replacing {
   readonly cluster: OpenedTarget;
   readonly request: RotationRequest;
@@ -68,7 +68,8 @@ export async function replaceExpired(invocation: Invocation, replacing: Replacin
     await output.result({ end: 'gone', expired: targets }, `The repair was aborted. To finish, run: ${resume}`);
     return 'abandoned';
   }
-  // The credentials may come from the hand-off of the interrupted operation, which renews them when it ends.
+  // Do not renew the credentials if the repair interrupted a rotation. They may come from its hand-off, and it renews
+  // them when it ends.
   const isOpen = interrupts !== undefined && !isRepair(interrupts.spec);
   if (!isOpen) await replacing.renew();
   const rest = isOpen

@@ -50,7 +50,7 @@ import { staleCopiesFor } from './stale.ts';
 import { storeCommandFor } from './suggest.ts';
 import { summaryOf } from './summary.ts';
 
-/** `interim`: a rotation has finished, and it takes another one to reach the bundle of `--to`. */
+/** The result of one rotation: an exit code, or `interim` if a second one is needed to reach the `--to` bundle. */
 type Ending = ExitName | 'interim';
 
 /** Plans a rotation, asks for confirmation and runs it, or resumes the one in progress. */
@@ -85,7 +85,8 @@ async function rotateOnce(invocation: Invocation, command: RotateCommand, read: 
   const policy = isOnlyKey ? await policyForKey(store) : undefined;
   if (policy !== undefined) return await leaveKeyToPair(invocation, { cluster, view }, policy);
   const [underWay, resumed] = [await operationUnderWay(store), await operationToResume(store, asked)];
-  // A rotation that started before the cluster joined a pair keeps its targets.
+  // After a leak, a pair's policy replaces the shared encryption key, so it is removed from the targets. The exception
+  // is a rotation of that key that started before the cluster joined the pair.
   const hasKey = resumed !== undefined && targetsOfOperation(resumed).includes('etcd-encryption');
   const own = hasKey ? asked : await withoutSharedKey(store, asked);
   const replaced = await replaceExpired(invocation, {
@@ -256,10 +257,11 @@ async function start(
   if (isAlone)
     await offerBackup(offer, plan, invocation, { store, view, clock: environment.clock, directory: cluster.directory });
   const { bundle, record } = await store.readState();
-  // The CAs of an earlier operation's record may have issued the talosconfig, and the bundle lacks them.
+  // Do not renew the talosconfig if an earlier operation left a rotation record. It may have been issued by that
+  // record's new CA, which the bundle lacks.
   const renewed = record === undefined ? await refreshTalosconfig({ files, bundle, now }) : undefined;
   if (renewed?.said !== undefined) output.say(`note: ${renewed.said}`);
-  // TalosOperations share a namespace with those of other clusters, and a name has at most 63 characters.
+  // Prefix the cluster name, because clusters share a namespace. Truncate it to keep the name within 63 characters.
   const prefix = cluster.kind === 'controller' ? `${cluster.store.name.slice(0, 36)}-` : '';
   const created = await startOperation(store, { ...plan, spec }, operationName(now, prefix + request.command), {
     ...annotations,
@@ -281,7 +283,7 @@ async function resume(
   const { clock, interrupted: signal } = environment;
   const commandText = remedyCommands(invocation, cluster);
   await checkAdmitted({ kind: 'resume', operation, request }, { store: cluster.store, view, clock, commandText });
-  // A control plane may be rebooting for this rotation.
+  // Retry the name check, because a control plane may be rebooting for this rotation.
   const onWaiting = (error: Error): void =>
     output.say(`waiting for a control plane to confirm the cluster name: ${error.message}`);
   await checkLiveName(expectedName(cluster, invocation), {
@@ -340,7 +342,7 @@ async function renewCredentials(invocation: Invocation, cluster: OpenedTarget, v
   const { output } = invocation;
   const { clock, interrupted } = invocation.environment;
   const { files, store } = cluster;
-  // A user of the controller who never took credentials should not be left with admin keys on disk.
+  // With the controller, renew only if a local talosconfig exists, so that nobody gets admin keys on disk unasked.
   if (cluster.kind === 'directory' || (await files.read()).talosconfig !== undefined) {
     await tidyCredentials({
       files,
@@ -355,7 +357,10 @@ async function renewCredentials(invocation: Invocation, cluster: OpenedTarget, v
   }
 }
 
-/** A failure is only a warning: the rotation is complete, and the current credentials work. */
+/**
+ * Updates the local talosconfig and kubeconfig after a rotation. A failure is only a warning: the rotation is complete,
+ * and the current credentials work.
+ */
 async function tidyCredentials(
   options: Omit<FinishOptions, 'onWaiting'> & { readonly say: (line: string) => void; readonly command: string },
 ): Promise<void> {

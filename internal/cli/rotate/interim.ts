@@ -3,14 +3,20 @@ import type { ClusterStore } from '../../store/index.ts';
 import { readPartialRotation } from '../../store/source-bundle.ts';
 import { CliError, explainError } from '../cli-error.ts';
 
-/** Whether a finished rotation to a bundle has ended on generated secrets, as the first one after a lost rotation may. */
+/**
+ * Whether a finished `--to` rotation installed generated secrets, so that a second one must install the user's. That
+ * can happen when it replaces an unfinished rotation whose store was lost.
+ */
 export async function wasInterim(store: ClusterStore, operation: TalosOperation): Promise<boolean> {
   if (operation.spec.rotation?.to === undefined) return false;
   const partial = await readPartialRotation(store, (await store.readState()).bundle);
   return targetsOfOperation(operation).some((target) => partial?.remaining.includes(target));
 }
 
-/** Rethrows an error of the second rotation. A refusal would say that nothing was changed, which is no longer true. */
+/**
+ * Rethrows an error of the second of two `--to` rotations. A refusal becomes `check-failed`, because a refusal means
+ * that nothing was changed, and the first rotation has completed.
+ */
 export function afterInterim(error: unknown): never {
   const { exit, message, advice } = explainError(error);
   if (exit !== 'refused') throw error;

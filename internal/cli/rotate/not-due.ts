@@ -7,7 +7,7 @@ import type { ClusterStore } from '../../store/index.ts';
 import { duration } from '../progress/render.ts';
 import type { Shown } from './summary.ts';
 
-/** The result of `--if-older-than` if every secret of the request was rotated within that time. */
+/** The "nothing to do" result if every requested secret is newer than `--if-older-than`, or else `undefined`. */
 export async function notDue(
   store: ClusterStore,
   request: RotationRequest,

@@ -7,10 +7,13 @@ import type { RotationPlan } from '../../operations/plan/plan.ts';
 import type { RotationRequest } from '../../operations/request.ts';
 import type { Invocation } from '../command.ts';
 
-/** Asks a yes-or-no question. The answer is no with `--yes`. */
+/** Asks whether to take an optional step. With `--yes`, the step is declined without a prompt. */
 export type Offer = (question: string) => Promise<boolean>;
 
-/** Offers `Rolling` if the user chose no policy and the default would leave workloads on the old CA. */
+/**
+ * Offers to restart all workloads (`Rolling`) if the user chose no restart policy and the default would leave some on
+ * the old CA.
+ */
 export async function offerRestarts(
   offer: Offer,
   { spec, podsToRestart }: RotationPlan,

@@ -12,7 +12,10 @@ interface Member {
   readonly view: ClusterView;
 }
 
-/** Answers a leak of only the encryption key of a pair. It needs no operation, because the policy replaces the key. */
+/**
+ * Handles a leak of only the encryption key that an Active/Standby pair shares. It records the leak and creates no
+ * operation, because the pair's policy replaces the key.
+ */
 export async function leaveKeyToPair(
   invocation: Invocation,
   { cluster, view }: Member,

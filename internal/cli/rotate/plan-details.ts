@@ -2,7 +2,7 @@ import type { PodsToRestart } from '../../operations/plan/in-cluster.ts';
 import type { CaPlan, PlanStage } from '../../rotation/ca/plan.ts';
 import { someNames } from '../../rotation/names.ts';
 
-/** The steps of one stage of the CAs, for `--verbose`. */
+/** The steps of one stage of a CA rotation, for `--verbose`. */
 export function stepLines(stage: PlanStage): string[] {
   return [
     ...(stage.toldFirst === undefined

@@ -3,7 +3,7 @@ import type { RotationPlan } from '../../operations/plan/plan.ts';
 import type { RotateCommand } from '../../operations/request.ts';
 import { noteText } from '../../rotation/notes.ts';
 
-/** The plan in the shape that a command was released with. `warnings` has the text of every note. */
+/** The plan as JSON. Each rotate command keeps its own released format. `warnings` has the text of every note. */
 export function planJson(command: RotateCommand, { value, podsToRestart }: RotationPlan): object {
   const { notes, lastBackupAt } = value;
   const ca = value.ca && { ...value.ca, podsToRestart };
@@ -12,7 +12,7 @@ export function planJson(command: RotateCommand, { value, podsToRestart }: Rotat
   return { ...released, warnings: notes.map(noteText), notes, lastBackupAt };
 }
 
-/** The same for the result of a dry run. */
+/** The result of a dry run as JSON. Each rotate command keeps its own released format. */
 export function dryRunJson(command: RotateCommand, { value, spec }: RotationPlan, found: DryRun): object {
   const { kubernetes, hasStarted } = found;
   const { ca = [], keys = [], join = [] } = Object.groupBy(found.configs, ({ track }) => track);

@@ -16,13 +16,16 @@ export interface PlanExtras {
   readonly clients?: ClientList | undefined;
   /** Warnings about the copies of the secrets that the rotation does not update. */
   readonly staleLines?: readonly string[];
-  /** With the flags that select this cluster. */
+  /** The etcd backup command to suggest, with the flags that select this cluster. */
   readonly backupCommand?: string;
 }
 
 const STALE_ELSEWHERE = `${COPIES_ELSEWHERE.what} will be stale, and would bring the old secrets back. ${COPIES_ELSEWHERE.refresh}`;
 
-/** What changes, what to check, who is cut off, what is interrupted, and the point of no return. */
+/**
+ * Formats a plan: what changes, what to check, which clients lose access, what is interrupted, and the point of no
+ * return.
+ */
 export function planText(plan: RotationPlan, extras: PlanExtras): string {
   const { value, observation, podsToRestart } = plan;
   const { verbose, staleLines = [], backupCommand = 'ichor etcd backup now' } = extras;
@@ -86,7 +89,7 @@ function keyLines({ value, spec }: RotationPlan): string[] {
   return [`A new key encrypts ${names}, and ${role}.${removed} ${history}.`];
 }
 
-/** After a leak the list is complete, because the user confirms it. */
+/** The nodes of a plan. After a leak, every node is listed with its address, because the user must confirm each. */
 function nodeLines({ nodes, compromised }: Plan): string[] {
   if (compromised) {
     const width = Math.max(...nodes.map(({ name }) => name.length));

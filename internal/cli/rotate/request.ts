@@ -58,7 +58,7 @@ function targetsOf(command: RotateCommand, options: OptionValues): readonly Targ
   throw new CliError('usage', `--${name}: unknown ${noun} "${unknown}"; valid values: ${known.join(', ')}`);
 }
 
-/** Errors: `usage` for a request that cannot start a rotation, or has a flag without effect. */
+/** Validates the request for a new rotation. Errors: `usage` if it selects no secret or has a flag without effect. */
 export function checkNewRequest(request: RotationRequest): void {
   const { command, targets, approveNodes, keys = {} } = request;
   if (command === 'rotate' && targets === undefined)

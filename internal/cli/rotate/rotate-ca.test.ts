@@ -110,7 +110,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
       const done = await run(argv, { env });
 
       assert.equal(done.code, 0, done.stderr + done.stdout);
-      // This store knows only the directory's files, which take precedence from now on.
+      // `store` reads only the new credential files in the directory, which now take precedence over the default ones.
       assert.deepEqual(await store.access(), {
         talosProxy: 'socks5://127.0.0.1:1080',
         kubernetesProxy: 'http://127.0.0.1:3128',
@@ -225,7 +225,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     assert.deepEqual(await store.listOperations(), []);
   });
 
-  it('leaves the credentials unchanged if a rotation record remains without its operation', async () => {
+  it('leaves the credential files unchanged if rotation.yaml exists but its operation was removed', async () => {
     using folder = aClusterFolder();
     const { run } = await aCluster(folder);
     await run([...ROTATE, '--yes']);
@@ -244,7 +244,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     );
   });
 
-  it('keeps an orphaned rotation record when the next operation is deleted before it starts', async () => {
+  it('keeps the rotation.yaml of a removed operation when a later operation is deleted before it starts', async () => {
     using folder = aClusterFolder();
     const { run, store, machine } = await aCluster(folder);
     await run([...ROTATE, '--yes']);
@@ -323,7 +323,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     assert.deepEqual([await store.listOperations(), machine.applied], [[], []]);
   });
 
-  it('resumes from the record of a force-removed operation, and refuses other targets', async () => {
+  it('resumes from rotation.yaml after its operation was force-removed, and refuses to rotate other CAs', async () => {
     using folder = aClusterFolder();
     const { run, store, bundle } = await aCluster(folder);
     await run([...ROTATE, '--yes']);

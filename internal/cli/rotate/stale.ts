@@ -8,14 +8,14 @@ import type { OpenCluster } from '../open-cluster.ts';
 import type { OpenedTarget, Suggesting } from '../open-target.ts';
 import { storeCommandFor } from './suggest.ts';
 
-/** `brief` is a summary that lists only the copies that Ichor has found. */
+/** Where the stale copies are printed. `brief` is a short summary that lists only those that Ichor has found. */
 type Part = 'plan' | 'summary' | 'brief';
 
 interface StaleCopies {
   readonly staleCopies: readonly object[];
-  /** For a plan, one warning for each copy that Ichor has found. For a summary, a section. For `brief`, one step each. */
+  /** The text to print: a warning for each copy found (`plan`), a section (`summary`), or a step for each (`brief`). */
   readonly lines: readonly string[];
-  /** For the operation, so that its summary names the same files. */
+  /** Annotations that record the stale files on the operation, so that its summary names the same ones as its plan. */
   readonly annotations: Readonly<Record<string, string>>;
 }
 
@@ -58,13 +58,16 @@ export async function staleCopiesFor(
   return { staleCopies, lines, annotations: staleAnnotations(local) };
 }
 
-/** Names the cluster directory once, if all of the files are in it. */
+/** Formats the "Now stale" line. If all the files are in the cluster directory, it prints that path only once. */
 function nowStale(what: string, directory: string): string {
   const isInside = what.split(', ').every((file) => file.startsWith(`${directory}/`));
   return isInside ? `Now stale in ${directory}: ${what.replaceAll(`${directory}/`, '')}` : `Now stale: ${what}`;
 }
 
-/** A decrypted `secrets.yaml` that was left beside a SOPS bundle takes precedence over it. */
+/**
+ * Warns about other bundle files in the directory, which Ichor does not update. For example, a decrypted `secrets.yaml`
+ * that was left beside a SOPS bundle takes precedence over it.
+ */
 async function unusedBundles({ directory, store }: OpenCluster, part: Part): Promise<string[]> {
   const used = relative(directory, (await store.readBundle()).path);
   const advice =

@@ -33,7 +33,7 @@ export interface Shown {
 interface Completed {
   readonly command: RotateCommand;
   readonly operation: TalosOperation;
-  /** Absent if a controller ran the operation. */
+  /** The last observation of the cluster. Absent if a controller ran the operation. */
   readonly observation: Observation | undefined;
 }
 
@@ -98,7 +98,10 @@ export async function summaryOf(
   };
 }
 
-/** One row for each secret. A brief summary counts the secrets with the best result instead, if most have it. */
+/**
+ * One result row for each secret. If the cluster refused most of the old secrets, a brief summary merges those into one
+ * row with their count.
+ */
 function resultLines(secrets: readonly SecretRow[], isBrief: boolean): string[] {
   const row = (name: string, result: SecretRow['result']): string => `  ${name.padEnd(23)}${RESULTS[result]}`;
   const refused = secrets.filter(({ result }) => result === 'refused');
@@ -109,7 +112,7 @@ function resultLines(secrets: readonly SecretRow[], isBrief: boolean): string[] 
   ];
 }
 
-/** What a brief summary leaves to the report. */
+/** The indirect checks, fingerprints and key details. A brief summary omits them, because the report has them. */
 function detailLines(
   { status: { keyRotation } }: TalosOperation,
   completion: Completion,
@@ -124,7 +127,7 @@ function detailLines(
   ];
 }
 
-/** What the table cannot show: where the verification fell short, and the nodes that were left out. */
+/** Caveats to the result table: incomplete checks, failed apid restarts, and the nodes that were left out. */
 function limitLines(operation: TalosOperation, { probes }: Evidence, { next }: Assessment): string[] {
   const leftOut = leftOutNote(operation);
   return [
@@ -134,7 +137,7 @@ function limitLines(operation: TalosOperation, { probes }: Evidence, { next }: A
   ].filter((line) => typeof line === 'string');
 }
 
-/** Each step, with the command that does it for this cluster. */
+/** Formats the user's next steps, each with the command that does it for this cluster. */
 export function followUpLines(invocation: Invocation, cluster: OpenedTarget, steps: readonly FollowUp[]): string[] {
   return steps.map(({ text, command: words }) => {
     const suggest = words?.startsWith('cluster bundle-export') ? storeCommandFor : commandFor;

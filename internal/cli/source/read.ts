@@ -14,10 +14,13 @@ import type { OpenedTarget } from '../open-target.ts';
 const SECRET_PREFIX = 'secret/';
 const PIPED = 'the piped bundle';
 
-/** Reads the bundle that `--to` names. `chosen` selects among several bundles, as an earlier run did. */
+/**
+ * Reads the bundle that `--to` names. If the input holds several, `chosen` is the fingerprint of the one that an
+ * earlier run used.
+ */
 export type SourceReader = (cluster: OpenedTarget, given: string, chosen?: string) => Promise<Source>;
 
-/** Reads only once: a command may run two rotations, and a pipe cannot be read again. */
+/** Creates a reader that caches the `--to` bundle: a command may run two rotations, and a pipe can be read once. */
 export function sourceReader(invocation: Invocation): SourceReader {
   let source: Source | undefined;
   return async (cluster, given, chosen) => {
@@ -60,7 +63,10 @@ function parse({ environment }: Invocation, given: string): { location: string; 
   return { location, part: given.slice(at + 1), isFile: exists(location) };
 }
 
-/** A path such as `/dev/fd/63` is a pipe. `/dev/shm` holds ordinary files, and is a usual place for keys. */
+/**
+ * The name of a `--to` input in messages. Paths such as `/dev/fd/63` count as pipes. `/dev/shm` does not: it holds
+ * ordinary files, and is a usual place for keys.
+ */
 function labelOf(location: string): string {
   return location === '-' || /^\/(dev|proc)\/(?!shm\/)/.test(location) ? PIPED : printable(basename(location));
 }
@@ -84,7 +90,7 @@ export async function checkSameSource(
   const isSameName = to.secretRef
     ? location === SECRET_PREFIX + to.secretRef.name
     : `${to.name} (`.startsWith(`${labelOf(location)} (`);
-  // The controller has not read its Secret yet.
+  // There is no fingerprint to compare until the controller has read the `--to` Secret, so the name is enough.
   if (to.fingerprint === undefined && isSameName) return;
   const source = await read(cluster, given, to.fingerprint).catch((error: unknown) => {
     if (!isSameName) throw error;
@@ -93,6 +99,6 @@ export async function checkSameSource(
   if (source === undefined) return;
   if (secretsFingerprint(source.bundle) !== to.fingerprint)
     throw refusal(`${sourceName(to)} as it was at the start, and --to holds other secrets`);
-  // Restores a copy that was lost before the records were written.
+  // Save the `--to` bundle again, in case the store's copy was lost before the rotation records were written.
   if (status.stage === 'Pending' && to.secretRef === undefined) await saveSourceBundle(cluster.store, source.bundle);
 }

@@ -18,7 +18,7 @@ export async function requestWithSource(
   if (given === undefined) return request;
   if (underWay !== undefined) {
     await checkSameSource(invocation, { cluster, read }, given, underWay);
-    // The first run skipped the named secrets that did not differ.
+    // Accept extra targets on a resume: the first run dropped those that already matched the `--to` bundle.
     const isSame = targetsOfOperation(underWay).every((target) => request.targets?.includes(target));
     return isSame ? { ...request, targets: undefined } : request;
   }

@@ -8,7 +8,10 @@ import type { OpenedTarget } from '../open-target.ts';
 import { refuseOwnFile } from '../own-files.ts';
 import { openMetricsFile } from '../progress/metrics-file.ts';
 
-/** The admin credentials on this host. For a file that is missing here, what the TalosCluster has noted. */
+/**
+ * The state of the admin talosconfig and kubeconfig on this host. For a missing file, it shows the expiry that is
+ * recorded on the TalosCluster.
+ */
 export async function adminCredentials(cluster: OpenedTarget, now: number): Promise<FileStanding[]> {
   const noted = cluster.kind === 'controller' ? adminExpiries(cluster.resource) : [];
   return (await credentialStanding(cluster.files, await cluster.store.readState(), now)).map((local) => {
@@ -29,7 +32,8 @@ export async function writeStatusMetrics(
   if (given === undefined) return;
   const path = resolve(environment.workingDirectory, given);
   await refuseOwnFile(path, cluster.directory);
-  // The nodes report the cluster's name only while they are reachable, and the metric matters most when they are not.
+  // Label the metrics with the store's name, not the one that the nodes report. The metrics matter most when the nodes
+  // are unreachable.
   const name = cluster.kind === 'controller' ? cluster.store.name : basename(cluster.directory);
   await (await openMetricsFile(path, (line) => output.say(line))).write(
     statusMetrics(name, status, environment.clock.now()),

@@ -7,7 +7,7 @@ import { type OpenedTarget, remedyCommands } from '../open-target.ts';
 
 const LABELS: Partial<Record<Finding['kind'], string>> = { Exposed: 'EXPOSED: ', Drift: 'Drift: ' };
 
-/** The findings that get a notice: one for each cause, or with `--verbose` all of them with their errors. */
+/** The findings to print: only the root causes, or with `--verbose` all findings with their error details. */
 export function shownFindings({ output }: Pick<Invocation, 'output'>, findings: readonly Finding[]): Finding[] {
   if (!output.verbose) return findings.filter(({ causedBy }) => causedBy === undefined);
   return findings.map((each) => (each.detail ? { ...each, message: `${each.message} (${each.detail})` } : each));
@@ -25,7 +25,10 @@ export function assessmentLines(
   ];
 }
 
-/** The assessment that closes a command. The command's work is done, so a failure to read the cluster is only a finding. */
+/**
+ * Assesses the cluster at the end of a command. The command's work is done, so a failure to read the cluster becomes a
+ * finding, not an error.
+ */
 export async function closingAssessment({ environment }: Invocation, { store }: OpenedTarget): Promise<Assessment> {
   try {
     const ports = { store, connections: await environment.connections(), clock: environment.clock };

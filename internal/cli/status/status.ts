@@ -48,7 +48,7 @@ export async function showStatus(invocation: Invocation): Promise<ExitName> {
   const failed = expiresBefore === undefined ? undefined : failedChecks(status, expiresBefore);
   const shown = shownFindings(invocation, status.findings);
   const checks = expiresBefore === undefined ? [] : failedChecks({ ...status, findings: shown }, expiresBefore);
-  // The drift has a section of its own, and with --check each finding is a failed check.
+  // Print each finding once: drift in its own section, or with --check every finding as a failed check.
   const drift = failed ? [] : shown.filter(({ kind }) => kind === 'Drift').map(({ message }) => message);
   const findings = failed ? [] : status.findings.filter(({ kind }) => kind !== 'Drift');
   const lines = [
@@ -69,7 +69,7 @@ interface Status extends ClusterStatus {
   readonly credentials: readonly { readonly file: string; readonly standing: string }[];
 }
 
-/** A controller that has stopped checking the cluster would miss the next problem, so that is a finding too. */
+/** Adds a finding if the controller has stopped refreshing the cluster's status, since it would miss new problems. */
 function withStaleness({ findings, next }: Assessment, { stale, next: step }: BelievedStatus): Partial<Assessment> {
   if (stale === undefined || step === undefined) return {};
   return { findings: [...findings, stale], next: next ?? { action: 'fix', description: step.description } };

@@ -40,7 +40,7 @@ export function nodeTable(machines: readonly MachineStatus[]): string {
   return [textTable([heading, ...rows]), ...problems].join('\n');
 }
 
-/** One state if the node's CAs share it. Otherwise each state other than `in sync`, with its CAs. */
+/** Summarizes a node's CAs: one state if they all share it, or else each state other than `in sync` with its CAs. */
 function caStates(standing: MachineStatus['standing']): string {
   const stateOf = (target: CaTarget): string | undefined => CA_STATES[standing[target] ?? ''];
   const groups = [...Map.groupBy(CA_TARGETS.filter(stateOf), stateOf)];
@@ -51,7 +51,7 @@ function caStates(standing: MachineStatus['standing']): string {
     .join('; ');
 }
 
-/** Any other value is the message of the Node's Ready condition. */
+/** Whether a Node's state is the message of a failing Ready condition, rather than one of the three fixed values. */
 function isNotReady(node: string): boolean {
   return !['Ready', 'unknown', 'no Node'].includes(node);
 }

@@ -21,7 +21,7 @@ export function uiAddressOf(options: OptionValues): ListenAddress | undefined {
   );
 }
 
-/** Every replica serves the UI, whichever of them runs an operation. */
+/** Starts the controller's web UI. Every replica serves it, not only the one that runs an operation. */
 export async function serveControllerUi(
   context: ControllerContext,
   address: ListenAddress,

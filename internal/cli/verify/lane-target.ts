@@ -11,7 +11,10 @@ import type { RegisteredCluster } from '../kubernetes/open-registered.ts';
 import { credentialsOf } from '../open-cluster.ts';
 import { type OpenedTarget, selectionOf } from '../open-target.ts';
 
-/** The verification polls the audit trail as fast as it can, which suits a file but not an API server. */
+/**
+ * The delay for each read of the audit trail from Kubernetes. The verification polls in a tight loop, which suits a
+ * file but not an API server.
+ */
 const AUDIT_POLL_MS = 250;
 
 /** Gives the checks of `ichor cluster verify` access to a cluster in either store. */

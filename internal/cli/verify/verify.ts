@@ -35,7 +35,7 @@ export async function runVerification(invocation: Invocation): Promise<LaneRepor
   };
   const problem = problemWith(choices);
   if (problem !== undefined) throw new CliError('usage', problem);
-  // No passphrase prompt: the `ichor` processes under test could not repeat it.
+  // Do not prompt for a passphrase, because the `ichor` child processes under test could not prompt for it too.
   await using target = await openTarget(invocation, { bundle: false });
   const heading = await prepare(invocation, target);
   const stamp = new Date(clock.now()).toISOString().replaceAll(/[-:]/g, '').slice(0, 15);

@@ -4,7 +4,7 @@ import type { Invocation } from '../../command.ts';
 import type { ExitName } from '../../exit-codes.ts';
 import { labDirectory } from './lab-of.ts';
 
-/** How long a lab may take to end. */
+/** How long to wait for the lab process to stop. */
 const END_MS = 15_000;
 
 const LOOK_MS = 50;
