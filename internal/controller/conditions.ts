@@ -8,7 +8,10 @@ export function verdict(status: Verdict['status'], reason: ResourceReason, messa
   return { status, reason, message };
 }
 
-/** During a rotation nodes restart and differ from the bundle on purpose. The operation reports on them. */
+/**
+ * The Unknown condition that is reported while an operation runs. Nodes then restart and differ from the bundle on
+ * purpose, and the operation's status reports on them.
+ */
 export function rotating({ metadata, spec }: TalosOperation): Verdict {
   return verdict('Unknown', `${spec.type}InProgress`, `operation ${metadata.name} is running`);
 }

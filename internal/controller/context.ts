@@ -27,7 +27,7 @@ export interface ControllerOptions {
   readonly allowedHooks: readonly string[];
   /** The environment variables that hooks run with. */
   readonly env: Readonly<Record<string, string | undefined>>;
-  /** For crash tests: called once per operation, between the first boot-ID marker and its reboot call. */
+  /** For crash tests: called before an operation's first reboot request, after the node's boot ID is recorded. */
   readonly beforeFirstReboot?: (() => void) | undefined;
 }
 

@@ -38,7 +38,10 @@ const SHUTDOWN_MS = 10_000;
 /** One running replica. Disposing of it lets the current steps finish and releases the Leases. */
 export interface Controller extends AsyncDisposable {
   readonly context: ControllerContext;
-  /** Undefined if the caches are filled and the CRDs are current. An API server restart does not affect readiness. */
+  /**
+   * Why the readiness probe fails, or `undefined` if the caches are filled and the CRDs are current. An API server
+   * restart does not affect readiness.
+   */
   whyNotReady(): string | undefined;
 }
 

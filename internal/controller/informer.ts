@@ -36,7 +36,7 @@ export function clusterOf({ metadata, spec }: Resource): ObjectName {
   return { namespace: metadata.namespace, name: clusterRef?.name ?? metadata.name };
 }
 
-/** Watches each namespace separately, so that it needs no right outside them. */
+/** Starts an informer. It watches each of `namespaces` separately, so that it needs no RBAC permission outside them. */
 export function startInformer<T extends Resource>(type: ObjectType, options: InformerOptions): Informer<T> {
   if (options.namespaces === undefined) return startIn(undefined, type, options);
   const informers = new Map([...new Set(options.namespaces)].map((each) => [each, startIn<T>(each, type, options)]));
@@ -135,7 +135,8 @@ class ManagedWatch extends Watch {
       } catch (error) {
         log.warn('watch interrupted', { error: String(error) });
         await pause(clock, 1_000, signal);
-        // 410 makes the informer list again. After an etcd restore, its resource version would never be reached.
+        // Report 410 Gone, so that the informer lists again instead of resuming. After an etcd restore, the server
+        // would never reach the informer's last resource version.
         return { statusCode: 410 };
       }
     };

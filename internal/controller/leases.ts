@@ -23,7 +23,10 @@ const CALL = { deadlineMs: 4_000 };
 
 /** A Lease that is renewed in the background. Disposing of it releases it. */
 export interface HeldLease extends AsyncDisposable {
-  /** Reads the clock, so it is right even just after the process was frozen. Once false, it stays false. */
+  /**
+   * Whether the Lease is still held. It checks the clock, so it is right even just after the process was frozen. Once
+   * false, it stays false.
+   */
   isHeld(): boolean;
   readonly lost: AbortSignal;
 }
@@ -69,7 +72,9 @@ export function createLeases(client: KubeClient, clock: Clock, identity: string)
       return !lost.signal.aborted;
     }
 
-    /** Reads first, because an earlier renewal may have been stored although its reply was lost. */
+    /**
+     * Renews the Lease. It reads first, because an earlier renewal may have been stored although its reply was lost.
+     */
     async function renew(): Promise<void> {
       const current = await readLease(client, lease, CALL);
       if (current?.holder !== identity) return lost.abort();

@@ -9,11 +9,14 @@ import { registerGauge, type Sample, seconds } from './gauge.ts';
 import { clusterOf } from './informer.ts';
 import type { WorkQueue } from './queue.ts';
 
-/** The label is not called `namespace`, because Prometheus sets that to the namespace of the pod. */
+/** The labels that identify a cluster. They avoid `namespace`, which Prometheus sets to the namespace of the pod. */
 const CLUSTER = ['cluster_namespace', 'cluster'];
 const OPERATION = [...CLUSTER, 'operation'];
 
-/** Gauges are computed from the caches at each scrape, so a deleted object leaves no series. Returns the reconcile counter. */
+/**
+ * Registers the controller's metrics, and returns the reconcile counter. Gauges are computed from the caches at each
+ * scrape, so a deleted object leaves no series.
+ */
 export function registerMetrics(
   { registry, clusters, operations, leases, clock }: ControllerContext,
   queues: ReadonlyMap<string, WorkQueue>,

@@ -21,7 +21,10 @@ export interface QueueOptions {
   reconcile(object: ObjectName): Promise<number | undefined>;
 }
 
-/** A reconcile that takes longer continues without its slot, so that stuck clusters cannot fill the queue. */
+/**
+ * How long a reconcile counts against the concurrency limit. It then continues without its slot, so that stuck clusters
+ * cannot fill the queue.
+ */
 const SLOT_MS = 2_000;
 const FIRST_BACKOFF_MS = 500;
 const LONGEST_BACKOFF_MS = 15_000;
@@ -72,7 +75,10 @@ export function createQueue(options: QueueOptions): WorkQueue {
     }
   }
 
-  /** If reconciles are slow for lack of CPU, starting more would only make all of them time out. */
+  /**
+   * Frees a reconcile's slot when it finishes, or after `SLOT_MS`. The slot stays taken while the process is short of
+   * CPU, because starting more reconciles would only make all of them time out.
+   */
   async function holdSlot(finished: AbortSignal): Promise<void> {
     for (;;) {
       const wasBusy = measureLoad();

@@ -38,7 +38,7 @@ it('keeps the finished entry when several operations report the same key change'
   expect(mergeKeyChanges([started, completed, started])).toEqual([completed]);
 });
 
-it('marks the key change of a deleted operation as completed only if stored evidence confirms it', async () => {
+it('marks the key change of a deleted operation as Interrupted unless the store recorded its completion', async () => {
   const store = documentsIn(new Map());
   expect(await trackKeyChanges(store, [started], [], 0)).toMatchObject([{ state: 'Interrupted' }]);
   await writeEvidence(store, {

@@ -9,7 +9,7 @@ export interface EncryptionFacts {
   /** One entry per control plane, `undefined` if its config could not be read. */
   readonly layouts: readonly (EncryptionLayout | undefined)[];
   readonly running: TalosOperation | undefined;
-  /** Newest first. */
+  /** The encryption key changes, newest first. */
   readonly history: readonly KeyChange[];
   /** Whether a key rotation is unfinished and its operation no longer exists. */
   readonly isInterrupted: boolean;

@@ -38,7 +38,10 @@ export function mergeKeyChanges(entries: readonly KeyChange[]): KeyChange[] {
     .slice(0, HISTORY_LENGTH);
 }
 
-/** Closes a key change whose operation was deleted. Only the stored evidence shows whether it completed. */
+/**
+ * Sets the final state of a key change whose operation was deleted: Completed if the store recorded the operation's
+ * completion, and otherwise Interrupted.
+ */
 async function close(store: DocumentStore, change: KeyChange, now: number): Promise<KeyChange> {
   const completion = await readCompletion(store, change.operation);
   return completion !== undefined && completion.completedAt > change.startedAt

@@ -36,11 +36,14 @@ export interface ClusterKeys extends StoredKeys {
   readonly bundle: SecretsBundle;
   readonly history: ClusterHistory;
   readonly rotated: TalosClusterStatus['rotated'];
-  /** The unexported files that a policy's export does not hold either. A rotation's own files are left out. */
+  /** The files that neither a user's nor a policy's export holds, apart from those of a rotation in progress. */
   readonly notBackedUp: readonly string[];
 }
 
-/** Reads a cluster's keys and protects those that are not exported, or says why the cluster has none to work with. */
+/**
+ * Reads a cluster's keys, and keeps a finalizer on the Secrets whose keys have not been exported. Returns `problem` if
+ * the cluster has no usable bundle.
+ */
 export async function loadKeys(
   { client, clusters }: ControllerContext,
   store: KubernetesStore,
@@ -54,7 +57,8 @@ export async function loadKeys(
     const { bundle } = await store.readState();
     const before = await readHistory(store);
     const stored = (await takeBundleSecret(store, cluster, found, before)) ? await store.protectKeys(cluster) : found;
-    // Record the history found in the other stored files once, before a retention limit or a user deletes them.
+    // The first time, copy the past key changes that other stored files show into the cluster's history, before a
+    // retention limit or a user deletes those files.
     const history = before.recalled ? before : { ...before, changes: await keepChanges(store) };
     const values = await readValues(store, bundle);
     const rotated = TARGETS.flatMap((name) => {
@@ -77,7 +81,7 @@ async function notBackedUp(client: KubeClient, { metadata }: TalosCluster, keys:
   return unexportedIn(keys.files, receipts).filter((name) => lasting.includes(name));
 }
 
-/** Whether a Secret that a GitOps tool may sync holds other keys than the ones in use. */
+/** The BundleSecretStale condition: whether a Secret that a GitOps tool may sync differs from the bundle in use. */
 export async function secretVerdict(
   { client }: ControllerContext,
   cluster: TalosCluster,

@@ -50,7 +50,7 @@ export async function followNodes(
   const document = await documentIn(keysIn(copies[other]));
   if (document === undefined) return undefined;
   const { bundle } = document;
-  // Unreachable nodes are no evidence against the bundle in use, unless its Talos CA may be why they are unreachable.
+  // Do not switch bundles because of unreachable nodes, unless the two Talos CAs differ, which could be the cause.
   if (drifted === 'Unknown' && bundle.talos.certificate.fingerprint === inUse.talos.certificate.fingerprint)
     return undefined;
   // The other copy may be an export that includes the encryption patch which the nodes use.

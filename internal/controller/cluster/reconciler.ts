@@ -67,7 +67,7 @@ function inputsOf({ clusters, machines, operations }: ControllerContext, cluster
       each.status?.stage,
       isRunning(each),
       each.status?.reason === 'MachineUnknown',
-      // A blocked or refused operation is a finding, so its reason is an input of the status.
+      // Refresh when the reason of a blocked or refused operation changes, because the status lists it as a finding.
       each.status?.remedies && each.status.reason,
       each.status?.keyRotation?.targetKey,
     ])

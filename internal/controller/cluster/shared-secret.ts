@@ -1,6 +1,6 @@
 import type { TalosCluster } from '../../../api/v1alpha1/resources/index.ts';
 
-/** A bundle Secret belongs to the oldest TalosCluster that names it. Says why this cluster may not use its Secret. */
+/** Returns an error message if an older TalosCluster names the same bundle Secret. The oldest one owns the Secret. */
 export function sharedSecretProblem(cluster: TalosCluster, all: readonly TalosCluster[]): string | undefined {
   const { name } = cluster.spec.bundleSecretRef;
   const owner = all.find(

@@ -23,7 +23,7 @@ it.each([
   [{ standing: { talos: foreign } }, undefined, 'ConfigurationDrift'],
   [{ unknown: 'unreachable' }, undefined, 'Unreachable'],
 ] as const)(
-  'a node with the state %j, whose etcd loaded an aborted CA in boot %s, has the Ready reason %s',
+  'a node with the state %j, where the boot ID %s is marked as needing a reboot, has the Ready reason %s',
   (options, staleBoot, reason) => {
     expect(machineReadiness(aMachine(options), staleBoot ? [staleBoot] : []).reason).toBe(reason);
   },

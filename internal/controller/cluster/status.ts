@@ -13,7 +13,7 @@ type Certificates = TalosClusterStatus['certificates'];
 /** The nodes of a cluster, and why the list may be incomplete. */
 export interface Nodes extends Pick<Observation, 'machines' | 'machinesIncomplete'> {
   readonly assessment?: Assessment;
-  /** How their keys and join secrets differ from the bundle. */
+  /** How the nodes' keys and join secrets differ from the bundle. */
   readonly secrets?: SecretDriftReport;
   readonly exposure?: Exposure;
   /** The encryption config of each control plane, `undefined` where it could not be read. */
@@ -48,7 +48,7 @@ export function expiryVerdict(certificates: Certificates, now: number): Verdict 
   return verdict('False', 'Valid', `no CA expires within ${WARNING_DAYS} days`);
 }
 
-/** `missing` names the files that no backup holds. */
+/** The BundleBackupStale condition. `missing` names the files that no backup holds. */
 export function backupVerdict(cluster: ObjectName, missing: readonly string[] | undefined): Verdict {
   if (missing === undefined) return verdict('Unknown', 'BundleUnavailable', 'the bundle has not been read');
   if (missing.length === 0)
@@ -60,7 +60,7 @@ export function exportCommand({ namespace, name }: ObjectName): string {
   return `ichor cluster bundle-export ${name} -n ${namespace} --to FILE`;
 }
 
-/** A cluster whose bundle or nodes cannot be read at all has that as its only finding. */
+/** The cluster's findings and next step. If its bundle or nodes cannot be read at all, that is the only finding. */
 export function assessmentOf({ assessment, machinesIncomplete = 'the nodes have not been read' }: Nodes): Assessment {
   const next = { action: 'fix', description: 'Fix the cause that the Ready condition gives.' } as const;
   return assessment ?? { findings: [{ kind: 'Unreadable', message: machinesIncomplete }], next };
@@ -83,7 +83,10 @@ export function readyVerdict(nodes: Nodes, notReady: readonly string[]): Verdict
   return verdict('True', 'Healthy', 'all nodes are ready');
 }
 
-/** True only for a ready cluster with no finding. A running operation restarts nodes, and blocks if one stays down. */
+/**
+ * The Healthy condition, which is True only for a ready cluster with no finding. Unreadable nodes are ignored during an
+ * operation, because it restarts nodes, and blocks if one stays down.
+ */
 export function healthyVerdict(nodes: Nodes, ready: Verdict): Verdict {
   if (ready.status === 'False') return ready;
   const findings = messagesOf(

@@ -14,9 +14,9 @@ const AFTER_ERROR_MS = 30_000;
 
 /** Tracks whether the installed CRDs can store everything that this release writes. */
 export interface CrdCheck {
-  /** Resolves after the first attempt to read them. */
+  /** Resolves after the first attempt to read the CRDs. */
   readonly tried: Promise<void>;
-  /** Why the controller cannot work with them, and how to fix that. */
+  /** Why the controller cannot work with the installed CRDs, and how to fix that. */
   problem(): string | undefined;
 }
 
@@ -53,7 +53,8 @@ export function startCrdCheck(context: ControllerContext): CrdCheck {
     });
     if (published.components === undefined) throw new Error(`${path} is not an OpenAPI document`);
     const { kinds, fields } = crdGaps(published);
-    // An API server that has just restarted, as in a rotation, publishes the kinds one by one.
+    // Ignore missing kinds once the check has passed. An API server that has just restarted, as in a rotation,
+    // publishes the kinds one by one.
     const gaps = [...(hasPassed ? [] : kinds), ...fields];
     const before = problem;
     problem = gaps.length > 0 ? problemText(gaps) : undefined;

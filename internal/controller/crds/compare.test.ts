@@ -5,7 +5,7 @@ import { crdGaps } from './compare.ts';
 
 const PREFIX = 'dev.maesh.ichor.v1alpha1';
 
-/** The gaps of the current CRDs after a change to the status of a TalosCluster. */
+/** What `crdGaps` reports as missing after `change` has edited the status schema of the TalosCluster CRD. */
 function gapsAfter(change) {
   const schemas = Object.fromEntries(
     DEFINITIONS.map((each) => [`${PREFIX}.${each.kind}`, crdOf(each).spec.versions[0].schema.openAPIV3Schema]),

@@ -3,7 +3,10 @@ import { driftOf } from '../../operations/status/drift.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
 import { type Verdict, verdict } from '../conditions.ts';
 
-/** The Ready condition of a node outside a rotation. `staleBoots` are the boots in which etcd loaded an abandoned CA. */
+/**
+ * The Ready condition of a node outside a rotation. `staleBoots` are the IDs of the boots in which etcd loaded the CA
+ * of a rotation that was then aborted.
+ */
 export function machineReadiness(
   machine: MachineObservation,
   staleBoots: readonly string[],

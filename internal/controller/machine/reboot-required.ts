@@ -4,7 +4,7 @@ import { updateHistory } from '../../store/cluster-history.ts';
 import { type KubernetesStore, objectsOf } from '../../store/kubernetes/index.ts';
 import type { ControllerContext } from '../context.ts';
 
-/** On a TalosMachine: the boot in which etcd loaded a CA that was then abandoned. */
+/** The TalosMachine annotation with the ID of the boot in which etcd loaded the CA of an aborted rotation. */
 export const STALE_BOOT_ANNOTATION = 'ichor.maesh.dev/reboot-required';
 
 const REMEMBERED_BOOTS = 64;

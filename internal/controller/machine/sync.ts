@@ -23,8 +23,8 @@ interface MachineFacts {
 }
 
 /**
- * Keeps one TalosMachine per node, and returns the names of the nodes that are not ready. Machines are removed only
- * after a complete list, and never if they carry a user's address.
+ * Keeps one TalosMachine per node, and returns the names of the nodes that are not ready. A TalosMachine is deleted
+ * only if the list of nodes is complete, and never if a user has set its address.
  */
 export function syncMachines(
   { client, clock }: ControllerContext,

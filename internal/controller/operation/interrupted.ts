@@ -6,12 +6,12 @@ import { parseUnlessRejected } from '../../store/kubernetes/operations.ts';
 
 /** The rotation records that an operation writes, or resumes if they exist. */
 function recordsOf(resource: OperationResource): string[] {
-  // Targets are immutable, so the spec is enough.
+  // Ignore the status: the targets are immutable, so the spec is enough to find them.
   const parsed = parseUnlessRejected({ ...resource, status: undefined });
   return parsed.flatMap((each) => recordsFor(targetsOfOperation(each)));
 }
 
-/** The records among these files that none of the running operations works on. */
+/** The orphaned rotation records among these files: those that no running operation uses. */
 export function strandedRecords(files: readonly string[], running: readonly OperationResource[]): string[] {
   const inUse = running.flatMap(recordsOf);
   return files.filter((name) => isRecordFile(name) && !inUse.includes(name)).sort();

@@ -10,8 +10,9 @@ import type { Obstacle } from './order.ts';
 import { checkStart } from './start-checks.ts';
 
 /**
- * Checks a leak response while another operation runs. Only if the check passes are the secrets listed as leaked and
- * the other operation ended. Returns why the response waits (reason `ForeignOperation`), or why it is refused.
+ * Runs the start checks of a leak response (a `--compromised` rotation) while another operation runs. If they pass, it
+ * marks the secrets as leaked and has the other operation end. Returns why the response waits (reason
+ * `ForeignOperation`), or why it is refused.
  */
 export async function preempt(
   context: ControllerContext,

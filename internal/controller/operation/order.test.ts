@@ -60,8 +60,11 @@ it.each([
   [['deleted', 'new'], {}, 'a'],
   [['aside', 'aside', 'aside'], { last: 'b' }, 'c'],
   [['aside', 'aside', 'aside'], { last: 'c' }, 'a'],
-] as const)('given operations in the states %j and the turns %j, runs %s next', (states, turns, expected) => {
-  const next = nextOperation(states.map(anOperation), { metadata: {} } as TalosCluster, [], turns);
+] as const)(
+  'of operations a, b, … in the states %j, with the scheduler state %j, runs %s next',
+  (states, turns, expected) => {
+    const next = nextOperation(states.map(anOperation), { metadata: {} } as TalosCluster, [], turns);
 
-  expect(next?.metadata.name).toBe(expected);
-});
+    expect(next?.metadata.name).toBe(expected);
+  },
+);

@@ -16,12 +16,15 @@ export interface Obstacle {
   readonly remedies?: Remedies;
 }
 
-/** The controller leaves the phase Pending before it runs the engine, so a pending operation has changed nothing. */
+/**
+ * Whether an operation is in the phase Pending. It has then changed nothing, because the controller sets another phase
+ * before it runs the engine.
+ */
 export function isPendingOperation({ status }: OperationResource): boolean {
   return (status?.phase ?? 'Pending') === 'Pending';
 }
 
-/** Whether it has started and still has work or cleanup to do. */
+/** Whether an operation has started and still has work or cleanup to do. */
 export function isRunning(operation: OperationResource): boolean {
   if (isPendingOperation(operation)) return false;
   const { finalizers = [], deletionTimestamp } = operation.metadata;
@@ -40,7 +43,8 @@ export function obstacleOf(
   allowedHooks: readonly string[],
 ): Obstacle | undefined {
   const { reason, message = '' } = operation.status ?? {};
-  // These refusals are final: a retry would rotate again, or list the pair's next key as leaked.
+  // Never retry these refusals. NameReused would repeat a completed rotation, and KeySharedWithPair would mark the
+  // pair's replacement key as leaked.
   if (reason === 'NameReused' || reason === 'KeySharedWithPair') return { reason, message };
   try {
     parseOperation(operation);
@@ -70,10 +74,11 @@ export function hookRefusal(allowedHooks: readonly string[]): string {
   return `is not allowed by the controller's administrator (allowed: ${allowedHooks.join(', ') || 'none'})`;
 }
 
-/** The state that decides the order among operations that do not block others. */
+/** The state for retrying, in round-robin order, the operations that were refused or paused before they started. */
 export interface Turns {
   /**
-   * The uid of the operation whose pending keys are stored. It keeps its turn, since those keys belong to this bundle.
+   * The uid of the operation that has already stored its new keys. It stays first in line, because those keys are valid
+   * only for the current bundle.
    */
   readonly keyOwner?: string | undefined;
   /** The uid of the operation that ran last. */

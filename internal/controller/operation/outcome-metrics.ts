@@ -52,7 +52,7 @@ export function registerOutcomeMetrics({
     const targets = parseUnlessRejected({ ...operation, status: undefined }).flatMap((each) => [
       ...targetsOfOperation(each),
     ]);
-    // A series starts at zero, or `increase` would miss its first value.
+    // Initialize each series to zero, or PromQL's `increase` would miss its first value.
     for (const labels of targets.map((target) => ({ ...cluster, target }))) {
       if (!started.has(JSON.stringify(labels))) durations.zero(labels);
       started.add(JSON.stringify(labels));

@@ -20,7 +20,7 @@ function aResource(type: string, status?: object, uid = 'u'): OperationResource 
   };
 }
 
-it('marks a restored operation as completed only if the stored evidence lists the same targets', () => {
+it('marks an operation restored from a backup as completed only if a run with its targets was recorded', () => {
   const statusWith = (...targets: string[]) =>
     restoredStatus(aResource('key-rotation'), { operation: 'a', completedAt, targets });
   expect(statusWith('etcd-encryption')).toMatchObject({ phase: 'Completed', completedAt, observedGeneration: 2 });
@@ -30,14 +30,14 @@ it('marks a restored operation as completed only if the stored evidence lists th
   ]);
 });
 
-it('finds rotation records without a running operation, and starts only an operation that resumes them', () => {
+it('finds orphaned rotation records, and blocks every operation that would not resume them', () => {
   const [cas, keys] = [aResource('ca-rotation'), aResource('key-rotation')];
   const files = ['secrets.yaml', 'rotation.yaml', 'keyrotation.yaml', 'joinrotation.yaml'];
   expect(strandedRecords(files, [keys])).toEqual(['joinrotation.yaml', 'rotation.yaml']);
   expect([cas, keys].map((each) => ignoresRecords(each, ['rotation.yaml']))).toEqual([false, true]);
 });
 
-it('counts each failure and duration once, and skips operations that were complete when first seen', async () => {
+it('counts each failure and duration once in the metrics, and skips operations first seen as completed', async () => {
   const registry = new Registry();
   let current: OperationResource | undefined;
   const listeners: ((operation: OperationResource) => void)[] = [];

@@ -18,11 +18,11 @@ import { isPendingOperation, isRestored, isRunning, nextOperation, type Obstacle
 import { restoredStatus, UNVERIFIED } from './restored.ts';
 import { keyOwnerAmong } from './turns.ts';
 
-/** When a response to a leak that has failed its check is checked again. */
+/** How soon a leak response that has failed its start checks is checked again. */
 const RECHECK_MS = 10_000;
 
 /**
- * Reports why an operation has not started, releases it if it is deleted, and lets a leak response go ahead of a
+ * Reports why an operation has not started, removes its finalizer if it is deleted, and lets a leak response preempt a
  * running operation. It changes no node and needs no Lease.
  */
 export function pendingReconciler(context: ControllerContext): Reconciler {
@@ -48,7 +48,7 @@ export function pendingReconciler(context: ControllerContext): Reconciler {
     const holdsCluster = isRunning(next) && (!blocksNothing(next) || next.metadata.uid === keyOwner);
     const isUrgent = isLeakResponse(operation) && !operation.spec.paused;
     if (isUrgent && !isLeakResponse(next) && holdsCluster) return goAhead(store, operation, next);
-    // The operation reconciler reports why it is refused.
+    // Report nothing here if no other operation holds this one up. `operationReconciler` reports refusals.
     if (!isPendingOperation(operation) || (!holdsCluster && (blocksNothing(operation) || blocksNothing(next))))
       return undefined;
     return waitingFor(operation, next);
@@ -73,8 +73,8 @@ export function pendingReconciler(context: ControllerContext): Reconciler {
       checks.set(keyOf(response.metadata), check);
     }
     const { reason, message } = check.obstacle;
-    // The running operation restarts API servers. If a repeated check cannot read the cluster, the earlier admission
-    // still applies, so the running operation must still finish quickly.
+    // If a leak response has passed its check, keep its status when a recheck cannot read the cluster. The running
+    // operation restarts API servers, and must still finish quickly.
     const wasAdmitted =
       response.status?.reason === 'ForeignOperation' && response.status.observedGeneration === generation;
     if (reason === 'CallFailed' && wasAdmitted) return undefined;
@@ -142,8 +142,8 @@ function isBehind(operation: OperationResource): boolean {
 }
 
 /**
- * Rebuilds the status of an operation restored from a backup. If the evidence is missing, it retries later, because the
- * restore may still be running.
+ * Rebuilds the status of an operation restored from a backup. If the store has no record of its completion, it retries
+ * later, because the restore may still be running.
  */
 async function restore(context: ControllerContext, operation: OperationResource): Promise<number | undefined> {
   const { namespace, name, creationTimestamp } = operation.metadata;

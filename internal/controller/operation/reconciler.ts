@@ -39,7 +39,7 @@ import { keyOwnerAmong } from './turns.ts';
 const STANDBY_MS = 2_000;
 const BLOCKED_MS = 5_000;
 
-/** How long the Lease stays free for the CLI before the controller checks a repair again. */
+/** How long the controller leaves the Lease free for a repair that only the CLI can run, before it checks again. */
 const LEFT_TO_CLI_MS = 120_000;
 
 /**
@@ -77,14 +77,14 @@ export function operationReconciler(context: ControllerContext): Reconciler {
 interface Round {
   /** The uid of the operation that ran last. */
   last?: string;
-  /** The operations that have had their turn, each with the phase that it had. */
+  /** The operations that were already tried in this round, each with its phase at that time. */
   readonly tried: Set<string>;
   recheckMs: number;
 }
 
 /**
- * Returns the delay until the next reconcile. If only operations that do not block others are left, it returns the
- * round instead, because those do not hold the Lease.
+ * Acquires the cluster's Lease, runs its operations, and returns the delay until the next reconcile. If all remaining
+ * operations were tried and cannot start, it releases the Lease and returns the `Round` instead.
  */
 async function runUnderLease(context: ControllerContext, name: ObjectName): Promise<number | Round | undefined> {
   const { leases, signal } = context;
@@ -156,7 +156,7 @@ async function takeTurn(
     const { obstacle: refusal, ...found } = isUnstarted(next) ? await prepare(context, store, next) : {};
     if (refusal) {
       await reportObstacle(context, next, refusal);
-      // A refusal without remedies happened before any node was read.
+      // Recheck sooner if the refusal has no remedies. Such a check is cheap, because it failed before reading a node.
       if (refusal.remedies === undefined) round.recheckMs = BLOCKED_MS;
       if (refusal.reason === 'ForeignOperation') await pause(clock, BLOCKED_MS, signal);
       return 'ran';

@@ -5,7 +5,8 @@ import { parseUnlessRejected } from '../../store/kubernetes/operations.ts';
 import type { Obstacle } from './order.ts';
 
 /**
- * The status for an operation that was restored without one, if the stored evidence shows a run that matches its spec.
+ * A Completed status for an operation that was restored from a backup without its status. `undefined` unless the store
+ * has recorded a completed run that covers its targets.
  */
 export function restoredStatus(
   resource: OperationResource,
@@ -26,8 +27,8 @@ export function restoredStatus(
 }
 
 /**
- * The obstacle for a restored operation without evidence. It must not run again: the evidence may just be missing from
- * the restore.
+ * Blocks an operation that is annotated as completed, if the store has no record of that run. It must not run again,
+ * because that record may just be missing from a restored backup.
  */
 export const UNVERIFIED: Obstacle = {
   reason: 'CompletionUnverified',

@@ -16,7 +16,7 @@ export async function reusedName(
   operation: OperationResource,
 ): Promise<Obstacle | undefined> {
   const { name, labels } = operation.metadata;
-  // A policy creates an operation only when a rotation is due, and may have lost count of its earlier ones.
+  // Let a policy reuse a name. It creates an operation only when one is due, and may have lost count of earlier ones.
   if (labels?.[POLICY_LABEL] !== undefined) return undefined;
   const earlier =
     (await readCompletion(store, name)) ??

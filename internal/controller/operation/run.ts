@@ -18,7 +18,7 @@ import { type Successor, shouldYield } from './turns.ts';
 /**
  * Runs the engine on one operation until it ends or the context's signal aborts.
  *
- * @returns whom it made way for, if that is why it stopped
+ * @returns `cli` or `operation` if it stopped early so that the CLI or another operation can run
  */
 export async function runEngine(
   context: ControllerContext,
@@ -35,7 +35,7 @@ export async function runEngine(
       // An operation that was recreated under the same name has to wait for its own turn.
       const operation = await store.readOperation(name);
       if (operation?.metadata.uid !== uid) return undefined;
-      // A patch that excludes or retires a node leaves its approval in the spec.
+      // Remove excluded and retired nodes from the approved nodes in the spec, since a user's patch leaves them there.
       const spec = withdrawnFromSpec(operation);
       return spec ? store.updateOperation(operation, { spec }) : operation;
     },
@@ -54,7 +54,8 @@ export async function runEngine(
       context.beforeFirstReboot();
   }
 
-  // The engine writes the status only when it changes, so a waiting operation from an earlier release is updated here.
+  // Rewrite a status from an earlier Ichor release, to add the missing health condition. The engine would not do so
+  // while the operation waits, because it writes only changes.
   const inherited = resource.status && lacksHealthCondition(resource.status) && (await store.readOperation(name));
   if (inherited) await store.updateOperation(inherited, { status: inherited.status });
 
@@ -75,7 +76,7 @@ export async function runEngine(
         report(reconciled);
         await noteRebootRequired(context, store, reconciled);
         successor = await shouldYield(context, store, reconciled, clock.monotonic() - startedAt);
-        // Another controller's finalizer may keep an abandoned operation in existence.
+        // Also stop once Ichor's finalizer is gone: another controller's may keep an aborted operation in existence.
         return successor !== undefined || reconciled.operation.metadata.finalizers.length === 0;
       },
     },
@@ -84,7 +85,10 @@ export async function runEngine(
   return successor;
 }
 
-/** Checked on every call, because the spec can change after the operation has started. */
+/**
+ * Creates a hook runner that refuses programs outside `--allow-evacuation-hook`. It checks every call, because the spec
+ * can change after the operation has started.
+ */
 function allowedHooksOnly({ allowedHooks, env, signal }: ControllerContext): EvacuationHook {
   const hook = createEvacuationHook({ env, directory: tmpdir(), signal });
   return {
@@ -93,7 +97,10 @@ function allowedHooksOnly({ allowedHooks, env, signal }: ControllerContext): Eva
   };
 }
 
-/** Logs each change. Steps, blocks and the hand-off also become Events; the end is recorded on the cluster too. */
+/**
+ * Logs each change of an operation's progress. Steps, blocks and the hand-off also become Events on the operation, and
+ * its completion or abort becomes an Event on the TalosCluster.
+ */
 function progressReporter(
   { log, events, clusters }: ControllerContext,
   store: KubernetesStore,
@@ -116,7 +123,7 @@ function progressReporter(
     log.info(decision.kind, { cluster: keyOf(store), operation: name, stage, reason, effect, message });
     const isWarning = decision.kind === 'blocked' || reason === 'CallFailed' || reason === 'PastPointOfNoReturn';
     if (!isWarning && effect === undefined && reason !== 'AwaitingCredentials') return;
-    // Counters change with every batch of a long step, which is still one Event.
+    // Compare without the numbers, so that a long step with a progress counter records only one Event.
     const event = text.replaceAll(/(?<=\s)\d+/g, '');
     if (event !== lastEvent)
       events.record(resource, { type: isWarning ? 'Warning' : 'Normal', reason, note: `${stage}: ${message}` });

@@ -10,10 +10,10 @@ import { isBundleProblem } from '../bundle-problem.ts';
 import type { ControllerContext } from '../context.ts';
 import { isRunning, nextOperation } from './order.ts';
 
-/** How long one blocked preflight is retried before the next blocked one gets its turn. */
+/** How long an operation that is blocked in preflight is retried before the next blocked operation is tried. */
 const TURN_MS = 120_000;
 
-/** The owner of the pending keys, if that affects the order of these operations. */
+/** The uid of the operation that has already stored its new keys, if that affects which of these runs next. */
 export async function keyOwnerAmong(
   store: KubernetesStore,
   operations: readonly OperationResource[],
@@ -21,13 +21,13 @@ export async function keyOwnerAmong(
   try {
     return operations.some((each) => isRunning(each) && blocksNothing(each)) ? await readRecordOwner(store) : undefined;
   } catch (error) {
-    // No operation runs without the bundle, and the one that is tried reports why.
+    // Ignore an unusable bundle here. No operation can run without it, and the next one to be tried reports why.
     if (isBundleProblem(error)) return undefined;
     throw error;
   }
 }
 
-/** Who gets the cluster when the controller stops an unfinished operation. */
+/** Who runs next when the controller sets an unfinished operation aside: the CLI, or another operation. */
 export type Successor = 'cli' | 'operation';
 
 /** Whether an operation that has run for `elapsedMs` should yield, and if so, to the CLI or to another operation. */
@@ -51,7 +51,7 @@ export async function shouldYield(
   return next === undefined || (blocksNothing(next) && elapsedMs < TURN_MS) ? undefined : 'operation';
 }
 
-/** Whether a CA has expired, or its successor has not reached the nodes although no repair is running. */
+/** Whether a CA has expired, or a rotation is blocked until a repair brings the replacement CA to the nodes. */
 async function awaitsNewCa(store: KubernetesStore, operation: TalosOperation, now: number): Promise<boolean> {
   if (expiredCas(await store.readState(), now).length > 0) return true;
   return operation.status.phase === 'Paused' && (await outlivedCa(store, operation));

@@ -115,7 +115,10 @@ async function operationSpec(store: DocumentStore, observed: ObservedPolicy, tar
   }
 }
 
-/** A supplied or derived key reaches the engine through a secret document, which this writes. */
+/**
+ * Builds the spec of a policy's encryption key rotation. A supplied or derived key is written to a secret document in
+ * the store, which `keyFrom` names.
+ */
 async function encryptionSpec(
   store: DocumentStore,
   { policy, material }: ObservedPolicy,

@@ -30,7 +30,7 @@ export async function publishReport(
     ...(leaked.length > 0 && { leaked }),
   };
   if (isDeepStrictEqual(before, { ...facts, changedAt: before?.changedAt })) return;
-  // Later than the previous report even if the clock went back.
+  // Make the timestamp later than that of the previous report, even if the clock went back.
   const changedAt = new Date(Math.max(observed.now, before ? Date.parse(before.changedAt) + 1 : 0)).toISOString();
   await writeReport(client, observed.policy.metadata, { ...facts, changedAt });
 }

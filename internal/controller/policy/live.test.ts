@@ -23,7 +23,7 @@ it.each<[string, boolean, Partial<EncryptionPolicy>, PolicyKeys]>([
   ['a wildcard', false, { resources: ['*.*'] }, {}],
   ['another key', false, {}, { key: other.secret }],
   ['a backup key', false, {}, { key: current.secret, backupKey: other }],
-])('decides whether a generated cluster already matches a policy with %s: %s', (_name, expected, spec, material) => {
+])('the default Talos encryption config matches a policy with %s: %s', (_name, expected, spec, material) => {
   expect(matchesSettings([{ resources: ['secrets'], ciphers: [current] }], { ...DEFAULTS, ...spec }, material)).toBe(
     expected,
   );

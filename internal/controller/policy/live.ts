@@ -23,7 +23,10 @@ async function viaKubernetes<T>({ view }: ClusterContext, work: (client: KubeCli
   return view.session.anyKube(await view.controlPlanes(), work);
 }
 
-/** Detects a cluster's role in its pair. It is the Standby while the standby marker exists in it. */
+/**
+ * Detects a cluster's role in its pair. It is the Standby while the ConfigMap or workload that `standbyMarker` names
+ * exists in it and is not scaled to zero.
+ */
 export async function detectSide(
   cluster: ClusterContext,
   name: string,
@@ -36,13 +39,17 @@ export async function detectSide(
   );
   const { bundle } = await cluster.store.readBundle();
   const role = marker === undefined || marker.spec?.replicas === 0 ? 'Active' : 'Standby';
-  // Use the cluster's first ID. If its name in reports changed, it would mistake its own earlier report for a peer's.
+  // Name the member after its original cluster ID, not a rotated one. If the name changed, the cluster would mistake
+  // its own earlier report for its peer's.
   const [firstIdentity] = await readClusterIdDigests(cluster.store, bundle);
   const keys = await liveLayout(cluster.view).then(pairKeysOf, () => undefined);
   return { side: { role, member: `${name}-${firstIdentity.slice(0, 8)}` }, keys };
 }
 
-/** Two keys with the same ID can read each other's ciphertexts. */
+/**
+ * The IDs of the keys that an encryption config writes and reads with. Two keys with the same ID can read each other's
+ * ciphertexts.
+ */
 export function pairKeysOf(layout: EncryptionLayout): PairKeys {
   const idsOf = (ciphers: readonly Cipher[]): string[] => {
     const keyed = ciphers.filter(({ provider }) => provider !== 'identity');
@@ -80,8 +87,8 @@ export function unlistedResources(layout: EncryptionLayout, listed: readonly str
 }
 
 /**
- * Whether the encryption config matches the policy. With a backup key or a KMS, only a rewrite can establish which key
- * encrypts the objects.
+ * Whether the encryption config matches the policy. Always false with a backup key or a KMS, where only rewriting the
+ * objects establishes which key encrypts them.
  */
 export function matchesSettings(
   layout: EncryptionLayout,
@@ -97,7 +104,7 @@ export function matchesSettings(
   });
 }
 
-/** Whether the KMS plugin has moved on from the key that the objects were last verified under. */
+/** Whether the KMS plugin now uses a key other than `keyId`, which the objects in etcd were last verified with. */
 export async function compareKmsKey(cluster: ClusterContext, provider: string, keyId: string): Promise<LiveFacts> {
   const metrics = await viaKubernetes(cluster, (client) =>
     client.request<string>({ method: 'GET', path: '/metrics', reply: 'text', doing: 'read the KMS key ID' }),
@@ -105,7 +112,10 @@ export async function compareKmsKey(cluster: ClusterContext, provider: string, k
   return { kmsKeyChanged: kmsKeyChanged(metrics, provider, keyId) };
 }
 
-/** kube-apiserver publishes a hash of each key ID that the plugin has reported, and when it last did. */
+/**
+ * Whether the latest key ID that a KMS plugin reported differs from `keyId`. The metrics of kube-apiserver have a hash
+ * of each reported key ID, and the time of its last report.
+ */
 export function kmsKeyChanged(metrics: string, provider: string, keyId: string): boolean {
   const samples = metrics.matchAll(
     /^apiserver_envelope_encryption_key_id_hash_status_last_timestamp_seconds\{(.*)\} (\S+)$/gm,

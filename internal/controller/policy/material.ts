@@ -94,7 +94,10 @@ export function settingsDigest(spec: EncryptionPolicy, { key, backupKey, root }:
   return hash('sha256', JSON.stringify(parts)).slice(0, 16);
 }
 
-/** Uses this side's own group and dimension, not those in the seed bundle, so that a difference changes the check value. */
+/**
+ * Derives a pair's encryption key from a seed bundle. It takes `replicationGroupID` and `dimension` from the local
+ * policy, so that a mismatch between the two sides shows as a different key check value.
+ */
 export function deriveFor(
   { spec }: RotationPolicy,
   { root }: PolicyKeys,

@@ -2,7 +2,7 @@ import type { Registry } from 'prom-client';
 import type { PolicyClusterStatus, RotationPolicy } from '../../../api/v1alpha1/resources/index.ts';
 import { registerGauge, type Sample, seconds } from '../gauge.ts';
 
-/** A value of NaN leaves the series out. */
+/** The definition of one gauge. A value of NaN leaves the series out. */
 type Definition<T> = readonly [name: string, help: string, value: (subject: T) => number | boolean];
 
 function isNotReady({ status }: RotationPolicy, why: string): boolean {

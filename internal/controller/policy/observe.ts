@@ -22,7 +22,7 @@ import type { PolicyContext } from './context.ts';
 import { compareKmsKey, compareSettings, detectSide, type LiveFacts } from './live.ts';
 import { deriveFor, type PolicyKeys, readMaterial, settingsDigest } from './material.ts';
 
-/** An observation, with the keys that only its actions need. */
+/** The observed state of a policy, plus its key material, which is needed only to carry out actions. */
 export interface ObservedPolicy extends PolicyObservation {
   readonly material: PolicyKeys;
 }
@@ -131,7 +131,10 @@ async function operationsOf(
   });
 }
 
-/** The role is read every time. Everything else is read once for each new status of the TalosCluster. */
+/**
+ * Reads what a policy needs from the live cluster. A pair's Active/Standby role is read on every call, and everything
+ * else once for each new status of the TalosCluster.
+ */
 async function liveFacts(
   context: PolicyContext,
   { policy, material, settings }: Inputs,

@@ -21,7 +21,7 @@ import { type ObservedPolicy, observePolicy } from './observe.ts';
 
 /** A fleet changes many objects a second, so the changes within this time trigger a single reconcile. */
 const DEBOUNCE_MS = 500;
-/** Secrets, seed bundles, roles and timers are polled. */
+/** How often a policy's Secrets, seed bundles, pair roles and timers are polled while a cluster is not UpToDate. */
 const BUSY_POLL_MS = 5_000;
 const IDLE_POLL_MS = 15_000;
 
@@ -102,7 +102,7 @@ function readyOf(status: RotationPolicyStatus | undefined): RotationPolicyStatus
   return status?.conditions.find(({ type }) => type === 'Ready');
 }
 
-/** One cluster's failure does not hold up the others. Returns the first failure. */
+/** Carries out a policy's decision, and returns the first error. A failure on one cluster does not stop the others. */
 async function carryOut(
   context: PolicyContext,
   observed: ObservedPolicy,
