@@ -20,22 +20,25 @@ import { createClusterView } from './cluster-view.ts';
 
 const RENEW_MS = 15_000;
 
-/** Holds the cluster's claim for one run of the engine. Errors: `locked` if another owner has it. */
+/**
+ * Holds the claim, a Lease in the rotated cluster that prevents concurrent rotations, for one run of the engine.
+ * Errors: `locked` if another owner has it.
+ */
 export interface ClaimGuard extends Disposable {
   /** Call before the first reconcile. */
   start(): Promise<void>;
   readonly beforeEffect: NonNullable<Ports['beforeEffect']>;
-  /** Renews the claim in the background, and releases it when the operation ends. */
+  /** Call after each reconcile. Renews the Lease in the background, and releases it when the operation ends. */
   afterLook(reconciled: Reconciled): Promise<void>;
 }
 
-/** What a guard needs besides the operation's name. */
+/** Options for holding the cluster's rotation Lease while an operation runs. */
 export interface ClaimOptions {
   readonly ports: Ports;
   readonly log: Logger;
-  /** Who claims the cluster while it rotates. A directory if absent. */
+  /** The owner to record in the rotation Lease. Default: `DIRECTORY_OWNER`. */
   readonly owner?: string;
-  /** Ends the run between two effects. */
+  /** Stops the run after its current step. */
   readonly signal: AbortSignal;
   /** Prints one line for the user. */
   readonly say?: (line: string) => void;
@@ -66,7 +69,10 @@ export function createClaimGuard(options: ClaimOptions, name: string): ClaimGuar
     refusal = await inCluster((client) => takeClaim(client, asking, clock.now(), note));
   }
 
-  /** A holder that was killed looks alive until its claim expires, so a directory that may take over waits for that. */
+  /**
+   * Waits for another holder's Lease to expire, if this directory may then take it over. A holder that was killed looks
+   * alive until then.
+   */
   async function awaitExpiry(): Promise<void> {
     const asking = await claimantOf(store, owner, name);
     const held = await inCluster(readClaim).catch(() => undefined);
@@ -82,7 +88,7 @@ export function createClaimGuard(options: ClaimOptions, name: string): ClaimGuar
   const warn = (error: unknown): void =>
     log.warn('cannot update the rotation claim', { operation: name, error: String(error) });
 
-  /** A failure does not stop the rotation: its next step may be what brings the Kubernetes API back. */
+  /** Renews the Lease. A failure is only a warning, because the next step may bring the Kubernetes API back. */
   function renew(): Promise<void> {
     renewing ??= take()
       .catch(warn)
@@ -108,11 +114,12 @@ export function createClaimGuard(options: ClaimOptions, name: string): ClaimGuar
       const { spec, status } = observation.operation;
       await ports.beforeEffect?.(observation, effect);
       if (effect === 'abandon' || effect === 'complete' || effect === 'update-status') return;
-      // A controller retries by itself, so it starts without the claim only if it cannot wait.
+      // `take` throws if the Lease cannot be written, and `renew` only warns. A controller retries by itself, so it
+      // starts without the Lease only for a repair or after a leak.
       const isUrgent = isRepair(spec) || spec.rotation?.compromised;
       if (status.stage === 'Pending') await (owner === DIRECTORY_OWNER || isUrgent ? renew() : take());
       else if (clock.monotonic() - triedAt > CLAIM_MS - RENEW_MS) await renew();
-      // The claim must name the new secrets before a node gets them.
+      // The Lease must list the fingerprints of the new secrets before a node gets them.
       else if (noted !== secretsOf(observation.operation)) await Promise.resolve(renewing).then(renew);
       check();
     },
@@ -128,7 +135,7 @@ export function createClaimGuard(options: ClaimOptions, name: string): ClaimGuar
       if (isChangingNodes(operation.status.stage) && clock.monotonic() - triedAt > RENEW_MS) void renew();
     },
     [Symbol.dispose]() {
-      // Closing ends a renewal that is under way, but that may open another connection before it gives up.
+      // Close the connections again after a pending renewal, because it may open a new one before it gives up.
       view[Symbol.dispose]();
       void renewing?.then(() => view[Symbol.dispose]());
     },

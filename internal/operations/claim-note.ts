@@ -21,12 +21,12 @@ const Note = KeptOptions.extend({
 });
 
 /**
- * What the claim says about its rotation, so that an import can tell Ichor's CAs and keys from the user's own after the
- * store is lost. It holds no secret.
+ * A description of a rotation, stored in an annotation of the rotation Lease. It lets an import tell Ichor's CAs and
+ * keys from the user's own after the store is lost. It holds no secret.
  */
 export type ClaimNote = z.infer<typeof Note>;
 
-/** The note for an operation. It includes the lost rotation that the operation replaces. */
+/** Describes an operation for the rotation Lease, along with the unfinished rotation (`lost`) that it replaces. */
 export function noteFor(operation: TalosOperation, rotation: string, lost: LostRotation | undefined): ClaimNote {
   const { caRotation, joinRotation, keyRotation } = operation.status;
   const signer = keyRotation?.serviceAccount && { name: 'service-account' as const, ...keyRotation.serviceAccount };
@@ -46,12 +46,12 @@ export function noteFor(operation: TalosOperation, rotation: string, lost: LostR
   };
 }
 
-/** The annotations that hold a note. */
+/** Serializes a `ClaimNote` as annotations for the rotation Lease. */
 export function annotationsOf(note: ClaimNote): Record<string, string> {
   return { [ANNOTATION]: JSON.stringify(note) };
 }
 
-/** The note of a claim. Earlier releases wrote none, and a damaged one counts as none. */
+/** Parses the `ClaimNote` on a Lease. `undefined` if it is damaged or missing, as with earlier Ichor releases. */
 export function noteIn({ annotations }: Pick<Lease, 'annotations'>): ClaimNote | undefined {
   try {
     return Note.parse(JSON.parse(annotations?.[ANNOTATION] ?? ''));

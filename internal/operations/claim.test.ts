@@ -22,7 +22,7 @@ it.each([
   [`${CONTROLLER} a`, 0, 'TalosCluster/ichor/prod@2 a', 'being rotated'],
   ['directory a', CLAIM_MS, `${CONTROLLER} a`, 'unfinished rotation from a cluster directory'],
 ])(
-  'allows or refuses the takeover of a cluster Lease held by "%s" and renewed %i ms ago, for the claimant "%s"',
+  'decides who may take the rotation Lease: holder "%s", last renewed %i ms ago, requested by "%s"',
   (holder, age, claimant, expected) => {
     const [owner = '', rotation = '', copy, ...replaces] = claimant.split(' ');
 
@@ -43,7 +43,7 @@ it.each([
   ['is dated far ahead', 365 * 86_400_000, undefined],
   ['is being renewed', 0, expect.stringContaining('being rotated')],
 ])(
-  'lets a leak response take over the Lease of another rotation unless its holder is active: the Lease %s',
+  'after a leak, takes over the Lease of another rotation unless its holder is active (the Lease %s)',
   (_what, renewedAt, expected) => {
     const claimant = { owner: 'directory', rotation: 'b', copy: 'here', isAfterLeak: true };
 

@@ -16,13 +16,16 @@ import { readRecordOwner } from '../store/key-record.ts';
 import type { KubernetesStore } from '../store/kubernetes/index.ts';
 import { annotationsOf, type ClaimNote, noteIn } from './claim-note.ts';
 
-/** A Lease in the rotated cluster itself: the only place that every directory and controller sees. */
+/**
+ * The claim: a Lease that prevents concurrent rotations. It is in the rotated cluster itself, the only place that every
+ * cluster directory and controller sees.
+ */
 export const CLAIM = { namespace: 'kube-system', name: 'ichor-rotation' };
 
 /** After this long without a renewal, the holder counts as stopped. */
 export const CLAIM_MS = 75_000;
 
-/** The owner of every claim from a directory. `Claimant.copy` tells them apart. */
+/** The owner name that all cluster directories use in the Lease. `Claimant.copy` tells the directories apart. */
 export const DIRECTORY_OWNER = 'directory';
 
 /** The owner name under which a store claims the cluster. */
@@ -41,7 +44,7 @@ export interface Claimant {
   readonly rotation: string;
   /** A digest of the directory's host and path. The claims of earlier releases have none. */
   readonly copy?: string | undefined;
-  /** The lost rotations that this directory was imported to replace. */
+  /** The uids of unfinished rotations whose store was lost, and which this directory was imported to replace. */
   readonly replaces?: readonly string[] | undefined;
   /** The uids of the operations that this store's history shows to have ended. */
   readonly ended?: readonly string[] | undefined;
@@ -77,7 +80,7 @@ export function isRenewed(held: Pick<Lease, 'renewedAt'> | undefined, now: numbe
   return now - (held?.renewedAt ?? 0) < CLAIM_MS;
 }
 
-/** Whether a claim is that of an operation that has ended, as when a restore of etcd brings one back. */
+/** Whether the Lease belongs to an operation that has ended, as when an etcd restore brings an old Lease back. */
 export function isOver(held: Pick<Lease, 'annotations'>, { ended = [] }: Claimant): boolean {
   return ended.includes(noteIn(held)?.owners.at(-1) ?? '');
 }
@@ -89,19 +92,21 @@ function isOwn(holder: Claimant, claimant: Claimant): boolean {
 }
 
 /**
- * The claim of a stopped rotation still blocks others, since its keys are on the nodes. A directory may take it over if
- * it has the same keys or was imported to replace that rotation. A controller never takes it from a directory.
+ * Whether the claimant may take over an expired Lease. A stopped rotation still blocks others, since its keys are on
+ * the nodes. A directory may take over if it has the same keys or was imported to replace that rotation. A controller
+ * does not take the same rotation over from a directory.
  */
 function mayTakeOver(held: Held, holder: Claimant, claimant: Claimant): boolean {
   if (holder.rotation === claimant.rotation)
     return holder.owner !== DIRECTORY_OWNER || claimant.owner === DIRECTORY_OWNER;
-  // After a leak the claim proves nothing. The gates still refuse nodes that hold another rotation's secrets.
+  // After a leak, the Lease may be forged. The gates still refuse nodes that hold another rotation's secrets.
   if (claimant.isAfterLeak || claimant.replaces?.includes(holder.rotation) || isOver(held, claimant)) return true;
-  // A repair has no keys of its own, and earlier releases let any directory take over from another.
+  // A Lease that lists no targets is from a repair, which has no keys of its own, or from an earlier release, which let
+  // any directory take over from another.
   return holder.owner === claimant.owner && !noteIn(held)?.targets.length;
 }
 
-/** Why the claimant may not take the claim. */
+/** Why the claimant may not take the rotation Lease, or `undefined` if it may. */
 export function claimRefusal(held: Held | undefined, claimant: Claimant, now: number): string | undefined {
   const holder = holderOf(held);
   if (held === undefined || holder === undefined || isOwn(holder, claimant)) return undefined;

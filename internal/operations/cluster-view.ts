@@ -37,7 +37,7 @@ export interface ClusterView extends Disposable {
   /** The control planes as Kubernetes lists them now. Errors: those of the call that failed last. */
   controlPlanes(): Promise<readonly ListedMachine[]>;
   machines(): Promise<readonly ListedMachine[]>;
-  /** The Nodes in the latest listing that have no machine of their own. */
+  /** The Node objects in the latest listing that are not backed by a Talos machine of their own. */
   strays(): readonly StrayNode[];
   /** The name in the configuration of the first control plane that answers. */
   clusterName(): Promise<string>;
@@ -111,7 +111,7 @@ export function createClusterView({ store, connections, clock, endpoints: given,
       await refuseExpired();
       // Repeat the call to get the original error, because callers use its kind to decide whether to wait.
       await session.anyKube([{ name: address, address }], (client) => listNodes(client));
-      // The API server has recovered.
+      // The repeated call succeeded, so the API server has recovered. List again, unless this was the last attempt.
       if (attempt === LISTINGS)
         throw new OperationError(
           'unreachable',

@@ -23,7 +23,10 @@ export interface Diagnosis {
 
 type Live = ConfigPorts & { readonly view: ClusterView };
 
-/** If the store was restored in mid-operation, the remedies blame the nodes. The assessment shows which is outdated. */
+/**
+ * If the store is outdated, puts the remedy for that first. After a store was restored in mid-operation, the engine's
+ * own remedies wrongly blame the nodes.
+ */
 async function withStoreFirst(remedies: Remedies, live: Live): Promise<Remedies> {
   const assessed = await assessCluster(live, live.view).catch(() => undefined);
   const { findings = [], next } = assessed?.assessment ?? {};
@@ -37,7 +40,10 @@ async function withStoreFirst(remedies: Remedies, live: Live): Promise<Remedies>
   ];
 }
 
-/** Keeps the stored block. A new process would wait and retry first, but the status shows that this has not helped. */
+/**
+ * Turns a decision to wait or retry into "blocked" if the stored status is already blocked on that problem. A new
+ * process would retry first, but the status shows that this has not helped.
+ */
 function stillBlocked({ status }: TalosOperation, decision: Decision): Decision {
   const wasBlocked = status.phase === 'Paused' && status.reason !== 'PausedByUser';
   // A failing effect is only detected by running it, and an explanation runs no effects.

@@ -14,7 +14,7 @@ export interface FollowOptions {
   readonly onStatus: (operation: TalosOperation) => boolean | Promise<boolean>;
 }
 
-/** Polling one object needs no recovery from the API server restarts that a rotation causes, as a watch would. */
+/** How often the operation is read. Unlike a watch, polling needs no recovery when a rotation restarts API servers. */
 const POLL_MS = 1_000;
 
 /** Follows an operation that another process runs, until it completes or is deleted. Changes nothing. */
@@ -40,7 +40,10 @@ export async function followOperation(
   }
 }
 
-/** A deletion past the point of no return is held until the rotation completes, so it must not be reported as a rollback. */
+/**
+ * Infers from its last known state whether a deleted operation was rolled back (`gone`) or completed. Past the point of
+ * no return, a deletion waits for the rotation to complete, so it must not be reported as a rollback.
+ */
 function endOfDeleted(last: TalosOperation | undefined): 'gone' | 'done' {
   if (last?.status.stage === 'Done') return 'done';
   if (last === undefined || operationAbandonable(last).abandonable) return 'gone';

@@ -38,7 +38,7 @@ export async function operationUnderWay(store: ClusterStore): Promise<TalosOpera
 /** The operations that are running or waiting for their turn. */
 export async function openOperations(store: ClusterStore): Promise<TalosOperation[]> {
   const all = (await store.listOperations()).filter(isUnderWay);
-  // A stopped operation that has stored its keys stays first in line, because those keys belong to this bundle.
+  // A stopped operation that has stored its new keys stays first in line: they are valid only for the current bundle.
   const owner = all.some(isStoppedBeforeStart) ? await readRecordOwner(store) : undefined;
   return all.filter((each) => !blocksNothing(each) || each.metadata.uid === owner);
 }
@@ -54,7 +54,10 @@ export async function openResponse(store: ClusterStore): Promise<TalosOperation 
   return responses.find(({ status }) => status.stage !== 'Pending') ?? responses[0];
 }
 
-/** The operation that another one would have to wait for. The controller decides among those that it has not started. */
+/**
+ * The operation that this one must wait for. For a stored operation, Pending ones are ignored, because the controller
+ * decides their order.
+ */
 export async function operationAhead(
   store: ClusterStore,
   { metadata }: TalosOperation,

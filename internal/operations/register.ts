@@ -31,7 +31,7 @@ import { hasUnfinishedRotation } from './operations.ts';
 /** A cluster to hand to the controller. */
 export interface NewRegistration extends Omit<Registration, 'bundle'> {
   readonly document: BundleDocument;
-  /** Stored unless the document has one attached. */
+  /** The encryption patch to store, unless `document` already has one attached. */
   readonly encryptionPatch?: string | undefined;
   /** The store that the cluster moves from. Its retired keys move with it. */
   readonly from?: ClusterStore | undefined;
@@ -93,7 +93,8 @@ export async function takeBundleSecret(
     owner !== undefined &&
     !(await isConnected(owner.secrets, changes, document.bundle, (await readExport(document)).documents))
   ) {
-    // A bundle that was rotated elsewhere may also share no secret with the last one. Reading the nodes settles that.
+    // For the same TalosCluster, a bundle that shares no secret with the last one may have been rotated elsewhere. Do
+    // not refuse it: the comparison with the nodes decides.
     if (owner.cluster === metadata.uid) return false;
     throw nameInUse(store);
   }
@@ -102,7 +103,8 @@ export async function takeBundleSecret(
 
   const isShadowed = copies.standing === 'current' && keysIn(copies.secret)[BUNDLE_FILE] !== files[BUNDLE_FILE];
   const given = isShadowed ? await open(keysIn(copies.secret)) : document;
-  // While the recovery Secret takes precedence, a synced copy must not undo Ichor's changes since that export.
+  // While the recovery Secret takes precedence, the bundle Secret holds an older export, as after a GitOps sync. Its
+  // list of backups and its encryption patch must not undo Ichor's later changes.
   const skipped = isShadowed
     ? [BACKUPS_DOCUMENT, ...(ENCRYPTION_PATCH_DOCUMENT in files ? [ENCRYPTION_PATCH_DOCUMENT] : [])]
     : [];
@@ -110,7 +112,10 @@ export async function takeBundleSecret(
   return addDocuments(store, new Map(documents), document.bundle);
 }
 
-/** Documents are stored under the cluster's name, and they outlive it. They must not pass to another cluster. */
+/**
+ * Refuses a TalosCluster name that still has the documents of a different cluster. Documents are stored by name and
+ * outlive their TalosCluster, so the new cluster would inherit them.
+ */
 async function checkName(
   client: KubeClient,
   store: KubernetesStore,
@@ -132,7 +137,10 @@ function nameInUse({ namespace, name }: KubernetesStore): StoreError {
   );
 }
 
-/** Returns whether a key document changed. The user has these documents, so one that is stored as given counts as exported. */
+/**
+ * Merges an export's documents into the store, and returns whether one that holds keys changed. A document that is
+ * stored as given counts as exported, because the user already has it.
+ */
 async function addDocuments(store: KubernetesStore, documents: Attachments, bundle: SecretsBundle): Promise<boolean> {
   if (documents.size === 0) return false;
   const { stored } = store;
@@ -148,7 +156,7 @@ async function addDocuments(store: KubernetesStore, documents: Attachments, bund
   return changed.length > 0;
 }
 
-/** Errors: `refused` during a rotation, when the bundle alone does not hold every key that the nodes use. */
+/** Throws `refused` during a rotation, when the bundle alone does not hold every key that the nodes use. */
 export async function checkIdle(store: ClusterStore): Promise<void> {
   if (await hasUnfinishedRotation(store)) throw unfinishedRotation();
 }

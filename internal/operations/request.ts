@@ -22,7 +22,10 @@ export type RotateCommand = 'rotate' | 'rotate-ca' | 'rotate-key';
 /** The rotation that a user asked for, from the CLI or the API. */
 export interface RotationRequest {
   readonly command: RotateCommand;
-  /** In the order of `TARGETS`. Absent for the command's default, or for those of the rotation in progress. */
+  /**
+   * The secrets to rotate, in the order of `TARGETS`. If absent, the command's defaults apply, or the targets of the
+   * rotation in progress.
+   */
   readonly targets?: readonly Target[] | undefined;
   /** The fields that the user set. A resumed operation takes these and keeps the rest. */
   readonly given?: SpecChange;

@@ -13,8 +13,8 @@ import type { SpecChange } from './operations.ts';
 import type { RotationRequest } from './request.ts';
 
 /**
- * Fills in the secrets of a `rotate` that names none and starts a new operation: all of them when it reports a leak
- * during an ordinary operation, and those of a lost rotation after an import.
+ * Fills in the targets of a new `cluster rotate` that names none. With `--compromised` during an ordinary operation,
+ * they are all nine secrets. After an import in mid-rotation, they are those of the unfinished rotation.
  */
 export function withImpliedTargets(
   request: RotationRequest,
@@ -56,7 +56,7 @@ export function resumedKeys(spec: OperationSpec, { rewrite, ...given }: KeyRotat
   const current = spec.keyRotation ?? {};
   const { kms: _kms, ...local } = current;
   const { keyName: _keyName, ...unnamed } = current;
-  // No flag unsets a field, so a change of provider drops the one that the new provider cannot have.
+  // No flag unsets a field, so a change to KMS drops `keyName`, and a change to any other provider drops `kms`.
   const kept = given.provider === 'kms' ? unnamed : local;
   return {
     ...(given.provider === undefined ? current : kept),

@@ -54,7 +54,7 @@ it('finds files that contain any cluster secret, in any folder of the repository
   expect(await folder.found()).toEqual(Object.keys(copies));
 });
 
-it('finds a config that shares nothing with the bundle after the join secrets were replaced', async () => {
+it('finds an old worker config even after the join secrets in the bundle were replaced', async () => {
   await using folder = await repository({ 'talos/w1.yaml': worker });
   await folder.store.acquireLock({ purpose: 'a test' });
   await retireBackupKey(folder.store, bundle);

@@ -128,12 +128,12 @@ async function holdsSource(path: string, current: SecretsBundle, { fingerprint }
     const { document } = await extractBundle(bytes, { path, successorOf: current, chosen: fingerprint });
     return secretsFingerprint(document.bundle) === fingerprint;
   } catch {
-    // Most of these files do not contain a complete bundle.
+    // This is expected: most files with a cluster secret do not contain a complete bundle.
     return false;
   }
 }
 
-/** The user already has the new bundle, so there is nothing to export. */
+/** The advice for a stale copy in a `--to` rotation. It suggests no export, because the user has the new bundle. */
 function replacedBy({ what }: StaleCopy, to: RotationSource): StaleCopy {
   return { what, refresh: `Apply no config from it. Once the cluster matches ${sourceName(to)}, switch to that.` };
 }

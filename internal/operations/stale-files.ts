@@ -10,7 +10,7 @@ import { readClusterIdDigests } from '../store/backup-keys.ts';
 import type { DocumentStore } from '../store/index.ts';
 import { readCurrentKeys, readRetiredKeys } from '../store/retired-keys.ts';
 
-/** The search runs in every plan, so it must be quick even in a large repository. */
+/** The limits of the search for stale files. It runs in every plan, so it must be quick even in a large repository. */
 export const SEARCH_LIMITS = { depth: 12, entries: 20_000, files: 2_000, bytes: 64 * 2 ** 20 } as const;
 
 const SKIPPED_FOLDERS = new Set(['.git', '.terraform', 'node_modules']);
@@ -103,7 +103,7 @@ async function listFiles({ roots, skips, limits = SEARCH_LIMITS }: Search): Prom
     if (seen.has(path) || skips(path)) continue;
     seen.add(path);
     if (entry.isFile()) files.push(path);
-    // A home directory holds much that has nothing to do with the cluster.
+    // Do not descend from the home directory, because most of its folders have nothing to do with the cluster.
     if (!entry.isDirectory() || SKIPPED_FOLDERS.has(entry.name) || dirname(path) === homedir()) continue;
     if (depth < limits.depth) enter();
     else isComplete = false;

@@ -41,7 +41,10 @@ function adviceOf({ spec, status }: TalosOperation): string {
     : 'Without the root CA bundle, a restart helps only after Issuing has published the new CA.';
 }
 
-/** The names are checked, because they come from owner references and the command is pasted into a shell. */
+/**
+ * The `kubectl rollout restart` command for a workload, or `null`. The names are checked, because they come from owner
+ * references and the command is pasted into a shell.
+ */
 function restartCommand(owner: string): string | null {
   const [, namespace, kind, name] =
     /^([a-z0-9-]+)\/(Deployment|StatefulSet|DaemonSet)\/([a-z0-9.-]+)$/.exec(owner) ?? [];

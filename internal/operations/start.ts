@@ -18,7 +18,7 @@ export async function startOperation(
   // Another operation may have started since the plan was made.
   const late = await notItsTurn({ store }, draftOperation(plan.spec, 0));
   if (late !== undefined) throw new OperationError('refused', late.message, 'Finish or abort it first.');
-  // The controller copies a Secret itself.
+  // Save a copy of the `--to` bundle, unless it is in a Secret, which the controller copies itself.
   if (plan.source && plan.spec.rotation?.to?.secretRef === undefined) await saveSourceBundle(store, plan.source);
   // A queued operation has nothing to undo, and its abort must not touch the records of the operation ahead of it.
   return store.createOperation({ name, annotations, spec: plan.spec, finalizers: ahead ? [] : [ROTATION_FINALIZER] });

@@ -16,7 +16,7 @@ import { readCurrentKeys, readRetiredKeys } from '../../store/retired-keys.ts';
 /** The part of a store that backups use. None of it needs the cluster or its lock. */
 export type BackupStore = DocumentStore & Pick<ClusterStore, 'readBundle'>;
 
-/** Encryption keys by fingerprint. Names do not identify a key: by default every rotation ends on `key2`. */
+/** Encryption keys by fingerprint. Names are not unique: by default every rotation names its new key `key2`. */
 export type Keyring = ReadonlyMap<string | undefined, EncryptionKey['secret']>;
 
 /** The keys in the bundle, in the encryption patch and among the retired keys, newest first. */
@@ -29,7 +29,7 @@ export async function readKeyring(store: BackupStore): Promise<Keyring> {
   return new Map((await readKnownKeys(store)).map((key) => [cipherFingerprint(key), key.secret]));
 }
 
-/** Decrypts a backup file of the cluster, under whichever identity it was taken. Errors: `wrong-key`. */
+/** Decrypts a backup file, even one from before the cluster identity was rotated. Errors: `wrong-key`. */
 export async function* openBackup(store: BackupStore, path: string): AsyncGenerator<Uint8Array> {
   const { bundle } = await store.readBundle();
   yield* openSnapshot(path, bundle, await readBackupKeys(store, bundle));

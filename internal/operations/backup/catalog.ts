@@ -20,7 +20,7 @@ export function manifestPath(path: string): string {
   return `${path}.json`;
 }
 
-/** Oldest first. */
+/** Lists the etcd backups, oldest first, and checks whether each can be decrypted. */
 export async function listBackups(store: BackupStore): Promise<ListedBackup[]> {
   const keyring = await readKeyring(store);
   const listed: ListedBackup[] = [];
@@ -43,7 +43,7 @@ async function canOpen(store: BackupStore, path: string): Promise<boolean> {
   }
 }
 
-/** The record of the snapshot with this digest: from the list, or else from beside its file. */
+/** The metadata of the backup with this SHA-256: from the store's list, or else from the manifest beside its file. */
 export async function recordOf(store: BackupStore, path: string, sha256: string): Promise<Backup | undefined> {
   const listed = (await readBackups(store)).find((backup) => backup.sha256 === sha256);
   if (listed !== undefined) return listed;
@@ -51,7 +51,7 @@ export async function recordOf(store: BackupStore, path: string, sha256: string)
     const beside = Backup.parse(JSON.parse((await readPrivateFile(manifestPath(path))) ?? ''));
     return beside.sha256 === sha256 ? beside : undefined;
   } catch {
-    // The snapshot is still worth having. Its keys are found by trying them.
+    // A snapshot can be restored without a readable manifest, by trying each known key on it.
     return undefined;
   }
 }
@@ -66,7 +66,8 @@ export async function deleteBackup(store: BackupStore, name: string): Promise<Ba
 
 async function remove(store: BackupStore, backup: Backup): Promise<void> {
   const { name } = backup;
-  // The list may be shared through a controller, so it must not be able to name any other file on this host.
+  // Delete only a file that is named after the backup. With a controller, other users can write the list of backups, so
+  // its paths could name any file on this host.
   if (basename(backup.path) === `${name}.db.age`) {
     for (const path of [backup.path, manifestPath(backup.path)]) await rm(path, { force: true });
   }

@@ -56,7 +56,7 @@ export async function decryptBackup(store: BackupStore, { from, to }: DecryptReq
 
   const { bundle } = await store.readBundle();
   const tokens: string[] = [];
-  // A snapshot from the middle of a rotation may need a key that only its record has.
+  // A snapshot from the middle of a rotation may need a key that only the rotation record has.
   const pending = (await readKeyRecord(store, bundle))?.encryption?.route.flatMap(localKeys) ?? [];
   const known = [...(await readKnownKeys(store)), ...pending];
   const census = await countEntries(notingTokens(readSnapshot(readPlainSnapshot(snapshot)), tokens), {
@@ -86,7 +86,10 @@ export async function decryptBackup(store: BackupStore, { from, to }: DecryptReq
   };
 }
 
-/** Only a patch records the name of the current key. Without one, the snapshot shows the name that the owner chose. */
+/**
+ * Gives the current encryption key the name that it has in the snapshot, unless the store has an encryption patch. Only
+ * that patch records a custom key name.
+ */
 async function namedAsIn(
   census: Pick<Census, 'groups'>,
   store: BackupStore,
@@ -119,7 +122,7 @@ async function* notingTokens(entries: AsyncIterable<EtcdEntry>, tokens: string[]
   }
 }
 
-/** A backup's record has the fingerprint of a missing key, which tells the user which export holds it. */
+/** Looks up a missing key in the backup's metadata. Its fingerprint there tells the user which export holds it. */
 function recordedAs(key: NeededKey, backup: Backup | undefined): NeededKey {
   const isSame = ({ provider, name, objects }: NeededKey): boolean =>
     provider === key.provider && name === key.name && objects === key.objects;

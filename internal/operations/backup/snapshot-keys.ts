@@ -14,19 +14,22 @@ import type { KeyReference, NeededKey } from '../../store/backup-catalog.ts';
 
 type Groups = Pick<Census, 'groups'>;
 
-/** The keys to try on a snapshot, likeliest first. The bundle calls its key secretbox whichever provider uses it. */
+/**
+ * The keys to try on a snapshot, likeliest first. Each is also tried as aescbc and aesgcm, because the bundle stores
+ * its key as secretbox whichever provider uses it.
+ */
 export function keysToTry(keys: readonly EncryptionKey[]): EncryptionKey[] {
   const asAes = keys.flatMap((key) => (['aescbc', 'aesgcm'] as const).map((provider) => ({ ...key, provider })));
   return distinct([...keys, ...asAes]);
 }
 
 /**
- * Changes a layout so that it reads a snapshot. The census must have tried the known keys. A key that opens objects
- * replaces a key of the same name that opens none, and unused read keys are left out.
+ * Adapts an encryption config so that it decrypts a snapshot. `groups` must come from a scan that tried the known keys.
+ * A key that decrypts objects replaces a key of the same name that decrypts none, and unused read keys are left out.
  */
 export function layoutThatReads(base: EncryptionLayout, { groups }: Groups): EncryptionLayout {
   const isCovered = groups.every((group) => !keyOf(group) || base.some((rule) => mayCover(rule, group)));
-  // A directory in etcd does not name its API group, so only a wildcard is sure to match it.
+  // Add a wildcard rule for encrypted objects that no rule covers, since an etcd path may not name their API group.
   const rules = isCovered ? base : [...base, { resources: ['*.*'], ciphers: [IDENTITY] }];
   const ruleOf = (group: CensusGroup): LayoutRule | undefined => rules.find((rule) => mayCover(rule, group));
 
@@ -63,7 +66,7 @@ export function neededKeys(layout: EncryptionLayout, { groups }: Groups): Needed
   return [...needed.values()];
 }
 
-/** Whether no known key opened these objects, and no known KMS plugin has their name. */
+/** Whether a key that a snapshot needs is neither a known local key nor a known KMS plugin. */
 export function isUnknownKey({ fingerprint, endpoint }: KeyReference): boolean {
   return fingerprint === undefined && endpoint === undefined;
 }
@@ -74,7 +77,7 @@ export function referenceTo(cipher: Cipher): KeyReference {
   return cipher.provider === 'kms' ? { provider, name, endpoint: cipher.endpoint } : { provider, name };
 }
 
-/** The key that opened a group, under the name that kube-apiserver looks it up by. */
+/** The key that decrypted a group of etcd objects, under the name that kube-apiserver looks it up by. */
 function keyOf(group: CensusGroup): EncryptionKey | undefined {
   const { openedBy, keyName } = group;
   if (openedBy === undefined) return undefined;
@@ -82,13 +85,16 @@ function keyOf(group: CensusGroup): EncryptionKey | undefined {
   return { provider, secret, name: isUnder(group, storedName(openedBy)) ? openedBy.name : keyName };
 }
 
-/** With a custom `--etcd-prefix` the directory is empty, and any rule may be the one that applies. */
+/**
+ * Whether an encryption rule may apply to a group of etcd objects. With a custom `--etcd-prefix`, `directory` is the
+ * empty string, and any rule may apply.
+ */
 function mayCover({ resources }: LayoutRule, { directory }: CensusGroup): boolean {
   return resources.some((resource) => {
     if (directory === '' || resource === '*.*') return true;
     const [plural = '', ...rest] = resource.split('.');
     const directories = directoriesOf({ group: rest.join('.'), plural });
-    // A lone `*` stands for built-in resources, which are not stored under their group.
+    // A lone `*` stands for built-in resources, whose etcd paths do not include their API group.
     return directories.some((each) =>
       each === '*' ? !directory.includes('.') : [directory, directory.replace(/\/.*/, '/*')].includes(each),
     );

@@ -22,7 +22,7 @@ import { type BackupStore, localKeys, readKeyring, readKnownKeys } from './backu
 import { manifestPath } from './catalog.ts';
 import { keysToTry, layoutThatReads, neededKeys, referenceTo } from './snapshot-keys.ts';
 
-/** The list must fit into one Secret. */
+/** The maximum number of listed backups, so that the list fits into one Secret. */
 export const MAX_BACKUPS = 200;
 const SNAPSHOT_DEADLINE_MS = 3_600_000;
 
@@ -117,7 +117,7 @@ export async function saveBackup(
     keys: neededKeys(layout, census),
   };
 
-  // A key that was put on the nodes by hand may exist nowhere else.
+  // Save keys that the store lacks as retired keys: one that was put on the nodes by hand may exist nowhere else.
   const keyring = await readKeyring(store);
   const unknown = localKeys(layout).filter((key) => !keyring.has(cipherFingerprint(key)));
   await retireKeys(store, unknown, { now, operation: name });
@@ -131,7 +131,10 @@ export async function saveBackup(
   return { ...backup, keysNotLoaded };
 }
 
-/** The random suffix keeps clusters apart that are backed up into one directory at the same time. */
+/**
+ * The name and path of a new backup. A random suffix avoids collisions when several clusters are backed up into one
+ * directory at the same time.
+ */
 async function freeName(store: BackupStore, directory: string, now: number): Promise<Pick<Backup, 'name' | 'path'>> {
   if ((await readBackups(store)).length >= MAX_BACKUPS) {
     const advice = 'Remove one with "ichor etcd backup delete", then use --keep.';

@@ -4,7 +4,10 @@ import { OperationError } from '../error.ts';
 
 type Lists = Pick<OperationSpec, 'waivedClients' | 'keepTrusted'>;
 
-/** Users waive clients and keep CAs one at a time, so a change adds to those lists. Errors: `usage` if one gets too long. */
+/**
+ * Merges the `waivedClients` and `keepTrusted` of a change with those in the spec, because users add entries one at a
+ * time. Errors: `usage` if a list gets too long.
+ */
 export function withEarlierWaivers<Change extends Lists>(change: Change, spec: Lists): Change {
   const lists = (['waivedClients', 'keepTrusted'] as const).flatMap((field) => {
     if (change[field] === undefined) return [];

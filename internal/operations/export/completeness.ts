@@ -47,7 +47,7 @@ async function rotationWarnings(store: ClusterStore): Promise<string[]> {
   ];
 }
 
-/** The note for a backup of a cluster directory, which carries no rotation record. */
+/** Warns that a rotation is in progress, because an export of a cluster directory omits the rotation record. */
 export async function pendingNotes(store: ClusterStore): Promise<string[]> {
   const { operation, isUnsaved } = await pendingRotation(store).catch(() => ({
     operation: undefined,
@@ -80,7 +80,8 @@ export async function pendingRotation(store: ClusterStore): Promise<PendingRotat
   return {
     operation,
     isUnsaved: hasJoinSecrets || hasKeys || (state.record !== undefined && !isBundleReplaced(state)),
-    // Join secrets have no overlap. Without an operation, the stage is unknown.
+    // Nodes accept the old secrets until Issuing, except join secrets, where old and new are never both valid. Without
+    // an operation the stage is unknown, so assume that they do not.
     isAccepted: stage === 'Pending' || (stage !== undefined && !isAtLeast(stage, 'Issuing') && !hasJoinSecrets),
   };
 }

@@ -12,7 +12,7 @@ import type { ExportOptions } from './export-bundle.ts';
 import { whyOutdated } from './outdated.ts';
 import { exportStore, type StoreExport } from './write-export.ts';
 
-/** Holds the time of the last change that an export includes. */
+/** The file that holds the time of the last bundle change that has been exported. */
 const MARKER = 'bundle-exported';
 
 interface ClusterDirectory {
@@ -42,7 +42,7 @@ export async function backUpDirectory(
   };
 }
 
-/** Records that a new directory's retired keys are in the export that it is imported from. */
+/** Marks the retired keys of a new directory as exported, because they were imported from an export. */
 export async function recordImported(directory: string, attachments: Attachments): Promise<void> {
   const times = (await readRetiredKeys(documentsIn(new Map(attachments)))).map(({ retiredAt }) => retiredAt);
   if (times.length > 0) await writePrivateFile(join(directory, MARKER), `${times.sort().at(-1)}\n`);
@@ -58,7 +58,7 @@ export async function isBundleBackupStale({ store, directory }: ClusterDirectory
 async function lastChange(store: ClusterStore): Promise<string | undefined> {
   const rotations = (await store.listOperations()).filter(({ spec }) => !isRepair(spec) && !keepsKey(spec));
   const completed = rotations.flatMap(({ status }) => status.completedAt ?? []);
-  // An abort can change the bundle too, and its operation is gone.
+  // Also read the audit trail, because an abort can change the bundle and leaves no operation behind.
   const replaced = (await store.readAudit()).entries
     .filter(({ effect, outcome }) => effect === 'replace-bundle' && outcome === 'ok')
     .map(({ time }) => time);

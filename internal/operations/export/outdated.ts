@@ -14,7 +14,7 @@ import { RETIRED_KEYS_DOCUMENT, readReplacedKeys } from '../../store/retired-key
 import { OperationError } from '../error.ts';
 import { hasUnfinishedRotation } from '../operations.ts';
 
-/** The history for an export, which must not fail because of a damaged record or an operation that cannot be read. */
+/** Reads as much of the rotation history as it can, so that a damaged record or operation cannot fail an export. */
 export function historyForExport(store: ClusterStore): Promise<History> {
   return readChanges(store)
     .catch(async () => (await readHistory(store)).changes)
@@ -25,7 +25,7 @@ export function historyForExport(store: ClusterStore): Promise<History> {
 export async function whyOutdated(store: ClusterStore): Promise<string | undefined> {
   const { bundle } = await store.readBundle();
   const isRotating = await hasUnfinishedRotation(store).catch(() => true);
-  // A rotation replaces a secret on the nodes before it does in the bundle.
+  // During a rotation, count only completed changes: a secret is replaced on the nodes before it is in the bundle.
   const history = (await historyForExport(store)).filter(({ outcome }) => outcome === 'completed' || !isRotating);
   const own = await readBundleValues(store, bundle);
   const replaced = TARGETS.filter((target) => replacementOf(history, target, own[target] ?? '') !== undefined);

@@ -24,8 +24,9 @@ export interface RecoveryBundle {
 }
 
 /**
- * The secrets that the nodes issue with in the stored stage of a rotation. `undefined` while a control plane answers: the
- * rotation can finish then, and a pipeline that applied such a bundle would remove keys that are still needed.
+ * A bundle with the secrets that are active in the stored stage of a rotation, for rebuilding a control plane.
+ * `undefined` while a control plane answers: the rotation can finish then, and a pipeline that applied such a bundle
+ * would remove keys that are still needed.
  */
 export async function recoveryBundle(ports: RecoveryPorts): Promise<RecoveryBundle | undefined> {
   const { store } = ports;

@@ -41,7 +41,10 @@ export async function backUpRegistered(
   };
 }
 
-/** The export has the keys of an unfinished rotation, so the controller's finalizers no longer protect anything. */
+/**
+ * Removes the controller's finalizers if the namespace is being deleted, and returns notes for the user. They protect
+ * nothing once an export has the keys of the unfinished rotation.
+ */
 async function releaseNotes(store: KubernetesStore): Promise<string[]> {
   return (await store.releaseTerminating()).map(({ object, finalizer, isReleased }) =>
     isReleased
@@ -50,7 +53,7 @@ async function releaseNotes(store: KubernetesStore): Promise<string[]> {
   );
 }
 
-/** As {@link whyOutdated}, and also by the controller's last reading of the nodes. */
+/** Why a TalosCluster's bundle is outdated, from {@link whyOutdated} or else from the findings in its status. */
 export async function whyRegisteredOutdated(store: KubernetesStore): Promise<string | undefined> {
   const findings = (await store.readCluster().catch(() => undefined))?.status?.findings;
   return (await whyOutdated(store)) ?? findings?.find(({ kind }) => kind === 'StoreOutdated')?.message;

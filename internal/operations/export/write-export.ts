@@ -40,7 +40,7 @@ export async function exportStore(
     const bytes = await document.seal(exported.bytes, path, hasKeys ? 'bytes' : 'yaml');
     return { ...exported, bytes, encrypted: document.encrypted };
   } catch (error) {
-    // A user who cannot encrypt for every recipient still gets the stored file, if that holds every key.
+    // If the user cannot encrypt for every recipient, export the stored file as it is, provided that it has every key.
     if (hasKeys || !(error instanceof BundleError)) throw error;
     return exportDocument(document, options);
   }

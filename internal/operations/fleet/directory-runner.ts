@@ -22,7 +22,7 @@ export interface DirectoryRunner extends Pick<FleetCluster, 'start' | 'resume' |
   idle(): Promise<void>;
 }
 
-/** Runs a directory's operations in the background. It holds the lock only meanwhile, so the CLI keeps working. */
+/** Runs a directory's operations in the background. It releases the lock when idle, so that the CLI can take it. */
 export function createDirectoryRunner(options: DirectoryOptions): DirectoryRunner {
   const {
     ports: { store, clock },
@@ -69,7 +69,7 @@ export function createDirectoryRunner(options: DirectoryOptions): DirectoryRunne
     });
   }
 
-  /** Only a response to a leak can be created while an operation runs. It runs when that one has ended. */
+  /** Creates an operation that runs after `ahead` has ended. Only a rotation after a leak can be queued this way. */
   async function queue(create: () => Promise<TalosOperation>, ahead?: TalosOperation): Promise<TalosOperation> {
     if (ahead === undefined)
       throw new OperationError('refused', 'an operation is already in progress', 'Wait for it, or abort it.');

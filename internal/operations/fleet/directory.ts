@@ -39,7 +39,10 @@ export function createDirectoryFleet(options: DirectoryOptions): Fleet & AsyncDi
   let surveyedAt = Number.NEGATIVE_INFINITY;
   let surveying: Promise<void> | undefined;
 
-  /** Answers at once and refreshes in the background: an unreachable node must not hold up a page. */
+  /**
+   * Returns the cached state of the nodes and refreshes it in the background, so that an unreachable node does not
+   * delay a page.
+   */
   function latestSurvey(maxAgeMs: number): Survey {
     if (clock.monotonic() - surveyedAt > maxAgeMs) {
       surveying ??= takeSurvey(options, survey, runner.stop).then((taken) => {
@@ -54,7 +57,7 @@ export function createDirectoryFleet(options: DirectoryOptions): Fleet & AsyncDi
   async function overview(): Promise<ClusterOverview> {
     const [operations, stop] = await Promise.all([store.listOperations(), runner.stop()]);
     const { nodes: _nodes, pastReturn: _pastReturn, ...found } = latestSurvey(OVERVIEW_MAX_AGE_MS);
-    // Surveys run only while the UI is open, so after a pause the first page must not present an old one as current.
+    // The nodes are read only while the UI is open, so the cached state may be too old to show as current.
     const isOld = clock.monotonic() - surveyedAt > BELIEVED_MS;
     return {
       namespace: '',
@@ -116,7 +119,7 @@ function commandsOf({ args }: Remedy, directory: string): string[] {
   return args === undefined ? [] : [commandLine(args, ['--dir', directory])];
 }
 
-/** While Kubernetes is down, the nodes of the previous survey stay listed. */
+/** Reads the state of the cluster for the UI. While Kubernetes is down, the nodes in `previous` stay listed. */
 async function takeSurvey({ ports }: DirectoryOptions, previous: Survey, stop: FleetCluster['stop']): Promise<Survey> {
   const checkedAt = new Date(ports.clock.now()).toISOString();
   const lastKnown = previous.nodes.map((node) => ({ ...node, problem: 'Unknown' }));

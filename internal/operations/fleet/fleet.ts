@@ -26,7 +26,7 @@ export interface Fleet {
   open(ref: ClusterRef): Promise<FleetCluster>;
 }
 
-/** What differs between the two stores for a caller that does not run the engine itself. */
+/** One cluster as the server uses it. It hides the differences between a cluster directory and a TalosCluster. */
 export interface FleetCluster extends ClusterRef {
   readonly store: ClusterStore;
   /** The Secret that holds the bundle, in Kubernetes. */
@@ -42,7 +42,7 @@ export interface FleetCluster extends ClusterRef {
   overview(): Promise<ClusterOverview>;
   /** The copies of the secrets that a rotation does not update. */
   staleCopies(): Promise<readonly StaleCopy[]>;
-  /** Control planes first. Like `peek` and `stop`, it is cheap enough to call several times a second. */
+  /** The nodes, control planes first. Like `peek` and `stop`, it is cheap enough to call several times a second. */
   nodes(): Promise<readonly NodeOverview[]>;
   /** The operations for display. They may lag behind the store. */
   operations(): Promise<readonly TalosOperation[]>;
@@ -57,7 +57,7 @@ export interface FleetCluster extends ClusterRef {
   approve(policy: string, revision: number, user: string): Promise<void>;
 }
 
-/** Times are ISO 8601. */
+/** The summary of one cluster for the UI. Times are ISO 8601. */
 export interface ClusterOverview {
   readonly namespace: string;
   readonly name: string;
@@ -74,7 +74,7 @@ export interface ClusterOverview {
   /** Set for a side of an Active/Standby pair. */
   readonly pairRole?: string;
   readonly pendingApprovals: readonly PendingApproval[];
-  /** The policies that select it and are invalid or blocked on it. */
+  /** The policies that select this cluster and are invalid or blocked on it. */
   readonly policyProblems: readonly { readonly name: string; readonly reason: string; readonly message: string }[];
   readonly activeOperation:
     | { readonly name: string; readonly stage: string; readonly state: OperationState }
@@ -82,14 +82,14 @@ export interface ClusterOverview {
 }
 
 export interface PendingApproval {
-  /** The policy. */
+  /** The name of the RotationPolicy. */
   readonly name: string;
   readonly revision: number;
   readonly message: string;
   readonly approvesAt: string | undefined;
 }
 
-/** proto/ichor/v1/policy.proto describes the fields. */
+/** The summary of one RotationPolicy for the UI. proto/ichor/v1/policy.proto describes the fields. */
 export interface PolicyOverview {
   readonly namespace: string;
   readonly name: string;

@@ -177,12 +177,12 @@ function overviewOf(
     namespace,
     name,
     materials: materialsIn(status),
-    // The status of an earlier release has no assessment, and must not pass for a healthy one.
+    // A status from an earlier Ichor release has no `findings`. Show it as not checked, rather than as healthy.
     checkedAt: status?.findings && status.observedAt,
     findings,
     next,
     drift: holding('Drifted').map(({ message }) => message),
-    // The active operation is shown separately, and a stale status is a finding.
+    // Skip the conditions that are shown elsewhere: the active operation, and a stale status, which is a finding.
     problem: problemIn(conditions.filter((each) => !isRotating(each) && each.reason !== 'StatusStale')),
     backupStale: holding('BundleBackupStale').length > 0,
     activeOperation: activeOperationOf(operations),
@@ -201,7 +201,10 @@ function nodeOf({ spec, status }: TalosMachine): NodeOverview {
   };
 }
 
-/** During a rotation `Ready` only says that one is running, and `Healthy` still describes the node. */
+/**
+ * A node's problem, or the empty string. During a rotation it comes from the Healthy condition, because Ready then only
+ * says that a rotation is running.
+ */
 function nodeProblem(conditions: readonly ResourceCondition[]): string {
   if (!conditions.some(isRotating)) return problemIn(conditions);
   const healthy = conditions.find(({ type }) => type === 'Healthy');

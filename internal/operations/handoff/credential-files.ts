@@ -86,7 +86,7 @@ async function take(path: string): Promise<void> {
 async function restore(path: string): Promise<void> {
   const old = await readPrivateFile(`${path}.old`);
   if (old !== undefined) {
-    // The user may have added another cluster since the hand-off.
+    // Back the file up first, because the user may have added another cluster to it since the hand-off.
     await backUp(path);
     await (old === NONE ? removePrivateFile(path) : updateUserFile(path, old));
   }
@@ -94,7 +94,7 @@ async function restore(path: string): Promise<void> {
   await removePrivateFile(`${path}.new`);
 }
 
-/** Nothing is deleted without a copy: a user may keep a `talosconfig.old` or `talosconfig.new` of their own. */
+/** Backs up and removes `PATH.old` and `PATH.new`. They are backed up because they may be the user's own files. */
 async function settle(path: string): Promise<void> {
   for (const generation of [`${path}.old`, `${path}.new`]) {
     await backUp(path, generation);

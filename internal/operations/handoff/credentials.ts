@@ -17,7 +17,7 @@ export interface AdminCredentials {
   /** A context for a talosconfig; its name is the cluster's. */
   readonly talos: TalosContext & { readonly credentials: CertificateAndKey };
   readonly kubeconfig: KubeconfigText;
-  /** Of the kubeconfig's client certificate, if Ichor issued it from a new CA. */
+  /** The fingerprint of the kubeconfig's client certificate, if Ichor issued it from a new CA. */
   readonly kubernetesFingerprint?: string;
 }
 
@@ -60,7 +60,8 @@ export async function makeCredentials(options: MakeOptions): Promise<AdminCreden
   const talos = authoritiesFor(state, 'talos');
   const kubernetes = authoritiesFor(state, 'kubernetes');
   const isRotated = state.record?.targets.kubernetes !== undefined;
-  // apid logs a certificate's organizations and nothing else of it. Talos ignores one that is not a role.
+  // Tag the certificate with an organization that identifies the new CA, because apid logs only a certificate's
+  // organizations. Talos ignores an organization that is not a role.
   const mark = state.record?.targets.talos === undefined ? [] : [talosMark(talos.issuing.certificate.fingerprint)];
   const leaf = isRotated ? await issueLeaf(kubernetes.issuing, kubernetesAdminProfile({ now })) : undefined;
   return {

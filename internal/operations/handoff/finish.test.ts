@@ -127,7 +127,7 @@ describe('finishCredentials', () => {
     assert.deepEqual([context, contexts.home?.endpoints], ['home', ['10.0.0.1']]);
   });
 
-  it('removes the old CA from the talosconfig of the hand-off', async () => {
+  it('removes the old CA from a talosconfig that still trusts both CAs after a rotation', async () => {
     using folder = aClusterFolder();
     const { bundle } = await aBundleDocument();
     const old = await aNewCa('talos');
@@ -170,7 +170,7 @@ describe('finishCredentials', () => {
     ]);
   });
 
-  it('adds and selects a context in a kubeconfig of an unknown CA', async () => {
+  it('adds and selects a new context if the kubeconfig trusts only an unknown CA', async () => {
     using folder = aClusterFolder();
     const { bundle } = await aBundleDocument();
     const files = credentialFiles(folder.path);

@@ -110,7 +110,7 @@ function acceptance(bundle: SecretsBundle, texts: CredentialTexts, now: number):
   ];
 }
 
-/** Credentials that were handed off work with the bundle, unless their rotation was abandoned. */
+/** Whether the rotation that left `*.old` was aborted: those credentials match the bundle, and the current do not. */
 function wasAbandoned(
   bundle: SecretsBundle,
   texts: { current: CredentialTexts; old: CredentialTexts },

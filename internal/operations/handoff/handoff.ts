@@ -127,7 +127,7 @@ export async function acknowledgeHandoff(store: ClusterStore, name: string, user
       );
     }
     const token = handoffToken(operation.status.caRotation);
-    // The report names whoever acknowledged first.
+    // Keep an existing acknowledgement, so that the report names whoever acknowledged first.
     if (operation.metadata.annotations[HANDOFF_ANNOTATION] === token) return operation;
     try {
       return await store.updateOperation(operation, {

@@ -139,7 +139,7 @@ describe('mergeIntoHome', () => {
       'a cluster with a CA that cannot be read',
       'clusters: [{name: home, cluster: {certificate-authority-data: bm9uZQ==}}]',
     ],
-  ])('does not overwrite %s', async (_, entries) => {
+  ])('does not overwrite %s when its name collides with a new kubeconfig entry', async (_, entries) => {
     using home = aFolder();
     mkdirSync(join(home.path, '.kube'));
     const path = join(home.path, '.kube', 'config');

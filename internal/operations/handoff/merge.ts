@@ -74,7 +74,10 @@ async function mergeTalos(path: string, added: string, knownCas: readonly string
   return { file: fileOf(path, context, contextsOf(into).context), text: withSelectedContext(text, context) };
 }
 
-/** As in kubectl, an entry changes in the file that defines it, and a new one goes into the first file that exists. */
+/**
+ * Merges the new credentials into the `KUBECONFIG` files. As in kubectl, an entry changes in the file that defines it,
+ * and a new one goes into the first file that exists.
+ */
 async function mergeKube(paths: readonly string[], added: string, knownCas: readonly string[]): Promise<Merged[]> {
   const [fresh] = adminsOf(readEntries(added, 'the new kubeconfig'), knownCas);
   const files = await Promise.all(
@@ -107,7 +110,10 @@ async function mergeKube(paths: readonly string[], added: string, knownCas: read
   });
 }
 
-/** A lab made with `--from` starts with the real cluster's CAs, so only its addresses tell the two apart. */
+/**
+ * Refuses to replace a real cluster's credentials with a lab's. A lab made with `--from` starts with the real cluster's
+ * CAs, so only its addresses tell the two apart.
+ */
 function refuseRehearsal(source: unknown, replaced: readonly unknown[], path: string): void {
   const isLab = (address: unknown): boolean => /^(https:\/\/)?127\.77\./.test(String(address));
   if (!isLab(source) || replaced.every(isLab)) return;

@@ -2,8 +2,8 @@ import type { ClusterAccess } from '../../store/index.ts';
 import type { KubeAccess } from './kubeconfig-text.ts';
 
 /**
- * Gives issued kubeconfig entries the server and proxy of the kubeconfig that the user reaches this cluster with.
- * A kubeconfig in the cluster directory takes precedence over that one, so it must not lose the route.
+ * Copies the server address and proxy from the user's kubeconfig into a newly issued one. The new file in the cluster
+ * directory takes precedence from then on, so it must reach the cluster in the same way.
  */
 export function withUserRoute(issued: KubeAccess, { kubeconfigServer, kubernetesProxy }: ClusterAccess): KubeAccess {
   if (kubeconfigServer === undefined) return issued;

@@ -31,7 +31,10 @@ export async function credentialStanding(
   );
 }
 
-/** A file without this cluster's CAs is judged by its selected context, which is probably out of date. */
+/**
+ * The admin client certificate in a talosconfig or kubeconfig. If no context trusts this cluster's CAs, it uses the
+ * selected context, which is probably out of date.
+ */
 export function adminCertificateIn(
   kind: FileStanding['file'],
   { text, path }: { readonly text: string | undefined; readonly path: string },

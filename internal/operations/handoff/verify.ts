@@ -28,7 +28,7 @@ export interface VerifyOptions extends RetryOptions {
   readonly controlPlanes: readonly Pick<ListedMachine, 'name' | 'address'>[];
   /** Where the user reaches the API. Default: the server in the new kubeconfig. */
   readonly endpoint?: KubeAddress | undefined;
-  /** Another address of the API, if `error` may mean that this host has no route to the node's own server. */
+  /** A fallback Kubernetes API address, if `error` suggests that this host has no route to the node's API server. */
   detour?(machine: MachineRef, error: unknown): Promise<KubeAddress | undefined>;
 }
 
@@ -70,7 +70,10 @@ async function askNode(
   }
 }
 
-/** The control planes have accepted the kubeconfig by now, so an endpoint without a route doesn't block the hand-off. */
+/**
+ * Tests the new kubeconfig at the cluster's endpoint. If this host has no route to it, that is reported but does not
+ * block the hand-off, because the control planes have already accepted the kubeconfig.
+ */
 async function askEndpoint(credentials: AdminCredentials, options: VerifyOptions): Promise<string> {
   try {
     return await askKubernetes(credentials, options.endpoint, options);

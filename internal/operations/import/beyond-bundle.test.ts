@@ -49,7 +49,7 @@ describe('an import', () => {
         { resources: ['secrets'], providers: [{ secretbox: key('key2', 'b') }] },
       ),
     ],
-  ])('stores the whole encryption config with %s', async (_name, needsPatch, config) => {
+  ])('preserves an encryption config with %s, in a patch if needed', async (_name, needsPatch, config) => {
     const { bundle, encryptionPatch } = imported(config);
     const store = documentsIn(new Map(encryptionPatch ? [[ENCRYPTION_PATCH_DOCUMENT, encryptionPatch]] : []));
 
@@ -65,7 +65,7 @@ describe('an import', () => {
     );
   });
 
-  it('writes no encryption patch that would hide an outdated key in the bundle', () => {
+  it('writes no encryption patch if the node and the bundle have different keys of the same name', () => {
     const { bundle } = imported(forSecrets({ secretbox: key('key2', 'a') }));
 
     expect(beyondBundle(forSecrets({ secretbox: key('key2', 'b') }), bundle, 'cp1').encryptionPatch).toBeUndefined();
@@ -75,7 +75,7 @@ describe('an import', () => {
     ['KMS v1 is not supported', forSecrets({ kms: { name: 'old', endpoint: 'unix:///kms.sock' } })],
     ['does not encrypt Secrets', base],
     ['has no cluster.id', base.replaceAll(/^ +(id|secret): .*\n/gm, '')],
-  ])('warns that the cluster %s', (warning, config) => {
+  ])('warns "%s" for a control plane config with that problem', (warning, config) => {
     expect(imported(config).warnings.join('\n')).toContain(warning);
   });
 });

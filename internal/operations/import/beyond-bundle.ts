@@ -57,7 +57,7 @@ export function encryptionBeyond(config: string, bundle: SecretsBundle, where: s
     return {
       warnings: ['the cluster does not encrypt Secrets in etcd. A regenerated config would turn encryption on'],
     };
-  // Another key under the same name means that the bundle is out of date, which a patch would hide.
+  // Write no patch if the node has a different key under the same name. It would hide that the bundle is out of date.
   const unused = held.filter((key) => !ciphers.map(cipherFingerprint).includes(cipherFingerprint(key)));
   if (unused.some((key) => ciphers.some((cipher) => clashes(cipher, key)))) return { warnings: [] };
   const hasAescbc = bundle.aescbcEncryptionSecret !== undefined;
@@ -83,7 +83,10 @@ function isGeneratedFrom([rule, ...others]: EncryptionLayout, keys: readonly Enc
   return ciphers.map(cipherId).join() === keys.map(cipherId).join();
 }
 
-/** An extra accepted CA may belong to a rotation or be there on purpose. They look alike, so it is only a warning. */
+/**
+ * Warns about CAs and service-account keys that a node trusts and a bundle cannot hold. This is not an error, because
+ * one that the user added looks like one from a rotation in progress.
+ */
 function trustBeyond(config: string, node: string): string[] {
   const view = readMachineConfig(config, `the config of ${node}`);
   const extra = (what: string, fingerprint: string): string =>

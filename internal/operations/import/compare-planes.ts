@@ -9,13 +9,13 @@ import type { NodeConfig, Recorded } from './lost-position.ts';
 
 /** The control planes that an import could read, and what the cluster records of its secrets. */
 export interface Survey extends Recorded {
-  /** At least one. */
+  /** The configs of the control planes that were read; at least one. */
   readonly planes: readonly NodeConfig[];
   /** What could not be read. */
   readonly warnings: readonly string[];
 }
 
-/** The secret that a node works with. `undefined` if it has none, or if Ichor cannot read that part of its config. */
+/** A node's active secret for a target. `undefined` if it has none, or if that part of its config is unreadable. */
 function secretOn({ name, config }: NodeConfig, target: Target): HeldSecret | undefined {
   return readableSecretsIn(config, `the config of ${name}`).find((each) => each.target === target && !each.isReadOnly);
 }
@@ -29,8 +29,8 @@ function isRevoked({ leaked }: Survey, value: string): boolean {
 }
 
 /**
- * The control planes with the cluster's value of a secret: the most common one that is neither revoked nor older than
- * that of another control plane. Several if they tie.
+ * Groups the control planes by their value of a secret, and returns the largest group, or several if they tie. Values
+ * that are revoked or older than another control plane's are left out.
  */
 function leaders(survey: Survey, target: Target): NodeConfig[][] {
   const unrevoked = survey.planes.filter((plane) => !isRevoked(survey, valueOn(plane, target)));
@@ -67,7 +67,10 @@ export function closestPlane({ planes }: Survey, bundle: SecretsBundle): NodeCon
   return planes.reduce((best, plane) => (shared(plane) > shared(best) ? plane : best));
 }
 
-/** The secrets whose value in the cluster is not among `held`. Control planes that went back to a revoked one do not count. */
+/**
+ * The targets whose fingerprint on the control planes is not in `held`. Control planes that have reverted to a revoked
+ * secret are ignored.
+ */
 export function foreignTargets(survey: Survey, held: readonly string[], targets: readonly Target[]): Target[] {
   return targets.filter((target) => {
     const values = leaders(survey, target).flatMap((group) => group.slice(0, 1).map((plane) => valueOn(plane, target)));

@@ -16,7 +16,7 @@ import { type Origin, writeOrigin } from './origin.ts';
 /** The content of a new cluster directory. */
 export interface NewDirectory {
   readonly document: BundleDocument;
-  /** Stored unless the document has one attached. */
+  /** The encryption patch to store, unless `document` already has one attached. */
   readonly encryptionPatch?: string | undefined;
   /** A talosconfig with only this cluster's context. */
   readonly talosconfig: string;
@@ -27,7 +27,7 @@ export interface NewDirectory {
   readonly recipients?: readonly string[] | undefined;
 }
 
-/** Errors: `refused` if the directory already has a bundle. */
+/** Checks that an import would overwrite no bundle. Errors: `refused` if the directory already has one. */
 export function checkNoBundle(directory: string): void {
   const found = findBundle(directory);
   if (found !== undefined) throw alreadyExists(found);

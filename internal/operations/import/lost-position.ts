@@ -32,14 +32,14 @@ export interface NodeConfig {
   readonly config: string;
 }
 
-/** What the nodes hold in the middle of a rotation. */
+/** The state of an unfinished rotation whose store was lost, reconstructed from the nodes' configs. */
 export interface LostPosition {
-  /** For each target, the newest secret that a control plane issues with. Every node trusts it. */
+  /** For each target, the newest secret that is active on a control plane. Every node trusts it. */
   readonly bundle: SecretsBundle;
-  /** Reads whatever any control plane can read. */
+  /** The merged encryption config, which decrypts everything that any control plane can decrypt. */
   readonly layout: EncryptionLayout;
   readonly lost: LostRotation;
-  /** From the older secrets that control planes still use to the bundle's. */
+  /** History entries that mark the older secrets, which some control planes still use, as replaced by the bundle's. */
   readonly changes: History;
 }
 
@@ -118,7 +118,10 @@ function whereOf({ name }: NodeConfig): string {
 /** Negative if the first bundle has the newer secret, and 0 if nothing shows an order. */
 type Order = (a: SecretsBundle, b: SecretsBundle) => number;
 
-/** A revoked secret is the oldest. Earlier releases published no history, so then the claim or the certificate decides. */
+/**
+ * Returns a comparator that sorts bundles by the age of one secret, newest first. A revoked secret is the oldest.
+ * Without a published history, as with earlier releases, the rotation Lease or the certificate's start date decides.
+ */
 function orderOf(target: Target, note: ClaimNote | undefined, { leaked, published }: Recorded): Order {
   const value = (bundle: SecretsBundle): string => fingerprintOf(bundle, target) ?? '';
   const isRevoked = (bundle: SecretsBundle): boolean =>
@@ -175,7 +178,10 @@ function casOf(view: MachineConfigView, target: CaTarget): Certificate[] {
   return ca === undefined ? [] : [...(ca.issuing ? [ca.issuing] : []), ...ca.besideIssuing, ...ca.accepted];
 }
 
-/** What a node works with. A rotation cannot start while that differs from the bundle and is not a known stray. */
+/**
+ * The fingerprints of the secrets that a node actively uses for a target. A rotation cannot start unless each is in the
+ * bundle or in `LostRotation.strays`.
+ */
 function usedOn(node: Node, target: Target): string[] {
   const { view, config } = node;
   if (target === 'etcd')

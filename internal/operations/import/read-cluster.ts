@@ -97,7 +97,7 @@ export async function verifyBundle(
     throw mismatch(`${plane.name} encrypts Secrets in etcd, but the file has no encryption key`);
   }
   const beyond = beyondBundle(plane.config, bundle, plane.name);
-  // After a restore, the control planes have a key that an export holds as retired.
+  // Also accept the export's retired keys, because the control planes use one of them after an etcd restore.
   const attached = documentsIn(new Map((await readExport(document)).documents));
   const keys = [...(await readCurrentKeys(attached, bundle)), ...(await readRetiredKeys(attached))];
   const held = [...secretsInBundle(bundle).map(({ fingerprint }) => fingerprint), ...keys.map(cipherFingerprint)];

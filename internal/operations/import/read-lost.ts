@@ -23,7 +23,7 @@ import type { ImportTarget } from './target.ts';
 
 /** A bundle that was read from nodes in the middle of a rotation. */
 export interface LostBundle {
-  /** The lost rotation and the encryption patch are its attachments. */
+  /** The bundle, with the description of the unfinished rotation and the encryption patch attached. */
   readonly document: BundleDocument;
   readonly lost: LostRotation;
   readonly warnings: readonly string[];
@@ -36,8 +36,8 @@ export interface FirstPlane {
 }
 
 /**
- * Reads every node, if the cluster has an unfinished rotation. Its claim shows that, and so does a second etcd CA.
- * Errors: `unreachable`, or `refused` if the encryption configs conflict.
+ * Builds a bundle from all nodes if the cluster has an unfinished rotation, as shown by a rotation Lease or a second
+ * etcd CA. Errors: `unreachable`, or `refused` if the encryption configs conflict.
  */
 export async function readLostRotationFrom(
   target: ImportTarget,
@@ -49,7 +49,7 @@ export async function readLostRotationFrom(
     const { machines, incomplete } = await listMachines(session, [], target.context.endpoints.map(addressOfEndpoint));
     const planes = machines.filter(({ role }) => role === 'controlplane');
     const claim = planes.length === 0 ? undefined : await readingOf(() => session.anyKube(planes, readClaim));
-    // An entry in the accepted list of EtcdCAConfig may be the user's, as with the other CAs.
+    // Do not count the accepted CAs of EtcdCAConfig as a sign of a rotation, because the user may have added them.
     const { bundle = [], accepted = [] } = first.view.etcd ?? {};
     const hasTwoEtcdCas = bundle.length - accepted.length > 1;
     if (!claim?.known) {
@@ -126,7 +126,10 @@ function unreachable(why: string): OperationError {
   );
 }
 
-/** Nodes at neighbouring stages trust each other, so one control plane's CAs reach all of them. */
+/**
+ * Opens a session with the Talos CAs of one control plane. They work for every node, because nodes at neighbouring
+ * stages of a rotation trust each other.
+ */
 async function sessionFor(target: ImportTarget, { secrets, view }: FirstPlane, clock: Clock): Promise<Session> {
   const { connections, context } = target;
   const access = async () => ({ talosProxy: proxyOfContext(context) });
@@ -159,7 +162,7 @@ function positionOf(
 async function documentOf({ bundle, layout, lost, changes }: LostPosition): Promise<BundleDocument> {
   const path = 'secrets.yaml';
   const attachments = new Map([[LOST_ROTATION_DOCUMENT, lostRotationText(lost)]]);
-  // Stored objects may be under any of these keys, and the bundle has room for one.
+  // Keep the keys in a patch: objects in etcd may be encrypted with any of them, and the bundle holds only one.
   if (needsPatch(layout)) attachments.set(ENCRYPTION_PATCH_DOCUMENT, layoutPatch(layout));
   await addChanges(documentsIn(attachments), changes);
   const text = decodeText(bundleFromParts(bundle, { path }).expose());

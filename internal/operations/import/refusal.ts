@@ -21,7 +21,7 @@ export function explainRefusal(
   if (given === undefined) {
     const isRejected = error.kind === 'untrusted-client' && !isClockError(error);
     if (!isRejected) return error;
-    // The usual advice needs a cluster directory, and there is none yet.
+    // Replace the usual advice for a rejected certificate, which needs a cluster directory. An import has none yet.
     const until = new Date(credentials.certificate.notAfter).toISOString();
     const advice = `The node rejects the certificate in the talosconfig, which is valid until ${until}. Use a current talosconfig, or pass the bundle with --secrets. Nothing was written.`;
     return new OperationError('unreachable', error.message, advice, error);

@@ -9,7 +9,10 @@ export function isFreshBackup(takenAt: string | null, now: number): boolean {
   return takenAt !== null && now - Date.parse(takenAt) < FRESH_MS;
 }
 
-/** With one control plane, a backup is the only way back from a lost disk or a failed reboot. */
+/**
+ * Warns if the cluster has one control plane and no recent etcd backup. Only a backup can then recover from a lost disk
+ * or a failed reboot.
+ */
 export function backupNote({ nodes }: Pick<Plan, 'nodes'>, lastBackupAt: string | null, now: number): Note[] {
   const [only, ...others] = nodes.filter(({ role }) => role === 'controlplane');
   if (only === undefined || others.length > 0 || isFreshBackup(lastBackupAt, now)) return [];

@@ -6,7 +6,10 @@ import type { Observation } from '../../rotation/observation.ts';
 import { drainsNodes } from '../../rotation/reboot/drain-policy.ts';
 import type { ClusterView } from '../cluster-view.ts';
 
-/** Names the storage on control planes that reboot, what draining them destroys, and the budgets that hold a drain. */
+/**
+ * Warns about the control planes that will reboot: pods with storage, pods and data that a drain would destroy, and
+ * PodDisruptionBudgets that would block it.
+ */
 export async function drainWarnings(
   { session }: Pick<ClusterView, 'session'>,
   observation: Observation,

@@ -24,7 +24,7 @@ import type { RotationPlan } from './plan.ts';
 export interface ConfigResult {
   readonly machine: string;
   readonly track: 'ca' | 'keys' | 'join';
-  /** The stage of the CAs or the step of the keys. */
+  /** The CA rotation stage or key rotation step that this config is for. */
   readonly step: string;
   readonly changes: boolean;
   readonly warnings: readonly string[];
@@ -35,11 +35,11 @@ export interface ConfigResult {
 export interface DryRun {
   readonly configs: readonly ConfigResult[];
   readonly kubernetes: readonly KubeDryRunResult[];
-  /** The record of an earlier operation exists, so no config was checked. */
+  /** Whether an earlier operation has left a rotation record. If so, no config was checked. */
   readonly hasStarted: boolean;
 }
 
-/** One config of a track, made from that track's previous one. */
+/** One config change to validate. It builds on the previous change of the same `track` (CAs, keys or join secrets). */
 interface Draft extends Pick<ConfigResult, 'track' | 'step'> {
   readonly mode?: 'STAGED';
   render(config: string, options: RenderOptions): string;

@@ -1,7 +1,10 @@
 import { CA_TARGETS } from '../../../api/v1alpha1/index.ts';
 import { caOf, type SecretsBundle } from '../../../pkg/bundle/index.ts';
 
-/** A rotation takes an hour or so, but its hand-off may wait for people over a weekend. */
+/**
+ * The plan warns about a CA that expires within this time. A rotation takes an hour or so, but its hand-off may wait
+ * for people over a weekend.
+ */
 const SOON_MS = 7 * 86_400_000;
 
 /**

@@ -27,7 +27,7 @@ export interface Dependents {
   readonly pods?: readonly PodsToRestart[];
 }
 
-/** Never rejects: what cannot be listed becomes a warning. */
+/** Finds the programs in the cluster that depend on the rotated CAs. A failed listing is a warning, not an error. */
 export async function dependentsOf(
   view: ClusterView,
   observation: Observation,
@@ -62,7 +62,7 @@ export async function dependentsOf(
             `Clients that verify kubelets${metrics ? `, such as ${metrics},` : ''} reject them from Issuing until Dropping.`,
         ),
       ],
-      // Whatever runs now will have started before the new root CA is published.
+      // Set no limit on the start time: every pod that runs now predates the new root CA.
       ...(rotates('kubernetes') && { pods: podsOf(await listStalePods(client, { startedBefore: Infinity })) }),
     };
   }
@@ -81,7 +81,10 @@ export async function dependentsOf(
   return { ...found, notes: [...notes('check', approver), ...found.notes] };
 }
 
-/** The config tells where the kubelet's port is firewalled. */
+/**
+ * The nodes whose kubelet serves a certificate from the Kubernetes CA. It probes each kubelet, and also checks
+ * `serverTLSBootstrap` in the config, because the kubelet's port may be firewalled.
+ */
 async function signedKubelets(view: ClusterView, { machines }: Observation): Promise<string[]> {
   const probed = await view.kubeletsOfCa(machines.filter(({ talos }) => talos.known));
   return machines

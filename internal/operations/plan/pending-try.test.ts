@@ -14,7 +14,7 @@ it.each([
   ['v1.9.6', 2n, { file: 'running' }, false],
   ['v1.14.1', 2n, {}, false],
 ])(
-  'on Talos %s with config version %s and stored configs %o, a dry run may cancel a --mode try rollback: %s',
+  'on Talos %s (config version %s, stored configs %o), a dry run may cancel a pending --mode try rollback: %s',
   async (tag, version, stored, expected) => {
     const shown = { active: 'running', ...stored };
     const text = async (which) => shown[which] ?? Promise.reject(absent);

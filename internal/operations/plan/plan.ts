@@ -47,7 +47,7 @@ import { replacedNotes } from './replaced-notes.ts';
 
 /** A planned rotation. `startOperation` takes it as it is. */
 export interface RotationPlan {
-  /** After a leak, it lists the nodes that the plan shows. */
+  /** The spec of the operation to create. After a leak, it lists the plan's nodes as the approved ones. */
   readonly spec: OperationSpec;
   readonly value: Plan & {
     /** The targets that this cluster cannot rotate. */
@@ -184,7 +184,10 @@ async function observeForPlan(facts: Facts, request: RotationRequest): Promise<O
   return request.command === 'rotate-ca' ? withRecordedTargets(observation, request) : observation;
 }
 
-/** The record of a deleted operation sets the targets, because nodes may already use its CAs. Errors: `refused`. */
+/**
+ * Takes the targets from the rotation record that a deleted operation left, because nodes may already use its CAs.
+ * Errors: `refused` if the user requested other targets.
+ */
 function withRecordedTargets(observation: Observation, request: RotationRequest): Observation {
   const { operation } = observation;
   const targets = targetsOf(observation);
@@ -205,7 +208,7 @@ async function blockedBy(move: Rotate, refusal: Refusal, facts: Facts): Promise<
   if (limits.length === 0 || remedies[0].action === 'run')
     return { message, advice: refusal.advice ?? adviceText({ reason, remedies }, facts.commandText), remedies };
   const possible = possibleTargets(move.operation, limits);
-  // Unlike a Talos version, the number of control planes is quickly changed.
+  // Offer remedies only for the number of control planes, which is quick to change, unlike the Talos version.
   const cures = limits
     .filter((each) => each.reason === 'ClusterTransitioning')
     .slice(0, 1)

@@ -40,7 +40,10 @@ export function keyLeftToPair(
   return policy && isLeft && operation.spec.rotation?.compromised ? revisionAfterLeak(policy) : undefined;
 }
 
-/** A directory knows no policies, but the name of a key shows that a pair derived it. */
+/**
+ * Warns if the encryption key was derived for an Active/Standby pair. It goes by the key's name, because a cluster
+ * directory has no policies.
+ */
 async function derivedKeyWarning(store: ClusterStore): Promise<string | false> {
   const key = cipherLabel(writerFor(await readCurrentLayout(store, (await store.readState()).bundle), 'secrets'));
   return (

@@ -73,7 +73,7 @@ async function closedPorts(
   ];
 }
 
-/** The hand-off tries the new kubeconfig at this endpoint. */
+/** Warns if this host cannot use the Kubernetes endpoint at which the hand-off will test the new kubeconfig. */
 async function kubernetesEndpoint(view: ClusterView, machines: Machines): Promise<Draft[]> {
   const planes = machines.filter(({ role }) => role === 'controlplane');
   if (planes.length === 0) return [];

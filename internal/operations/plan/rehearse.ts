@@ -23,7 +23,7 @@ export async function blockerOfStart(
   try {
     return await rehearseStart({ store: scratch, session, clock, operation, settings });
   } finally {
-    // The session must not keep trusting a Talos CA that the cluster does not have.
+    // Reset the session to the real store's credentials, so that it stops trusting the rehearsal's throwaway Talos CA.
     session.use(await createIdentities(clock).talos(await store.readState(), false));
   }
 }

@@ -6,7 +6,10 @@ import { type Draft, type Note, notes } from '../../rotation/notes.ts';
 
 const KEY_PAIRS = [...CA_TARGETS, 'service-account'] as const;
 
-/** What the owner loses with the secrets that are replaced, and which old keys stay in use. `source` has the new ones. */
+/**
+ * Warns if an intermediate CA is replaced by a CA from another issuer, or if a replaced key stays in use because it is
+ * shared. `source` is the `--to` bundle.
+ */
 export function replacedNotes(bundle: SecretsBundle, targets: readonly Target[], source?: SecretsBundle): Note[] {
   return notes('risk', ...lostIssuers(bundle, targets, source), ...sharedKeys(bundle, targets));
 }
@@ -17,7 +20,7 @@ function lostIssuers(bundle: SecretsBundle, targets: readonly Target[], source: 
     if (!isIntermediate(old) || next?.issuer === old.issuer) return false;
     const successor = next && isIntermediate(next) ? `issued by ${printable(next.issuer)}` : 'self-signed';
     const text = `The ${target} CA is an intermediate of ${printable(old.issuer)}, and the new one is ${successor}. Clients that trust only that issuer will reject the cluster's certificates from Issuing on.`;
-    // Ichor refuses an intermediate as the new aggregator CA.
+    // Do not suggest a new intermediate for the aggregator CA, where Ichor refuses one, or if `--to` is already set.
     if (target === 'kubernetes-aggregator' || source !== undefined) return text;
     return [
       text,

@@ -24,7 +24,7 @@ export function listPolicies(client: KubeClient, namespace?: string): Promise<re
   return objectsOf<RotationPolicy>(client, ROTATION_POLICY, namespace).list();
 }
 
-/** Errors: `not-found`. */
+/** Reads a RotationPolicy. Errors: `not-found`. */
 export async function getPolicy(client: KubeClient, { namespace, name }: ObjectName): Promise<RotationPolicy> {
   const policy = await objectsOf<RotationPolicy>(client, ROTATION_POLICY, namespace).get(name);
   if (policy !== undefined) return policy;
@@ -36,7 +36,10 @@ export function pendingApproval(policy: RotationPolicy): PolicyClusterStatus | u
   return policy.status?.clusters.find(({ pair }) => pair?.role === 'Active' && pair.phase === 'WaitingApproval');
 }
 
-/** Lets the Active of a pair write with its pending key. Idempotent while it is pending. Errors: `not-found`, `refused`. */
+/**
+ * Approves a pair's pending key revision, so that the Active cluster starts to encrypt with it. Idempotent while the
+ * revision is pending. Errors: `not-found`, `refused`.
+ */
 export function approveRevision(
   client: KubeClient,
   at: ObjectName,
@@ -46,7 +49,7 @@ export function approveRevision(
     const policy = await getPolicy(client, at);
     const pending = checkApproval(policy, approval);
     const checkValue = pending.pair?.checkValue;
-    // The report names whoever approved first.
+    // Keep an existing approval, so that the report names whoever approved first.
     if (policy.metadata.annotations?.[APPROVE_ANNOTATION] === checkValue) return pending;
     const user = approval.user ?? (await whoAmI(client)).user;
     const annotations = { [APPROVE_ANNOTATION]: checkValue, [APPROVED_BY_ANNOTATION]: user };
@@ -55,7 +58,7 @@ export function approveRevision(
   });
 }
 
-/** Returns what would be approved. Errors: `refused`. */
+/** Checks that the pending key revision may be approved, and returns its cluster's status. Errors: `refused`. */
 export function checkApproval(policy: RotationPolicy, { revision, force }: Approval): PolicyClusterStatus {
   const pending = pendingApproval(policy);
   if (pending?.pair === undefined) throw nothingPending(policy);

@@ -30,8 +30,8 @@ export async function withoutSharedKey(store: ClusterStore, request: RotationReq
 }
 
 /**
- * Lists a member's bundle and the keys on its nodes as leaked, which makes the pair's policy replace the key. Returns the
- * entries, or none if that key is listed already.
+ * Marks the bundle and the nodes' keys of one cluster of a pair as leaked, which makes the pair's policy replace the
+ * shared encryption key. Returns the new entries, or none if that key is already marked.
  */
 export async function declareSharedKey(cluster: ClusterContext, name: string): Promise<LeakedSecret[]> {
   const { view, clock } = cluster;

@@ -40,7 +40,7 @@ export function reportConfigMap(policy: string, report: PairReport): PairConfigM
   return configMap(policy, `report-${report.member}`, { [REPORT_KEY]: JSON.stringify(report) });
 }
 
-/** Errors: `usage`, naming the ConfigMap and the field. */
+/** Parses the seed bundles and reports in these ConfigMaps. Errors: `usage`, naming the ConfigMap and the field. */
 export function parsePairObjects(
   maps: readonly { readonly metadata: { readonly name: string }; readonly data?: PairConfigMap['data'] | undefined }[],
 ): PairObjects {
@@ -73,13 +73,13 @@ export async function readPairObjects(client: KubeClient, { namespace, name }: O
   );
 }
 
-/** Fails with `already-exists` if the revision has one. */
+/** Stores a seed bundle in an immutable ConfigMap. Fails with `already-exists` if its revision has one. */
 export async function createSeedBundle(client: KubeClient, policy: ObjectName, seed: SeedBundle): Promise<void> {
   const object = seedConfigMap(policy.name, seed);
   await objectsOf(client, CONFIG_MAP, policy.namespace).create(object.metadata.name, object);
 }
 
-/** Stores a report unless a newer one of that member is there. Returns whether it did. */
+/** Stores a pair member's report if it is newer than the stored one. Returns whether it was stored. */
 export async function writeReport(client: KubeClient, policy: ObjectName, report: PairReport): Promise<boolean> {
   const maps = objectsOf<ConfigMapObject>(client, CONFIG_MAP, policy.namespace);
   const object = reportConfigMap(policy.name, report);

@@ -45,7 +45,7 @@ export async function repairToResume({
   return (await outlivedCa(store, operation)) ? undefined : operation;
 }
 
-/** Applies a request to a reading of the nodes. */
+/** Works out what a repair would do, from the drift that was found and the user's options. */
 export function draftRepair(
   found: DriftReport,
   request: ApplyRequest,

@@ -11,10 +11,10 @@ import type { RotationRequest } from '../request.ts';
 import type { RunOutcome } from '../run.ts';
 import { admittedBehind } from './hurry.ts';
 
-// A response to a leak is checked and stored while another operation runs. Whoever runs the cluster's operations then
-// lists the leaked secrets and ends that one by the shortest safe way.
+// A leak response (a `--compromised` rotation) can be checked and stored while another operation runs. The process that
+// runs the cluster's operations then marks the secrets as leaked, and ends the other operation as soon as is safe.
 
-/** The operation that a request resumes. A leak is never added to an ordinary operation, so it starts its own. */
+/** The operation that a request resumes, if any. A `--compromised` request never resumes an ordinary operation. */
 export async function operationToResume(
   store: ClusterStore,
   request: RotationRequest,
@@ -25,18 +25,18 @@ export async function operationToResume(
   return (await (isLeak ? openResponse(store) : operationUnderWay(store))) ?? (await store.listOperations()).find(fits);
 }
 
-/** How the operation ahead of a response ends. */
+/** How the running operation ends when a leak response is waiting for it. */
 export interface Ending {
   readonly aborts: boolean;
   /** One sentence that tells the user how that operation will end. */
   readonly text: string;
 }
 
-/** An operation is aborted while that is possible, and finished otherwise. */
+/** Decides how the operation ahead of a leak response ends: it is aborted if possible, and finished otherwise. */
 export async function endingOf(view: ClusterView, ahead: TalosOperation): Promise<Ending> {
   if (revisionOf(ahead) !== undefined)
     return { aborts: false, text: "The pair's policy aborts it, or finishes it if either side already uses its key." };
-  // No rotation starts on nodes that have drifted.
+  // Let a running repair finish, because no rotation can start on nodes that have drifted.
   if (isRepair(ahead.spec) && ahead.status.phase !== 'Paused')
     return { aborts: false, text: 'Ichor finishes that repair first.' };
   const { abandonable, why } = await abortability(ahead, view);
@@ -46,7 +46,10 @@ export async function endingOf(view: ClusterView, ahead: TalosOperation): Promis
   return { aborts: abandonable, text };
 }
 
-/** Lists the leaked secrets, and aborts the operation ahead of an admitted response if it can. See also hurry.ts. Idempotent. */
+/**
+ * Prepares for a leak response that has passed its start checks: marks the secrets as leaked, and aborts the operation
+ * ahead of it if possible. Otherwise hurry.ts speeds that operation up. Idempotent.
+ */
 export async function makeWay(
   cluster: ClusterContext,
   response: TalosOperation,
@@ -56,16 +59,16 @@ export async function makeWay(
   const ending = await endingOf(view, ahead);
   const { name } = ahead.metadata;
   const current = await store.readOperation(name);
-  // The policy of a pair lists the keys of the revisions that it skips.
+  // Leave a pair's key revision to its policy, which marks the keys of skipped revisions as leaked itself.
   if (current === undefined || !isUnderWay(current) || revisionOf(ahead) !== undefined) return ending;
   await declareLeak(cluster, response);
-  // The controller reports this itself, with its conditions.
+  // Write the waiting status only in a cluster directory. The controller writes it itself, with the conditions.
   if (store.directory !== undefined) await markWaiting(store, response.metadata.name, waitingText(ahead, ending));
   if (ending.aborts) await store.deleteOperation(name);
   return ending;
 }
 
-/** The status message of a response that has been admitted. */
+/** The status message of a leak response that has passed its start checks and waits for `ahead`. */
 export function waitingText(ahead: TalosOperation, { text }: Ending): string {
   return admittedBehind(ahead) + text;
 }
@@ -76,7 +79,10 @@ async function markWaiting(store: ClusterStore, name: string, message: string): 
     await store.updateOperation(response, { status: { ...response.status, reason: 'ForeignOperation', message } });
 }
 
-/** Runs a directory's operation. A response to a leak first ends the operation ahead of it, unless that run stops. */
+/**
+ * Runs an operation of a cluster directory. For a leak response, it first aborts or finishes the operation in progress,
+ * and returns early if that run is stopped or interrupted.
+ */
 export async function runInTurn(
   cluster: ClusterContext,
   operation: TalosOperation,

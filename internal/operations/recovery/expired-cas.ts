@@ -32,8 +32,9 @@ export interface Replacement {
 }
 
 /**
- * What a rotate command does if a Kubernetes or etcd CA has expired. `undefined` if none has.
- * Errors: `refused` unless it asks for exactly those CAs. `hasSource` is for a `--to` that has not been read.
+ * Plans the replacement of an expired Kubernetes or etcd CA. `undefined` if neither has expired. `hasSource` says that
+ * `--to` was given, since the request does not include it yet. Errors: `refused` unless the request is for exactly the
+ * expired CAs.
  */
 export async function replacementFor(
   cluster: Asking,

@@ -8,17 +8,17 @@ import { isLeakResponse } from '../../rotation/queue.ts';
 import type { ClusterStore } from '../../store/index.ts';
 import { revisionOf } from '../policy/leak.ts';
 
-// The operation ahead of a leak response runs with options that the response implies. They are derived on every read
-// and never stored, because that operation's spec may belong to a GitOps tool, which would undo them.
+// While a leak response (a `--compromised` rotation) waits, the operation ahead of it runs with overrides that end it
+// sooner. They are applied on every read and never stored, because a GitOps tool may own that spec and undo them.
 
 type Operations = Pick<ClusterStore, 'listOperations'>;
 
-/** How the status message of a response begins once it has been admitted behind this operation. */
+/** The start of the status message of a leak response that has passed its start checks and waits for `ahead`. */
 export function admittedBehind(ahead: TalosOperation): string {
   return `waiting for operation ${ahead.metadata.name}. `;
 }
 
-/** The response to a leak that has been admitted, and waits for this operation to end. */
+/** The leak response that has passed its start checks and waits for `ahead` to end, if there is one. */
 export async function hurryingResponse(store: Operations, ahead: TalosOperation): Promise<TalosOperation | undefined> {
   if (isLeakResponse(ahead) || revisionOf(ahead) !== undefined) return undefined;
   return (await store.listOperations()).find((each) => {
@@ -28,7 +28,7 @@ export async function hurryingResponse(store: Operations, ahead: TalosOperation)
   });
 }
 
-/** The operation as the engine runs it. */
+/** The operation with the overrides that end it sooner if a leak response waits for it, and otherwise unchanged. */
 export async function asHurried(store: Operations, operation: TalosOperation): Promise<TalosOperation> {
   const response = await hurryingResponse(store, operation);
   if (response === undefined) return operation;
@@ -37,7 +37,7 @@ export async function asHurried(store: Operations, operation: TalosOperation): P
   return { ...operation, spec: { ...spec, ...inherited(spec, response.spec), ...(finishes && withoutWaits(spec)) } };
 }
 
-/** The response's choices about nodes also apply to the operation that it waits for. */
+/** The options, such as excluded nodes and drain mode, that an operation takes from the leak response behind it. */
 function inherited(spec: OperationSpec, given: OperationSpec): Partial<OperationSpec> {
   const { excludeNodes, drain, rebootMode, unreachableEndpoints, evacuationHook, workerBatchSize } = given;
   const choices = { drain, rebootMode, unreachableEndpoints, evacuationHook, workerBatchSize };

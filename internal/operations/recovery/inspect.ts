@@ -19,7 +19,7 @@ export interface ConfigPorts extends Ports {
 export interface DriftReport {
   readonly observation: Observation;
   readonly identity: ClusterIdentity | undefined;
-  /** The observation with the bundle's Talos CA alone. */
+  /** The first observation, made with the bundle's Talos CA before any retired CA was tried. */
   readonly first: Observation;
   readonly drift: readonly Drift[];
   readonly rebootRequired: readonly string[];

@@ -20,8 +20,8 @@ const STALE_SERVICES =
   'If no API server answers since a control plane got another config, reboot it so that etcd loads its certificates.';
 
 /**
- * The next step for a cluster's findings: the most urgent action that passes admission, or an admitted step that
- * resolves its refusal. If there is none, the step is manual. Called only for a cluster with findings.
+ * The next step for a cluster's findings: the most urgent action that Ichor would allow now, or an allowed step that
+ * unblocks it. If there is none, the step is manual. Called only for a cluster with findings.
  */
 export async function nextStep(facts: Facts, stored: Stored, nodes: Compared): Promise<NextStep> {
   if (nodes.outdated.length > 0) return outdatedStep(nodes.outdated, nodes.unordered, stored.directory);
@@ -48,7 +48,7 @@ async function wanted(facts: Facts, stored: Stored, nodes: Compared): Promise<Ad
   }
   if (stranded.length > 0) return [await toResumeRecords(facts, stranded)];
 
-  // The owner's earlier choices still hold, and no rotation is a reason to trust a worker.
+  // A suggested rotation excludes unconfirmed workers, and keeps the exclusions that the user chose earlier.
   const distrusted = workers.filter(
     (name) => unconfirmed.includes(name) || (unread.includes(name) && leftOut?.nodes.includes(name)),
   );
@@ -57,12 +57,12 @@ async function wanted(facts: Facts, stored: Stored, nodes: Compared): Promise<Ad
     const again = { ...lost, excludeNodes: without(lost.excludeNodes) };
     return [{ ...toRotate(facts, '', again), advice: replacingStep(again) }];
   }
-  // A control plane that may be an intruder's would receive whatever comes next.
+  // Have the user approve unconfirmed control planes first: one may be an intruder's, and would get the new secrets.
   const strangers = unconfirmed.filter((name) => nodes.controlPlanes.includes(name));
   if (strangers.length > 0) return [toRepair(DOUBT, { ...PLAIN_REPAIR, approved: strangers })];
   const options = { ...kept, excludeNodes: without(kept?.excludeNodes) };
   const leaked = targetsOf(exposed.filter(({ isCurrent }) => isCurrent));
-  // A node that is back on a leaked secret would give the new ones away.
+  // Whether a node has reverted to a leaked secret. An attacker could then read any new secrets from that node.
   const isStale = exposed.some(
     ({ isCurrent, nodes: names }) => !isCurrent && names.some((name) => !unconfirmed.includes(name)),
   );

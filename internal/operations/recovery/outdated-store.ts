@@ -16,7 +16,10 @@ import { claimantOf, claimRefusal, ownerOf } from '../claim.ts';
 import type { ClusterContext } from '../cluster-view.ts';
 import { readOutdated } from '../status/outdated.ts';
 
-/** Says in which secrets a store is not known to be current. One that is provably behind makes all of it outdated. */
+/**
+ * The message for a bundle that differs from the cluster in `targets`. `unordered` are those for which Ichor cannot
+ * tell which side is newer. One secret that is known to be older makes the whole bundle out of date.
+ */
 export function outdatedText(targets: readonly Target[], unordered: readonly Target[] = []): string {
   return isUnordered(targets, unordered)
     ? `the control planes and the bundle hold different secrets (${targets.join(', ')}), and Ichor cannot tell which are newer`
@@ -72,7 +75,8 @@ export async function outdatedForWrite(
 }
 
 /**
- * Whether the cluster's claim will block a rotation at its start and name the holder, even if the holder has stopped.
+ * Whether another holder's rotation Lease would block a new rotation, even after it expires. That refusal names the
+ * holder.
  */
 async function isStoppedByClaim(store: ClusterStore, isAfterLeak: boolean, claim: Lease | undefined): Promise<boolean> {
   const claimant = await claimantOf(store, await ownerOf(store), undefined);

@@ -40,7 +40,7 @@ export async function planConfigApply(
   const blocked = refusal && (await refusalError(move, refusal, facts));
   if (refusal && blocked && WITHOUT_PLAN.includes(refusal.reason)) throw blocked;
   const draft = draftRepair(await facts.drift(), request, await repairToResume(ports));
-  // A key rotation that only corrects the key's name has nothing to purge.
+  // Only a key rotation that purges etcd's history is a sign of a restore. One that just renames the key is not.
   const moving = draft.underWay?.spec;
   const isMoving = moving !== undefined && keepsKey(moving) && moving.keyRotation?.purgeHistory === true;
   const isOnlyKeys = repairOf(draft).secrets.every(({ target }) => target === 'etcd-encryption');

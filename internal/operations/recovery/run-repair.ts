@@ -118,7 +118,7 @@ function watchProgress(clock: Clock): (reconciled: Reconciled) => boolean {
   const steps = new Set<string>();
   let progressAt = clock.monotonic();
   return ({ decision: { kind, reason, message }, operation }) => {
-    // A key rotation rewrites the objects twice.
+    // Include the stage, because a key rotation rewrites the objects twice, and the second pass is progress too.
     const step = `${operation.status.stage} ${message}`;
     if (OPEN_ENDED.includes(reason) || (kind === 'act' && !steps.has(step))) progressAt = clock.monotonic();
     if (kind === 'act') steps.add(step);

@@ -38,7 +38,10 @@ const LIMITS: Readonly<Record<string, string>> = {
 
 const OUTCOMES: Readonly<Record<string, string>> = { indirect: 'Checked only indirectly', accepted: 'Still accepted' };
 
-/** Only a direct refusal counts as a rejection. Every other probe is listed as not verified. */
+/**
+ * Builds the content of an audit report. An old credential is listed as rejected only if a direct test of it was
+ * refused, and otherwise as not verified.
+ */
 export function reportOf(header: ReportHeader, evidence: Evidence, audit: readonly AuditEntry[]): Report {
   const { probes, gaps, ...facts } = evidence;
   const targets = facts.replaced.map(({ target }) => target);

@@ -91,7 +91,10 @@ function table<Key extends string>(
   ];
 }
 
-/** The only way that a value enters the page. `attributes` are constants of this file. */
+/**
+ * An HTML element with escaped text. Every value must enter the page through it. `attributes` is not escaped, so it
+ * must be a constant.
+ */
 function tag(name: string, text: string, attributes = ''): string {
   return `<${name}${attributes}>${text.replaceAll(/[&<>]/g, (character) => `&#${character.charCodeAt(0)};`)}</${name}>`;
 }

@@ -63,7 +63,7 @@ describe('the content of a report', () => {
     expect(files.html).not.toContain('<b>');
   });
 
-  it('does not use the evidence of an earlier operation with the same name', async () => {
+  it('omits the verification results of an earlier operation with the same name', async () => {
     const { spec, status } = anOperation({ stage: 'Done' });
     await writeEvidence(store, { ...evidence, operation: 'reused' });
     const created = await store.createOperation({ name: 'reused', spec });

@@ -43,7 +43,7 @@ async function evidenceFor(store: ClusterStore, asked: string | undefined): Prom
       'The report is available once it completes.',
     );
   }
-  // A restored operation has another uid, and takes its completion time from the evidence.
+  // Also match by completion time: an operation that was restored from a backup keeps that, but gets a new uid.
   if (stored?.uid === operation.metadata.uid || stored?.completedAt === completedAt) return stored;
   // Earlier releases stored no evidence.
   const gap = `No evidence was stored for this operation, so this report shows only its status: ${message}`;

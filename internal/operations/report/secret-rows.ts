@@ -5,7 +5,10 @@ import type { Evidence } from '../../store/evidence.ts';
 /** The checks that show whether the old value of one secret still works. */
 export interface SecretRow {
   readonly target: Target;
-  /** `refused` only if every place that was tried refused it directly. `rewritten` if Ichor changed no key. */
+  /**
+   * `refused` only if every direct test of the old secret was refused. `rewritten` if the objects in etcd were
+   * rewritten but Ichor changed no key.
+   */
   readonly result: 'refused' | 'indirect' | 'accepted' | 'not verified' | 'rewritten' | 'not rotated';
   readonly how: string;
   readonly where: string;
@@ -28,7 +31,7 @@ const HOW: Readonly<Record<Target, string>> = {
   'cluster-identity': 'the values that the nodes have loaded',
 };
 
-/** The checks of the key track that try an old key, the strongest first. */
+/** For each key, the checks that show that its old value is out of use, the strongest first. */
 const KEY_CHECKS: Readonly<Partial<Record<Target, readonly (readonly [check: string, where: string])[]>>> = {
   'etcd-encryption': [
     [PURGE_CHECK, 'a new etcd snapshot, with old revisions and free pages'],
@@ -41,7 +44,7 @@ const KEY_CHECKS: Readonly<Partial<Record<Target, readonly (readonly [check: str
 export function secretRows(evidence: Pick<Evidence, 'replaced' | 'probes' | 'checks'>): SecretRow[] {
   return TARGETS.map((target) => {
     const change = evidence.replaced.find((each) => each.target === target);
-    // A KMS provider keeps its fingerprint whichever key the plugin uses.
+    // Old and new can be equal, because a KMS provider keeps its fingerprint whichever key the plugin uses.
     if (change !== undefined && change.old === change.new)
       return { ...NOTHING_TRIED, ...checked(evidence, target), target, result: 'rewritten', how: '' };
     const isRotated = change !== undefined;
@@ -62,7 +65,7 @@ function probed({ probes }: Pick<Evidence, 'probes'>, target: Target): Finding |
   };
 }
 
-/** The weakest outcome decides. */
+/** Combines the outcomes of all tests of one old secret. The worst outcome is the result. */
 function resultOf(outcomes: ReadonlySet<string>): SecretRow['result'] {
   if (outcomes.has('accepted')) return 'accepted';
   if ([...outcomes].some((outcome) => outcome !== 'refused' && outcome !== 'indirect')) return 'not verified';

@@ -44,7 +44,10 @@ export async function signReport(
   return { json: fileOf(await sign(JSON.stringify(report), 'json')), html: fileOf(await sign(page, 'text/html')) };
 }
 
-/** JSON is a flattened JWS with a readable copy of its payload. HTML is the payload, then a detached JWS in a comment. */
+/**
+ * Formats a signed report as a file. JSON is a flattened JWS with a readable copy of its payload. HTML is the payload,
+ * then a detached JWS in a comment.
+ */
 function fileOf(jws: FlattenedJWS): string {
   const text = Buffer.from(jws.payload, 'base64url').toString();
   // The last character of base64 has spare bits, so several spellings decode to one signature. Only this one is valid.

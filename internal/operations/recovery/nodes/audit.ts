@@ -9,7 +9,10 @@ export interface NodeRequest {
   readonly message: string;
 }
 
-/** Best effort: a failed audit write neither undoes a request nor hides the reason for a refusal. */
+/**
+ * Adds a user's request about a node to the audit trail. A failed write is ignored, so that it neither undoes the
+ * request nor hides the reason for a refusal.
+ */
 export async function auditRequest(
   { store, clock }: Pick<ClusterContext, 'store' | 'clock'>,
   { metadata, status }: TalosOperation,

@@ -12,15 +12,18 @@ import { auditRequest } from './audit.ts';
 /** What it means to retire a control plane now. */
 export interface Retirement {
   readonly request: RetireRequest;
-  /** It has already left etcd and Kubernetes, so only the choice about a replacement is stored. */
+  /** Whether the node has already left etcd and Kubernetes. If so, only the choice about a replacement is stored. */
   readonly isGone: boolean;
-  /** The number of etcd members without it. */
+  /** The number of etcd members without this node. */
   readonly remaining: number;
   /** Without a replacement, a reboot in this operation would stop etcd. */
   readonly interruptsApi: boolean;
 }
 
-/** Errors: `refused`, which is also audited, unless the control plane is lost and the others can do without it. */
+/**
+ * Plans the removal of a control plane. Errors: `refused` unless it is lost and the others can do without it. A refusal
+ * is added to the audit trail.
+ */
 export async function planRetirement(
   cluster: ClusterContext,
   operation: TalosOperation,
