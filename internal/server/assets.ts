@@ -60,7 +60,10 @@ export async function loadAssets(directory: string): Promise<Assets> {
   };
 }
 
-/** The nonce is for the style element that React Aria adds. Trusted Types keep any string from becoming markup. */
+/**
+ * The HTML page with its Content-Security-Policy. The nonce is for the style element that React Aria adds. Trusted
+ * Types keep any string from becoming markup.
+ */
 function pageReply(status: number, page: string): Reply {
   const nonce = randomBytes(16).toString('base64');
   const policy = `${BASE_POLICY}; script-src 'self'; style-src 'self' 'nonce-${nonce}'; img-src 'self'; connect-src 'self'; require-trusted-types-for 'script'`;

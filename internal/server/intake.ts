@@ -15,8 +15,8 @@ const REMEMBERED_TOKENS = 1_024;
 /** Bounds the open requests, each of which can have a body in memory, and reserves room for users who are signed in. */
 export interface Intake {
   /**
-   * Returns the request's authentication, to be awaited before its body is read. If there is no room, it resets the
-   * request and returns nothing: even an error response is memory that a client can decline to read.
+   * Returns a function that authenticates the request, to be awaited before its body is read. If too many requests are
+   * open, it resets the request and returns nothing: an error response would use memory until the client reads it.
    */
   accept(request: Request, response: Response): (() => Promise<Caller>) | undefined;
 }
@@ -24,7 +24,10 @@ export interface Intake {
 export function createIntake(access: Access): Intake {
   const anonymous = createSlots('anonymous requests', { total: 128, perUser: 64 });
   const signedIn = createSlots('open requests', { total: 256, perUser: 64 });
-  /** The user of each recently accepted token. It only selects the slots: every call is authenticated again. */
+  /**
+   * The user of each recently accepted token. It only decides whose request limit applies: every call is authenticated
+   * again.
+   */
   const users = new Map<string, string>();
 
   function remember(digest: string, user: string): void {
@@ -83,7 +86,7 @@ export function createIntake(access: Access): Intake {
   };
 }
 
-/** REFUSED_STREAM tells an HTTP/2 client that it may send the request again. */
+/** Drops a request without a response. REFUSED_STREAM tells an HTTP/2 client that it may send the request again. */
 function reset(request: Request): undefined {
   if ('stream' in request) {
     request.stream.close(constants.NGHTTP2_REFUSED_STREAM);

@@ -60,7 +60,7 @@ export async function listen(address: ListenAddress, handler: RequestHandler, lo
   };
 }
 
-/** Rereads the certificate, because cert-manager renews a mounted Secret in place. */
+/** Creates the TLS server. It reloads the certificate periodically, because cert-manager renews it in place. */
 async function secureServer(
   { certFile, keyFile }: TlsFiles,
   handler: RequestHandler,
@@ -83,7 +83,10 @@ async function secureServer(
   return server;
 }
 
-/** Without TLS, browsers speak HTTP/1.1 and gRPC clients HTTP/2. The first bytes tell them apart. */
+/**
+ * Creates a server without TLS that picks the protocol from a connection's first bytes: HTTP/1.1 for browsers, and
+ * HTTP/2 for gRPC clients.
+ */
 function plainServer(handler: RequestHandler): net.Server {
   const first = http.createServer(handler);
   const second = http2.createServer(HTTP2, handler);

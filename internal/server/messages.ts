@@ -75,7 +75,7 @@ export function policyMessage(policy: PolicyOverview): Policy {
   });
 }
 
-/** With `nodes`, the message also holds the grid and the history. */
+/** Converts an operation to its API message. With `nodes`, it includes each node's progress and the history. */
 export function operationMessage(
   { namespace, cluster, commandsFor }: Pick<FleetCluster, 'namespace' | 'cluster' | 'commandsFor'>,
   operation: TalosOperation,

@@ -56,7 +56,7 @@ function targetsIn<T extends string>(field: string, given: readonly string[], kn
   return given.length === 0 ? undefined : known.filter((name) => given.includes(name));
 }
 
-/** Errors: `refused` if the cluster now has a node that the user did not review. */
+/** Throws `refused` if the cluster now has a node that was not in the plan that the user reviewed. */
 export function checkReviewed({ nodes }: Plan, { approvedNodes }: CreateOperationRequest): void {
   const stranger = nodes.find(
     (node) => !approvedNodes.some((each) => each.name === node.name && each.address === node.address),

@@ -8,7 +8,10 @@ import { secretRows } from '../operations/report/secret-rows.ts';
 import { sourceOutcome } from '../operations/source/outcome.ts';
 import { readEvidence } from '../store/evidence.ts';
 
-/** The verdicts and next steps of a completed rotation. Without its evidence, the page shows the operation's message. */
+/**
+ * The result for each secret of a completed rotation, and the next steps. `undefined` if its verification results were
+ * not stored. The UI then shows the operation's message.
+ */
 export async function resultOf(
   { store, files, selection }: FleetCluster,
   operation: TalosOperation,

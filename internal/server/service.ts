@@ -43,7 +43,7 @@ type Service = ServiceImpl<typeof RotationService>;
 
 interface Shared extends Omit<ServiceOptions, 'fleet'> {
   readonly gate: Gate;
-  /** For calls that contact the nodes or sign something. */
+  /** Limits the concurrent calls that contact the nodes or sign something. */
   readonly slowCalls: Slots;
 }
 
@@ -111,7 +111,7 @@ function watching({ gate, clock }: Shared) {
   function takeSlot(caller: Caller, { signal }: HandlerContext): Disposable {
     signal.throwIfAborted();
     const slot = streams.take(caller.name);
-    // A generator that is suspended at a yield when its client leaves is never resumed.
+    // Free the slot on disconnect, because a generator that is suspended at a yield then never runs its cleanup.
     signal.addEventListener('abort', () => slot[Symbol.dispose]());
     return slot;
   }
@@ -161,7 +161,7 @@ function lifecycle(shared: Shared) {
       const asked = await requestWithSource(call, requestOf(request, settleMs), request, live.clock);
       const plan = await planRotation(live, asked);
       checkReviewed(plan.value, request);
-      // TalosOperations share a namespace with those of other clusters, and a name has at most 63 characters.
+      // Prefix the cluster name, as clusters share a namespace. Truncate it to keep the name within 63 characters.
       const prefix = request.namespace === '' ? '' : `${request.cluster.slice(0, 36)}-`;
       const name = operationName(live.clock.now(), prefix + asked.command);
       const operation = await call.cluster.start(() =>

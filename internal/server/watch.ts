@@ -65,7 +65,10 @@ export async function* watchCluster(
   }
 }
 
-/** In a large fleet some cluster changes every second, so the whole list is sent only when its members change. */
+/**
+ * Streams the clusters that have changed. The whole list is resent only when a cluster is added or removed, because in
+ * a large fleet some cluster changes every second.
+ */
 export async function* watchClusters(
   list: () => Promise<readonly ClusterOverview[]>,
   watcher: Watcher,

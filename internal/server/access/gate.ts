@@ -5,7 +5,7 @@ import type { ClusterOverview, ClusterRef, Fleet, FleetCluster, PolicyOverview }
 import type { Caller } from './access.ts';
 import { RIGHTS, type Right } from './rights.ts';
 
-/** A caller who has the right, and the cluster that the request names. */
+/** An authorized caller, and the cluster that the request names. */
 export interface Admitted {
   readonly caller: Caller;
   readonly cluster: FleetCluster;
@@ -17,7 +17,7 @@ export interface AdmittedToList {
   readonly list: () => Promise<readonly ClusterOverview[]>;
 }
 
-/** The handlers' only way to the fleet, so that none of them can skip the access check. */
+/** Authorizes API requests. Handlers can reach clusters only through it, so that none can skip the access check. */
 export interface Gate {
   admitToList(namespace: string, context: HandlerContext, verb: 'list' | 'watch'): Promise<AdmittedToList>;
   listPolicies(namespace: string, context: HandlerContext): Promise<readonly PolicyOverview[]>;

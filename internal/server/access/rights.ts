@@ -1,11 +1,11 @@
-/** A right in the namespace of the request. */
+/** An RBAC permission in the namespace of the request. */
 export interface Right {
   readonly verb: 'get' | 'list' | 'watch' | 'create' | 'patch' | 'delete' | 'acknowledge' | 'approve';
   /** Defaults to `talosoperations`. */
   readonly resource?: 'talosoperations' | 'talosclusters' | 'rotationpolicies';
 }
 
-/** The right for each method that a viewer cannot call. The handlers and `GetPermissions` both read it here. */
+/** The RBAC permission for each API method beyond viewing. The handlers and `GetPermissions` both use this table. */
 export const RIGHTS = {
   PlanOperation: { verb: 'create' },
   CreateOperation: { verb: 'create' },
