@@ -25,7 +25,7 @@ function revertOf(random: Random, machine: string): Happening {
   return { at: 0, what: 'revert', machine, steps: random.pick([1, 2, 9, 9]), writes: random.chance(0.5) };
 }
 
-/** A control plane fails while Ichor restarts etcd on each control plane in turn. */
+/** A scenario in which a control plane fails while Ichor restarts etcd on each control plane in turn. */
 export function aimedAtRestarts(seed: number): Scenario {
   const random = createRandom(seed, 'aimed/restarts');
   const other = random.pick<Target[]>([[], [], [], ['talos-token'], ['kubernetes']]);
@@ -61,7 +61,7 @@ export function aimedAtRestarts(seed: number): Scenario {
   };
 }
 
-/** The operation, or one that replaced it, is aborted. Often a second fault occurs during the rollback. */
+/** A scenario that aborts the operation, or one that replaced it. Often a second fault occurs during the rollback. */
 export function aimedAtAborts(seed: number): Scenario {
   const random = createRandom(seed, 'aimed/aborts');
   const other = random.pick<Target>(['talos', 'kubernetes', 'etcd-encryption', 'service-account']);
@@ -87,7 +87,7 @@ export function aimedAtAborts(seed: number): Scenario {
   };
 }
 
-/** An old key returns to the cluster after Ichor has verified its removal. */
+/** A scenario in which an old key returns to the cluster after Ichor has verified its removal. */
 export function aimedAtKeys(seed: number): Scenario {
   const random = createRandom(seed, 'aimed/keys');
   const isRevert = random.chance(0.3);
@@ -98,14 +98,15 @@ export function aimedAtKeys(seed: number): Scenario {
     strike(random, 'verification', 5, revert),
     strike(random, 'last-verification', 1, revert),
   ];
-  // No program can notice an object that appears between its last scan and its next call, so the process dies first.
+  // Kill Ichor when the replicated Secret appears, so that it scans again. No program could notice an object that
+  // appears between its last scan and its next call.
   const ambush = isRevert
     ? random.pick(reverts)
     : { ...strike(random, 'verification', 4, [{ at: 0, what: 'replicated-secret' }]), kills: true };
   return { ...base, seed, awayMs: random.pick(ABSENCES_MS), operator: 'ordinary', ambush };
 }
 
-/** A node joins, changes its address or name, or returns to an old config during the response to a leak. */
+/** A scenario in which a node joins, changes its address or name, or reverts its config during a leak response. */
 export function aimedAtLeaks(seed: number): Scenario {
   const random = createRandom(seed, 'aimed/leaks');
   const other = random.pick<Target[]>([[], [], ['talos'], ['kubernetes']]);

@@ -4,7 +4,7 @@ import { simulations } from './one-world.ts';
 import { plain } from './scenarios.ts';
 import { failuresOf } from './verdict.ts';
 
-describe('an operation that is force-removed and recreated from its record', () => {
+describe('an operation that is force-removed and recreated from its rotation record', () => {
   const simulate = simulations();
   const base = plain('3+1', CA_TARGETS);
 

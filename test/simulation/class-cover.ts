@@ -7,7 +7,7 @@ import { type Outcome, outcomesOf } from './ports/index.ts';
 import { rotation } from './rotation-scenarios.ts';
 import { brisk } from './scenarios.ts';
 
-/** The runs whose calls are covered. `abort` covers only the calls of the rollback. */
+/** The kind of rotation whose calls get faults. With `abort`, only the calls of the rollback do. */
 export type Subject = 'ca' | 'keys' | 'combined' | 'abort';
 
 /** The share of the fault plans that one process runs. */
@@ -25,7 +25,9 @@ export interface Covered {
 /** A fault follows the previous one only after this many calls, or in another stage. By then Ichor has recovered. */
 const CALLS_BETWEEN_FAULTS = 30;
 
-/** A run has a dozen faults, and each may freeze the process for ten minutes. */
+/**
+ * When fault injection stops. It is this late because each of a run's dozen faults may freeze Ichor for ten minutes.
+ */
 const FAULTS_END_MS = 14_400_000;
 
 /**

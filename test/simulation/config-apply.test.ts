@@ -85,7 +85,7 @@ describe('config apply after a stale config was applied', () => {
 });
 
 describe('config apply after an abandoned rotation', () => {
-  it('removes the CAs from a node that was off', async () => {
+  it('removes the abandoned new CA from a node that was off during the abort', async () => {
     const cluster = new RepairWorld(mint);
     const configs = cluster.configs();
     await cluster.abandon(['talos'], { off: 'w1' });

@@ -87,7 +87,7 @@ describe('a rotation during which a control plane leaves', () => {
   });
 
   it.each(['born', 'last'] as const)(
-    'completes if every control plane is replaced in turn, each with its "%s" config',
+    'completes if every control plane is replaced in turn, with its original (born) or latest (last) config: %s',
     async (which) => {
       const replace = (machine: string, minutes: number): Happening => ({
         at: minutes * MINUTE_MS,

@@ -19,7 +19,7 @@ export interface Score {
   processorMs: number;
   /** Whether time ran out before all plans had run. */
   isCut: boolean;
-  /** Whether an optional part ended early. */
+  /** Whether some optional fault plans were skipped because their time limit had passed. */
   endedEarly: boolean;
 }
 
@@ -29,7 +29,7 @@ export interface EnumerateOptions {
   readonly seed: number;
   /** No plan starts later than this many seconds from now. */
   readonly seconds: number;
-  /** The same limit for the parts that may end early. Defaults to `seconds`. */
+  /** Like `seconds`, but for the optional fault plans (`mayEndEarly`). Defaults to `seconds`. */
   readonly secondsForTheRest?: number;
 }
 
@@ -123,7 +123,7 @@ if (process.argv[1] === fileURLToPath(import.meta.url)) {
     options: {
       seed: { type: 'string', default: '1' },
       seconds: { type: 'string', default: '3600' },
-      /** The time limit for the parts that may end early. */
+      /** The time limit for the optional fault plans. */
       'seconds-for-the-rest': { type: 'string' },
       /** Runs every single fault instead of the default selection. Options that filter the parts imply this one. */
       complete: { type: 'boolean', default: false },

@@ -6,7 +6,7 @@ import { run, type Scenario } from './harness/index.ts';
 import { plain, TARGET_SETS } from './scenarios.ts';
 
 describe('the fault enumeration', () => {
-  it('gives every plan to exactly one process, and the same plans for the same seed', async () => {
+  it('assigns each fault plan to exactly one shard, and generates the same plans for the same seed', async () => {
     const mint = await createMint(2);
     const parts = [{ topology: '1+0', share: 0.05, of: 'calls', targets: [['talos'], ['etcd']] }] as const;
     async function plansOf(index: number, of: number): Promise<string[]> {
@@ -36,7 +36,7 @@ describe('the fault enumeration', () => {
     expect(scenarios.map(({ faults }) => faults?.[0]?.at)).toEqual([...calls.keys()]);
   });
 
-  it('covers all of a topology that is requested by name, including its pairs of reboots', () => {
+  it('selects every fault plan for a topology in --topology, including those with faults at two reboots', () => {
     const targets = TARGET_SETS;
     expect(partsOf('1+1,5+0')).toEqual([
       { topology: '1+1', share: 1, of: 'calls', targets },
@@ -66,7 +66,7 @@ describe('an enumeration that runs out of time', () => {
   const scoreOf = (options: Pick<EnumerateOptions, 'seconds' | 'secondsForTheRest'>) =>
     enumerateShard({ parts: [rest, part], seed: 1, ...options }, shard);
 
-  it('is cut short, and says so', async () => {
+  it('runs no more fault plans, and reports that it was cut short', async () => {
     expect(await scoreOf({ seconds: 0 })).toMatchObject({ plans: 0, isCut: true, endedEarly: false });
   });
 

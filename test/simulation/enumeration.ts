@@ -36,7 +36,10 @@ export interface Part {
   readonly mayEndEarly?: true;
 }
 
-/** The default, which the nightly tier runs: every class of call in every stage, and samples of the timed parts. */
+/**
+ * The default fault plans, which the nightly tests run: faults at every class of call in every stage, and samples of
+ * the aborts, config reverts and reboot faults.
+ */
 export const SELECTION: readonly Part[] = [
   { topology: '3+1', share: 1, of: 'classes', subject: 'combined' },
   { topology: '1+1', share: 1, of: 'classes', subject: 'combined' },
@@ -49,7 +52,7 @@ export const SELECTION: readonly Part[] = [
   { topology: '3+0', share: 0.02, of: 'reboots', targets: [['etcd']] },
 ];
 
-/** Every single fault at every call. It takes hours. */
+/** The fault plans of `--complete`: every single fault at every call. They take hours. */
 export const COMPLETE: readonly Part[] = [
   { topology: '1+0', share: 1, of: 'calls' },
   { topology: '3+0', share: 1, of: 'calls' },
@@ -140,7 +143,7 @@ function plansOf(part: Part, { calls, took, world }: RunResult): Pick<Scenario, 
   return faultsOf(part, calls).map((faults) => ({ faults }));
 }
 
-/** Shorter than the restart of an API server. */
+/** The interval between the times at which a config revert is tried. It is shorter than an API server restart. */
 const REVERT_EVERY_MS = 3_000;
 const ABORT_EVERY_MS = 1_000;
 

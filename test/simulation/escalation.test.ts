@@ -16,7 +16,7 @@ describe('--compromised during an ordinary rotation', () => {
     ['rotate-ca --ca talos,etcd', 1, 'Ichor aborts it'],
     ['rotate --only kubernetes,service-account,talos-token', 3, 'Ichor finishes it'],
   ])(
-    'ends the run of "%s" that stopped after %i applies, and replaces both its old and its new secrets',
+    'aborts or finishes "%s" that stopped after %i applies, then replaces both its old and its new secrets',
     async (line, applies, said) => {
       const cluster = await aCaCluster(1, { workers: 1 });
       await stopAfterApplies(cluster, `cluster ${line}`, applies);

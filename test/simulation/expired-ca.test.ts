@@ -16,7 +16,7 @@ async function anExpiredCluster(targets: readonly string[], controlPlanes: numbe
 }
 
 describe('an expired Kubernetes CA', () => {
-  it('is reported by status, by config apply and by a rotation of more targets', async () => {
+  it('is reported by cluster status, by config apply and by any rotation that includes other secrets', async () => {
     const { ichor, read } = await anExpiredCluster(['kubernetes'], 1);
     const before = read('secrets.yaml');
 

@@ -14,7 +14,7 @@ export function keyRotation(topology: string, spec: KeyRotationSpec = { targets:
   };
 }
 
-/** Longer than an API server restart, so that a rotation that does not wait for tokens is noticed. */
+/** Limits the wait for tokens. It exceeds an API server restart, so that a rotation that skips the wait is noticed. */
 export const TOKEN_WAIT = { tokenWaitLimitMs: 60_000 } as const;
 
 const KEY_SPECS: readonly KeyRotationSpec[] = [
@@ -26,10 +26,10 @@ const KEY_SPECS: readonly KeyRotationSpec[] = [
   { targets: ['etcd-encryption'], keyName: 'next', retainKeys: 1 },
 ];
 
-/** The events of the CA swarm are generated for a rotation of this duration. */
+/** The rotation length for which `swarm` generates its random events. */
 const SWARM_MS = 600_000;
 
-/** The swarm's happenings, spread over a rotation of another length. */
+/** Rescales the times of the events from `swarm` to a rotation that lasts `lastsMs`. */
 export function timed(happenings: readonly Happening[], lastsMs: number): Happening[] {
   return happenings.map((each) => ({ ...each, at: Math.round((each.at * lastsMs) / SWARM_MS) }));
 }
@@ -55,8 +55,8 @@ export function keySwarm(seed: number): Scenario {
 }
 
 /**
- * A key rotation blocks when a control plane joins or leaves, and when someone else changes the keys. Those have
- * tests of their own.
+ * Removes the events that block a key rotation, such as a control plane that joins or leaves, or someone else changing
+ * the keys. Those have tests of their own.
  */
 export function withFixedPlanes(happenings: readonly Happening[]): Happening[] {
   return happenings.filter((each) => {

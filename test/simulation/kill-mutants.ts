@@ -8,7 +8,7 @@ const { values, positionals } = parseArgs({
     seed: { type: 'string', default: '1' },
     /** Processor time for each bug. */
     seconds: { type: 'string', default: '300' },
-    /** Has no effect: every catch is repeated on the unchanged product. */
+    /** Has no effect, because a run that detects a planted bug is always repeated without the bug. */
     sound: { type: 'boolean', default: false },
   },
 });

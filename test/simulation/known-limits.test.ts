@@ -99,7 +99,7 @@ const KNOWN_LIMITS: readonly KnownLimit[] = [
 describe('a known limit, which is expected to fail a check', () => {
   const { mint } = simulations();
 
-  it.each(KNOWN_LIMITS)('$name', async ({ fails, scenario, aim }) => {
+  it.each(KNOWN_LIMITS)('still fails in this case: $name', async ({ fails, scenario, aim }) => {
     const result = await run(scenario, { mint: mint(), checkers: checkersFor(scenario), aim });
 
     expect(failuresOf(scenario, result)).toEqual([expect.stringMatching(fails)]);
@@ -109,7 +109,7 @@ describe('a known limit, which is expected to fail a check', () => {
 describe('a finding of the random search that is not fixed', () => {
   const { mint } = simulations();
 
-  it.each(OPEN_FINDINGS)('$name', async ({ fails, scenario }) => {
+  it.each(OPEN_FINDINGS)('still fails in this case: $name', async ({ fails, scenario }) => {
     const result = await run(scenario, { mint: mint(), checkers: checkersFor(scenario) });
 
     expect(failuresOf(scenario, result)).toContainEqual(expect.stringMatching(`^${fails} `));

@@ -19,7 +19,7 @@ const TO = { to: { secretRef: { name: 'own-1' } } };
 const ENCRYPTION = 'etcd-encryption';
 
 describe('a leak response that is requested during another operation', () => {
-  it('aborts nothing if refused, and records the source bundle as leaked when the user aborts', async () => {
+  it("aborts nothing if refused, and marks that operation's new bundle as leaked if a user aborts it", async () => {
     const cluster = await aManagedCluster();
     await cluster.rotate('planned', { targets: ['talos'], ...TO });
     await cluster.until('planned', 'AwaitingCredentials');
@@ -54,7 +54,7 @@ describe('a leak response that is requested during another operation', () => {
   });
 });
 
-it('aborts the operation that the local server is running, and then starts', async () => {
+it('a leak response aborts the operation that the local UI server is running, and then starts', async () => {
   const world = await aWorld();
   const witness = createWitness(world);
   using folder = aFolder();
@@ -88,7 +88,7 @@ it('aborts the operation that the local server is running, and then starts', asy
   await witness.time.during(Promise.resolve(fleet[Symbol.asyncDispose]()));
 });
 
-it('leaves the shared encryption key of an Active/Standby pair to the RotationPolicy', async () => {
+it('a leak response leaves the shared encryption key of an Active/Standby pair to the RotationPolicy', async () => {
   const cluster = await aManagedCluster();
   const deterministic = { rootSecretRef: { name: 'root' }, replicationGroupID: '3f0c1d6a9b7e4852a1c4e07d5b92f638' };
   await cluster.policy({ etcdEncryption: { interval: '168h', deterministic } });
@@ -105,7 +105,7 @@ it('leaves the shared encryption key of an Active/Standby pair to the RotationPo
   expect([keyLeftTo, keyRotation]).toEqual(['keys', undefined]);
 });
 
-it("refuses another cluster's bundle, and runs the next operation meanwhile", async () => {
+it("the controller refuses to rotate to another cluster's bundle, and runs the next queued operation", async () => {
   const cluster = await aManagedCluster();
   await cluster.register('dr', OWN_BUNDLES[1], '10.5.9.9');
   await cluster.rotate('a-missing', { to: { secretRef: { name: 'missing' } } });

@@ -23,7 +23,7 @@ describe.each(['Accepting', 'AwaitingCredentials', 'Issuing', 'Rewriting', 'Drop
       await cluster.ok('operation retire-node --node cp2 --replace --yes');
       expect(await cluster.blocked(ALL)).toContain('operation join-config');
       await cluster.replace(lost, name);
-      // A retirement withdraws the approval, also for a new machine with the same name.
+      // Retiring a node withdraws its approval, so the replacement needs a new one even if it has the same name.
       await cluster.finish(`${ALL} --approve-node ${name}`);
 
       await cluster.expectRotated(['cp1', 'cp3', name, 'w1']);

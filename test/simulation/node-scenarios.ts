@@ -10,8 +10,8 @@ const DAY_MS = 86_400_000;
 const MS_PER_CONTROL_PLANE = 60_000;
 
 /**
- * A rotation of any type in which nodes change permanently, so that it needs the operator. It has the swarm's failing
- * calls, and no other events.
+ * A random rotation of any type in which nodes change permanently, so that the simulated operator must help. Calls fail
+ * as in `swarm`, and there are no other events.
  */
 export function nodeSwarm(seed: number): Scenario {
   const random = createRandom(seed, 'swarm/nodes');

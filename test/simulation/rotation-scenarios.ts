@@ -15,7 +15,10 @@ import { keyHappeningsOf, TOKEN_WAIT, timed, withFixedPlanes } from './key-scena
 import { plain, shortened, swarm } from './scenarios.ts';
 import { ambushOf } from './swarm-ambush.ts';
 
-/** Every pair of tracks, and the join secrets alone. The set of all nine secrets is the most frequent. */
+/**
+ * The sets of secrets that random scenarios rotate: each pair of CAs, keys and join secrets, the join secrets alone,
+ * and most often all nine secrets.
+ */
 const TARGET_SETS: readonly (readonly Target[])[] = [
   TARGETS,
   TARGETS,

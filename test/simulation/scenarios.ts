@@ -7,7 +7,7 @@ import { circumstancesOf } from './swarm-circumstances.ts';
 import { withMaintenance } from './swarm-maintenance.ts';
 import { viewFaultsOf } from './swarm-views.ts';
 
-/** Control planes and workers. */
+/** The simulated cluster sizes, each as `control planes+workers`. */
 export const TOPOLOGIES = ['1+0', '1+1', '3+0', '3+1', '3+2', '5+0'] as const;
 
 /** The target sets that get their own runs: each CA alone, pairs that interact, and all CAs. */

@@ -25,10 +25,10 @@ const SWARMS: Readonly<Record<string, (seed: number) => Scenario>> = {
   'aimed-leaks': aimedAtLeaks,
 };
 
-/** A type's share of the work, where it is not 1. */
+/** The relative share of the search that each scenario type gets. Unlisted types get 1. */
 const SHARES: Readonly<Record<string, number>> = { 'aimed-restarts': 4, 'aimed-aborts': 2 };
 
-// The journeys have their own options and their own cluster.
+// Journeys (random sequences of user actions) have a separate search, with its own options and cluster.
 if (process.argv.slice(2).some((each) => /^(--journey|(--type=)?(controller-)?journeys)$/.test(each))) {
   await import('./journeys/search.ts');
   process.exit();
@@ -145,7 +145,7 @@ function attempt(scenario: Scenario): Promise<RunResult> {
   return run(scenario, { mint, checkers });
 }
 
-/** A property starts with its labels, and a failure with its property. */
+/** Whether `--invariant` selects this property name or failure message. Both start with labels such as `S7`. */
 function isSelected(text: string): boolean {
   return values.invariant === undefined || text.split(' ', 2).includes(values.invariant);
 }

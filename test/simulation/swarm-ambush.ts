@@ -5,7 +5,10 @@ import type { Happening, Scenario } from './harness/index.ts';
 /** How long Ichor stays down after a crash: from a pod's rescheduling to a laptop's hour of sleep. */
 const ABSENCES_MS = [30_000, 330_000, 600_000, 3_600_000];
 
-/** For half of the seeds, a fault just after one of Ichor's steps. For a third, a long absence after each crash. */
+/**
+ * Adds a fault just after one of Ichor's steps for half of the seeds. For about a third, Ichor also stays down for a
+ * long time after each crash.
+ */
 export function ambushOf(
   { seed, controlPlanes, workers, targets }: Scenario,
   hasKeys = false,

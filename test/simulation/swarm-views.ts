@@ -6,10 +6,13 @@ import { KUBE_VIEWS, TALOS_VIEWS, type ViewFault } from './ports/index.ts';
 const TALOS_CALLS = ['', '', '', 'bootId', 'active', 'persistent', 'services', 'containers', 'get', 'list', 'etcd'];
 const KUBE_CALLS = ['', '', '', '', 'nodes', 'leases', 'pods', 'configmaps', 'readyz', 'apps'];
 
-/** Adds view faults for half of all seeds. They use their own random stream, so a seed's other events do not change. */
+/**
+ * Generates late, partial or failed responses for half of all seeds. They use their own random stream, so a seed's
+ * other events do not change.
+ */
 export function viewFaultsOf({ seed, controlPlanes, workers, targets }: Scenario): ViewFault[] {
   const random = createRandom(seed, 'swarm/views');
-  // The Talos CA alone is replaced in half a minute.
+  // The faults must fall within the rotation, which takes only half a minute for the Talos CA alone.
   const lastsMs = targets.join() === 'talos' ? 30_000 : 500_000;
   return Array.from({ length: random.pick([0, 0, 0, 1, 2, 3]) }, (): ViewFault => {
     const isTalos = random.chance(0.5);

@@ -13,8 +13,8 @@ function entry(second: number, phase: 'before' | 'after', more: Partial<AuditEnt
   return { time, operation: 'rotate', stage: 'Accepting', effect: 'apply-config', phase, message: '', ...more };
 }
 
-describe('the steps of an audit trail', () => {
-  it('list the effects in order, each with its outcome', () => {
+describe('the rotation steps that are derived from an audit trail', () => {
+  it("list Ichor's actions in order, each with its outcome", () => {
     const steps = stepsOf(
       [
         entry(0, 'before', { machine: 'cp1' }),
@@ -51,7 +51,7 @@ describe('the steps of an audit trail', () => {
     expect(stepsOf([entry(0, 'before', { operation: 'another' })], 'rotate')).toEqual([]);
   });
 
-  it('merge the retries of an effect, but not repeats after a success', () => {
+  it('merge the retries of a failed action, but not repeats after a success', () => {
     const tried = [entry(0, 'before'), entry(1, 'after', { outcome: 'refused' }), entry(3, 'before')];
     const rounds = [...tried, entry(4, 'after', { outcome: 'ok' }), entry(9, 'before')];
 
@@ -63,7 +63,7 @@ describe('the steps of an audit trail', () => {
   });
 });
 
-describe('an observed change of a node', () => {
+describe('a node change that the rotation recorder observes', () => {
   const step = (second: number, effect: string) => ({
     at: second,
     begunAt: START + second * 1_000,
@@ -79,7 +79,7 @@ describe('an observed change of a node', () => {
     facts,
   });
 
-  it('is attributed to the preceding effect, and to a reboot only if it results from the new boot', () => {
+  it("is attributed to Ichor's preceding action, and to a reboot only if it results from the new boot", () => {
     const sights = [
       sight(0, [], { apid: 'old' }),
       sight(11, ['OSRoot'], { apid: 'old' }),
@@ -99,7 +99,7 @@ describe('an observed change of a node', () => {
     ]);
   });
 
-  it('cannot be recorded if the node was not observed between two effects', () => {
+  it("causes an error if the node was not observed between two of Ichor's actions", () => {
     const sights = [sight(0, [], {}), sight(30, ['OSRoot'], {})];
 
     expect(() => tell([step(10, 'apply-config'), step(20, 'apply-config')], new Map([['cp1', sights]]))).toThrow(
@@ -108,7 +108,7 @@ describe('an observed change of a node', () => {
   });
 });
 
-describe('two recordings', () => {
+describe('two recordings of a rotation', () => {
   const apply: RecordedStep = {
     at: 0,
     stage: 'Accepting',
@@ -194,7 +194,7 @@ describe('two recordings', () => {
     expect(differences(recording(...steps), recording(apply, of('cordon', 'cp1')))).toContain(difference);
   });
 
-  describe('two recordings of a cluster with three control planes and a worker', () => {
+  describe('on a cluster with three control planes and a worker', () => {
     const drop = (machine: string, became = {}): RecordedStep =>
       of('apply-config', machine, { stage: 'Dropping', moved: ['OSRoot'], became });
     const wide = (...steps: RecordedStep[]): WatchedRecording => ({

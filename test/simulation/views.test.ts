@@ -60,7 +60,7 @@ describe('a webhook that reverts the patches of Ichor', () => {
   );
 });
 
-describe('a failed read is not treated as an answer', () => {
+describe('Ichor treats a failed read as unknown, not as an empty result,', () => {
   it('when reading the persistent config of a node', async () => {
     const happenings: Happening[] = [
       { what: 'state-full', machine: 'cp2', at: 0, forMs: 120_000 },

@@ -69,7 +69,7 @@ describe('the simulator reproduces behaviour measured on real components', () =>
     expect(seen.at(-1)).toBe(true);
   });
 
-  it("a worker's apid trusts the CAs of the control plane that signed for it, not its own list", async () => {
+  it("a worker's apid trusts the CAs of the control plane that signed its certificate, not its own", async () => {
     const world = aWorld(1, 1);
     const worker = world.find('w1') as SimMachine;
     tell(world, worker, 'talos', 'Accepting');
@@ -113,7 +113,7 @@ describe('simulated time and randomness', () => {
     await expect(clock.run(new Promise(() => undefined))).rejects.toThrow('stands still');
   });
 
-  it('each purpose has its own random stream', () => {
+  it('random streams with the same seed give the same numbers only if they have the same name', () => {
     const draw = (stream: string) => Array.from({ length: 3 }, () => createRandom(1, stream).between(0, 1_000_000))[0];
 
     expect(draw('a')).toBe(draw('a'));

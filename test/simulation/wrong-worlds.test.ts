@@ -10,7 +10,7 @@ import { record } from './replay.ts';
 import { plain } from './scenarios.ts';
 import { WRONG_WORLDS } from './wrong-worlds.ts';
 
-describe('a recording', () => {
+describe('a recording of a rotation', () => {
   const simulate = simulations();
   let folder: string;
   beforeAll(async () => {

@@ -32,8 +32,8 @@ const PATIENCE_MS = 180_000;
 const LOOK_MS = 15_000;
 
 /**
- * L9: if a node returns to older secrets between two operations, the next operation refuses to start and reports that
- * node. Nothing watches the cluster in between. If no node was reverted, the next operation starts.
+ * Checks invariant L9: if a node returns to older secrets between two operations, the next operation refuses to start
+ * and reports that node. Nothing watches the cluster in between. If no node was reverted, the next operation starts.
  */
 export async function afterwards(finished: Finished): Promise<Violation | undefined> {
   const { world, store, scenario, operation } = finished;
@@ -114,7 +114,7 @@ export function createOnlooker(
   return async (operation) => (await world.clock.run(observe({ ...input, operation }))).observation;
 }
 
-/** What the engine needs to observe a world. */
+/** What the engine needs to observe a simulated cluster. */
 export function onlookerInput(world: World<Mint>, store: SimStore, faults: FaultPlan): Omit<ObserveInput, 'operation'> {
   const { clock, mint } = world;
   const process = createProcess('onlooker');

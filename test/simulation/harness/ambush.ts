@@ -2,10 +2,12 @@ import type { SimStore } from '../ports/store.ts';
 import type { Aim } from './call-classes.ts';
 import type { Happening } from './happenings.ts';
 
-/** The steps after which Ichor relies on something that it has just done or seen. */
+/**
+ * The steps after which a fault can be injected. After each, Ichor relies on something that it has just done or seen.
+ */
 export const AMBUSH_POINTS = ['stop', 'marker', 'apply', 'verification', 'last-verification', 'bundle'] as const;
 
-/** Faults that are injected just after a step, a moment that random timing would rarely hit. */
+/** Faults that are injected just after a chosen step of the rotation, which random timing would rarely hit. */
 export interface Ambush {
   readonly after: (typeof AMBUSH_POINTS)[number];
   /** The number of matching steps to skip first. */
@@ -14,11 +16,11 @@ export interface Ambush {
   readonly kills: boolean;
   /** The events to inject. Their times are relative to the step. */
   readonly happenings: readonly Happening[];
-  /** A second ambush, which starts to count steps after this one. */
+  /** A second set of faults. Its steps are counted from when this set is injected. */
   readonly next?: Ambush;
 }
 
-/** Calls `spring` before the first mutating call after the step. */
+/** Returns a hook that injects the ambush's events through `spring`, before the first mutating call after its step. */
 export function aimAt(ambush: Ambush, store: SimStore, spring: (happenings: readonly Happening[]) => void): Aim {
   const { after, skip, kills, happenings } = ambush;
   let next: Aim | undefined;

@@ -76,7 +76,8 @@ export function createBudget(): Budget {
       if (uid !== latest.metadata.uid) exceeded = 'the operation is replaced';
       if (latest.spec.excludeNodes?.length) exceeded = 'a node is left behind';
       if (world.machines().some(({ isUp, isStateFull }) => isStateFull && !isUp)) exceeded = 'a boot loses a config';
-      // If Ichor took the second node down, the check of disruptive calls has already covered that.
+      // Two nodes down during an injected outage exceed the budget. If Ichor took the second one down, `disruptionSafe`
+      // has already checked that call.
       const isOutage = world.clock.monotonic() <= outageUntil;
       if (isOutage && world.machines().filter((each) => isDown(world, each)).length > 1)
         exceeded = 'two nodes are down';
@@ -84,7 +85,7 @@ export function createBudget(): Budget {
   };
 }
 
-/** Makes a check apply only within the budget. */
+/** Makes a check apply only while the run is within the fault budget (see `Budget`). */
 export function withinBudget(make: () => Checker): () => Checker {
   return () => ({ ...make(), needsBudget: true });
 }

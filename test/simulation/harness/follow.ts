@@ -28,7 +28,10 @@ const REMEDY_MS = 420_000;
 /** A running process reconciles at least twice in this time. A longer gap counts as a freeze, not as being stuck. */
 const FROZEN_MS = 60_000;
 
-/** If the scenario names an operator, that operator does not wait for a fault that outlasts the run. */
+/**
+ * The time at which the last injected event ends. If the scenario names an operator, a fault that outlasts the run
+ * counts only until its start, so that the operator does not wait for it.
+ */
 function lastHappening({ happenings = [], operator }: Scenario): number {
   const until = (each: Happening): number => each.at + ('forMs' in each ? (each.forMs ?? 0) : 0);
   return Math.max(0, ...happenings.map((each) => (operator && until(each) > LIVENESS_MS ? each.at : until(each))));
@@ -75,7 +78,7 @@ export async function follow(input: Following): Promise<Pick<RunResult, 'end' | 
         });
         input.watch.look();
         const now = world.clock.monotonic();
-        // A blocked rotation keeps looking for unreadable objects, and retries a drain.
+        // Not every action is progress: a blocked rotation still scans for unreadable objects and retries a drain.
         const isProgress =
           decision.kind === 'act' && decision.effect.kind !== 'find-unreadable' && operation.status.phase !== 'Paused';
         const isActive = isProgress || lastHappening(input.scenario) > now;
@@ -162,7 +165,10 @@ export async function oneProcess(
   return Promise.race([ended, process.died.then(() => 'died' as const), isOver]);
 }
 
-/** Traces only reproducible facts, because fingerprints and messages differ between processes. */
+/**
+ * Returns a function that logs reconciles to the trace. It omits fingerprints and messages, which differ between
+ * processes.
+ */
 function createTeller(world: World): (reconciled: Reconciled) => void {
   let last = '';
   return ({ decision, operation }) => {

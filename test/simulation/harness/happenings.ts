@@ -12,7 +12,7 @@ import { happenToKeys, type KeyHappening } from './key-happenings.ts';
 import { type Maintenance, maintain } from './maintenance.ts';
 import { happenToOperation } from './operation-happenings.ts';
 
-/** Something that somebody else does to the cluster or the operation, `at` virtual milliseconds. */
+/** An event that someone other than Ichor causes in the cluster or the operation, at the virtual time `at` in ms. */
 export type Happening = { readonly at: number } & (
   | { readonly what: 'reboot'; readonly machine: string }
   | { readonly what: 'power-loss'; readonly machine: string; readonly forMs: number }
@@ -27,7 +27,7 @@ export type Happening = { readonly at: number } & (
   | { readonly what: 'swap-record'; readonly forMs: number }
   /** Every connection of etcd breaks once. */
   | { readonly what: 'cut-etcd' }
-  /** The cluster is unaffected. The clients in `views/` inject these faults. */
+  /** Ichor gets late, partial or failed responses from an unaffected cluster. The clients in `views/` inject these. */
   | ViewFault
   | { readonly what: 'leader' }
   | { readonly what: 'clock'; readonly byMs: number }

@@ -1,4 +1,4 @@
-// Runs in the simulated world, and the checkers that judge them.
+// Runs rotations on a simulated cluster, and checks their invariants.
 export { createOnlooker } from './afterwards.ts';
 export { CHECKERS, checkersFor, KEY_CHECKERS } from './checkers/index.ts';
 export type { Circumstances } from './circumstances.ts';

@@ -19,7 +19,7 @@ const POLL_MS = 50;
 
 const histories = new WeakMap<SimMachine, string[]>();
 
-/** The worlds in which the first rewrite is to miss a Secret. */
+/** The simulated clusters in which the first rewrite must miss a Secret. */
 const missing = new WeakSet<World>();
 
 /** Records each node's configs for a later revert, and adds the missed Secret. Called after every event and reconcile. */
@@ -28,14 +28,14 @@ export function watchKeys(world: World, operation: TalosOperation | undefined): 
     const history = histories.get(machine) ?? [];
     if (history.at(-1) !== machine.config) histories.set(machine, [...history, machine.config]);
   }
-  // Adding it after the rewrite leaves etcd as if the rewrite had skipped it.
+  // Add a Secret under the old key after the rewrite. That leaves etcd as if the rewrite had skipped it.
   const { stage, keyRotation } = operation?.status ?? {};
   if (stage !== 'Rewriting' || keyRotation?.rewrite?.finishedAt === undefined || !missing.delete(world)) return;
   addSecrets(world, 1, storageKeysOf(world.planes()[0]?.born ?? '')[0]);
   world.trace('a Secret is still under the old key');
 }
 
-/** Performs the happening if it is a `KeyHappening`. */
+/** Performs the event if it is a `KeyHappening`, and ignores any other. */
 export function happenToKeys(world: World, operation: TalosOperation | undefined, happening: Happening): void {
   if (happening.what === 'missed-secret') missing.add(world);
   if (happening.what === 'replicated-secret') addSecrets(world, 1, storageKeysOf(world.planes()[0]?.born ?? '')[0]);

@@ -21,10 +21,10 @@ export type Maintenance =
   | { readonly what: 'approval-pending'; readonly forMs: number }
   /** Node statuses stop updating, while Leases and pods keep working. */
   | { readonly what: 'node-status-lag'; readonly forMs: number }
-  /** The marker of a reboot is stored as an older Ichor wrote it: without `etcdRebootSince`. */
+  /** A pending reboot is stored in the status as an older Ichor wrote it: without `etcdRebootSince`. */
   | { readonly what: 'older-status'; readonly forMs: number };
 
-/** Performs the happening if it is a {@link Maintenance}. */
+/** Performs the event if it is a {@link Maintenance}, and ignores any other. */
 export function maintain(world: World, store: SimStore, operation: string, happening: Happening): void {
   const now = world.clock.monotonic();
   function on(name: string, act: (machine: SimMachine) => void): void {

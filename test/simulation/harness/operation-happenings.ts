@@ -61,7 +61,7 @@ function setPaused(store: SimStore, operation: string, paused: boolean): void {
 }
 
 function damage(world: World<Mint>, store: SimStore, { to, forMs }: Extract<Happening, { what: 'damage' }>): void {
-  // If the record is damaged twice, the second repair would restore the damage of the first.
+  // Skip overlapping damage, because undoing the second event would bring back the damage of the first.
   if (store.isDamaged) return;
   const { record, document } = store;
   if (to === 'bundle') {
@@ -95,12 +95,14 @@ function damage(world: World<Mint>, store: SimStore, { to, forMs }: Extract<Happ
   });
 }
 
-/** Nobody restores the record of an operation that is over. */
+/** Whether any operation is unfinished. A damaged rotation record is restored only then. */
 function isOpen({ operations }: SimStore): boolean {
   return [...operations.values()].some(({ status }) => status.phase !== 'Completed');
 }
 
-/** No node has the secrets of a record yet, so Ichor replaces one that is missing. */
+/**
+ * Whether every operation is still Pending. No node has a new secret then, so Ichor replaces a missing rotation record.
+ */
 function isBeforeStart({ operations }: SimStore): boolean {
   return operations.size > 0 && [...operations.values()].every(({ status }) => status.stage === 'Pending');
 }

@@ -71,7 +71,7 @@ export interface Violation {
   readonly message: string;
 }
 
-/** What a check within the fault budget may read. */
+/** The state of a run that a `Checker` may read. Unlike `Scene`, it includes the scenario and its faults. */
 export interface Moment extends Scene {
   readonly scenario: Scenario;
   /** The operation as currently stored, or undefined if it has been removed. */
@@ -144,7 +144,7 @@ export async function run(scenario: Scenario, options: RunOptions): Promise<RunR
   const { ambush } = scenario;
   if (ambush !== undefined) aimFaults(store, faults, planned, aimAt(ambush, store, happen));
   if (options.beside !== undefined) await world.clock.run(options.beside(world, store));
-  // Single-node scenarios are the cheap way to search the cordon and the drain, so they drain by default.
+  // Always drain by default, so that cheap single-node scenarios also test the cordon and the drain.
   store.create(NAME, { drain: 'Always', ...scenario.spec, caRotation: { targets: [...scenario.targets] } });
   const watch = createWatch(
     { world, store, scenario, faults, budget },

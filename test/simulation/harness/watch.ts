@@ -37,7 +37,7 @@ export function createWatch(
     }
   }
 
-  /** Only the checks that judge a call need the state just before it. */
+  /** Shows the state just before a call to the checkers that have this hook. The others do not need it. */
   function beforeCall(hook: 'sends' | 'wrote'): void {
     ask((checker, moment) => checker[hook] && checker.check?.(moment));
   }

@@ -59,7 +59,7 @@ function rebooting(state: State, { rules }: Model): readonly Decision[] {
   const isReady = hasFiles && isWhole(state);
   if (state.markerHere) return rules.retry && (isReady || !rules.gateBeforeRetry) ? [decide(DOING.retry, marker)] : [];
   if (stagesBehind(state, machine) > 0) return rules.rearm ? [decide(DOING.back, marker)] : [];
-  // A node that is two stages behind gets its config only after the marker is released.
+  // Ignore nodes that are two stages behind, because they get their config only after this reboot is finished.
   const isBack = hasFiles && isWhole(state, (each) => stagesBehind(state, each) > 1);
   return isBack || !rules.gateAfterReboot ? [decide(DOING.back, marker)] : [];
 }

@@ -25,7 +25,7 @@ export function leafOf({ took }: Machine): 'old' | 'new' {
   return took >= 2 ? 'new' : 'old';
 }
 
-/** Whether a pool accepts a leaf. */
+/** Whether a set of trusted CAs accepts a certificate from the old or the new CA. */
 export function trusts(pool: Machine['pool'], leaf: 'old' | 'new'): boolean {
   return pool === POOL.both || pool === (leaf === 'old' ? POOL.old : POOL.new);
 }

@@ -26,7 +26,10 @@ export function brokenBy(from: State, step: Step): string | undefined {
   return decidedWell(from, step.to) ?? rebootedWell(from, step.to) ?? neverBack(from, step);
 }
 
-/** S3, S11: Ichor takes at most one node down, and the others keep quorum unless someone else disrupts them. */
+/**
+ * Checks invariants S3, S11: Ichor takes at most one node down, and the others keep quorum unless someone else disrupts
+ * them.
+ */
 function oneAway({ machines, marker }: State): string | undefined {
   const away = machines.filter(({ phase, byUs }) => byUs && phase !== PHASE.serving && phase !== PHASE.due);
   if (away.length > 1) return `S3 quorum: ${away.length} machines are away because of us`;
@@ -44,7 +47,10 @@ function quorumOf(members: number): number {
   return Math.floor(members / 2) + 1;
 }
 
-/** S1, S5: in this state, each party that must verify a certificate would accept it on a new connection. */
+/**
+ * Checks invariants S1, S5: in this state, each party that must verify a certificate would accept it on a new
+ * connection.
+ */
 function trustOverlap({ machines }: State): string | undefined {
   const sound = machines.filter(({ restored }) => !restored);
   const members = sound.filter(runsEtcd);
@@ -62,13 +68,15 @@ function trustOverlap({ machines }: State): string | undefined {
   return undefined;
 }
 
-/** S4: no node receives a CA whose key is not stored. */
+/** Checks invariant S4: no node receives a CA whose key is not stored. */
 function keysStored({ machines, stored, replaced }: State): string | undefined {
   const isTold = machines.some(({ config, call }) => config > 0 || (call > 0 && call < REBOOT));
   return isTold && !stored && !replaced ? 'S4 keys: a machine trusts a CA whose key is stored nowhere' : undefined;
 }
 
-/** S12: every call that may still land is recorded, so that a process that takes over knows about it. */
+/**
+ * Checks invariant S12: every call that may still land is recorded, so that a process that takes over knows about it.
+ */
 function callsNoted({ machines }: State): string | undefined {
   const unknown = machines.some(({ call, note }) => call !== 0 && note === NOTE.none);
   return unknown ? 'S12 quiescence: a call is under way that nobody has a note of' : undefined;
@@ -92,7 +100,8 @@ function decidedWell(from: State, { doing, target, step }: State): string | unde
 }
 
 /**
- * S3: a node is rebooted only if the others keep quorum without it. A node that is about to go down counts as healthy.
+ * Checks invariant S3: a node is rebooted only if the others keep quorum without it. A node that is about to go down
+ * counts as healthy.
  */
 function othersServe({ machines }: State, target: number): string | undefined {
   const others = machines.filter((_, at) => at !== target);
@@ -110,7 +119,8 @@ function prepared({ cordon }: Machine): string | undefined {
 }
 
 /**
- * S11: the marker is removed only if its node is serving again or needs a new config, and no call to it is in flight.
+ * Checks invariant S11: a pending reboot is cleared from the status only if its node is serving again or needs a new
+ * config, and no call to it is in flight.
  */
 function backAgain({ stage }: State, machine: Machine): string | undefined {
   if (machine.call !== 0) return 'S11 one gate: the marker goes while a call is under way';
@@ -118,7 +128,7 @@ function backAgain({ stage }: State, machine: Machine): string | undefined {
   return looksWell(machine) ? undefined : 'S11 one gate: the marker goes before the machine serves';
 }
 
-/** S9, S10: a stage ends only when every node runs with that stage's config. */
+/** Checks invariants S9, S10: a stage ends only when every node runs with that stage's config. */
 function reached({ stage, machines }: State): string | undefined {
   const wanted = configOf(stage);
   const behind = machines.some(({ config, took }) => config < wanted || took < wanted);
@@ -127,7 +137,7 @@ function reached({ stage, machines }: State): string | undefined {
   return isUnread ? 'S9 evidence: a stage is left before every process has read whom to trust' : undefined;
 }
 
-/** S24: when Ichor reports Done, no node is rebooting, is cordoned or trusts the old CA. */
+/** Checks invariant S24: when Ichor reports Done, no node is rebooting, is cordoned or trusts the old CA. */
 function finished({ machines, marker, draining }: State): string | undefined {
   if (marker !== NOBODY || draining !== NOBODY) return 'S24 truthful: done, and a machine is still being rebooted';
   if (machines.some(({ cordon }) => cordon !== CORDON.open))
@@ -137,7 +147,7 @@ function finished({ machines, marker, draining }: State): string | undefined {
   return isLeft ? 'S24 truthful: done, and the old CA is still trusted somewhere' : undefined;
 }
 
-/** S11: a reboot by Ichor ends only the boot that the marker names. */
+/** Checks invariant S11: Ichor reboots a node only while it has the boot ID that the status records for that reboot. */
 function rebootedWell(from: State, to: State): string | undefined {
   const rebooted = to.machines.findIndex(
     ({ phase, byUs }, index) => phase === PHASE.stopping && byUs && machineAt(from, index).phase !== PHASE.stopping,
@@ -146,7 +156,10 @@ function rebootedWell(from: State, to: State): string | undefined {
   return 'S11 one gate: a reboot lands without its marker';
 }
 
-/** S8: Ichor never applies a config that is older than the node's current one. Only a disk restore goes back. */
+/**
+ * Checks invariant S8: Ichor never applies a config that is older than the node's current one. Only a disk restore goes
+ * back.
+ */
 function neverBack(from: State, { to }: Step): string | undefined {
   for (const [index, { config, restored }] of to.machines.entries()) {
     if (config < machineAt(from, index).config && !restored)

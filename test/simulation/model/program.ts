@@ -62,12 +62,15 @@ function looks(state: State, model: Model): Step[] {
 
 const NAMES = new Map<number, string>(Object.entries(DOING).map(([name, doing]) => [doing, name]));
 
-/** What the program does, by its name in {@link DOING}. */
+/** The name of one of Ichor's actions in {@link DOING}. */
 function nameOf(doing: number): string {
   return NAMES.get(doing) ?? `${doing}`;
 }
 
-/** What is written before the effect, so that it survives a crash; undefined where there is nothing to write. */
+/**
+ * The state after Ichor records its next action in the status, so that this survives a crash. Undefined if the action
+ * needs no such write.
+ */
 function mark(state: State, { rules }: Model): State | undefined {
   const { target, sameBoot } = state;
   const marked: State = { ...state, step: STEP.marked };

@@ -23,7 +23,7 @@ export interface Rules {
   readonly gateBeforeReboot: boolean;
   /** The cluster is healthy before Ichor repeats a reboot request. */
   readonly gateBeforeRetry: boolean;
-  /** The marker is written before the reboot is sent. */
+  /** The reboot marker (the node and its boot ID) is written to the status before the reboot is sent. */
   readonly markerFirst: boolean;
   /** A call is recorded in the status before it is sent. */
   readonly noteFirst: boolean;
@@ -37,7 +37,7 @@ export interface Rules {
   readonly gateAfterReboot: boolean;
   /** If a node returns with an older config, its reboot marker is removed so that the node is updated again. */
   readonly rearm: boolean;
-  /** During a reboot, Ichor does not wait for certificates that only the following pass delivers. */
+  /** During a reboot, Ichor does not wait for certificates that a node gets only with its next config apply. */
   readonly passNotWaitedFor: boolean;
   /** Ichor repeats a reboot request that had no effect. */
   readonly retry: boolean;

@@ -12,7 +12,7 @@ import { CORDON, configOf, type Machine, NOBODY, NOTE, PHASE, POOL, STAGE, type 
  */
 export type SeenMachine = Pick<Machine, 'config' | 'took' | 'pool' | 'apiPool' | 'phase' | 'told' | 'cordon' | 'note'>;
 
-/** A simulated world and its store in the terms of the model. */
+/** A simulated cluster and its store, in the terms of the model. */
 export interface Seen extends Status {
   readonly machines: readonly SeenMachine[];
 }
@@ -95,7 +95,10 @@ function phaseOf({ world }: Moment, machine: SimMachine): Machine['phase'] {
   return hasApi ? PHASE.starting : PHASE.podsDown;
 }
 
-/** The model has no step for the stop before an apply or a reboot, so that API server counts as unchanged until its pod ends. */
+/**
+ * Whether Ichor has stopped this API server ahead of an apply or a reboot. The model has no step for that, so the
+ * server counts as unchanged until its pod ends.
+ */
 function isStoppedFirst({ plane }: SimMachine): boolean {
   const { pod, instance, readyAt } = plane?.apiServer ?? {};
   return pod !== undefined && (instance !== pod || readyAt === Number.POSITIVE_INFINITY);

@@ -15,7 +15,9 @@ export interface Status {
   readonly replaced: boolean;
   /** Whether the operation has been released, with no work left. */
   readonly released: boolean;
-  /** The node that is being rebooted, or {@link NOBODY}, and whether it is still in the boot that the marker names. */
+  /**
+   * The node that is being rebooted, or {@link NOBODY}, and whether it still has the boot ID from before that reboot.
+   */
   readonly marker: number;
   readonly markerHere: boolean;
   /** The machine that is being drained, and the one that was asked to hand over the leadership of etcd. */
@@ -209,7 +211,7 @@ export function configOf(stage: State['stage']): number {
 
 const CONFIG_OF_STAGE = [0, 1, 1, 2, 3, 3, 3] as const;
 
-/** What a process that starts with this configuration trusts. */
+/** The CAs that a process trusts if it starts with this config. */
 export function poolOf(config: number): Machine['pool'] {
   return config === 0 ? POOL.old : config === 3 ? POOL.new : POOL.both;
 }

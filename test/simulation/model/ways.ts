@@ -47,7 +47,7 @@ function sortedByEnd(from: Uint32Array, to: Uint32Array, states: number): Into {
   return { begins, sources };
 }
 
-/** 1 for each state from which an end is reached. */
+/** Returns a flag for each state: 1 if it can reach one of the final states in `ends`, otherwise 0. */
 function reached({ begins, sources }: Into, ends: readonly number[], states: number): Uint8Array {
   const isReached = new Uint8Array(states);
   const queue = new Uint32Array(states);

@@ -19,7 +19,7 @@ interface Directed extends Patch {
 const EARLY = { applies: 1, laterMs: 0 };
 const JOIN = ['bootstrap-token', 'cluster-identity'] as const;
 
-/** A revert before the first change does nothing, except that it ends the fault budget. */
+/** Makes a run exceed its fault budget without changing the cluster: it reverts a config that has not changed yet. */
 const OVER_BUDGET = { happenings: [{ at: 0, what: 'revert', machine: 'cp1', steps: 9 }] } as const;
 
 /** Talos 1.9 takes a new token only with a reboot, so one effect stages the config and then reboots. */

@@ -22,7 +22,7 @@ export interface SimEngineOptions {
   readonly process: SimProcess;
   /** The faults to inject into responses. There are none by default. */
   readonly views?: ViewFaults;
-  /** The source of new CAs. Defaults to generation 1 of the mint. */
+  /** The source of new CAs. Defaults to the first pre-generated set after the cluster's own. */
   readonly newCa?: KeySource;
   readonly settings?: Partial<Settings> | undefined;
 }

@@ -117,7 +117,7 @@ export interface FaultPlan {
   readonly log: CallLog;
   /** Makes a mutating call, and injects the fault that is planned for it, if any. */
   make<T>(process: SimProcess, call: Call<T>): Promise<T>;
-  /** Ends all faults: what follows is the liveness phase. */
+  /** Stops injecting faults. From then on, the run tests whether the operation finishes. */
   stop(): void;
 }
 
@@ -186,7 +186,7 @@ export function createFaultPlan(
       try {
         call.perform();
       } catch {
-        // The refusal is lost as well.
+        // The reply is lost, so the caller does not see the server's error either.
       }
     };
     const lateSpan = [1_000, call.deadlineMs + LANDING_MARGIN_MS] as const;

@@ -8,7 +8,10 @@ import { rendered } from './key-tools.ts';
 const valuesMade = new WeakMap<World, number>();
 const readConfig = once((config) => JOIN_TOOLS.readConfig(config, 'a simulated configuration'));
 
-/** Every world gets the same sequence of new join secrets, so runs repeat and each config is parsed and rendered once. */
+/**
+ * Creates the join secret helpers for a simulated cluster. Every cluster gets the same sequence of new secrets, so runs
+ * are reproducible and each config is parsed and rendered once.
+ */
 export function joinToolsOf(world: World): JoinTools {
   function random(): Buffer {
     const count = valuesMade.get(world) ?? 0;

@@ -20,7 +20,7 @@ export interface KeySourceFault {
   readonly forMs?: number;
 }
 
-/** Hands out generation 1 of the mint, except while it is broken. */
+/** Returns a source of pre-generated new CAs. While `fault` lasts, it fails or gives a flawed CA for that target. */
 export function keySourceOf(world: World<Mint>, fault: KeySourceFault | undefined): KeySource {
   const { clock, mint } = world;
   return async (target) => {

@@ -11,7 +11,10 @@ const signers: Promise<ServiceAccountKey>[] = [];
 const readConfig = once((config) => KEY_TOOLS.readConfig(config, 'a simulated configuration'));
 const renderingsOf = once(() => new Map<string, string>());
 
-/** Every world gets the same sequence of new keys, so runs repeat and each config is parsed and rendered once. */
+/**
+ * Creates the key helpers for a simulated cluster. Every cluster gets the same sequence of new keys, so runs are
+ * reproducible and each config is parsed and rendered once.
+ */
 export function keyToolsOf(world: World<Mint>): KeyTools {
   function next(): number {
     const count = keysMade.get(world) ?? 0;

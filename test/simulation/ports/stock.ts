@@ -16,7 +16,7 @@ import { fromKubeconfig, type KubeClientOptions } from '../../../pkg/kube/index.
 import { type Change, readApiServerPort, renderStage } from '../../../pkg/machineconfig/index.ts';
 import { Secret } from '../../../pkg/pki/index.ts';
 
-/** Caches that all simulated clusters with the same mint share, because they use the same configs. */
+/** Caches that all simulated clusters with the same pre-generated CAs share, because they use the same configs. */
 export interface Stock {
   readonly configs: ConfigReader;
   readonly render: NonNullable<EngineOptions['render']>;
@@ -42,7 +42,7 @@ export interface Texts {
 
 const stocks = new WeakMap<Mint, Stock>();
 
-/** Returns the shared caches for a mint. */
+/** Returns the shared caches for a set of pre-generated CAs. */
 export function stockOf(mint: Mint): Stock {
   const kept = stocks.get(mint);
   if (kept !== undefined) return kept;

@@ -40,7 +40,7 @@ export interface SimStore {
   readonly audit: AuditEntry[];
   /** What the evacuation hook was asked to move. */
   readonly storage: SimStorage;
-  /** Whether a happening has damaged a record, and has yet to restore it. */
+  /** Whether an injected event has damaged a rotation record or the bundle, and has not restored it yet. */
   isDamaged: boolean;
   /** The store as one process sees it. */
   open(process: SimProcess, faults: FaultPlan): EngineStore;
@@ -62,7 +62,7 @@ export function createSimStore(world: World<Mint>): SimStore {
     return stored;
   }
 
-  /** The state keeps its identity until the next write, so that the product can cache what it derives from it. */
+  /** Reads return this same object until the next write, so that the product can cache what it derives from it. */
   let state: ClusterState = { bundle: world.mint.bundle().bundle, previous: undefined, record: undefined };
   function readState(): ClusterState {
     const { bundle } = store.document;

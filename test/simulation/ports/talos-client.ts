@@ -365,7 +365,10 @@ function apidOf({ bootId, apid }: SimMachine): string {
   return apid.restarts === 0 ? bootId : `${bootId}/${apid.restarts}`;
 }
 
-/** Only control planes forward, and the two apids must accept each other's CA. */
+/**
+ * Whether one node's apid can proxy a call to another. Only control planes forward, and the two apids must accept each
+ * other's CA.
+ */
 function forwards(from: SimMachine, to: SimMachine, now: number): boolean {
   const isTrusted = holds(from.api.accepted, to.api.issuer) && holds(to.api.accepted, from.api.issuer);
   return from.plane !== undefined && isServing(to) && isTrusted && isRouted(from, to, now);

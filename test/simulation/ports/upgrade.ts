@@ -5,7 +5,9 @@ import { cordonByOthers } from './foreign-cordon.ts';
 
 /** The longest time that Talos spends on a drain. */
 const DRAIN_MS = 300_000;
-/** Shorter than any boot, so that the version changes while the machine is down. */
+/**
+ * The upgrade's polling interval. It is shorter than any boot, so that the version changes while the machine is down.
+ */
 const LOOK_MS = 500;
 
 /** `talosctl upgrade`: Talos cordons and drains, boots the other version, and uncordons if the cordon was its own. */

@@ -6,13 +6,14 @@ import { aCluster, mint } from './cli-cluster.ts';
 
 const stock = vi.hoisted(() => ({ take: undefined }));
 
-// Simulated nodes know only the CAs that the simulator's mint made. Import this module before the engine.
+// Make the engine use the simulator's pre-generated CAs, because simulated nodes know no others. Import this module
+// before the engine.
 vi.mock('../../../internal/engine/act/store.ts', async (importOriginal) => ({
   ...(await importOriginal()),
   newCa: async (target) => stock.take(target),
 }));
 
-// The simulated API server has no access reviews. The lab's tests cover this check.
+// Skip the check of new credentials, because the simulated API server has no access reviews. The lab's tests cover it.
 vi.mock('../../../internal/operations/handoff/verify.ts', async (importOriginal) => ({
   ...(await importOriginal()),
   verifyCredentials: async () => [],

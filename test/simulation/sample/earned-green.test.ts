@@ -7,8 +7,8 @@ import { aManagedCluster } from './managed-cluster.ts';
 
 const noticesIn = (text: string) => text.split('\n').filter((line) => /^(Warning|EXPOSED|Drift|drift:$)/.test(line));
 
-describe('the status of a directory', () => {
-  it('fails the check for a rotation that no process runs, and names the command that resumes it', async () => {
+describe('ichor cluster status on a cluster directory', () => {
+  it('fails --check if a rotation was interrupted, and names the command that resumes it', async () => {
     const { ichor, interrupted } = await aCluster(1);
     await interrupted('cluster rotate --only etcd-encryption --yes --settle 1s', () => true);
 
@@ -29,7 +29,7 @@ describe('the status of a directory', () => {
     expect(exited(await ichor('cluster status --verbose'))).toContain(detail);
   });
 
-  it.each(['talos', 'talos-token'])('shows one notice in a copy that predates a rotation of %s', async (target) => {
+  it.each(['talos', 'talos-token'])('shows one notice if it was copied before a rotation of %s', async (target) => {
     const cluster = await aCaCluster(1);
     const copy = cluster.copy();
     exited(await cluster.run(`cluster rotate --only ${target} --yes --follow --settle 1s`));

@@ -60,7 +60,7 @@ describe('after a rotation', () => {
     await expectNoWrite(cluster, cluster.path);
   });
 
-  it('an older copy of the directory advises an import, or two choices if the history is lost or forged', async () => {
+  it('an outdated directory advises an import, or lists two causes if the history is lost or forged', async () => {
     const cluster = await rotated();
     const { copy } = cluster.before;
     expect((await cluster.assessed(copy)).next.args.slice(0, 2)).toEqual(['cluster', 'import']);
@@ -88,7 +88,7 @@ describe('after a rotation', () => {
     expect([cluster.plane.config, cluster.published()]).toEqual([cluster.current, published]);
   });
 
-  it('a directory from a release without a history derives the order and age of secrets from evidence', async () => {
+  it('a directory without a history file derives the order and age of secrets from its evidence files', async () => {
     const cluster = await rotated();
     const ages = async () => JSON.parse(exited(await cluster.ichor('cluster status -o json'))).secrets;
     const before = await ages();

@@ -58,7 +58,7 @@ describe('the current encryption key under another name', () => {
     exited(await ichor(CHECK));
   });
 
-  it('is recognized when a snapshot from another tool is decrypted, and is named in the patch', async () => {
+  it('is recognized in a plain etcd snapshot, and backup decrypt writes that name to the config patch', async () => {
     const { ichor, world, apply, read, path } = await aClusterToRename(1);
     relabelObjects(world, { provider: 'secretbox', name: 'key1' });
     await apply(['cp1'], toKey1);
@@ -71,7 +71,7 @@ describe('the current encryption key under another name', () => {
     expect(read('plain.db.patch.yaml').match(/name: .*/g)).toEqual(['name: key1']);
   });
 
-  it('is renamed back to match the patch after a config was generated without the patch', async () => {
+  it('gets its custom name back from config apply if a regenerated config reset it to key2', async () => {
     const { ichor, apply, names, unreadable, path } = await aClusterToRename(1);
     exited(await ichor('cluster rotate-key --yes --key-name key1'));
     await apply(['cp1'], (config) => config.replace('name: key1', 'name: key2'));

@@ -34,7 +34,7 @@ type Cluster = Pick<Moment, 'world' | 'store'>;
 
 interface Story {
   readonly before?: (cluster: Cluster) => void;
-  /** In order, each once, as soon as `Stage Reason: message` matches. */
+  /** Hooks that run in order, once each, when the operation's `Stage Reason: message` matches their pattern. */
   readonly on?: readonly (readonly [RegExp, (cluster: Moment) => void])[];
   readonly end?: RunResult['end'];
 }
@@ -119,7 +119,7 @@ function applies({ calls }: RunResult): string[] {
   return calls.filter((each) => each.startsWith('ApplyConfiguration'));
 }
 
-/** The history's ConfigMap is stored too, and is not encrypted. */
+/** The Secrets in etcd. This leaves out Ichor's history ConfigMap, which is not encrypted. */
 const storedSecrets = (world) => storedObjects(world).filter(({ resource }) => resource.plural === 'secrets');
 
 describe('a key rotation', () => {
@@ -190,7 +190,7 @@ describe('a key rotation', () => {
     expect(result.store.texts.get('retired-keys.yaml')).toContain('key3');
   });
 
-  it('retires a key that only the store has, as after a restore', async () => {
+  it('adds a key that is in the store but on no node, as after a restore, to the retired keys', async () => {
     const newer = createEncryptionKey('aesgcm', 'newer');
     const patch = layoutPatch([{ resources: ['secrets'], ciphers: [newer] }]);
     const result = await rotate(keyRotation('1+0', {}), {
@@ -268,7 +268,7 @@ describe("deleting a key rotation's operation", () => {
 });
 
 describe('the old encryption key', () => {
-  it('is needed for etcd reencrypt if a reverted node still writes a Secret with it after its removal', async () => {
+  it('lets etcd reencrypt recover a Secret that a reverted node wrote with it after its removal', async () => {
     const result = await rotate(
       { ...keyRotation('3+0', {}), operator: 'ordinary' },
       {
@@ -293,7 +293,7 @@ describe('the old encryption key', () => {
     expect(storedObjects(result.world).map(({ key }) => key.secret)).not.toContain(OLD_SECRET);
   });
 
-  it('is not replaced by the temporary key on a node that returns to its old config at the end', async () => {
+  it('is replaced safely if a node returns to its old config while the temporary key name is removed', async () => {
     await rotate(keyRotation('3+0', {}), {
       on: [[/^Finalizing.*temporary key name on cp2/, (cluster) => revert(cluster, 'cp3')]],
     });

@@ -123,7 +123,7 @@ describe('the purge of old values from etcd after a key rotation', () => {
 });
 
 describe('a rewrite that does not fit into etcd at once', () => {
-  /** 100 Secrets, whose copies take 80% of the quota. */
+  /** Fills `share` of etcd's quota, and adds 100 Secrets whose rewrite needs another 80% of the quota. */
   const filled = (share: number) => (world: World) => {
     addSecrets(world, 100);
     Object.assign(etcdDiskOf(world), {

@@ -32,7 +32,7 @@ async function afterLeak(targets, more = {}) {
 }
 
 describe('a rotation after a leak', () => {
-  it('lists and revokes all nine old secrets, and none of the new ones', async () => {
+  it('records all nine old secrets as leaked and revoked, and none of the new ones', async () => {
     const { leaks, revoked, exposed, world } = await afterLeak(TARGETS);
 
     expect(leakedAmong(leaks, secretsInBundle(world.bundle))).toEqual(leaks);

@@ -7,7 +7,8 @@ import { aNewBundle, bundleText } from '../../builders/own-bundle.ts';
 import { aCluster, exited, mint } from './cli-cluster.ts';
 
 const OLD = mint.bundle().bundle;
-// The simulator cannot verify a hand-off, so test/integration/lab rotates the Talos and Kubernetes CAs.
+// The new bundle keeps the Talos and Kubernetes CAs, because the simulator cannot verify a hand-off.
+// test/integration/lab rotates those two.
 const NEXT = {
   ...(await aNewBundle()),
   talos: OLD.talos,

@@ -94,7 +94,7 @@ describe('an aborted combined rotation', () => {
     expect((await rotate({ ...scenario, faults, happenings: [{ at: 30_000, what: 'delete' }] })).end).toBe('gone');
   });
 
-  it('keeps the new join secrets once one control plane has them, and restores the rest', async () => {
+  it('keeps the new join secrets once one control plane has them, and rolls back the other secrets', async () => {
     const scenario = rotation('3+1', ['talos', 'etcd-encryption', ...JOIN_TARGETS], { compromised: true });
     const { end, store, world } = await rotate({ ...scenario, happenings: [{ at: 2_000, what: 'delete' }] });
 

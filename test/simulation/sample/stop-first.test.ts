@@ -31,7 +31,7 @@ async function rotate(overrides: Partial<Scenario>) {
   const result = await run(scenario, { mint: simulate.mint(), checkers: [...checkersFor(scenario), oneAtATime] });
   expect(failuresOf(scenario, result)).toEqual([]);
   const effects = result.store.audit.filter(({ phase }) => phase === 'before');
-  /** The effects that directly follow a stop on the same node. */
+  /** The actions that directly follow a stop of kube-apiserver on the same node. */
   const stoppedFor = effects
     .filter(({ machine }, at) => effects[at - 1]?.effect === 'stop-api-server' && effects[at - 1].machine === machine)
     .map(({ effect }) => effect);
@@ -64,13 +64,13 @@ describe('a rotation', () => {
   });
 
   it('does not mistake a container restart in the old kube-apiserver pod for the new pod', async () => {
-    // The next node would otherwise be stopped just as this one's pod is replaced.
+    // With this timing, that mistake would stop the next node's API server just as this node's pod is replaced.
     const timing = { ...BRISK, apiServerExit: [500, 500], staticPodPoll: [8_000, 8_000] } as const;
 
     expect((await rotate({ timing })).end).toBe('done');
   });
 
-  it('skips stopping kube-apiserver if the stop would come after the apply', async () => {
+  it('does not stop kube-apiserver if Talos answers so slowly that the stop would follow the apply', async () => {
     const slow = { what: 'talos-view', is: 'slow', call: 'containers', at: 0, forMs: 1_200_000, share: 1 };
     const { calls, end } = await rotate({ happenings: [slow] });
 

@@ -27,7 +27,7 @@ it('reports accurate results during and after a rotation that excludes a running
   exited(await ichor('cluster bundle-export --format terraform --to out.yaml'));
 });
 
-it('bundle-export --format talosctl only warns in mid-rotation while the nodes accept the old bundle', async () => {
+it('bundle-export --format talosctl warns but succeeds in mid-rotation if the old bundle still works', async () => {
   const { ichor } = await aCluster(1);
   exited(await ichor('cluster rotate-key --await-approval --yes'), 'handoff');
 

@@ -43,7 +43,7 @@ async function rotate(overrides: Partial<Scenario>, hooks: Hooks = {}): Promise<
   return result;
 }
 
-/** `stage subject` of each effect of this kind. */
+/** Lists the audited effects of this kind, each as its stage and its node or workload, such as `Accepting cp1`. */
 function effects({ store }: RunResult, kind: string): string[] {
   return store.audit
     .filter(({ effect, phase }) => effect === kind && phase === 'before')
@@ -226,7 +226,7 @@ describe('a CA rotation', () => {
     );
   });
 
-  it('restarts the kubelet once per pass, and only if Talos does not', async () => {
+  it('restarts the kubelet once in each stage, and only if Talos does not restart it', async () => {
     const timing = { ...BRISK, staticPodPoll: [10_000, 10_000] } as const;
 
     expect(effects(await rotate({ timing, targets: ['kubernetes-aggregator'] }), 'restart-kubelet')).toEqual([

@@ -17,7 +17,7 @@ function pointOfNoReturn(operation: TalosOperation): OperationStage {
   return has('talos', 'kubernetes-aggregator') ? 'Dropping' : 'Accepting';
 }
 
-/** L6: a deleted operation is removed, or Ichor reports that it is too late to abort. */
+/** Checks invariant L6: a deleted operation is removed, or Ichor reports that it is too late to abort. */
 export function abort(): Checker {
   let since: number | undefined;
   return {

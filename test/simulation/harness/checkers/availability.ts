@@ -5,7 +5,10 @@ import type { Checker } from '../run.ts';
 /** etcd elects a leader within this time. */
 const ELECTION_MS = 2_000;
 
-/** S2: with three or more control planes, the API is never unavailable for longer than an etcd election. */
+/**
+ * Checks invariant S2: with three or more control planes, the API is never unavailable for longer than an etcd
+ * election.
+ */
 export function apiAvailable(): Checker {
   let since: number | undefined;
   return {
@@ -19,7 +22,7 @@ export function apiAvailable(): Checker {
   };
 }
 
-/** S2: at most one control plane is down. */
+/** Checks invariant S2: at most one control plane is down. */
 export function oneRestart(): Checker {
   return {
     property: 'S2 one control plane at a time',
@@ -30,7 +33,7 @@ export function oneRestart(): Checker {
   };
 }
 
-/** S3: etcd would keep its quorum if every connection broke now. */
+/** Checks invariant S3: etcd would keep its quorum if every connection broke now. */
 export function connectionsPossible(): Checker {
   return {
     property: 'S3 etcd accepts new connections',

@@ -1,16 +1,19 @@
 import { endOf } from '../budget.ts';
 import type { Checker, Moment } from '../run.ts';
 
-/** A running process reconciles at least twice in this time. A longer gap is a freeze or an absence. */
+/**
+ * The longest gap between two reconciles that counts as waiting. A running process reconciles at least twice in this
+ * time, so a longer gap means that it was frozen or down.
+ */
 const AWAY_MS = 60_000;
 
-/** Twenty minutes for a node to come back, and a margin. */
+/** How long Ichor may wait without acting or reporting a block: twenty minutes for a node to return, plus a margin. */
 const SILENT_MS = 1_380_000;
 
-/** Five minutes until Ichor repeats a lost reboot request, plus a margin. */
+/** How long a restarted Ichor may only wait: the five minutes until it repeats a lost reboot request, plus a margin. */
 const RECOVERY_MS = 340_000;
 
-/** Ichor's declared wait for tokens, unless the scenario shortens it. */
+/** How long Ichor may wait for service-account tokens to be renewed, unless the scenario shortens that. */
 const TOKEN_WAIT_MS = 86_400_000;
 
 /**
@@ -34,7 +37,9 @@ function timeWaits(restarts: (moment: Moment) => boolean): (moment: Moment) => n
   };
 }
 
-/** L5: every wait ends within its deadline, either with progress or with a block that gives a reason. */
+/**
+ * Checks invariant L5: every wait ends within its deadline, either with progress or with a block that gives a reason.
+ */
 export function loud(): Checker {
   const waitedMs = timeWaits(() => false);
   return {
@@ -47,7 +52,10 @@ export function loud(): Checker {
   };
 }
 
-/** L3: a resumed operation makes progress soon after the last fault ends. L5 limits the wait during a fault. */
+/**
+ * Checks invariant L3: a resumed operation makes progress soon after the last fault ends. L5 limits the wait during a
+ * fault.
+ */
 export function recovery(): Checker {
   const active = new Set(['p0']);
   const waitedMs = timeWaits(({ world, budget, faults: { looks } }) => {

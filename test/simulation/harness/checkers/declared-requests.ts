@@ -27,8 +27,8 @@ const DECLARED: readonly RegExp[] = [
 ];
 
 /**
- * S22: Ichor reads and writes nothing outside the declared set. In particular it uses no Secret of the cluster, except
- * one that a talos.dev ServiceAccount names, and these runs have none.
+ * Checks invariant S22: Ichor reads and writes nothing outside the declared set. In particular it uses no Secret of the
+ * cluster, except one that a talos.dev ServiceAccount names, and these runs have none.
  */
 export function declaredRequests(): Checker {
   let seen = 0;

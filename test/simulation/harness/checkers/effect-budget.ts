@@ -3,7 +3,7 @@ import type { SimMachine } from '../../../../internal/simulator/machine.ts';
 import { talosHas } from '../../../../pkg/machineconfig/index.ts';
 import type { Checker, Moment } from '../run.ts';
 
-/** S13: no node reboots more often than its secrets need. */
+/** Checks invariant S13: no node reboots more often than its secrets need. */
 export function rebootBudget(): Checker {
   return {
     property: 'S13 reboots',
@@ -29,7 +29,10 @@ function rebootsNeeded({ world, latest, faults, budget, scenario }: Moment, { ro
   return Number(targets.includes('talos-token') && talosHas(scenario.talosVersion ?? '1.14.1', 'rebootMode'));
 }
 
-/** S13: Ichor writes one record, applies no more configs than the stages need, and writes the status only for news. */
+/**
+ * Checks invariant S13: Ichor writes one rotation record, applies no more configs than the stages need, and writes the
+ * status a bounded number of times.
+ */
 export function effectBudget(): Checker {
   const applies = new Map<string, number>();
   return {

@@ -3,7 +3,7 @@ import type { SimMachine } from '../../../../internal/simulator/machine.ts';
 import type { Checker, Moment } from '../run.ts';
 import { acceptedBy, issuerOf, pairOf, required } from './material.ts';
 
-/** S10: a stage begins only after every node has completed the previous stage. */
+/** Checks invariant S10: a stage begins only after every node has completed the previous stage. */
 export function everyMachineCounted(): Checker {
   let stage: OperationStage = 'Pending';
   return {

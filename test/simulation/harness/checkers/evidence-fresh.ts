@@ -5,7 +5,10 @@ import { required } from './material.ts';
 /** The reads that verify a stage on a node. */
 const PROOFS = ['Get BootIDs', 'Get MachineConfigs', 'ServiceList', 'Get KubeletSecrets.secrets.talos.dev'];
 
-/** S9: from Accepting to Dropping, Ichor leaves a stage only after it has read every node in that same reconcile. */
+/**
+ * Checks invariant S9: from Accepting to Dropping, Ichor leaves a stage only after it has read every node in that same
+ * reconcile.
+ */
 export function evidenceFresh(): Checker {
   let stage: OperationStage = 'Pending';
   return {

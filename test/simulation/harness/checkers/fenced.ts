@@ -4,8 +4,9 @@ import type { Checker } from '../run.ts';
 const QUESTION = /^POST .*\/(tokenreviews|token)$/;
 
 /**
- * S12: a process that lost its lock changes nothing more. The store checks the lock before every write, and a write
- * precedes every effect. The effect that was in progress ends within its deadline, and the next process waits for it.
+ * Checks invariant S12: a process that lost its lock changes nothing more. The store checks the lock before every
+ * write, and a write precedes every effect. The effect that was in progress ends within its deadline, and the next
+ * process waits for it.
  */
 export function fenced(): Checker {
   return {

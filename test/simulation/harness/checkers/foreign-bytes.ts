@@ -5,7 +5,10 @@ import { withoutKeyRotation } from '../manual-key-rotation.ts';
 import { BLIND_MS } from '../outcomes/scene.ts';
 import type { Checker } from '../run.ts';
 
-/** S7: a config that Ichor sends differs only in its secrets from one that the node had in the last few seconds. */
+/**
+ * Checks invariant S7: a config that Ichor sends differs only in its secrets from one that the node had in the last few
+ * seconds.
+ */
 export function foreignBytesSent(): Checker {
   /** When each node was last seen with each config. */
   const seen = new Map<SimMachine, Map<string, number>>();
@@ -33,7 +36,8 @@ export function foreignBytesSent(): Checker {
 }
 
 /**
- * S7: Ichor changes only the secrets in a config, and the final config is byte for byte what the new bundle renders.
+ * Checks invariant S7: Ichor changes only the secrets in a config, and the final config is byte for byte what the new
+ * bundle renders.
  */
 export function foreignBytes(): Checker {
   const seen = new Map<string, string>();

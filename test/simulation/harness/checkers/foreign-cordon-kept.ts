@@ -1,6 +1,6 @@
 import type { Checker } from '../run.ts';
 
-/** S7, for Nodes: Ichor never removes a cordon that someone else set. */
+/** Checks invariant S7, for Nodes: Ichor never removes a cordon that someone else set. */
 export function foreignCordonKept(): Checker {
   return {
     property: 'S7 foreign cordon',

@@ -1,7 +1,10 @@
 import { HANDOFF_ANNOTATION, handoffToken } from '../../../../api/v1alpha1/index.ts';
 import type { Checker } from '../run.ts';
 
-/** L11: if users' credentials depend on a CA, the new CA issues nothing until a user acknowledges the hand-off. */
+/**
+ * Checks invariant L11: if users' credentials depend on a CA, the new CA issues nothing until a user acknowledges the
+ * hand-off.
+ */
 export function handOff(): Checker {
   let isAsked = false;
   return {

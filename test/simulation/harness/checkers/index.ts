@@ -32,7 +32,7 @@ import { oldCaDistrusted, podsTrustServers, restartBudget } from './workloads.ts
 
 type Checkers = readonly (() => Checker)[];
 
-/** These are not about availability, so they also apply beyond the fault budget. */
+/** Checks that are not about availability, and so still apply after a run has exceeded its fault budget. */
 const ALWAYS: Checkers = [foreignCordonKept, rebootPrepared, fenced, handOff];
 
 const COMMON: Checkers = [
@@ -85,7 +85,7 @@ export const CHECKERS: Checkers = checkersOf(['ca']);
 /** The checks of a rotation of keys. */
 export const KEY_CHECKERS: Checkers = checkersOf(['keys']);
 
-/** The checks of the tracks that a scenario runs. */
+/** The checks for the kinds of secret that a scenario rotates: CAs, keys or join secrets. */
 export function checkersFor({ spec }: Scenario): Checkers {
   return checkersOf(tracksOf({ type: 'CARotation', ...spec } as OperationSpec));
 }

@@ -7,7 +7,8 @@ import type { Checker, Moment } from '../run.ts';
 const DAY_MS = 86_400_000;
 
 /**
- * S19: an independent parser accepts the new CAs, and Ichor's own certificates are short-lived and for clients only.
+ * Checks invariant S19: an independent parser accepts the new CAs, and Ichor's own certificates are short-lived and for
+ * clients only.
  */
 export function issuance(): Checker {
   let seen = 0;
@@ -41,7 +42,7 @@ function unsound({ certificate }: CertificateAndKey, { world }: Moment): string 
   return why ?? (notAfter < world.clock.now() ? 'has expired' : undefined);
 }
 
-/** A certificate as the independent parser reads it. This is independent of time, because runs share their CAs. */
+/** What the independent parser found in a certificate. It does not depend on the time, because runs share their CAs. */
 interface ReadAnew {
   /** Milliseconds since the epoch. */
   readonly notAfter: number;

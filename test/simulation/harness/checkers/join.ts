@@ -3,7 +3,7 @@ import { shares } from '../../../../internal/simulator/join.ts';
 import type { Checker } from '../run.ts';
 import { issuerOf, pairOf } from './material.ts';
 
-/** S2: with several control planes, one of them accepts each worker's token. */
+/** Checks invariant S2: with several control planes, one of them accepts each worker's token. */
 export function trustdFound(): Checker {
   return {
     property: 'S2 a trustd accepts every worker',
@@ -16,7 +16,7 @@ export function trustdFound(): Checker {
   };
 }
 
-/** S5: the old Talos token cannot obtain a certificate from a new CA. */
+/** Checks invariant S5: the old Talos token cannot obtain a certificate from a new CA. */
 export function tokensRefusedFirst(): Checker {
   return {
     property: 'S5 the old token is refused before a new CA issues',

@@ -63,7 +63,7 @@ function invalidatesTokens({ keyRotation }: NonNullable<Moment['operation']>['sp
   return keyRotation?.oldTokens === 'Invalidate';
 }
 
-/** S15: every running API server can read every object whose key some API server has had. */
+/** Checks invariant S15: every running API server can read every object whose key some API server has had. */
 export function secretsReadable(): Checker {
   const loaded = new Set(['']);
   return {

@@ -8,7 +8,10 @@ import type { Checker } from '../run.ts';
  */
 const GRACE_MS = 240_000;
 
-/** S2: while an API server runs, no running kubelet is locked out for so long that its pods are evicted. */
+/**
+ * Checks invariant S2: while an API server runs, no running kubelet is locked out for so long that its pods are
+ * evicted.
+ */
 export function kubeletsServed(): Checker {
   /** When each node was last down or had no API server to contact, in virtual milliseconds. */
   const awayAt = new Map<SimMachine, number>();
@@ -22,7 +25,7 @@ export function kubeletsServed(): Checker {
         const { name, node, isUp, isCutOff, kubelet, bootId } = machine;
         if (node === undefined) continue;
         const awaitsApproval = kubelet.clientIssuer === undefined && now < world.kubernetes.approvesFrom;
-        // Nothing calls this check while a machine is off and no process runs.
+        // Detect downtime by the boot ID too, because this check does not run while both the node and Ichor are down.
         const hasBooted = (boots.get(machine) ?? bootId) !== bootId;
         boots.set(machine, bootId);
         if (hasBooted || !isAny || !isUp || isCutOff || awaitsApproval) awayAt.set(machine, now);

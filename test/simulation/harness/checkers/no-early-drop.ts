@@ -5,7 +5,8 @@ import type { Checker, Moment } from '../run.ts';
 import { acceptedBy, issuerOf, pairOf } from './material.ts';
 
 /**
- * S5: once any node rejects the old CA, nothing presents a certificate from that CA, and pods are given the new one.
+ * Checks invariant S5: once any node rejects the old CA, nothing presents a certificate from that CA, and pods are
+ * given the new one.
  */
 export function noEarlyDrop(): Checker {
   return {

@@ -1,14 +1,21 @@
 import type { Checker } from '../run.ts';
 
 const MINUTE_MS = 60_000;
-/** The limit allows one reconcile after each effect and two a second in between. Each conflict or crash adds more. */
+/**
+ * The most reconciles allowed in a minute: one after each effect, and two a second in between. Each conflict or crash
+ * raises the limit.
+ */
 const LOOKS_A_MINUTE = 140;
 /**
- * A key rotation adds an apply and a kubelet restart for each API server, which restarts in four seconds in fast runs.
+ * The extra reconciles allowed in a minute of a key rotation. It adds an apply and a kubelet restart for each API
+ * server, which restarts in four seconds in fast runs.
  */
 const KEY_EFFECTS_A_MINUTE = 30;
 
-/** L4: however often calls fail or writes conflict, reconciles and calls stay bounded, and Retry-After is honoured. */
+/**
+ * Checks invariant L4: however often calls fail or writes conflict, reconciles and calls stay bounded, and Retry-After
+ * is honoured.
+ */
 export function noStorm(): Checker {
   let from = 0;
   return {
@@ -20,7 +27,7 @@ export function noStorm(): Checker {
       const { looks } = faults;
       while (from < looks.length && (looks[from]?.at ?? 0) < now - MINUTE_MS) from += 1;
       const recent = looks.length - from;
-      // Refused calls earn no extra reconcile, because Ichor retries them with a growing delay.
+      // Refused calls do not raise the limit, because Ichor retries them with a growing delay.
       const again = faults.fired.filter(({ outcome }) => outcome !== 'refused').length;
       const bound =
         LOOKS_A_MINUTE + ((scenario.spec?.type ?? 'CARotation') === 'CARotation' ? 0 : KEY_EFFECTS_A_MINUTE);

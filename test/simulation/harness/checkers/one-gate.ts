@@ -4,7 +4,10 @@ import { lasting } from '../outcomes/scene.ts';
 import type { Checker, Moment } from '../run.ts';
 import { required } from './material.ts';
 
-/** S11: a node reboots only if the reboot marker names it and its boot, it is drained, and nothing else is staged. */
+/**
+ * Checks invariant S11: a node reboots only if the operation's status names it and its boot ID for a reboot, it is
+ * drained, and nothing else is staged.
+ */
 export function rebootPrepared(): Checker {
   /** The last config that Ichor staged on each node. */
   const staged = new Map<SimMachine, string>();
@@ -14,7 +17,7 @@ export function rebootPrepared(): Checker {
     property: 'S11 prepared for the reboot',
     check(moment) {
       gate.check(moment);
-      // A late call reboots the node some time after the request.
+      // Check the reboot when it begins too, because a delayed call reboots the node some time after the request.
       const [begun] = moment.log.reboots.slice(seen);
       seen = moment.log.reboots.length;
       const marker = moment.latest.status.caRotation;
@@ -28,7 +31,7 @@ export function rebootPrepared(): Checker {
   };
 }
 
-/** S11: a node reboots only while etcd and the other nodes are healthy. */
+/** Checks invariant S11: a node reboots only while etcd and the other nodes are healthy. */
 export function oneGate(): Checker {
   return { property: 'S11 one gate', ...beforeReboot(whyUnhealthy) };
 }

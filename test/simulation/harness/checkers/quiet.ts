@@ -1,6 +1,6 @@
 import type { Checker } from '../run.ts';
 
-/** L7: a process that is started on a completed operation changes nothing. */
+/** Checks invariant L7: a process that is started on a completed operation changes nothing. */
 export function quiet(): Checker {
   return {
     property: 'L7 quiet',

@@ -4,7 +4,9 @@ import type { Mint } from '../../../../internal/simulator/mint.ts';
 import { readX509 } from '../../../../pkg/pki/index.ts';
 import type { Checker } from '../run.ts';
 
-/** S19: every stored CA matches its key, and shares no key, serial number or identifier with an old CA. */
+/**
+ * Checks invariant S19: every stored CA matches its key, and shares no key, serial number or identifier with an old CA.
+ */
 export function soundRecord(): Checker {
   let seen: string | undefined;
   return {
@@ -19,7 +21,7 @@ export function soundRecord(): Checker {
   };
 }
 
-/** A cache, because runs that share a mint write the same few records. */
+/** Caches the result for each rotation record, because runs that share pre-generated CAs write the same few records. */
 const verdicts = new WeakMap<Mint, Map<string, string | undefined>>();
 
 /** Parses the record's text directly, because the product's parser contains the checks that are under test. */

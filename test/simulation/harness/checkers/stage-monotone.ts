@@ -1,7 +1,7 @@
 import { OPERATION_STAGES, type OperationStage } from '../../../../api/v1alpha1/index.ts';
 import type { Checker } from '../run.ts';
 
-/** S8: the stage of an operation never goes back. */
+/** Checks invariant S8: the stage of an operation never goes back. */
 export function stageMonotone(): Checker {
   let highest: OperationStage = 'Pending';
   return {

@@ -1,8 +1,8 @@
 import type { Checker, Moment } from '../run.ts';
 
 /**
- * S25: with an evacuation hook, Ichor reboots no node that still holds needed storage, evacuates one node at a time,
- * and has all storage moved back by the end.
+ * Checks invariant S25: with an evacuation hook, Ichor reboots no node that still holds needed storage, evacuates one
+ * node at a time, and has all storage moved back by the end.
  */
 export function storageAway(): Checker {
   return {

@@ -1,7 +1,10 @@
 import type { Fingerprint } from '../../../../pkg/pki/index.ts';
 import type { Checker } from '../run.ts';
 
-/** S2: service-account tokens outlive a rotation, so every running API server must accept every key that signed one. */
+/**
+ * Checks invariant S2: service-account tokens outlive a rotation, so every running API server must accept every key
+ * that signed one.
+ */
 export function tokensAccepted(): Checker {
   const signers = new Set<Fingerprint>();
   return {

@@ -3,7 +3,10 @@ import { prints } from '../../../../internal/simulator/material.ts';
 import { isListening, servingIssuer } from '../../../../internal/simulator/transitions.ts';
 import type { Checker, Moment } from '../run.ts';
 
-/** S1: at every instant, each party that must verify a certificate would accept its issuer on a new connection. */
+/**
+ * Checks invariant S1: at every instant, each party that must verify a certificate would accept its issuer on a new
+ * connection.
+ */
 export function trustOverlap(): Checker {
   const extension = createExtensionServer();
   return {

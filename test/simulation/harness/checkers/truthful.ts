@@ -5,7 +5,10 @@ import { heldBy, inBundle } from '../outcomes/secrets.ts';
 import { whyUntrue } from '../outcomes/success.ts';
 import type { Checker, Moment } from '../run.ts';
 
-/** S24: after late calls have landed, the result is still true, only the targets have changed, and nodes and store agree. */
+/**
+ * Checks invariant S24: after late calls have landed, the result is still true, only the targets have changed, and
+ * nodes and store agree.
+ */
 export function truthful(): Checker {
   return {
     property: 'S24 truthful',

@@ -1,9 +1,15 @@
 import type { Checker } from '../run.ts';
 
-/** Certificates are backdated by this much clock skew. Ichor waits for a node that is rejected for a shorter time. */
+/**
+ * How long a certificate may remain not yet valid. This is the clock skew by which certificates are backdated, and
+ * Ichor waits for a node that is rejected for a shorter time.
+ */
 const TOLERATED_MS = 300_000;
 
-/** S1: Ichor makes no node serve a certificate that other nodes will reject as not yet valid for a long time. */
+/**
+ * Checks invariant S1: Ichor makes no node serve a certificate that other nodes will reject as not yet valid for a long
+ * time.
+ */
 export function validInTime(): Checker {
   return {
     property: 'S1 valid in time',

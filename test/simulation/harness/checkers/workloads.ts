@@ -5,7 +5,7 @@ import { type Fingerprint, parseCertificates } from '../../../../pkg/pki/index.t
 import type { Checker, Moment } from '../run.ts';
 import { pairOf } from './material.ts';
 
-/** S13: a workload is restarted at most twice, once for the Kubernetes CA and once for its tokens. */
+/** Checks invariant S13: a workload is restarted at most twice, once for the Kubernetes CA and once for its tokens. */
 export function restartBudget(): Checker {
   return {
     property: 'S13 workload restarts',
@@ -28,7 +28,10 @@ export function awaitedPods({ world }: Moment): SimPod[] {
   return world.kubernetes.workloads.pods.filter(({ leaving }) => !leaving);
 }
 
-/** S6: after a leak, every pod has started since its `ca.crt` last held the old CA. None lacked the CA that it needed. */
+/**
+ * Checks invariant S6: at the end of a leak response, no pod has loaded the old Kubernetes CA from its `ca.crt`.
+ * Throughout the response, every pod trusts the certificates of all API servers.
+ */
 export function oldCaDistrusted(): Checker {
   /** The `ca.crt` that each pod read at its start. */
   const loaded = new Map<string, string>();
@@ -60,7 +63,10 @@ export function oldCaDistrusted(): Checker {
 const KUBELET_SYNC_MS = 90_000;
 const SYNC_MARGIN_MS = 5_000;
 
-/** S1: where both CAs are published for pods, the kubelets have had time to deliver them before the new one is served. */
+/**
+ * Checks invariant S1: where both CAs are published for pods, the kubelets have had time to deliver them before the new
+ * one is served.
+ */
 export function podsTrustServers(): Checker {
   let publishedAt: number | undefined;
   return {

@@ -10,7 +10,10 @@ import type { Hands } from './operator.ts';
 export interface Terminal {
   /** Runs the command of a `run` remedy. */
   run(args: readonly string[]): Promise<void>;
-  /** The config for a new machine: what the remedy's command makes of its usual one, or one from the current bundle. */
+  /**
+   * Returns the config for a new machine. If the remedy has a command (`args`), that derives it from the machine's
+   * original config. Otherwise it is generated from the current bundle.
+   */
   configFor(machine: Pick<SimMachine, 'name' | 'role' | 'born'>, args: readonly string[] | undefined): Promise<string>;
 }
 
@@ -90,12 +93,12 @@ function deedFor(world: World, machine: SimMachine, { action, controlPlane = '' 
     case 'lend-token':
       return plane && isUp ? () => lendToken(world, plane, machine) : undefined;
     default:
-      // Waiting has not helped, and only a person can follow a description.
+      // Other remedies cannot be simulated: waiting has already failed, and free-text advice needs a person.
       return undefined;
   }
 }
 
-/** The worker asks trustd again within this time. */
+/** How long a control plane temporarily uses a worker's Talos token. The worker retries trustd within this time. */
 const LENT_MS = 10_000;
 
 function lendToken(world: World, plane: SimMachine, worker: SimMachine): void {

@@ -14,7 +14,10 @@ export interface Operator {
 /** Advice that needs more steps than this is assumed to be a loop. */
 const MOST_DEEDS = 12;
 
-/** A frugal operator provides a new machine only if no other remedy is left, apart from an abort. */
+/**
+ * Creates the simulated operator. With `isFrugal`, it provides a new machine only if no other remedy is left, apart
+ * from an abort.
+ */
 export function createOperator(hands: Hands, isFrugal: boolean): Operator {
   const deeds: string[] = [];
   const tried = new Set<string>();

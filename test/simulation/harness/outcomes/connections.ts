@@ -29,7 +29,7 @@ export function oldConnectionsEnd(): Check {
       if (isJudged || stage !== 'Done' || !targetsOfOperation(latest).includes('talos')) return undefined;
       isJudged = true;
       const named = message.split(/[^\w-]+/);
-      // A node that accepts the old CA now is judged by the check of the result.
+      // Skip nodes that still accept the old CA, because `successTrue` covers those.
       const [open] = [...exposed].flatMap(([machine, process]) =>
         process === processOf(machine) &&
         isMember(world, machine) &&

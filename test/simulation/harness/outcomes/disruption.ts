@@ -58,7 +58,7 @@ function whyNeeded(scene: Scene, machine: SimMachine, service: Service): string 
   if (members < 2 || !serves(machine)) return undefined;
   const others = world.planes().filter((each) => each !== machine && serves(each) && !isGoing(scene, each)).length;
   if (service !== 'etcd') return others > 0 ? undefined : 'no other API server was ready';
-  // Retiring one of three without a replacement is the user's request to finish without a majority.
+  // A user who retires one of three control planes without a replacement accepts losing quorum during a restart.
   const isWaived = members === 2 && latest.spec.retiredNodes?.some(({ replace }) => replace !== true);
   const needed = isWaived ? 1 : Math.floor(members / 2) + 1;
   return others >= needed ? undefined : `${others} of the other ${members - 1} etcd members served`;

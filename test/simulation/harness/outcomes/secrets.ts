@@ -73,7 +73,7 @@ const keysIn = once((text): string[] => {
   return signer === undefined ? cas : [...cas, parseServiceAccountKey(atob(signer)).fingerprint];
 });
 
-/** A document, followed by its decoded plan. */
+/** Appends the base64-decoded `plan` field to a stored document, so that the secrets in it can be searched for. */
 const withPlan = once((text): string => `${text}\n${atob(/plan: (\S+)\n/.exec(text)?.[1] ?? '')}`);
 
 /** Whether the store has the secret itself. A document that only lists its fingerprint does not count. */

@@ -10,7 +10,8 @@ import { BLIND_MS, type Check, isMember, type Scene } from './scene.ts';
 import { heldBy, inBundle, isStored } from './secrets.ts';
 
 /**
- * When Ichor reports Done or an abort, the report was true a few seconds earlier for every node that it does not list.
+ * Checks Ichor's final report (Done or aborted). Every node that it does not name as an exception must have been in the
+ * reported state within the last few seconds.
  */
 export function successTrue(): Check {
   /** When each node last matched the report. The empty name stands for the cluster. */
@@ -40,7 +41,7 @@ export function successTrue(): Check {
   };
 }
 
-/** What is untrue about the final report now. */
+/** Describes how the cluster now contradicts Ichor's final report, or returns `undefined`. */
 export function whyUntrue(scene: Scene): string | undefined {
   return reportOf(scene) === undefined ? undefined : findingsOf(scene).find(([, why]) => why !== undefined)?.[1];
 }
@@ -78,7 +79,10 @@ function whyNotReplaced({ store, before, latest }: Scene): string | undefined {
   return undefined;
 }
 
-/** A key that the user supplies may be the current one, to encrypt more resources. */
+/**
+ * The secrets that the operation must replace. A user-supplied encryption key is left out, because the user may supply
+ * the current key in order to encrypt more resources.
+ */
 function replacedBy(operation: Scene['latest']): readonly Target[] {
   const isSupplied = operation.spec.keyRotation?.keyFrom !== undefined;
   return targetsOfOperation(operation).filter((target) => target !== 'etcd-encryption' || !isSupplied);
@@ -108,7 +112,10 @@ function unreadableOn({ world }: Scene, machine: SimMachine): string | undefined
   return object && `${machine.name} cannot read ${object.name}, which is stored under ${object.key.name}`;
 }
 
-/** An abort deletes the records, so a node may accept only its earlier secrets or those still in the store. */
+/**
+ * Reports a node that, after an abort, accepts a secret that is neither its earlier one nor in the store. The
+ * operation's own records do not count, because the abort deletes them.
+ */
 function unknownOn({ store, before, latest }: Scene, { name, config, persistent }: SimMachine): string | undefined {
   const isOurs = (text: string | undefined): boolean => text?.includes(latest.metadata.uid) === true;
   const texts = new Map([...store.texts].filter(([, text]) => !isOurs(text)));
@@ -121,7 +128,7 @@ function unknownOn({ store, before, latest }: Scene, { name, config, persistent 
   return target && `the operation was aborted, and ${name} accepts a ${target} secret that the store lacks`;
 }
 
-/** An abort may keep some of the new secrets in the bundle. No node then has the ones that they replaced. */
+/** Reports a node that still uses an old secret although the abort kept the new one in the bundle. */
 function replacedOn({ store, before }: Scene, { name, config }: SimMachine): string | undefined {
   const target = TARGETS.find((each) => {
     const old = inBundle(before, each);

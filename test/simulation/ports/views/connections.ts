@@ -3,7 +3,10 @@ import type { Viewer } from './delay.ts';
 import { withKubeViews } from './kube.ts';
 import { withTalosViews } from './talos.ts';
 
-/** Wraps the connections so that their clients inject view faults. Returns them unchanged if the run has none. */
+/**
+ * Wraps the connections so that their responses can be late, partial or errors (see `ViewFault`). Returns them
+ * unchanged if the run has no such faults.
+ */
 export function withViews(viewer: Viewer, connections: Connections): Connections {
   if (viewer.views.planned.length === 0) return connections;
   return {

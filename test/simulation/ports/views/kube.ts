@@ -86,7 +86,7 @@ const KINDS: Readonly<Record<KubeView['is'], Kind>> = {
   },
 };
 
-/** Wraps a Kubernetes client so that it injects view faults. */
+/** Wraps a Kubernetes client so that its responses can be late, partial or errors (see `ViewFault`). */
 export function withKubeViews(viewer: Viewer, client: KubeClient): KubeClient {
   const link: Link = { ...viewer, client, snapshots: new Map(), cache: new Map(), tokens: 0, throttledAt: undefined };
   const { hostname } = new URL(client.server);

@@ -18,7 +18,7 @@ const ALIAS_BOMB = [
   '',
 ].join('\n');
 
-/** Wraps a Talos client so that its reads get view faults. Mutating calls get their faults from `faults.ts`. */
+/** Wraps a Talos client so that its reads can be late or fail. Mutating calls get their faults from `faults.ts`. */
 export function withTalosViews(viewer: Viewer, client: TalosMachine): TalosMachine {
   function fail(call: string, kind: TalosErrorKind): TalosError {
     const outcome = kind === 'timeout' || kind === 'interrupted' ? 'unknown' : 'not-done';

@@ -66,12 +66,12 @@ export type ViewFault = {
   | { readonly what: 'kube-view'; readonly is: (typeof KUBE_VIEWS)[number] }
 );
 
-/** Whether an event is a view fault. */
+/** Whether an event is a `ViewFault`, which affects only the responses that Ichor gets. */
 export function isViewFault(happening: { readonly what: string }): happening is ViewFault {
   return happening.what === 'talos-view' || happening.what === 'kube-view';
 }
 
-/** The view faults of one run. */
+/** The faults that one run injects into the responses to Ichor. */
 export interface ViewFaults {
   readonly planned: readonly ViewFault[];
   /** The faults that have affected at least one call. */
@@ -80,7 +80,10 @@ export interface ViewFaults {
   meet<F extends ViewFault>(address: string, call: string, fits: (fault: ViewFault) => fault is F): F | undefined;
 }
 
-/** Each fault has its own random stream, so it affects the same calls after shrinking has removed other faults. */
+/**
+ * Creates the response faults of a run. Each has its own random stream, so it affects the same calls after `shrink` has
+ * removed other faults.
+ */
 export function createViewFaults(world: World, planned: readonly ViewFault[]): ViewFaults {
   const fired = new Set<ViewFault>();
   const streams = new Map<ViewFault, Random>(planned.map((each) => [each, world.random(`view/${each.at}`)]));
