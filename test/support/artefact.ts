@@ -67,7 +67,10 @@ function removeHalfMade(shelf: string): void {
   }
 }
 
-/** A power loss after the rename must not leave an empty file under the final name. */
+/**
+ * Flushes a build to disk and updates its timestamp. Otherwise a power loss after the rename could leave an empty file
+ * under the final name.
+ */
 async function settle(path: string): Promise<void> {
   const file = await open(path, 'r');
   try {

@@ -1,6 +1,9 @@
 import { connect as connectTcp, createServer, type Socket } from 'node:net';
 
-/** Longer than any pause that a busy host causes between writes, so that the proxy can distinguish bursts. */
+/**
+ * How long the proxy delays the server's data. It exceeds any pause that a busy host causes between writes, so that the
+ * proxy can distinguish the client's bursts.
+ */
 const DELAY_MS = 1_000;
 
 /** What the proxy does with the request, which is the third burst that the client sends. */

@@ -40,7 +40,7 @@ const entry = {
   message: 'm',
 } as const;
 
-/** What every ClusterStore must do. */
+/** Defines the tests that every ClusterStore implementation must pass. */
 export function storeContract(open: (bundle: Uint8Array) => Promise<StorePair>): void {
   let holder: ClusterStore;
   let other: ClusterStore;
@@ -51,7 +51,7 @@ export function storeContract(open: (bundle: Uint8Array) => Promise<StorePair>):
   const newRecord = async (): Promise<RotationRecord> =>
     createRotationRecord((await other.readState()).bundle, { talos: await aNewCa('talos') });
 
-  it('returns the bundle byte for byte', async () => {
+  it('returns the stored secrets bundle byte for byte', async () => {
     expect(Buffer.from(await (await other.readBundle()).write())).toEqual(BUNDLE);
   });
 
@@ -123,7 +123,7 @@ export function storeContract(open: (bundle: Uint8Array) => Promise<StorePair>):
     expect((await readClusterIdDigests(other, bundle))[0]).toBe(clusterIdDigest(first));
   });
 
-  it('trusts no archive and keeps only the backup key after removing a leaked bundle', async () => {
+  it('returns no archived bundle after a leaked bundle is removed, and keeps only its etcd backup key', async () => {
     await rotate({ 'etcd-encryption': createEncryptionKey('secretbox', 'key2') }, 'Archive');
     const leaked = await rotate({ ...newIdentity(), talos: await aNewCa('talos') }, 'Remove');
     await retireBackupKey(holder, leaked);
@@ -200,7 +200,7 @@ export function storeContract(open: (bundle: Uint8Array) => Promise<StorePair>):
     expect(await other.readOperation('a')).toEqual(updated);
   });
 
-  it('replaces a nested part of the spec as a whole', async () => {
+  it("replaces a nested object in an operation's spec on update, instead of merging it", async () => {
     const created = await other.createOperation({
       name: 'a',
       spec: { ...spec, type: 'KeyRotation', keyRotation: { awaitApproval: true } },

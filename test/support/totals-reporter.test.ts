@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { TestModule } from 'vitest/node';
 import { countTotals } from './totals-reporter.ts';
 
-/** A module with tests of these states, and with as many errors of its own and of its suites. */
+/** A fake test module with tests in these states, and the given numbers of module and suite errors. */
 function aModule(states: readonly string[], errors: { own?: number; suites?: readonly number[] } = {}): TestModule {
   const some = (count: number) => Array.from({ length: count }, () => new Error('broken'));
   const module = {

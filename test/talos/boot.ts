@@ -10,7 +10,7 @@ import { createMachine } from './machine-files.ts';
 import type { ClusterRecord } from './record.ts';
 import { waitFor } from './wait.ts';
 
-/** What was reached on the way up, and when, in milliseconds since the first machine was powered on. */
+/** When each startup milestone was reached, in milliseconds since the first machine was powered on. */
 export type Milestones = Readonly<Record<string, number>>;
 
 /** Powers the machines on, bootstraps etcd and waits until the cluster is healthy; throws once `signal` fires. */
@@ -30,7 +30,7 @@ export async function bootCluster(
     await createMachine(record, name, index + 1);
     await openMachine(record, name, index + 1, cgroups).powerOn();
   }
-  // From here on machines are only asked: whatever is under way when the signal fires makes nothing more.
+  // The remaining steps only call the machines and create nothing on the host, so an abort need not wait for them.
   await unlessAborted(bootstrapped(record, reached), signal);
   return milestones;
 }
@@ -74,7 +74,10 @@ export async function clusterHealthy(record: ClusterRecord, timeoutMs = 600_000)
   succeeded('talosctl health', result);
 }
 
-/** Shuts the machines down through the API, all at once; --force because etcd members cannot leave in order when all go. */
+/**
+ * Shuts all machines down at once through the Talos API. It uses --force, because etcd members cannot leave gracefully
+ * when all of them stop.
+ */
 export async function shutDownCluster(record: ClusterRecord, machines: readonly RigMachine[]): Promise<void> {
   const on = machines.filter((machine) => machine.isOn());
   for (const { address, name } of on) {
@@ -84,7 +87,7 @@ export async function shutDownCluster(record: ClusterRecord, machines: readonly 
   for (const machine of on) await waitFor(`${machine.name} to shut down`, 120_000, () => !machine.isOn());
 }
 
-/** Powers on what is off and waits until the cluster is healthy. */
+/** Powers on the machines that are off, and waits until the cluster is healthy. */
 export async function startCluster(record: ClusterRecord, machines: readonly RigMachine[]): Promise<void> {
   for (const machine of machines) if (!machine.isOn()) await machine.powerOn();
   await waitFor('the Kubernetes API', 600_000, () => apiLives(record), 500);

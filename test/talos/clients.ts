@@ -5,8 +5,8 @@ import { addressOf } from './host/network.ts';
 import type { ClusterRecord } from './record.ts';
 
 /**
- * Runs talosctl as the cluster's administrator. It asks one machine by address,
- * whatever nodes the talosconfig names: tests replace that file when they rotate certificates.
+ * Runs talosctl as the cluster's administrator. It addresses one node explicitly and ignores the nodes in the
+ * talosconfig, because tests replace that file when they rotate certificates.
  */
 export function runTalosctl(
   record: ClusterRecord,

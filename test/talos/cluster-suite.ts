@@ -10,8 +10,8 @@ const MIRROR = (name: string) =>
   `apiVersion: v1alpha1\nkind: RegistryMirrorConfig\nname: ${name}\nendpoints:\n  - url: http://192.0.2.1:5000\n`;
 
 /**
- * What people do with their hands to machines on metal, on a cluster of three
- * control planes and a worker. Replaces the worker; undoes everything else.
+ * Tests the harness's machine controls, such as power loss and network cuts, on three control planes and a worker. It
+ * leaves the worker replaced, and undoes every other change.
  */
 export function rigClusterSuite(given: () => TalosCluster): void {
   describe('three control planes and a worker', () => {
@@ -22,7 +22,7 @@ export function rigClusterSuite(given: () => TalosCluster): void {
       await cluster.healthy();
     });
 
-    // A test that fails must not fail those after it.
+    // Undo all faults, so that a failed test does not break the following ones.
     afterEach(async () => {
       for (const machine of cluster?.machines ?? []) await machine.mend();
     });
@@ -41,7 +41,7 @@ export function rigClusterSuite(given: () => TalosCluster): void {
         'boot ID of the node',
         await cluster.kubectl(['get', 'node', name, '-o', 'jsonpath={.status.nodeInfo.bootID}']),
       );
-    /** Whether its Talos API takes a connection within three seconds. */
+    /** Whether a node's Talos API accepts a connection within three seconds. */
     const answers = (name: string) =>
       new Promise<boolean>((resolve) => {
         const socket = connect({ host: cluster.machine(name).address, port: 50_000, timeout: 3_000 });
@@ -64,7 +64,7 @@ export function rigClusterSuite(given: () => TalosCluster): void {
       const memory = Math.round(cluster.memory() / 2 ** 20);
       process.stderr.write(`talos 3+1: healthy after ${healthy} ms, ${memory} MiB of anonymous memory\n`);
 
-      // The time is printed and not judged: other work may share the machine.
+      // The startup time is logged but not asserted, because other work may share the host.
       expect(memory).toBeLessThanOrEqual(4096);
     });
 
@@ -120,7 +120,7 @@ export function rigClusterSuite(given: () => TalosCluster): void {
       expect(await talosBootId('cp3')).toBe(machine.bootId());
     }, 900_000);
 
-    it('a boot that is held back happens when it is released', async () => {
+    it('a machine whose boot the harness holds back boots once it is released', async () => {
       const machine = cluster.machine('w1');
       const boots = machine.boots();
 

@@ -19,20 +19,20 @@ import { startServices } from './services.ts';
 import { describeOwner, lockCluster, lockHost, removeCluster, removeLeftovers } from './teardown.ts';
 import { ensureVmParts, type VmParts } from './vm/image.ts';
 
-/** What kind of cluster is wanted. */
+/** Options for creating a real Talos test cluster. */
 export interface ClusterOptions {
-  /** 1 to 5. */
+  /** The number of control planes, from 1 to 5. */
   readonly controlPlanes: number;
-  /** 0 to 3. */
+  /** The number of workers, from 0 to 3. */
   readonly workers: number;
-  /** Default 1.14. */
+  /** The Talos version. Defaults to 1.14. */
   readonly talos?: TalosVersion;
-  /** Shape of the machine configuration; up to `v1.13` it is one document. Default: that of `talos`. */
+  /** The Talos version to generate configs for. Up to `v1.13`, a config is one document. Defaults to `talos`. */
   readonly contract?: Contract;
   readonly patches?: ConfigPatches;
   /** More directories for the image registry to serve. */
   readonly images?: readonly string[];
-  /** Up to ten lower-case letters and digits; default: one that is free. */
+  /** The cluster's name: up to ten lower-case letters and digits. Defaults to an unused name. */
   readonly name?: string;
   /** IP:PORT of the Kubernetes endpoint: a control plane's own, or any other address of the network; default: the gateway. */
   readonly endpoint?: (index: number) => string;
@@ -44,14 +44,17 @@ export interface ClusterOptions {
   readonly vm?: boolean;
   /** Text of a `secrets.yaml` to use instead of a new one. */
   readonly secrets?: string;
-  /** Who the cluster lives and dies with; default: this process. `nobody`: it stays until it is taken down. */
+  /**
+   * The owning process, by default this one. Once it exits, the cluster is cleaned up as a leftover. With `nobody`, the
+   * cluster stays until it is taken down.
+   */
   readonly owner?: LockOwner | 'nobody';
   readonly say?: Say;
-  /** Gives up making it; what is there of it by then is removed. */
+  /** Cancels the creation of the cluster, and removes whatever was already created. */
   readonly signal?: AbortSignal;
 }
 
-/** A running Talos cluster. Disposing of it removes everything that it is. */
+/** A running Talos cluster. Disposing of it removes its machines, network and files. */
 export interface TalosCluster extends AsyncDisposable {
   readonly name: string;
   readonly contract: Contract;
@@ -67,7 +70,7 @@ export interface TalosCluster extends AsyncDisposable {
   readonly machines: readonly RigMachine[];
   readonly controlPlanes: readonly RigMachine[];
   readonly workers: readonly RigMachine[];
-  /** When what was reached on the way up, in milliseconds; empty for a cluster that was opened. */
+  /** When each startup milestone was reached, in milliseconds. Empty for a cluster from `openCluster`. */
   readonly milestones: Milestones;
   machine(name: string): RigMachine;
   /** Runs talosctl as the cluster's administrator, against the first control plane unless `node` says otherwise. */
@@ -96,7 +99,7 @@ export async function talosCluster(options: ClusterOptions): Promise<TalosCluste
   checkName(name);
   const owner = options.owner === 'nobody' ? undefined : (options.owner ?? ownerNow('using a Talos cluster'));
   using _claim = claim(name);
-  // What a killed start left under this name.
+  // Remove whatever a killed run left under this name.
   await removeCluster(name, cgroups);
   const parts = await prepareParts(say, options.talos);
   const vm = options.vm ? await ensureVmParts(parts.rootfs, say) : undefined;
@@ -115,7 +118,7 @@ export async function talosCluster(options: ClusterOptions): Promise<TalosCluste
   }
 }
 
-/** Opens a cluster that exists; throws one line that lists those that do when it does not. */
+/** Opens an existing cluster. If there is none with this name, the error lists the existing ones. */
 export function openCluster(name: string): TalosCluster {
   const record = readRecord(name);
   if (record === undefined) {
@@ -178,7 +181,7 @@ function readSize({ controlPlanes, workers, vm, talos }: ClusterOptions): { cont
   return { controlPlanes, workers };
 }
 
-/** Asked before anything is built or made. */
+/** Throws if the host cannot run a cluster of this size, before anything is built. Returns the cgroup version. */
 function requireHost(size: { controlPlanes: number; workers: number }): CgroupVersion {
   const lack = lackOf(size, readHost(clusterDirectory('main')));
   if (lack !== undefined) throw new Error(lack);
@@ -191,14 +194,14 @@ function freeName(): string {
   }
 }
 
-/** Names become parts of host names, interface names and control groups. */
+/** Throws if a cluster name is unfit for use in hostnames, interface names and control groups. */
 export function checkName(name: string): void {
   if (!/^[a-z][a-z0-9]{0,9}$/.test(name)) {
     throw new Error(`a cluster's name is a letter and up to nine letters and digits, all lower case, not "${name}"`);
   }
 }
 
-/** Nobody else may make this cluster, and it may not exist. */
+/** Locks a name for a new cluster. Throws if that cluster exists, or if another process is creating it. */
 function claim(name: string): Disposable {
   const held = lockCluster(name, `making the cluster ${name}`);
   const record = readRecord(name);

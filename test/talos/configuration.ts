@@ -12,7 +12,7 @@ export interface ConfigPatches {
   readonly worker?: readonly string[];
 }
 
-/** Whether configurations of that contract are one document, as up to Talos 1.13; patches must have its shape. */
+/** Whether configs for this Talos version are a single document, as up to 1.13. Patches must use the same format. */
 export function isLegacy(contract: Contract): boolean {
   return Number(contract.split('.')[1]) < 14;
 }

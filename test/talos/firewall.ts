@@ -19,7 +19,7 @@ export function firewall(cluster: TalosCluster, overrides: FirewallRules = {}): 
   return dropFrom(gatewayOf(networkOf(cluster)), cluster, overrides);
 }
 
-/** After the last machine of the largest cluster. */
+/** The workstation's machine number, which sets its address. It follows the last machine of the largest cluster. */
 const WORKSTATION = 9;
 
 /**
@@ -52,7 +52,7 @@ async function dropFrom(source: string, cluster: TalosCluster, overrides: Firewa
       clear,
       `add table ${TABLE}`,
       `add chain ${TABLE} input { type filter hook input priority -10; }`,
-      // Only SYNs: the node still needs replies from the registry and the load balancer on this host.
+      // Drop only SYNs, because the node still needs replies from the registry and the load balancer on this host.
       `add rule ${TABLE} input ip saddr ${source} ${match} tcp flags & (syn | ack) == syn drop`,
     ];
     await nft(name, commands.join('; '));

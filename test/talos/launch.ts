@@ -3,17 +3,17 @@ import { closeSync, openSync } from 'node:fs';
 import { join } from 'node:path';
 import { type CgroupVersion, cgroupDirectories, makeCgroup } from './host/cgroups.ts';
 
-/** A program that outlives us, in a control group by which it is found again. */
+/** A program that keeps running after this process exits. It is found again by its control group. */
 export interface Launch {
   readonly group: string;
   readonly cgroups: CgroupVersion;
   readonly command: readonly string[];
   readonly env?: Readonly<Record<string, string>>;
-  /** Where its output goes, appended. */
+  /** The file that the program's output is appended to. */
   readonly log: string;
 }
 
-/** Starts a program in a session and control group of its own; answers its process number. */
+/** Starts a program in its own session and control group, and returns its PID. */
 export function launch({ group, cgroups, command, env, log }: Launch): number {
   makeCgroup(cgroups, group);
   const output = openSync(log, 'a');

@@ -2,8 +2,8 @@ import { join } from 'node:path';
 import { cacheDirectory } from '../support/artefact.ts';
 import { TOP } from './host/cgroups.ts';
 
-// Where the files and control groups of a cluster are. The cluster's directory
-// is for users and tools; below `rig` is what belongs to the harness.
+// The paths of a cluster's files and control groups. The cluster's directory is for users and tools, and its `rig`
+// subdirectory holds the harness's own files.
 
 export function clusterDirectory(name: string): string {
   return join(cacheDirectory(), 'talos/clusters', name);
@@ -22,7 +22,7 @@ export function cgroupOf(cluster: string, member?: string): string {
 /** The control group in which the servers on the gateway run. */
 export const SERVICES = 'services';
 
-/** cp1, cp2, ... then w1, w2, ... */
+/** The names of a cluster's machines: cp1, cp2, ... and then w1, w2, ... */
 export function machineNames({ controlPlanes, workers }: { controlPlanes: number; workers: number }): string[] {
   const count = (prefix: string, length: number) => Array.from({ length }, (_, index) => `${prefix}${index + 1}`);
   return [...count('cp', controlPlanes), ...count('w', workers)];

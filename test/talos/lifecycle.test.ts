@@ -17,7 +17,7 @@ import { requireFree } from './services.ts';
 import { findClusters, removeLeftovers } from './teardown.ts';
 import { waitFor } from './wait.ts';
 
-/** What is on the machine of a cluster: control groups, namespaces, bridges, files, mounts, records. */
+/** Lists what a cluster has left on the host: control groups, namespaces, bridges, files, mounts and records. */
 function traces(name: string): string[] {
   const mounts = readFileSync('/proc/self/mountinfo', 'utf8').split('\n');
   return [
@@ -121,7 +121,7 @@ describeReal('errors when creating a test cluster', { tools: RIG_TOOLS, root: tr
       { controlPlanes: 1, workers: 0, name: 'Not-A-Name' },
       'a cluster\'s name is a letter and up to nine letters and digits, all lower case, not "Not-A-Name"',
     ],
-  ])('%o is refused in one line', async (options, message) => {
+  ])('the invalid options %o are refused with a one-line error', async (options, message) => {
     await expect(talosCluster(options)).rejects.toThrow(message);
   });
 
@@ -197,7 +197,7 @@ describe('the check of host prerequisites', () => {
       { availableDisk: GIB },
       'too little disk for 3 control planes and 1 workers in /cache: 1024 MiB available, 2550 MiB needed; free some or set ICHOR_CACHE',
     ],
-  ])('reports %o in one line', (facts, message) => {
+  ])('gives a one-line error for a host with %o', (facts, message) => {
     expect(lackOf(size, { ...enough, ...facts })).toBe(message);
   });
 });

@@ -6,7 +6,7 @@ import { addressOf, gatewayOf, podSubnetOf } from './host/network.ts';
 import { machineDirectory } from './layout.ts';
 import type { ClusterRecord } from './record.ts';
 
-/** What a machine is in its cluster. */
+/** A machine's role in its cluster. */
 export type MachineRole = 'controlplane' | 'worker';
 
 export function roleOf(name: string): MachineRole {
@@ -36,7 +36,7 @@ export async function writeUserData(directory: string, configFile: string): Prom
   await writeFile(join(directory, 'userdata'), (await readFile(configFile)).toString('base64'), { mode: 0o600 });
 }
 
-/** Empty volumes. STATE is a file system of its own, so that it can be full without the rest. */
+/** Creates a machine's empty volumes. STATE is a separate file system, so that a test can fill it alone. */
 async function createVolumes(record: ClusterRecord, directory: string, number: number): Promise<void> {
   const volumes = join(directory, 'volumes');
   for (const name of ['var/lib/kubelet', 'state', 'opt']) await mkdir(join(volumes, name), { recursive: true });
@@ -47,7 +47,7 @@ async function createVolumes(record: ClusterRecord, directory: string, number: n
   await writeFile(cni, (await readFile(cni, 'utf8')).replace(podSubnetOf(0), podSubnetOf(number)));
 }
 
-/** Throws the volumes away and makes empty ones; the machine has no power. */
+/** Replaces a machine's volumes with empty ones. The machine must be powered off. */
 export async function emptyVolumes(record: ClusterRecord, directory: string, number: number): Promise<void> {
   const volumes = join(directory, 'volumes');
   await output('umount', [join(volumes, 'state')]);
@@ -55,7 +55,7 @@ export async function emptyVolumes(record: ClusterRecord, directory: string, num
   await createVolumes(record, directory, number);
 }
 
-/** Fills the STATE volume up to `leaveBytes`. */
+/** Fills the STATE volume until only `leaveBytes` are free. */
 export async function fillState(directory: string, leaveBytes: number): Promise<void> {
   const { bavail, bsize } = statfsSync(join(directory, 'volumes/state'));
   const file = await open(fillerIn(directory), 'a');
@@ -74,7 +74,7 @@ function fillerIn(directory: string): string {
   return join(directory, 'volumes/state/.ichor-filler');
 }
 
-/** Where a file of a machine is on the host: in the view of its first process, or in the volumes if it is off. */
+/** The host path of a machine's file: under the root of its init process, or in its volumes if it is off. */
 export function pathOnHost(directory: string, init: number | undefined, path: string): string {
   if (init !== undefined) return `/proc/${init}/root${path}`;
   const volumes: Readonly<Record<string, string>> = { '/var/': 'var', '/system/state/': 'state', '/opt/': 'opt' };

@@ -35,7 +35,7 @@ export function programsOf(name: string, group: string, cgroups: CgroupVersion):
   };
 }
 
-/** Whether a process runs that program, by the name that it was started under or the file that it is. */
+/** Whether a process runs this program, judged by its argv[0] or the name of its executable. */
 function isProgram(pid: number, program: string): boolean {
   const started = read(`/proc/${pid}/cmdline`).split('\0')[0] ?? '';
   if (basename(started) === program) return true;

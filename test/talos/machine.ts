@@ -22,12 +22,12 @@ import { waitFor } from './wait.ts';
 
 export type { MachineRole } from './machine-files.ts';
 
-/** One machine of a running cluster: what people do with their hands to a machine on metal. */
+/** Controls one machine of a test cluster as if with physical access: its power, network, disk and processes. */
 export interface RigMachine {
   readonly name: string;
   readonly address: string;
   readonly role: MachineRole;
-  /** Counted from 1, control planes first. */
+  /** The machine's position in the cluster, counted from 1 with the control planes first. */
   readonly number: number;
   /** Whether it has power. A machine whose boot is held back, or that Talos shut down, may be on or off. */
   isOn(): boolean;
@@ -41,36 +41,42 @@ export interface RigMachine {
   powerOff(): Promise<void>;
   /** Power on, with the volumes that were kept. */
   powerOn(): Promise<void>;
-  /** The next boot waits, after a reboot or power on, until `releaseBoot`. */
+  /** Makes the next boot, after a reboot or power-on, wait until `releaseBoot` is called. */
   holdBoot(): void;
   releaseBoot(): void;
   /** Whether a boot is being held back at this moment. */
   isHeld(): boolean;
-  /** Nothing reaches it and it reaches nothing; its own link stays up. */
+  /** Drops all traffic to and from the machine. Its own link stays up. */
   cutNetwork(): Promise<void>;
   mendNetwork(): Promise<void>;
-  /** Stops every process of that program (`etcd`, `kube-apiserver`, `kubelet`, `machined`, `apid`, `trustd`); answers how many. */
+  /**
+   * Suspends every process of a program (`etcd`, `kube-apiserver`, `kubelet`, `machined`, `apid`, `trustd`), and
+   * returns their number.
+   */
   freeze(program: string): Promise<number>;
-  /** Lets them go on; without a program, all that are frozen. */
+  /** Resumes the frozen processes of a program, or all frozen processes if none is given. */
   thaw(program?: string): number;
-  /** Process numbers of a program, as the host sees them. */
+  /** The host PIDs of a program's processes. */
   pids(program: string): number[];
-  /** Fills the STATE volume up to `leaveBytes`. */
+  /** Fills the STATE volume until only `leaveBytes` are free. */
   fillState(leaveBytes?: number): Promise<void>;
   freeState(): void;
-  /** A file as Talos sees it; of a machine without power, below /var, /system/state and /opt only. */
+  /** Reads a file as Talos sees it. While the machine is off, only /var, /system/state and /opt are readable. */
   readFile(path: string): Promise<Buffer>;
-  /** What machined wrote to the console, all boots. */
+  /** Returns machined's console output from all boots. */
   console(): Promise<string>;
-  /** The log that Talos keeps of a service, current boot. */
+  /** Returns a Talos service's log for the current boot. */
   log(service: string): Promise<string>;
-  /** Another machine under the same name and address: power loss, empty volumes, first boot with this config file or its first. */
+  /**
+   * Replaces the machine, keeping its name and address: powers it off, wipes its volumes, and boots it with
+   * `configFile` or the config that it was provisioned with.
+   */
   replace(configFile?: string): Promise<void>;
-  /** Undoes all of the above: power, network, frozen processes, a full STATE, a held boot. */
+  /** Undoes every fault: power loss, a cut network, frozen processes, a full STATE volume and a held boot. */
   mend(): Promise<void>;
 }
 
-/** The hands on one machine of a cluster that exists, whichever process made it. */
+/** Returns the controls for one machine of an existing cluster, even if another process created that cluster. */
 export function openMachine(record: ClusterRecord, name: string, number: number, cgroups: CgroupVersion): RigMachine {
   const network = { cluster: record.name, index: record.index };
   const directory = machineDirectory(record.directory, name);

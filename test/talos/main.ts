@@ -56,7 +56,7 @@ const { values, positionals } = readOptions(USAGE, {
 });
 const [command = '', first = '', second = ''] = positionals;
 
-/** What is done to one machine: the command's name and the call. */
+/** The subcommands that act on one machine, by name. */
 const MACHINE_COMMANDS: Readonly<Record<string, (cluster: TalosCluster) => unknown>> = {
   'power-off': (cluster) => cluster.machine(first).powerOff(),
   'power-on': (cluster) => cluster.machine(first).powerOn(),

@@ -63,10 +63,10 @@ export const STORAGE_CRD: object = {
   },
 };
 
-/** The name of its pod and of its budget. */
+/** The name of the storage operator's pod and of its PodDisruptionBudget. */
 export const STORAGE_NAME = 'instance-manager';
 
-/** Long enough for a drain to be refused first. */
+/** How long the storage operator waits before it deletes its budget, so that a drain is refused first. */
 const LIFT_AFTER_MS = 8_000;
 
 /**

@@ -17,14 +17,14 @@ const WORKLOADS = PARTS.map(({ name }) => name)
   .filter((name) => name.startsWith('workload-'))
   .map((name) => name.slice('workload-'.length));
 
-/** What every cluster is made of, all of it read-only and shared. */
+/** The Kubernetes version, and the read-only root file system and images that all test clusters share. */
 export interface PreparedParts {
   readonly kubernetes: string;
   readonly rootfs: string;
   readonly images: readonly string[];
 }
 
-/** Builds what is missing of the programs, the root file system and the images; seconds when nothing is. */
+/** Builds the programs, root file system and images that are not cached. Takes seconds if all are cached. */
 export async function prepareParts(say: Say = sayOnStderr, talos: TalosVersion = '1.14'): Promise<PreparedParts> {
   await ensureTools(RIG_TOOLS, say);
   const debian = await ensureDebian();

@@ -3,13 +3,13 @@ import { join } from 'node:path';
 import type { LockOwner } from '../support/lock.ts';
 import type { VmParts } from './vm/image.ts';
 
-/** What is on the machine because of clusters is noted here; like the clusters, it does not outlive a restart. */
+/** The directory for the harness's cluster records and locks. Like the clusters, it does not survive a host reboot. */
 export const RUN = '/run/ichor-talos';
 
-/** Whether the configuration is of typed documents (1.14) or of one legacy document. */
+/** The Talos version that configs are generated for. It selects typed documents (1.14) or one legacy document. */
 export type Contract = `v1.${number}`;
 
-/** What the harness knows of a cluster, for every process that works with it. */
+/** The stored description of a test cluster, which lets any process work with it. */
 export interface ClusterRecord {
   readonly name: string;
   readonly index: number;
@@ -32,11 +32,13 @@ export interface ClusterRecord {
   readonly vm?: VmParts;
   /** Directories that the image registry serves. */
   readonly images: readonly string[];
-  /** The process that the cluster lives and dies with; none if it was made by hand. */
+  /**
+   * The owning process. Once it exits, the cluster is cleaned up as a leftover. Absent for a manually created cluster.
+   */
   readonly owner?: LockOwner;
 }
 
-/** Writes the record whole. */
+/** Writes a cluster's record atomically. */
 export function writeRecord(record: ClusterRecord): void {
   const directory = join(RUN, 'clusters');
   mkdirSync(directory, { recursive: true, mode: 0o700 });
@@ -45,7 +47,7 @@ export function writeRecord(record: ClusterRecord): void {
   renameSync(draft, recordFile(record.name));
 }
 
-/** The record of a cluster; undefined if there is none, or if its process removes it at this moment. */
+/** Reads a cluster's record. Returns undefined if there is none, or if its owner has just removed it. */
 export function readRecord(name: string): ClusterRecord | undefined {
   try {
     return JSON.parse(readFileSync(recordFile(name), 'utf8')) as ClusterRecord;

@@ -20,7 +20,10 @@ export interface Release {
 
 const ROOT = join(import.meta.dirname, '..', '..');
 
-/** Talos 1.13 passes a flag that etcd 3.7 rejects, and supports Kubernetes up to 1.36. */
+/**
+ * The programs that differ for Talos 1.13. Talos 1.13 passes a flag that etcd 3.7 rejects, and supports Kubernetes up
+ * to 1.36.
+ */
 const PARTS_1_13: Readonly<Record<string, string>> = { machined: 'machined-1.13', etcd: 'etcd-3.6' };
 
 /** Builds or fetches the programs that differ from the default ones. */

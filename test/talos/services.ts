@@ -52,7 +52,7 @@ function splitEndpoint(endpoint: string): { address: string; port: number } {
   return { address, port: Number(port) };
 }
 
-/** Throws one line that names the port, and its owner if that can be found, when somebody listens there. */
+/** Throws if the port is in use. The error names the port and, if it can be found, the listening process. */
 export async function requireFree(what: string, address: string, port: number): Promise<void> {
   const free = await new Promise<boolean>((resolve) => {
     const server = createServer();

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import type { TalosCluster } from './cluster.ts';
 import type { RigMachine } from './machine.ts';
 
-/** What people want to see of a cluster, one line per machine. */
+/** Formats a cluster's status for people, with one line per machine. */
 export function statusOf(cluster: TalosCluster): string {
   const head = `cluster ${cluster.name} (${cluster.contract}): ${cluster.endpoint}, files in ${cluster.directory}`;
   return [head, ...cluster.machines.map((machine) => statusOfMachine(cluster, machine))].join('\n');

@@ -11,21 +11,21 @@ import { restoreSysctls } from './host/sysctls.ts';
 import { cgroupOf, clusterDirectory } from './layout.ts';
 import { RUN, readRecord, recordedClusters, removeRecord } from './record.ts';
 
-/** What may not be done to a cluster while another process does something to it. */
+/** Locks a cluster, so that only one process changes it at a time. Throws if another process holds the lock. */
 export function lockCluster(name: string, purpose: string): Lock {
   const result = tryLock(join(RUN, 'locks', name), purpose);
   if (isLock(result)) return result;
   throw new Error(`the cluster ${name} is in use: ${describeOwner(result)}; wait, or choose another name`);
 }
 
-/** Held while networks are chosen and made, and while what all clusters share is taken back: two processes must not do so at once. */
+/** Waits for the host-wide lock, which guards the allocation of networks and the cleanup of what all clusters share. */
 export function lockHost(purpose: string): Promise<Lock> {
   return lock(join(RUN, 'locks', '.host'), { purpose });
 }
 
 /**
- * Held by a suite while it has a cluster of three control planes: two of them
- * beside one another starve two processors, and then requests fail that would not.
+ * Waits for the lock that a suite holds while it runs three control planes. Two such clusters at once would overload
+ * two processors and make requests fail.
  */
 export function lockThreeControlPlanes(purpose: string): Promise<Lock> {
   return lock(join(RUN, 'locks', '.three-control-planes'), {
@@ -39,12 +39,12 @@ export function describeOwner(owner: LockOwner): string {
 }
 
 /**
- * Removes all that there is of a cluster. Works from what is found by name, not
- * from our own records, so that it also cleans up after a crash. The caller holds its lock.
+ * Removes a cluster completely. It finds the resources by name instead of relying on the cluster's record, so that it
+ * also cleans up after a crash. The caller must hold the cluster's lock.
  */
 export async function removeCluster(name: string, cgroups: CgroupVersion): Promise<void> {
   const directory = readRecord(name)?.directory ?? clusterDirectory(name);
-  // What a suite costs decides what may run beside it.
+  // Log the cluster's CPU time, which shows which suites can run in parallel.
   const processorMs = cgroupProcessorMs(cgroups, cgroupOf(name));
   if (processorMs > 0) sayOnStderr(`talos ${name}: taken down, used ${duration(processorMs)} of processor time`);
   await killCgroup(cgroups, cgroupOf(name));
@@ -56,7 +56,10 @@ export async function removeCluster(name: string, cgroups: CgroupVersion): Promi
   await removeAfterLast(cgroups);
 }
 
-/** Takes back what all clusters share, unless there is one; another process may be making one at this moment. */
+/**
+ * Removes the shared control group and restores the sysctls if no cluster is left. It takes the host lock, because
+ * another process may be creating a cluster.
+ */
 async function removeAfterLast(cgroups: CgroupVersion): Promise<void> {
   using _host = await lockHost('taking back what clusters share');
   if (recordedClusters().length > 0) return;
@@ -65,17 +68,17 @@ async function removeAfterLast(cgroups: CgroupVersion): Promise<void> {
 }
 
 /**
- * Removes the clusters whose process ended without removing them, and what is
- * on the machine of clusters that nobody has a record of. Answers their names.
+ * Removes the clusters whose owning process has exited, and the remains of clusters without a record. Returns their
+ * names.
  */
 export async function removeLeftovers(cgroups: CgroupVersion): Promise<string[]> {
   mkdirSync(RUN, { recursive: true, mode: 0o700 });
   const removed: string[] = [];
   for (const name of findClusters(cgroups)) {
-    // The lock of a cluster that is in use is its user's: taken here, it would keep the user from taking the cluster down.
+    // Check before locking, because holding the lock of a cluster in use would keep its owner from taking it down.
     if (isInUse(name)) continue;
     const held = tryLock(join(RUN, 'locks', name), 'removing what a process left that ended');
-    // Somebody makes or removes it right now.
+    // Another process is creating or removing this cluster.
     if (!isLock(held)) continue;
     using _held = held;
     if (isInUse(name)) continue;
@@ -85,13 +88,13 @@ export async function removeLeftovers(cgroups: CgroupVersion): Promise<string[]>
   return removed;
 }
 
-/** A cluster made by hand stays until it is taken down; another one as long as the process that it belongs to. */
+/** Whether a cluster must be kept, because it was created manually or its owning process may still be running. */
 function isInUse(name: string): boolean {
   const record = readRecord(name);
   return record !== undefined && (record.owner === undefined || ownerRuns(record.owner) !== false);
 }
 
-/** Names of all clusters of which anything is on this machine. */
+/** The names of all clusters that have a record, control group, network or directory on this host. */
 export function findClusters(cgroups: CgroupVersion): string[] {
   const names = [...recordedClusters(), ...childCgroups(cgroups, TOP), ...clustersOnNetwork(), ...directories()];
   return [...new Set(names)].sort();

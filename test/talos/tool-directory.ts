@@ -3,7 +3,7 @@ import { mkdir, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { toolPath } from '../tools/tools.ts';
 
-/** A directory of links for people's PATH. */
+/** Creates a directory of links to talosctl, kubectl and etcdctl, for users to add to their PATH. */
 export async function toolDirectory(clusterFiles: string): Promise<string> {
   const directory = join(clusterFiles, 'rig/bin');
   await mkdir(directory, { recursive: true });

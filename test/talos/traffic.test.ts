@@ -8,14 +8,14 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from
 import { startTraffic, type TrafficCredentials } from './traffic.ts';
 import { waitFor } from './wait.ts';
 
-/** What a small API server does with each request; tests change it. */
+/** How a fake API server responds to each request. Tests change it as they run. */
 interface Behaviour {
   status: number;
   hang: boolean;
   forget: boolean;
 }
 
-describe('steady traffic', () => {
+describe('the traffic generator', () => {
   let credentials: TrafficCredentials;
   let folder: string;
   let servers: { server: Server; url: string; behaviour: Behaviour }[];
@@ -114,7 +114,7 @@ describe('steady traffic', () => {
 
     expect(report.failed).toBe(0);
     expect(Object.keys(report.failedAttempts).sort()).toEqual([servers[0]?.url, servers[1]?.url].sort());
-    // Two pauses of 100 and 400 ms; a timer may be a moment early.
+    // The retries wait 100 ms and 400 ms, and a timer may fire slightly early.
     expect(report.longestStallMs).toBeGreaterThanOrEqual(490);
   });
 
@@ -138,7 +138,7 @@ describe('steady traffic', () => {
     expect(report.noneReady.totalMs).toBe(report.noneReady.longestMs);
   });
 
-  it('counts the time in which no server answered, even during the outage', async () => {
+  it('reports the length of an outage of all servers before that outage has ended', async () => {
     const traffic = start();
     for (const { server } of servers) {
       server.closeAllConnections();

@@ -1,9 +1,8 @@
-// Real clusters get the traffic that the demo's lab gets.
+// Tests on real clusters use the same traffic generator as the demo.
 export * from '../../internal/lab/demo/traffic.ts';
 
 /**
- * When an attempt of a client counts as failed in the suites of one test run, in
- * milliseconds: two clusters share the processors there, and an answer that is late
- * because of the other one is no fault of what is judged. How late they were is printed.
+ * The timeout for one client attempt in the test suites, in milliseconds. It is long because two clusters share the
+ * processors, and a delay that the other cluster causes is not Ichor's fault. The delays are printed.
  */
 export const BUSY_ATTEMPT_MS = 10_000;

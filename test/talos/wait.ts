@@ -2,8 +2,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { duration } from '../support/clock-lines.ts';
 
 /**
- * Asks until the answer is something other than undefined or false. A question
- * that throws counts as unanswered; the last error is in the one that ends it.
+ * Polls `ask` until it returns something other than undefined or false. If it throws, polling continues, and the
+ * timeout error includes the last error.
  */
 export async function waitFor<T>(
   what: string,

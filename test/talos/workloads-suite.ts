@@ -4,7 +4,7 @@ import type { TalosCluster } from './cluster.ts';
 import { waitFor } from './wait.ts';
 import { deployWorkloads, removeWorkloads, type Workloads } from './workloads.ts';
 
-/** The test workloads, on a cluster that has a worker; removes them again. */
+/** Deploys and checks the test workloads on a cluster that has a worker, and then removes them. */
 export function workloadsSuite(given: () => TalosCluster): void {
   describe('the test workloads', () => {
     let cluster: TalosCluster;

@@ -3,7 +3,7 @@ import { succeeded } from './clients.ts';
 import type { TalosCluster } from './cluster.ts';
 import { waitFor } from './wait.ts';
 
-/** Whether a program reads its trust again and again, or at its start only. */
+/** Whether a program keeps reloading its trusted CAs, or reads them only at startup. */
 export type TrustReading = 'reload' | 'once';
 
 /** What an in-cluster client saw of the Kubernetes API. */
@@ -52,7 +52,7 @@ const READINGS: readonly TrustReading[] = ['reload', 'once'];
 /** The ports on the worker at which the in-cluster clients report their counters. */
 export const CLIENT_PORTS: Readonly<Record<TrustReading, number>> = PORTS.client;
 
-/** The same for the clients of `deployRouteClients`. */
+/** The ports at which the clients of `deployRouteClients` report their counters. */
 export const ROUTE_PORTS = { service: 9183, kubePrism: 9184 } as const;
 
 /** The API group that an aggregated API server serves. */
@@ -61,9 +61,9 @@ export function aggregatedGroup(reading: TrustReading): string {
 }
 
 /**
- * Puts the test workloads on a cluster that has a worker, and waits until all of
- * them are ready: `web`, two replicas with a disruption budget of one; an
- * in-cluster client and an aggregated API server of each kind of trust reading.
+ * Deploys the test workloads on a cluster that has a worker, and waits until they are ready. They are `web` (two
+ * replicas with a disruption budget of one), two in-cluster clients and two aggregated API servers. One of each pair
+ * reloads its CAs, and the other reads them once.
  */
 export async function deployWorkloads(cluster: TalosCluster): Promise<Workloads> {
   const worker = cluster.workers[0];
@@ -107,12 +107,12 @@ export async function removeWorkloads(cluster: TalosCluster): Promise<void> {
   succeeded('remove the workloads', await cluster.kubectl(args, { timeoutMs: 310_000 }));
 }
 
-/** What tests ask of the workloads. */
+/** Lets tests query the deployed workloads. */
 export interface Workloads {
   readonly namespace: string;
   client(reading: TrustReading): Promise<ClientStats>;
   aggregated(reading: TrustReading): Promise<AggregatedStats>;
-  /** Whether the aggregated API answers through every API server; throws what the first that fails says. */
+  /** Whether the aggregated API answers through every API server. Throws the error of the first server that fails. */
   pings(reading: TrustReading): Promise<boolean>;
 }
 
@@ -142,7 +142,7 @@ function createWorkloads(cluster: TalosCluster, host: string): Workloads {
   };
 }
 
-/** The server's certificate says nothing: it is made anew at every start, and what is read is not secret. */
+/** Fetches JSON without verifying the server, whose certificate is new at every start. The data is not secret. */
 function getJson(host: string, port: number, path: string): Promise<unknown> {
   return new Promise((resolve, reject) => {
     const asked = request({ host, port, path, rejectUnauthorized: false, agent: false, timeout: 5_000 }, (answer) => {
@@ -184,7 +184,7 @@ function manifests(): object[] {
   ];
 }
 
-/** Tolerates control planes, so that both replicas find another machine while one is drained. */
+/** The `web` Deployment. It tolerates control planes, so that both replicas have a node to move to during a drain. */
 function web(): object {
   return deployment('web', {
     replicas: 2,
@@ -260,7 +260,10 @@ function aggregated(reading: TrustReading): object[] {
   ];
 }
 
-/** On the host network, because pods of different machines do not reach each other; the API is Talos's own local balancer. */
+/**
+ * A pod spec on the host network, because pods on different nodes cannot reach each other. The pod reaches the API
+ * through KubePrism.
+ */
 function onWorker(container: object): object {
   const env = [
     { name: 'KUBERNETES_SERVICE_HOST', value: '127.0.0.1' },
@@ -276,7 +279,7 @@ function deployment(name: string, { replicas, pod }: { replicas: number; pod: ob
     metadata: { name, namespace: NAMESPACE },
     spec: {
       replicas,
-      // Ports of the host cannot be used twice, so the old pod goes first.
+      // Two pods cannot bind the same host port, so the old pod must stop first.
       ...(replicas === 1 && { strategy: { type: 'Recreate' } }),
       selector: { matchLabels: { app: name } },
       template: { metadata: { labels: { app: name } }, spec: { terminationGracePeriodSeconds: 5, ...pod } },

@@ -23,7 +23,10 @@ export interface Part {
 const TALOS = 'github.com/siderolabs/talos';
 const CONTAINERD = 'github.com/containerd/containerd/v2';
 
-/** One set for the whole module: a package is compiled again for each set that changes it or one of its imports. */
+/**
+ * The build tags for all programs of the Talos module. They share one set, because Go recompiles a package for each set
+ * of tags that changes it or one of its imports.
+ */
 const TALOS_TAGS = 'tcell_minimal,grpcnotrace,no_btrfs,no_devmapper,no_zfs';
 
 /** A program of the Talos module, which also pins etcd, containerd and CNI at the versions that Talos requires. */
@@ -32,7 +35,7 @@ function withTalos(name: string, path: string, options: Partial<Part> = {}): Par
 }
 
 function kubernetes(name: string, options: { linuxOnly?: boolean } = {}): Part {
-  // Without these it calls itself v0.0.0, and clients refuse to talk to it.
+  // Without the version ldflags, the program reports v0.0.0, and clients refuse to talk to it.
   const version = 'k8s.io/component-base/version';
   return {
     name,
@@ -115,7 +118,7 @@ const NIGHTLY_PARTS: readonly Part[] = [
   { name: 'etcd-3.6', module: 'test/tools/etcd-3.6', package: 'go.etcd.io/etcd/server/v3' },
 ];
 
-/** The part of that name; a name that nobody knows is a mistake in the test. */
+/** Returns the build definition of the named program. Throws for an unknown name, which is a mistake in the test. */
 export function partNamed(name: string): Part {
   const part = [...PARTS, ...NIGHTLY_PARTS].find((candidate) => candidate.name === name);
   if (part === undefined)

@@ -8,7 +8,7 @@ import { applyEdit, EDITS } from './talos-source.ts';
 
 const ROOT = join(import.meta.dirname, '..', '..');
 
-describe('the pins', () => {
+describe('the pinned versions of the test tools', () => {
   it.each([
     ['test/tools/talos', 'github.com/siderolabs/talos', 'v1.14.1'],
     ['test/tools/talos-source', 'github.com/siderolabs/talos', 'v1.14.1'],
@@ -17,7 +17,7 @@ describe('the pins', () => {
     ['test/tools/kubernetes', 'k8s.io/kubernetes', 'v1.37.2'],
     ['test/tools/kube-proxy', 'k8s.io/kubernetes', 'v1.37.2'],
     ['test/tools/talos', 'go.etcd.io/etcd/server/v3', 'v3.7.1'],
-  ])('%s pins %s at %s', (folder, module, version) => {
+  ])('the go.mod in %s pins the module %s at %s', (folder, module, version) => {
     expect(pinnedVersion(ROOT, folder, module)).toBe(version);
   });
 

@@ -5,7 +5,7 @@ import { join, relative } from 'node:path';
 import type { Part } from './parts.ts';
 import { editsFor, GO_ENV } from './talos-source.ts';
 
-/** The linker flags of a part, the pinned version filled in. */
+/** The linker flags of a program, with its pinned version filled in. */
 export function ldflagsOf(root: string, part: Part): string {
   const version = part.versionOf === undefined ? '' : pinnedVersion(root, part.module, part.versionOf);
   const filled = (part.ldflags ?? '')
@@ -28,19 +28,19 @@ export function pinnedVersion(root: string, folder: string, module: string): str
   throw new Error(`${folder}/go.mod does not require ${module}`);
 }
 
-/** The key under which a part is kept: it changes with Go's version, the platform, every pin and every flag. */
+/** The cache key of a built program. It changes with the Go version, the platform, any pinned version and any flag. */
 export function partKey(root: string, part: Part, goVersion: string): string {
   const source = part.fromTalosSource ? talosSourceKey(root, part.module) : hashTree(join(root, part.module));
   return hash(goVersion, process.platform, process.arch, source, part.package, ldflagsOf(root, part), part.tags ?? '');
 }
 
-/** The key of the edited Talos source. */
+/** The cache key of the edited Talos source. */
 export function talosSourceKey(root: string, module: string): string {
   const pins = join(root, module);
   return hash(hashTree(pins), hashTree(`${pins}-source`), JSON.stringify(editsFor(module)));
 }
 
-/** Go does not change while we run, and asking it takes longer than all the rest. */
+/** Caches the Go version of each folder. It does not change during a run, and querying it is the slowest step. */
 const goVersions = new Map<string, string | undefined>();
 
 /** Go's version in that folder (its go.mod may choose another toolchain); undefined without Go. */
@@ -58,12 +58,12 @@ function askGoVersion(folder: string): string | undefined {
   }
 }
 
-/** A short key of texts, in their order. */
+/** A short hash of these texts, which depends on their order. */
 export function hash(...texts: readonly string[]): string {
   return createHash('sha256').update(JSON.stringify(texts)).digest('hex').slice(0, 16);
 }
 
-/** A key of the names and contents of all files below a folder. */
+/** A hash of the names and contents of all files below a folder. */
 export function hashTree(folder: string): string {
   const lines: string[] = [];
   for (const entry of readdirSync(folder, { recursive: true, withFileTypes: true })) {

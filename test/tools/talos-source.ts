@@ -13,8 +13,8 @@ export interface Edit {
 const MACHINED = 'internal/app/machined/pkg';
 
 /**
- * What the environment forces. Talos cannot be imported, because machined is
- * internal to its module, so a copy of the published module is edited and built.
+ * The edits that Talos needs to run in the test environment. machined is internal to its Go module and cannot be
+ * imported, so a copy of the published module is edited and built.
  */
 export const EDITS: readonly Edit[] = [
   {
@@ -37,15 +37,15 @@ export const EDITS: readonly Edit[] = [
   },
 ];
 
-/** The edits for a folder of pins. Talos 1.13 has no boot ID controller. */
+/** The edits for the Talos version that the folder `pins` selects. Talos 1.13 has no boot ID controller to edit. */
 export function editsFor(pins: string): readonly Edit[] {
   return EDITS.filter(({ file }) => !(pins.endsWith('1.13') && file.endsWith('boot_id.go')));
 }
 
-/** The environment in which Go works on our pins: nothing above the folder and no change of go.mod counts. */
+/** The environment for Go commands. It ignores any workspace or git repository above, and forbids go.mod changes. */
 export const GO_ENV = { CGO_ENABLED: '0', GOWORK: 'off', GOFLAGS: '-buildvcs=false -mod=readonly' };
 
-/** Fills `out` with a folder of pins and, below it in `talos`, the edited copy of the source that they name. */
+/** Copies `folder`, whose go.mod pins Talos, to `out`, and puts an edited copy of that Talos source in `out/talos`. */
 export async function copyTalosSource(folder: string, out: string): Promise<void> {
   const pins = `${folder}-source`;
   const module = 'github.com/siderolabs/talos';
@@ -59,7 +59,7 @@ export async function copyTalosSource(folder: string, out: string): Promise<void
   for (const edit of editsFor(folder)) await applyEdit(join(out, 'talos'), edit);
 }
 
-/** Makes one edit; a text that is not there exactly once stops the build, so no version is built half edited. */
+/** Applies one edit. Throws unless the old text occurs exactly once, so that a partly edited Talos is never built. */
 export async function applyEdit(source: string, edit: Edit): Promise<void> {
   const path = join(source, edit.file);
   const parts = (await readFile(path, 'utf8')).split(edit.old);
@@ -71,7 +71,7 @@ export async function applyEdit(source: string, edit: Edit): Promise<void> {
   await writeFile(path, parts.join(edit.new));
 }
 
-/** The module cache is read-only, and so is a copy of it. */
+/** Makes a directory tree writable, because a copy from Go's module cache is read-only. */
 async function makeWritable(directory: string): Promise<void> {
   await chmod(directory, 0o755);
   for (const entry of await readdir(directory, { withFileTypes: true })) {

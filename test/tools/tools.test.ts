@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { ensureTools, toolPath } from './tools.ts';
 
-describe('the real components', () => {
+describe('the programs that tests build, such as etcd,', () => {
   let ready: string;
 
   beforeEach(() => {
@@ -36,11 +36,11 @@ describe('the real components', () => {
     return execFileSync(process.execPath, ['--input-type=module-typescript', '-e', script], { env }).toString();
   }
 
-  it('have no path before they are built', () => {
+  it('make toolPath throw with the build command if they are not built yet', () => {
     expect(() => toolPath('etcd')).toThrow('etcd is not built yet; run npm run tools -- etcd');
   });
 
-  it.each(['ICHOR_TOOLS', 'KUBEBUILDER_ASSETS'])('are not built when %s has them', async (variable) => {
+  it.each(['ICHOR_TOOLS', 'KUBEBUILDER_ASSETS'])('are not built if the directory in %s has them', async (variable) => {
     const etcd = readyMade('etcd');
     vi.stubEnv(variable, ready);
     const said: string[] = [];
@@ -51,7 +51,7 @@ describe('the real components', () => {
     expect(toolPath('etcd')).toBe(etcd);
   });
 
-  it('are built only when they are named', async () => {
+  it('are built only if they are requested by name', async () => {
     await ensureTools(['rig-pause'], () => undefined);
 
     expect(toolPath('rig-pause')).toMatch(/cache\/tools\/rig-pause\/[0-9a-f]{16}\/rig-pause$/);

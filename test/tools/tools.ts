@@ -100,7 +100,7 @@ function ensure(artefact: Artefact, say: Say): Promise<string> {
   );
 }
 
-/** The folder in which Talos is built: our pins, and below it in `talos` the edited copy of its source. */
+/** Prepares the folder in which Talos is built. It holds the pinned go.mod, and the edited source in `talos`. */
 export function ensureTalosSource(module: string, say: Say = sayOnStderr): Promise<string> {
   const name = `source/${basename(module)}`;
   const make = (out: string) => copyTalosSource(join(ROOT, module), out);
@@ -113,7 +113,7 @@ export function ensureTalosSource(module: string, say: Say = sayOnStderr): Promi
  */
 const QUICK_BUILD = { flags: ['-gcflags=all=-dwarf=false'], env: { GOGC: 'off', GOMEMLIMIT: '2GiB' } };
 
-/** Without cgo and without paths, so that the program runs anywhere and does not depend on where it was built. */
+/** Builds a program without cgo and with -trimpath, so that it runs anywhere and does not depend on the build path. */
 async function goBuild(part: Part, folder: string, out: string): Promise<void> {
   await mkdir(out);
   const flags = ['-trimpath', '-ldflags', ldflagsOf(ROOT, part), '-tags', part.tags ?? ''];

@@ -9,15 +9,17 @@ import { hash } from '../../tools/pins.ts';
 const NFT =
   'nftables libnftables1 libnftnl11 libmnl0 libxtables12 libjansson4 libgmp10 libedit2 libtinfo6 libbsd0 libmd0';
 
-/** What no Go module has: the container runtime with its libraries, and the shell of test images. */
+/** The Debian packages for what no Go module provides: runc with its libraries, a shell for test images, and nft. */
 const PACKAGES = ['runc', 'libseccomp2', 'libc6', 'busybox-static', ...NFT.split(' ')];
 
-/** Fetches and unpacks the Debian packages; nothing is installed. Answers where they are. */
+/** Downloads and unpacks the Debian packages without installing them. Returns their directory. */
 export function ensureDebian(): Promise<string> {
   return ensureArtefact(cacheDirectory(), debianArtefact());
 }
 
-/** Versions are those of the machine's release: its name is part of the key. */
+/**
+ * The cache entry for the unpacked packages. Their versions depend on the host's OS release, so the key includes it.
+ */
 export function debianArtefact(): Artefact {
   const release = existsSync('/etc/os-release') ? readFileSync('/etc/os-release', 'utf8') : '';
   return { name: 'talos/debian', key: hash(release, process.arch, ...PACKAGES), make: unpack };
@@ -27,11 +29,11 @@ async function unpack(out: string): Promise<void> {
   const downloads = join(out, 'packages');
   await mkdir(downloads, { recursive: true });
   await refreshLists();
-  // Root downloads as itself: apt's sandbox user cannot write here.
+  // Download as root, because apt's sandbox user cannot write here.
   const args = ['-qq', '-o', 'APT::Sandbox::User=root', 'download', ...PACKAGES];
   const first = await run('apt-get', args, { cwd: downloads });
   if (first.code !== 0) {
-    // Lists older than the archive name files that are gone.
+    // Outdated package lists name files that the mirror no longer has, so update them and retry.
     await output('apt-get', ['-qq', 'update']);
     const second = await run('apt-get', args, { cwd: downloads });
     if (second.code !== 0) throw new Error(`apt-get download ${PACKAGES.join(' ')}: ${tail(second.stderr)}`);

@@ -10,7 +10,7 @@ import { findFile, placeProgram } from './files.ts';
 
 const CONFIG = join(import.meta.dirname, '..', 'config');
 
-/** Raised when the trees below change, since they are not part of any other key. */
+/** Part of the cache key. Increase it when the file layout of the images changes, because nothing else tracks that. */
 const LAYOUT = '1';
 
 /** One container image: the programs in it by their paths, and whether it has a shell and a file system around them. */
@@ -21,11 +21,11 @@ interface Image {
   readonly busybox?: boolean;
 }
 
-/** What the kubelet's mounts and the shells of tests need. */
+/** The busybox commands that the kubelet needs for mounts, and that tests run in shells. */
 const BUSYBOX_LINKS =
   'sh mount umount mkdir ls cat cp rm nsenter sleep find echo id nc wget httpd env true false'.split(' ');
 
-/** The images of Kubernetes and etcd, and `busybox` for workloads. Answers the registry's directory. */
+/** Builds the Kubernetes, etcd and `busybox` images unless cached. Returns the directory for the registry to serve. */
 export async function ensureSystemImages(debian: string, release: Release): Promise<string> {
   const busybox = ['bin/busybox', 'usr/bin/busybox'].map((path) => join(debian, path)).find(existsSync);
   if (busybox === undefined) throw new Error(`no busybox in ${debian}`);
@@ -50,7 +50,7 @@ async function kubeProxyImage(debian: string, { program }: Release): Promise<Ima
   const files = {
     'usr/local/bin/kube-proxy': program('kube-proxy'),
     'usr/sbin/nft': join(debian, 'usr/sbin/nft'),
-    // Without it nft lists protocols by number, and a restarted kube-proxy deletes its own rules as unknown.
+    // Without this file, nft lists protocols by number, and a restarted kube-proxy deletes its own rules as unknown.
     'etc/protocols': join(CONFIG, 'protocols'),
     ...(await librariesOf(debian, 'c nftables nftnl mnl xtables jansson gmp edit tinfo bsd md')),
   };
@@ -98,7 +98,7 @@ function ensureImages(name: string, images: readonly Image[], ...parts: string[]
   });
 }
 
-/** The images of test workloads: one program each, under `ichor/NAME`. Answers the registry's directory. */
+/** Builds the image `ichor/NAME` for each test workload unless cached. Returns the directory for the registry. */
 export function ensureWorkloadImages(names: readonly string[]): Promise<string> {
   const images = names.map((name) => ({
     repository: `ichor/${name}`,
@@ -108,7 +108,9 @@ export function ensureWorkloadImages(names: readonly string[]): Promise<string> 
   return ensureImages('talos/workloads', images);
 }
 
-/** The images of add-ons such as CoreDNS: one program each, under `NAME/NAME`. Answers the registry's directory. */
+/**
+ * Builds the image `NAME/NAME` for each add-on, such as CoreDNS, unless cached. Returns the directory for the registry.
+ */
 export function ensureAddOnImages(names: readonly string[]): Promise<string> {
   const images = names.map((name) => ({
     repository: `${name}/${name}`,

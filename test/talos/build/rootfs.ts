@@ -10,10 +10,10 @@ import { findFile } from './files.ts';
 
 const CONFIG = join(import.meta.dirname, '..', 'config');
 
-/** Raised when the layout below changes, since it is not part of any other key. */
+/** Part of the cache key. Increase it when the file layout below changes, because nothing else tracks that. */
 const LAYOUT = '1';
 
-/** Programs by where they are in the root file system. */
+/** The program to install at each path of the root file system. */
 const PROGRAMS: Readonly<Record<string, string>> = {
   'usr/bin/init': 'machined',
   'usr/bin/containerd': 'containerd',
@@ -35,7 +35,7 @@ const DIRECTORIES = [
   .concat(['etc/selinux/targeted/contexts/files', 'opt/cni/bin', 'opt/cni/net.d', 'opt/containerd/bin'])
   .concat(['opt/containerd/lib']);
 
-/** Files that Talos bind mounts over must exist. */
+/** Files that are created empty, because Talos bind-mounts over them. */
 const EMPTY_FILES = ['extensions.yaml', 'resolv.conf', 'hosts', 'hostname', 'machine-id'].concat(
   'selinux/targeted/contexts/files/file_contexts',
 );
@@ -55,17 +55,17 @@ const LINKS: readonly (readonly [path: string, target: string])[] = [
   ['etc/pki', '/etc/ssl'],
   ['usr/lib/libc.so.6', '../lib64/libc.so.6'],
   ['usr/lib/libseccomp.so.2', '../lib64/libseccomp.so.2'],
-  // machined acts by the name that it is called by.
+  // machined is a multi-call binary: the name that it is run under selects what it does.
   ...['poweroff', 'shutdown', 'reboot', 'dashboard', 'sandboxd'].map((name) => [`usr/bin/${name}`, 'init'] as const),
 ];
 
 /**
- * The root file system of a machine: what Talos's own container image holds,
- * less what container mode never calls. All machines share it as the lower
- * directory of an overlay; configuration that belongs to Talos comes from its module.
+ * Builds the machines' root file system unless it is cached: the contents of Talos's container image, without what
+ * container mode never calls. All machines share it as the lower directory of an overlay. Talos's own configuration
+ * files come from its Go module.
  */
 export async function ensureRootfs(debian: string, release: Release): Promise<string> {
-  // Before the root file system, because one artefact is made at a time.
+  // Prepare the source before the build starts, because the cache builds only one artefact at a time.
   const source = await ensureTalosSource(release.pins);
   const key = hash(LAYOUT, debian, hashTree(CONFIG), ...Object.values(PROGRAMS).map(release.program));
 
@@ -114,6 +114,6 @@ async function copyRunc(root: string, debian: string): Promise<void> {
     const path = await findFile(debian, library);
     await copyFile(path, join(root, 'usr/lib64', basename(path)));
   }
-  // The interpreter's path is fixed in the program; that of the libraries is the loader's default.
+  // runc has the dynamic loader's path built in, and the loader finds the libraries on its default path.
   if ((await readdir(join(root, 'usr/lib64'))).length !== 3) throw new Error('runc needs exactly three libraries');
 }

@@ -5,19 +5,19 @@ import { setTimeout as sleep } from 'node:timers/promises';
 /** Where control groups are mounted. */
 const MOUNT = '/sys/fs/cgroup';
 
-/** All that the harness runs is below this group, as CLUSTER/MACHINE. */
+/** The parent control group of everything that the harness runs. Its children are named CLUSTER/MACHINE. */
 export const TOP = 'ichor-talos';
 
 /** v1 controllers that the host must have; container runtimes find them by these names. */
 const V1_CONTROLLERS = ['cpu', 'cpuacct', 'cpuset', 'memory', 'devices', 'freezer', 'blkio', 'pids'] as const;
 
-/** v2 controllers that the kubelet insists on, and what it uses if it is there. */
+/** The v2 controllers that the kubelet requires, or uses if they are available. */
 const V2_CONTROLLERS = ['cpu', 'cpuset', 'memory', 'pids', 'io'];
 
-/** Which generation of control groups this machine has. */
+/** The host's cgroup version. */
 export type CgroupVersion = 1 | 2;
 
-/** Finds out which control groups the machine has; throws one line if it has neither kind whole. */
+/** Detects the host's cgroup version. Throws if it has neither v2 nor all required v1 controllers. */
 export function cgroupVersion(): CgroupVersion {
   if (existsSync(join(MOUNT, 'cgroup.controllers'))) return 2;
   const lacking = V1_CONTROLLERS.filter((controller) => !existsSync(join(MOUNT, controller, 'cgroup.procs')));
@@ -47,7 +47,7 @@ export function cgroupDirectories(version: CgroupVersion, group: string): string
   return version === 2 ? [join(MOUNT, group)] : v1Hierarchies().map((each) => join(mountOf(each), group));
 }
 
-/** Makes a group and those above it. */
+/** Creates a control group and its parents. */
 export function makeCgroup(version: CgroupVersion, group: string): void {
   for (const directory of cgroupDirectories(version, group)) makeDirectory(version, directory);
 }
@@ -63,7 +63,7 @@ function makeDirectory(version: CgroupVersion, directory: string): void {
   if (isTop) weigh(version, directory);
 }
 
-/** A new v1 cpuset is empty and takes no process until it is filled. */
+/** Copies the parent's CPUs and memory nodes to a new v1 cpuset, which accepts no process while it is empty. */
 function fillCpuset(directory: string): void {
   for (const file of ['cpuset.cpus', 'cpuset.mems']) {
     writeFileSync(join(directory, file), readFileSync(join(dirname(directory), file)));
@@ -71,7 +71,10 @@ function fillCpuset(directory: string): void {
   writeFileSync(join(directory, 'cgroup.clone_children'), '1');
 }
 
-/** All machines together would weigh as much as one process of the host, and starve beside a compiler. */
+/**
+ * Raises a group's CPU weight. By default, all machines together would get the share of one host process, and a
+ * compiler would starve them.
+ */
 function weigh(version: CgroupVersion, directory: string): void {
   const file = join(directory, version === 2 ? 'cpu.weight' : 'cpu.shares');
   if (existsSync(file)) writeFileSync(file, version === 2 ? '1600' : '16384');
@@ -116,7 +119,7 @@ export async function killCgroup(version: CgroupVersion, group: string): Promise
   );
 }
 
-/** Removes an emptied group and those below; the kernel may need a moment. */
+/** Removes an empty control group and its children. It retries, because the kernel may release them late. */
 export async function removeCgroup(version: CgroupVersion, group: string): Promise<void> {
   for (let round = 0; round < 100; round += 1) {
     for (const directory of cgroupDirectories(version, group)) {
@@ -136,7 +139,7 @@ export function cgroupMemory(version: CgroupVersion, group: string): number {
   return Number(found?.[1] ?? 0);
 }
 
-/** Processor time that a group has used since it was made, in milliseconds; what has ended in it counts too. */
+/** The CPU time that a group has used since its creation, in milliseconds, including that of exited processes. */
 export function cgroupProcessorMs(version: CgroupVersion, group: string): number {
   const file = version === 2 ? join(MOUNT, group, 'cpu.stat') : join(MOUNT, 'cpuacct', group, 'cpuacct.usage');
   if (!existsSync(file)) return 0;
@@ -153,13 +156,13 @@ export function kill(pid: number, signal: NodeJS.Signals): void {
   }
 }
 
-/** A directory and all below it, parents first; what vanishes meanwhile is left out. */
+/** Lists a directory and all its subdirectories, parents first. Skips any that are removed in the meantime. */
 function subtree(directory: string): string[] {
   if (!existsSync(directory)) return [];
   return [directory, ...childDirectories(directory).flatMap((name) => subtree(join(directory, name)))];
 }
 
-/** Names of the directories directly below one; none if it vanishes meanwhile. */
+/** The names of a directory's immediate subdirectories. Empty if it is removed in the meantime. */
 function childDirectories(directory: string): string[] {
   try {
     const entries = readdirSync(directory, { withFileTypes: true });

@@ -2,7 +2,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { output, run } from '../../support/run.ts';
 
-// One bridge per cluster, without a way out; one network namespace per machine.
+// Each cluster has a bridge with no route to the outside, and each machine has a network namespace.
 //   gateway    10.77.INDEX.1      image registry, discovery service, load balancer
 //   machine N  10.77.INDEX.10+N   its pods are in 10.244.N.0/24
 //   virtual IP 10.77.INDEX.100
@@ -10,13 +10,13 @@ import { output, run } from '../../support/run.ts';
 const PREFIX = '10.77';
 const NETWORKS = 10;
 
-/** Five control planes and three workers. */
+/** The size of the largest cluster: five control planes and three workers. */
 const MOST_MACHINES = 8;
 
 /** Ports of the servers on a cluster's gateway address. */
 export const PORTS = { registry: 5000, discovery: 3000, kubernetes: 6443 } as const;
 
-/** A cluster's network: its name says whose it is, its index where. */
+/** Identifies a cluster's network by the cluster's name and the index of its subnet, 10.77.INDEX.0/24. */
 export interface ClusterNetwork {
   readonly cluster: string;
   readonly index: number;
@@ -56,7 +56,7 @@ function vethOf(network: ClusterNetwork, number: number): string {
   return `${bridgeOf(network)}v${number}`;
 }
 
-/** An index whose bridge does not exist and whose network no interface is in; throws one line if there is none. */
+/** Returns a network index whose bridge and subnet are both unused. Throws if there is none. */
 export async function freeIndex(): Promise<number> {
   for (let index = 0; index < NETWORKS; index += 1) {
     if (existsSync(`/sys/class/net/ichor${index}`)) continue;
@@ -68,7 +68,7 @@ export async function freeIndex(): Promise<number> {
   );
 }
 
-/** Makes the bridge of a cluster. Its alias says whose it is, so that it is found without our records. */
+/** Creates a cluster's bridge. Its alias names the cluster, so that cleanup finds it even without a cluster record. */
 export async function makeBridge(network: ClusterNetwork): Promise<void> {
   const bridge = bridgeOf(network);
   await output('ip', ['link', 'add', bridge, 'type', 'bridge']);
@@ -77,7 +77,7 @@ export async function makeBridge(network: ClusterNetwork): Promise<void> {
   await output('ip', ['link', 'set', bridge, 'up']);
 }
 
-/** Gives a machine its network namespace, with eth0 on the bridge; nothing to do if it has it. */
+/** Creates a machine's network namespace, with eth0 on the bridge, unless it already exists. */
 export async function attachMachine(network: ClusterNetwork, machine: string, number: number): Promise<void> {
   if (existsSync(namespaceOf(network, machine))) return;
   const namespace = namespaceName(network.cluster, machine);
@@ -129,7 +129,7 @@ export async function removeNetwork(cluster: string): Promise<void> {
   }
   for (const bridge of bridges()) {
     if (bridge.cluster !== cluster) continue;
-    // The machines' ends go with their namespaces, which the kernel removes a moment later.
+    // Delete the bridge's ports now. The machines' veth ends go with their namespaces, which the kernel removes later.
     for (const port of readdirSync(`/sys/class/net/${bridge.name}/brif`)) await run('ip', ['link', 'del', port]);
     await output('ip', ['link', 'del', bridge.name]);
   }

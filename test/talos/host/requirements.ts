@@ -1,13 +1,13 @@
 import { existsSync, readFileSync, statfsSync } from 'node:fs';
 import { dirname } from 'node:path';
 
-/** Size of a cluster, as far as what it needs is concerned. */
+/** The node counts that determine how much memory and disk a cluster needs. */
 export interface ClusterSize {
   readonly controlPlanes: number;
   readonly workers: number;
 }
 
-/** What the machine offers; tests give their own. */
+/** The host's platform, programs and free resources. Tests pass made-up values. */
 export interface HostFacts {
   readonly platform: string;
   readonly uid: number;
@@ -43,7 +43,9 @@ export function diskNeeded({ controlPlanes, workers }: ClusterSize): number {
   return (200 + 700 * controlPlanes + 250 * workers) * MIB;
 }
 
-/** The first thing that the machine lacks for such a cluster, in one line with what to do; undefined if nothing. */
+/**
+ * Describes the first prerequisite that the host lacks for this cluster size, and its fix. Undefined if all are met.
+ */
 export function lackOf(size: ClusterSize, host: HostFacts): string | undefined {
   if (host.platform !== 'linux') return `a Talos cluster needs Linux, this is ${host.platform}`;
   if (host.uid !== 0) return 'a Talos cluster needs root: run it with sudo';
@@ -66,7 +68,7 @@ export function lackOf(size: ClusterSize, host: HostFacts): string | undefined {
   return undefined;
 }
 
-/** What this machine offers for a cluster whose state is in that directory. */
+/** Reads the host's platform, programs and free resources, for a cluster that keeps its state in this directory. */
 export function readHost(stateDirectory: string): HostFacts {
   const disk = statfsSync(existingParent(stateDirectory));
   return {

@@ -1,7 +1,7 @@
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** Talos and the kubelet set these for the whole machine, because they are part of no namespace. */
+/** The sysctls that Talos and the kubelet change for the whole host, because they are not namespaced. */
 const NAMES = [
   'fs.aio-max-nr',
   'fs.inotify.max_user_instances',
@@ -10,7 +10,7 @@ const NAMES = [
   'vm.overcommit_memory',
 ];
 
-/** Notes what they are before the first cluster; nothing to do while a note is there. */
+/** Saves the host's sysctl values before the first cluster starts. Does nothing if they are already saved. */
 export function saveSysctls(directory: string): void {
   const file = join(directory, 'sysctls.json');
   if (existsSync(file)) return;
@@ -18,7 +18,7 @@ export function saveSysctls(directory: string): void {
   writeFileSync(file, JSON.stringify(Object.fromEntries(values)));
 }
 
-/** Puts them back after the last cluster. */
+/** Restores the host's saved sysctl values after the last cluster is removed. */
 export function restoreSysctls(directory: string): void {
   const file = join(directory, 'sysctls.json');
   if (!existsSync(file)) return;

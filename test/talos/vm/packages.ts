@@ -4,7 +4,7 @@ import { cacheDirectory, ensureArtefact } from '../../support/artefact.ts';
 import { output, type RunOptions } from '../../support/run.ts';
 import { hash } from '../../tools/pins.ts';
 
-/** Talos 1.14 uses overlay options that need a recent kernel. Its own is 6.18 too. */
+/** The VM's Debian kernel. Talos 1.14 uses overlay options that need a recent one, and ships 6.18 itself. */
 export const KERNEL = '6.18.15+deb13-amd64';
 
 const SUITES = ['trixie', 'trixie-backports'];
