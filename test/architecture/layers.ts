@@ -57,7 +57,7 @@ export const LAYERS: Readonly<Record<string, readonly string[]>> = {
     '@grpc/grpc-js',
     'yaml',
   ],
-  // The lane tests Ichor from outside: it starts the program, and shares only public code with it.
+  // `internal/lane` verifies a rotation from outside: it starts `ichor`, and shares only public code with it.
   'internal/lane': ['internal/lane', 'api', 'pkg'],
   'internal/cli': [
     'internal/cli',

@@ -14,14 +14,14 @@ const ALLOWED = ['call-log', 'wire', 'store', 'foreign-cordon'].map((name) => `t
  */
 const BLAME = /\b(scenario|happenings?|happened|ambush|budget|needsBudget|fired|faults|isDamaged|lines)\b/g;
 
-describe.each(readSources([FOLDER]))('the outcome check $path', (source) => {
-  it('imports nothing that knows the scenario', () => {
+describe.each(readSources([FOLDER]))('the simulation check $path', (source) => {
+  it('imports no module that knows the simulated scenario or its faults', () => {
     const ofTests = importsOf(source).filter((path) => path.startsWith('test/'));
 
     expect(ofTests.filter((path) => !path.startsWith(FOLDER) && !ALLOWED.includes(path))).toEqual([]);
   });
 
-  it('does not ask who caused a fault', () => {
+  it('uses no identifier that would reveal who caused a fault', () => {
     expect(withoutComments(source.text).match(BLAME)).toBeNull();
   });
 });

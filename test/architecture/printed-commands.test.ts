@@ -3,7 +3,7 @@ import { COMMANDS, NOUNS } from '../../internal/cli/commands/index.ts';
 import { parseCommand } from '../support/parse-command.ts';
 import { readSources, withoutComments } from './sources.ts';
 
-/** `ichor WORDS` in a message, or the words that a message passes to `commandFor`. */
+/** Matches where a message starts to name a command: at `ichor `, or at the string that it passes to `commandFor`. */
 const MENTION = /(?<![\w./-])ichor (?=[a-z])|[cC]ommandFor\([^'`()]*['`]/g;
 const VALUE = 'VALUE';
 
@@ -36,7 +36,7 @@ function commandLineOf(words) {
     else if (given.length < positionals.length && (/^[A-Z]/.test(word) || rest[0]?.startsWith('-'))) given.push(word);
     else break;
   }
-  // Prose names a command without its arguments.
+  // A message may name a command without its required arguments, so fill those in with placeholders.
   const required = positionals.filter(({ name }, index) => name.startsWith('<') || index < given.length);
   const values = required.map(({ choices }, index) => choices?.[0] ?? given[index] ?? VALUE);
   return [...words.slice(0, command.path.length), ...values, ...flags];

@@ -24,7 +24,7 @@ const NEEDS = { tools: ['machined', 'talosctl', 'kubectl'], root: true, linux: t
 const LONG_MS = 900_000;
 
 describeReal('a rotation of a 1+1 cluster with external clients', NEEDS, () => {
-  it('lists the clients, waits until each switches credentials or is waived, and reports planted access', async () => {
+  it('lists the clients, waits until each switches credentials or is waived, and reports backdoor access', async () => {
     await using cluster = await talosCluster({ controlPlanes: 1, workers: 1, name: 'clients' });
     await using directory = await operatorDirectory(cluster);
     const home = directory.path;
@@ -109,7 +109,10 @@ async function operationIn(home: string): Promise<TalosOperation> {
   return parse(await readFile(join(folder, name), 'utf8'));
 }
 
-/** Returns the name of the CA that the worker now accepts. */
+/**
+ * Adds backdoors for `cluster access` to find: an extra Talos CA on the worker, and the Kubernetes objects in
+ * `PLANTED`. Returns the short fingerprint of that CA.
+ */
 async function plantAccess(cluster: TalosCluster): Promise<string> {
   const { certificate } = await createCa('talos', { now: Date.now() });
   const patch = JSON.stringify({ machine: { acceptedCAs: [{ crt: btoa(certificate.pem) }] } });

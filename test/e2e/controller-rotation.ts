@@ -30,7 +30,9 @@ export interface ControllerRotation {
   readonly wallMs: number;
   /** The pod that was killed while a control plane rebooted. */
   readonly killedDuringReboot: string | undefined;
-  /** Whether the Lease changed hands after the boot-ID marker was written and before any node rebooted. */
+  /**
+   * Whether another replica became the leader after a reboot was recorded in the status, but before any node rebooted.
+   */
   readonly killedBeforeReboot: boolean;
 }
 
@@ -56,8 +58,8 @@ export async function rotateWithController(
   await installChart(cluster, {
     // On the control planes, the controller has to drain and reboot its own nodes.
     nodeSelector: { 'node-role.kubernetes.io/control-plane': '' },
-    // The first kill leaves a reboot marker but no reboot. By default, the next replica would wait five minutes to
-    // retry.
+    // The first kill comes after a reboot is recorded in the status, but before it is sent. By default, the next
+    // replica would wait five minutes to retry it.
     extraArgs: ['--reboot-retry=45s', ...extraArgs],
     extraEnv: [{ name: 'ICHOR_FAILPOINT', value: 'before-first-reboot' }],
   });
@@ -94,7 +96,7 @@ export async function rotateWithController(
       say(`killed ${pod} while ${caRotation.etcdRebooting} reboots`);
     }
   });
-  // Clients switch first, as an operator's would: the acknowledgement starts Issuing.
+  // Switch the clients to the new credentials before acknowledging the hand-off, because that starts Issuing.
   await ichor('credentials', '--credentials-dir', directory.path);
   traffic.use(credentialsIn(`${kubeconfig}.new`));
   await ichor('credentials', '--credentials-dir', directory.path, '--acknowledge');

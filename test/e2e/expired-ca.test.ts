@@ -19,10 +19,10 @@ import { expectHealthy } from './end-state.ts';
 import { readSecrets } from './restore-steps.ts';
 import { terminalIn } from './terminal.ts';
 
-/** Long enough for the cluster to become healthy first. */
+/** The time allowed for the cluster to boot and become healthy before its CA expires. */
 const BOOT_MS = 180_000;
 
-/** The bundle with a CA that expires soon, and a function that waits for that. */
+/** Returns the bundle with a CA that expires in `inMs`, and a function that waits until it has expired. */
 async function expiring(text: string, target: CaTarget, inMs: number) {
   const ca = await createCa(target, { now: Date.now() - 3_600_000, validityMs: 3_600_000 + inMs });
   const bundle = (await openBundle(Buffer.from(text), { path: 'secrets.yaml' })).replace({ [target]: ca });

@@ -58,7 +58,7 @@ async function aCluster(stack: AsyncDisposableStack, options: Partial<ClusterOpt
   /** Applies a config, which must keep every secret and every stored object. */
   async function expectToApply(file: string): Promise<void> {
     const [running, generated] = [await config(), await readFile(file, 'utf8')];
-    // The nodes may have no identity to compare.
+    // Leave the cluster identity out of the comparison, because the running config may have none.
     const identity = { clusterId: '', clusterSecret: bundlePartsOf(running, 'cp1').clusterSecret };
     const [before, after] = [running, generated].map((each) => ({ ...bundlePartsOf(each, 'config'), ...identity }));
     expect(differingTargets(before, after)).toEqual([]);
@@ -102,7 +102,7 @@ describeReal('a 1+0 cluster with older settings', { tools: RIG_TOOLS, root: true
     await expectOldRefused(cluster, before, ['talos', 'kubernetes', 'etcd', 'kubernetes-aggregator']);
     const [, contract] = /Generate configs with --talos-version (v1\.\d+)/.exec(output) ?? [];
     expect(contract).toBeDefined();
-    // The owner's patch that removed the identity is left out, so the config gets the bundle's.
+    // Omit the patch that removed the cluster identity, so that the new config gets the identity from the bundle.
     const edit = (argument: string): string =>
       argument === 'v1.2' ? contract : argument.replace(NO_IDENTITY, 'cluster: {discovery: {enabled: false}}');
     await expectToApply(await regenerateConfiguration(cluster.directory, [], 'controlplane', edit));

@@ -51,7 +51,7 @@ describeReal('join secrets and the leak check on one control plane', NEEDS, () =
     await cluster?.[Symbol.asyncDispose]();
   });
 
-  it("finds that all nine of the cluster's secrets work, and none of another bundle", async () => {
+  it('the check finds that the cluster accepts its own nine secrets, and none from another bundle', async () => {
     expect(workingSecrets(await tryLeakedSecrets(cluster, secretsYaml))).toEqual(NINE_SECRETS);
     const other = await output(toolPath('talosctl'), ['gen', 'secrets', '-o', '-']);
     expect(workingSecrets(await tryLeakedSecrets(cluster, other))).toEqual([]);
@@ -73,7 +73,7 @@ describeReal('join secrets and the leak check on one control plane', NEEDS, () =
     await talos.etcd.defragment();
   });
 
-  it('joins a worker from the bundle', async () => {
+  it('a worker joins with a config that is generated from the bundle', async () => {
     await expect(joinWorker(cluster, cluster.secretsFile)).resolves.toMatchObject({ name: 'w1' });
   });
 

@@ -31,7 +31,10 @@ const KILLS: readonly Pick<AuditEntry, 'stage' | 'effect' | 'phase'>[] = [
   { stage: 'Finalizing', effect: 'replace-bundle', phase: 'before' },
 ];
 
-/** Rotates both keys of a running cluster. It needs the cluster's own files to be current, and leaves them so. */
+/**
+ * Tests a rotation of the service-account and encryption keys on a running cluster. The files in the test cluster's
+ * directory must be up to date, and are up to date again afterwards.
+ */
 export function keyRotationSuite(cluster: () => TalosCluster): void {
   describe('a rotation of the service-account key and the encryption key', () => {
     let directory: OperatorDirectory;
@@ -97,7 +100,7 @@ export function keyRotationSuite(cluster: () => TalosCluster): void {
   });
 }
 
-/** Returns everything that the processes printed. */
+/** Runs the key rotation, and kills and restarts Ichor at each point in `KILLS`. Returns the output of all runs. */
 async function rotateWithKills(home: string): Promise<string> {
   // --settle bounds the wait for the tokens of pods that no rollout replaces.
   const args = ['cluster', 'rotate-key', '--all', '--yes', '--restart-workloads', '--settle', '1s', '--dir', home];

@@ -8,7 +8,7 @@ export type Moment =
   | { readonly entry: Partial<Pick<AuditEntry, 'effect' | 'phase' | 'stage' | 'machine'>> }
   | { readonly file: RegExp };
 
-/** Describes a moment for messages. */
+/** Describes a point in the rotation, for use in messages. */
 export function momentText(moment: Moment): string {
   if ('file' in moment) return `${moment.file.source} stands`;
   const { stage, effect, machine, phase } = moment.entry;

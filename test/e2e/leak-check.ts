@@ -18,10 +18,10 @@ export const NINE_SECRETS = [
   ...['talos-token', 'bootstrap-token', 'cluster-identity'],
 ] as const;
 
-/** One secret, tried in one place. */
+/** The result of trying one leaked secret against one service. */
 export interface LeakTrial {
   readonly secret: (typeof NINE_SECRETS)[number];
-  /** Such as `apid on w1`. */
+  /** The service and node that were tried, such as `apid on w1`. */
   readonly where: string;
   readonly works: boolean;
   readonly answer: string;
@@ -135,7 +135,10 @@ async function tryApiServer(server: string, as: Parameters<typeof reviewSelf>[1]
   return { works: status === 201, answer: `HTTP ${status}` };
 }
 
-/** The CSR is empty, so an accepted token gets InvalidArgument (3) and a refused one Unauthenticated (16). */
+/**
+ * Tries a Talos token on trustd. The CSR is empty, so an accepted token gets InvalidArgument (3) and a refused one
+ * Unauthenticated (16).
+ */
 async function tryTrustd(address: string, token: string): Promise<Answer> {
   using connection = grpcConnection(`${address}:50001`);
   const status = await connection.call('/securityapi.SecurityService/Certificate', undefined, { token });
@@ -165,7 +168,9 @@ async function tryIdentity(cluster: TalosCluster, { address }: RigMachine, bundl
   };
 }
 
-/** Scans the bytes of the file, so old revisions and free pages count too. */
+/**
+ * Tries the leaked encryption key on an etcd snapshot. It scans raw bytes, so old revisions and free pages count too.
+ */
 async function trySnapshot(cluster: TalosCluster, { address }: RigMachine, bundle: Bundle): Promise<Answer> {
   await using folder = await folderOf({});
   const file = join(folder.path, 'snapshot');

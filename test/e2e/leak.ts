@@ -10,7 +10,10 @@ export async function leak(cluster: TalosCluster) {
   expect(workingSecrets(trials), JSON.stringify(trials.filter(({ works }) => !works))).toEqual([...NINE_SECRETS]);
   const connection = await holdApidConnection(cluster.workers[0], bundle);
   return {
-    /** The cluster's own files must hold the new credentials. */
+    /**
+     * Checks that no leaked secret works and that the open connection is closed. The test cluster's talosconfig and
+     * kubeconfig must hold the new credentials.
+     */
     async expectWorthless() {
       const after = await tryLeakedSecrets(cluster, bundle);
       expect(new Set(after.map(({ secret }) => secret))).toEqual(new Set(NINE_SECRETS));

@@ -8,7 +8,7 @@ for (const scenario of SCENARIOS) {
     scenario.page,
     { tools: scenario.tools ?? [], programs: scenario.screenshot ? ['chromium'] : [] },
     () => {
-      it('shows what its commands print; run "npm run generate:output" if this fails', {
+      it('matches the real output of its commands; run "npm run generate:output" if this fails', {
         timeout: 3_600_000,
       }, async () => {
         const { stored, fresh } = await generate(scenario);

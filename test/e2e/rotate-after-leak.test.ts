@@ -98,7 +98,7 @@ describeReal('ichor cluster rotate --all --compromised', { tools: RIG_TOOLS, roo
     await directory.handBack();
     process.stderr.write(`${result}\n${JSON.stringify({ requests, retried, failed, lostWrites, clients })}\n`);
     expect({ failed, failures, lostWrites }).toEqual({ failed: 0, failures: [], lostWrites: 0 });
-    // Each client runs three processes: the first one, and one for each of two restarts.
+    // Each in-cluster client is restarted twice, so three of its processes are seen in turn.
     const unharmed = { certificateErrors: 0, isWorking: true, processes: 3 };
     expect(clients).toMatchObject({ once: unharmed, reload: unharmed });
     expect(cluster.machines.map((machine) => machine.boots())).toEqual([3, 3, 3, 1]);

@@ -46,7 +46,10 @@ describeReal(
       return running.output();
     }
 
-    /** kube-apiserver uses the node's network, so it reaches an abstract socket there without a mount. */
+    /**
+     * Starts a KMS plugin in the node's network namespace, where kube-apiserver reaches its abstract socket without a
+     * mount.
+     */
     async function startPlugin(name: string): Promise<ChildProcessWithoutNullStreams> {
       const network = `--net=/proc/${cluster.machine('cp1').pids('etcd')[0]}/ns/net`;
       const plugin = spawn('nsenter', [network, process.execPath, join(import.meta.dirname, 'kms-plugin.ts'), name]);

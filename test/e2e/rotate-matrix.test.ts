@@ -60,7 +60,7 @@ function matrixOn({ shape, contract, targets, controlPlanes }: (typeof CASES)[nu
   });
 
   const combinations = combinationsOf(targets).map((combination) => [combination.join(' + '), combination] as const);
-  it.each(combinations)('rotates %s', { timeout: 2_400_000 }, async (name, combination) => {
+  it.each(combinations)('completes a rotation of these CAs: %s', { timeout: 2_400_000 }, async (name, combination) => {
     const before = await takeBefore(cluster);
 
     const rotation = await observeRotation({

@@ -54,7 +54,7 @@ describeReal('stale copies of a cluster directory (1+1 nodes)', { tools: RIG_TOO
     await ichor('cluster status --check', 'check-failed', atHandOff);
     await ichor('config apply --yes', 'refused', atHandOff);
     await ichor('operation abort --yes', 'refused', atHandOff);
-    // This copy holds the new secrets, so it verifies the stages again and catches up.
+    // The directory copy from the hand-off has the new secrets, so it verifies the stages again and catches up.
     await ichor(`${ROTATE} --follow`, 'ok', atHandOff);
 
     expect(await digests()).toEqual(rotated);

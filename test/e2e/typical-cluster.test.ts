@@ -210,7 +210,7 @@ describeReal(
 
       for (const { address: node } of cluster.controlPlanes)
         succeeded('apply', await cluster.talosctl(['apply-config', '--mode', 'no-reboot', '--file', file], { node }));
-      // A running API server would answer from its cache, with the keys that it started with.
+      // Reboot, because a running API server would answer from its cache, with the keys that it started with.
       succeeded('reboot', await cluster.talosctl(['reboot', '--wait'], { timeoutMs: 300_000 }));
       await expectHealthy(cluster);
 

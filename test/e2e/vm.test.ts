@@ -33,7 +33,7 @@ describeReal('Ichor on a VM with Talos in metal mode', { tools: RIG_TOOLS, root:
   }
 
   beforeAll(async () => {
-    // Emulation needs both processors, as three control planes do.
+    // Take the lock for CPU-heavy suites: like three control planes, an emulated VM needs both processors.
     stack.use(await lockThreeControlPlanes('rotating in a VM'));
     cluster = stack.use(await talosCluster({ controlPlanes: 1, workers: 0, name: 'vm', vm: true }));
     directory = stack.use(await operatorDirectory(cluster));

@@ -31,7 +31,7 @@ describeReal('the ports of an etcd that runs as Talos runs it', { tools: ['etcd'
     return Object.fromEntries(Object.entries(facts).filter(([name]) => name.startsWith('etcd')));
   };
 
-  it('accept clients of both CAs while both are trusted, as the recorder and the probe confirm', async () => {
+  it('accept client certificates from the old and the new CA while both are trusted', async () => {
     const { old, next, state } = await aRotation();
     await using etcd = await startTalosLikeEtcd('127.83.0.1', { signer: next, trusted: [old, next] });
 

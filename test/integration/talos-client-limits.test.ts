@@ -45,7 +45,7 @@ describe('resource use of the Talos client', () => {
 
     const { before, after } = await runClients(server, { idle: 1_000, calls: 0 });
 
-    // One of the warm-up calls' own connections may still have been closing.
+    // Allow slightly fewer than 1,000 new sockets, because `before` may include a warm-up connection that was closing.
     expect(after.sockets - before.sockets).toBeGreaterThan(990);
     const megabytes = Math.round((after.resident - before.resident) / 1e6);
     console.log(`1,000 idle connections: ${megabytes} MB`);

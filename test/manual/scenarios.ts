@@ -52,7 +52,7 @@ async function firstRotation(terminal: Terminal): Promise<Outputs> {
   await terminal.follow('ichor etcd backup now --dir prod');
   const rotate = 'ichor cluster rotate --dir prod --all --restart-workloads';
   const plan = await terminal.follow(`${rotate} --dry-run`);
-  // One control plane prints the same hand-off and summary much sooner.
+  // Switch to a lab with one control plane, which prints the same hand-off and summary much sooner.
   await terminal.run('ichor lab down my-lab && rm -r prod');
   await importLab(terminal, 1);
   const started = await terminal.follow(`${rotate} --yes`, { ...SETTLE, exit: 5 });

@@ -14,7 +14,10 @@ import { NAMESPACE, uninstallChart } from '../e2e/self-hosted.ts';
 import { succeeded } from '../talos/clients.ts';
 import type { TalosCluster } from '../talos/cluster.ts';
 
-/** Leaves the cluster and its directory on new secrets, with the chart uninstalled. */
+/**
+ * Tests a rotation by a controller that runs in the cluster. Leaves the cluster and its directory on new secrets, with
+ * the chart uninstalled.
+ */
 export function controllerRotationSuite(cluster: () => TalosCluster): void {
   describe('a controller that replaces all nine secrets of its own cluster after a leak', () => {
     let before: Before;

@@ -28,7 +28,10 @@ const sample = await node.readFile(`${DIRECTORY}/kube-apiserver.log`);
 const ownLines = sample.subarray(0, sample.lastIndexOf('\n') + 1);
 const files: string[] = [];
 
-/** A rotated file: the node's own log, repeated, with a request of each made-up client between the copies. */
+/**
+ * Adds a rotated audit log file. It repeats the node's real log, with one request from each made-up client between the
+ * copies.
+ */
 async function addFile(): Promise<void> {
   const name = `kube-apiserver-${new Date().toISOString().slice(0, 23).replaceAll(':', '-')}.log`;
   await using file = await open(join(onHost, name), 'w');

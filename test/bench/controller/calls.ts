@@ -88,7 +88,7 @@ if (waits.length > 0) {
   async function measure(wait: string, reach: () => Promise<unknown>): Promise<void> {
     if (!waits.includes(wait)) return;
     await reach();
-    // The change of state makes the controller read the cluster once for its status.
+    // A state change makes the controller read the cluster once to update its status. Let that finish before counting.
     await sleep(10_000);
     const counted = await count(() => sleep(WINDOW_SECONDS * 1_000), WINDOW_SECONDS);
     console.log(JSON.stringify({ state: `${wait}, per second`, ...counted }));

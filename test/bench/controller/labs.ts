@@ -22,7 +22,8 @@ for (let index = 0; index < Number(count); index += 1) {
     talosVersion: '1.14.1',
     bootSeconds: 13,
   });
-  // A thousand live simulations would take a core. Idle nodes only have to answer and renew their Leases.
+  // Stop the clock of every lab but the first, because a thousand running simulations would use a whole core. Idle
+  // nodes only have to answer and renew their Leases.
   if (index > 0) {
     (world.clock as RealClock).stop();
     setInterval(() => {

@@ -22,7 +22,7 @@ interface Row {
   readonly commit?: string;
   /** A change to the source, to measure an alternative. */
   readonly edit?: SourceEdit;
-  /** 50 requests a second through the Service, and the example patch. */
+  /** Whether to send 50 requests a second through the Service, and apply `docs/examples/graceful-api-server.yaml`. */
   readonly isBusy?: boolean;
 }
 
@@ -43,7 +43,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
   talosctl: {},
 };
 
-/** The comparison with talosctl is noisy, so it runs three times. */
+/** The benchmark cases that run by default. The comparison with talosctl is noisy, so it runs three times. */
 export const DEFAULT_ROWS: readonly string[] = [
   ...['leak', 'leak-released', 'leak-plain-reboots', 'leak-busy'],
   ...['two-cas', 'talosctl', 'two-cas', 'talosctl', 'two-cas', 'talosctl'],
@@ -51,7 +51,7 @@ export const DEFAULT_ROWS: readonly string[] = [
 
 const EXAMPLE_PATCH = join(import.meta.dirname, '../../../docs/examples/graceful-api-server.yaml');
 
-/** Measures one row on a fresh cluster. */
+/** Measures one benchmark case of `ROWS` on a fresh cluster. */
 export function measureRow(name: string): Promise<object> {
   const row = ROWS[name];
   if (row === undefined) throw new Error(`no row is called ${name}; expected one of ${Object.keys(ROWS).join(', ')}`);

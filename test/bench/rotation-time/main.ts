@@ -29,7 +29,7 @@ interface Run {
   readonly program?: string;
 }
 
-/** Both rotations have the same fixed waits, which would pull the ratio towards 1. */
+/** Shortens the settle time. It is the same in both rotations, so it would pull the ratio of their times towards 1. */
 const NO_SETTLE = ['--settle', '1s'];
 
 const [subject, reference]: readonly [Run, Run] =

@@ -17,7 +17,7 @@ export async function alertsOf(scrapes: readonly Scrape[]): Promise<string[]> {
   const series = new Map<string, string[]>();
   for (const [minute, { text, at }] of scrapes.entries()) {
     for (const [, name = '', value = ''] of text.matchAll(/^(ichor_.*) (\S+)$/gm)) {
-      // promtool's clock starts at 0.
+      // Shift the timestamp metrics, because promtool's clock starts at 0.
       const shift = /_time(stamp)?_seconds/.test(name) ? minute * 60 - at / 1_000 : 0;
       const samples = series.get(name) ?? scrapes.map(() => 'stale');
       samples[minute] = (Number(value) + shift).toFixed(0);
@@ -34,7 +34,7 @@ export async function alertsOf(scrapes: readonly Scrape[]): Promise<string[]> {
     'rules.json': JSON.stringify(spec),
     'tests.json': JSON.stringify({ rule_files: ['rules.json'], evaluation_interval: '1m', tests: [test] }),
   });
-  // The test expects no alert, so its failure lists those that fired.
+  // The promtool test expects no alert, so its failure message lists the alerts that fired.
   const { code, stdout, stderr } = await run('promtool', ['test', 'rules', 'tests.json'], { cwd: folder.path });
   if (code !== 0 && !(stdout + stderr).includes('got: ')) throw new Error(stdout + stderr);
   return [...(stdout + stderr).matchAll(/alertname="(\w+)"/g)].map(([, name = '']) => name).sort();

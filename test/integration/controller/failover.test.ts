@@ -35,7 +35,7 @@ describeReal('a controller replica that takes over', { tools: MANAGEMENT_TOOLS }
     expect(done).toContain('evacuate');
   });
 
-  it.concurrent('never rolls back a rotation that a directory finished while the controller was down', async () => {
+  it.concurrent('never rolls back a rotation that the CLI finished while the controller was down', async () => {
     await using lab = await startManagedLab(server);
     const start = () => startReplica(server.kubeconfig, ['-n', lab.store.namespace]);
     await using first = await start();

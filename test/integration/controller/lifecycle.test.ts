@@ -113,10 +113,10 @@ describeReal('a controller with two replicas', { tools: MANAGEMENT_TOOLS }, () =
     });
   });
 
-  it.concurrent("ignores an early acknowledgement, defers a late delete, keeps a deleted cluster's keys", async () => {
+  it.concurrent("ignores a premature hand-off, defers a too-late abort, keeps a deleted cluster's keys", async () => {
     await using lab = await startManagedLab(server);
     const { operations, store } = lab;
-    // With the record in place, the correct token is known before the operation exists.
+    // Store the rotation record in advance, so that the hand-off token is known before the operation exists.
     const kubernetes = await createCa('kubernetes', { now: Date.now(), backdateMs: 300_000 });
     const record = createRotationRecord((await store.readState()).bundle, { kubernetes });
     await lab.secrets.patch('lab-bundle', { stringData: { 'rotation.yaml': writeRotationRecord(record) } });
@@ -146,7 +146,7 @@ describeReal('a controller with two replicas', { tools: MANAGEMENT_TOOLS }, () =
     expect(kept.flatMap(({ metadata }) => metadata.ownerReferences ?? [])).toEqual([]);
   });
 
-  it.concurrent('says why an operation cannot start, and never rotates while a directory does', async () => {
+  it.concurrent('says why an operation cannot start, and never rotates at the same time as the CLI', async () => {
     await using lab = await startManagedLab(server);
     await lab.apply('hook', { evacuationHook: '/usr/bin/true' });
     await lab.apply('typo', { clusterRef: { name: 'lob' } });

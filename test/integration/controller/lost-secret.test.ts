@@ -10,7 +10,7 @@ import { runIchor } from '../../support/real-cli.ts';
 const REPLICA = ['--settle', '1s', '--resync', '5s'];
 
 describeReal("the controller's Secrets, lost past the point of no return", { tools: MANAGEMENT_TOOLS }, () => {
-  it('are replaced by following the guide', { timeout: 900_000 }, async () => {
+  it('are rebuilt by importing the cluster, rotating it and registering it again', { timeout: 900_000 }, async () => {
     await using server = await startManagementCluster();
     await using managed = await startManagedLab(server, { controlPlanes: 1, workers: 0 });
     using home = aFolder();

@@ -29,7 +29,7 @@ describeReal('the status of a TalosCluster', { tools: MANAGEMENT_TOOLS }, () => 
     await eventually(() => clustersOf(lab).create('lab', { metadata, spec: { ...spec, ...changes } }));
   }
 
-  it.concurrent('survives recreating the object, and reports whether the initial Secret is outdated', async () => {
+  it.concurrent('survives recreating the TalosCluster, and reports an outdated initialBundleSecretRef', async () => {
     await using lab = await startManagedLab(server, ONE_NODE);
     const { store, secrets, untilCondition } = lab;
     const inGit = { bundle: (await secrets.get('lab-bundle'))?.data?.['secrets.yaml'] };

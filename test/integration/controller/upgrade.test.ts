@@ -69,7 +69,7 @@ async function pendingKey({ store }: ManagedLab, { name }: Case): Promise<string
 
 describeReal('an upgrade of the controller', { tools: MANAGEMENT_TOOLS }, () => {
   it.each(['049db94', ...RELEASES.slice(-1)])(
-    'finishes rotations that %s left in every stage, with the same keys',
+    'finishes, with the same keys, rotations that release %s left unfinished in each stage',
     async (commit) => {
       await using release = await checkOutRelease(commit);
       await using server = await startManagementCluster();

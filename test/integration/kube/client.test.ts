@@ -97,7 +97,7 @@ describeReal('the Kubernetes client on a real API server', { tools: ['etcd', 'ku
     ['a group that is not served', '/apis/ichor.maesh.dev/v1alpha1/talosoperations', 'discovery'],
     ['a resource that its group does not have', '/apis/apps/v1/gadgets', 'discovery'],
     ['an object that is not there', `${CONFIG_MAPS}/missing`, 'not-found'],
-  ])('classifies the 404 for %s', async (_what, path, kind) => {
+  ])('distinguishes a missing API from a missing object in the 404 for %s', async (_what, path, kind) => {
     await expect(client.request({ method: 'GET', path, doing: 'look' })).rejects.toMatchObject({ kind, status: 404 });
   });
 

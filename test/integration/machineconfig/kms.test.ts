@@ -36,7 +36,7 @@ describeReal('a real API server with the KMS v2 configs that Ichor plans', { too
     );
   }
 
-  /** Rewrites, and returns the keys that the Secrets are stored under. */
+  /** Rewrites all encrypted objects, and returns how many Secrets are stored under each key. */
   async function rewrite(): Promise<string[]> {
     const options = { resources: keyedResources(layout), clock: createSystemClock() };
     expect((await toTheEnd((progress) => rewriteSlice(client, { ...options, progress }))).failures).toEqual([]);
@@ -87,7 +87,7 @@ describeReal('a real API server with the KMS v2 configs that Ichor plans', { too
     expect(await rotate({ provider: 'secretbox' })).toEqual(['5 key2']);
   });
 
-  it('is not ready while a plugin that it only reads with is down', async () => {
+  it('is not ready while a KMS plugin is down, even if that plugin is used only for decryption', async () => {
     const [, added = []] = planRoute(
       layout,
       { kms: startPlugin('third') },

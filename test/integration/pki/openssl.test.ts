@@ -57,7 +57,7 @@ describeWithOpenssl('openssl', () => {
   }
 
   for (const algorithm of ['ed25519', 'ecdsa-p256', 'ecdsa-p384', 'ecdsa-p521', 'rsa-2048', 'rsa-4096'] as const) {
-    it(`verifies a CA of ${algorithm} and its leaf strictly, and finds its key sound`, async () => {
+    it(`accepts an ${algorithm} CA from Ichor, its leaf and both private keys under strict checks`, async () => {
       const ca = await aCa('kubernetes', { now, algorithm });
       const leaf = await aLeaf(ca, { now, usages: ['server', 'client'], dns: ['cp-1'], ips: ['10.5.0.2', 'fd00::2'] });
       const files = {
@@ -82,7 +82,7 @@ describeWithOpenssl('openssl', () => {
     });
   }
 
-  it('reads the same fingerprint, serial number, times and names as we do', async () => {
+  it('reads the same fingerprint, serial number, times and names from a certificate as Ichor does', async () => {
     const { certificate } = await aCa('etcd', { now });
 
     const printed = await withFiles({ 'ca.crt': certificate.pem }, (path) =>
@@ -99,7 +99,7 @@ describeWithOpenssl('openssl', () => {
     expect([from, until]).toEqual([certificate.notBefore, certificate.notAfter]);
   });
 
-  it('reads both halves of a service-account key as one pair', async () => {
+  it('confirms that the private and public service-account keys from Ichor match', async () => {
     const key = await createServiceAccountKey();
     const files = { 'sa.key': key.privateKey.expose(), 'sa.pub': key.publicKey };
 
@@ -152,7 +152,7 @@ describeWithOpenssl('openssl', () => {
       ['without encryption of the certificate', ['-certpbe', 'NONE']],
       ['with triple DES and SHA-1', ['-certpbe', 'PBE-SHA1-3DES', '-keypbe', 'PBE-SHA1-3DES', '-macalg', 'sha1']],
     ] as const) {
-      it(`writes a PKCS#12 file of ${algorithm} ${format}, and we import it`, async () => {
+      it(`writes a PKCS#12 file that Ichor can import (${algorithm} ${format})`, async () => {
         const ca = await aCa('kubernetes', { now, algorithm });
         const files = { 'ca.crt': ca.certificate.pem, 'ca.key': toPkcs8(ca.key).expose(), word: 'open sesame' };
 

@@ -78,7 +78,7 @@ describeReal(
         powerOn(world, world.planes()[0]);
         await expectRecovered(east, west, 2, leaked);
         await west.untilCondition('SecretsExposed', 'NoLeakedSecret');
-        // Only the key of the leaked bundle was replaced.
+        // Only the encryption key was replaced, so the other secrets of the leaked bundle are still exposed.
         expect(await east.ichor('cluster status --check')).toEqual({
           code: 11,
           output: expect.stringContaining(

@@ -10,7 +10,7 @@ import { startReplica } from '../../real/controller/replica.ts';
 import { type AppliedPolicy, applyPolicy, exampleSpec } from '../../real/policy/applied-policy.ts';
 import { sayOnStderr } from '../../support/clock-lines.ts';
 
-/** Two registered clusters in different namespaces. The standby marker exists in the second. */
+/** Two registered clusters in different namespaces. The second has the ConfigMap that marks it as the Standby. */
 export interface Pair {
   readonly active: KubernetesStore;
   readonly standby: KubernetesStore;

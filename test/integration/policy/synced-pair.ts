@@ -14,7 +14,7 @@ import { sayOnStderr } from '../../support/clock-lines.ts';
 
 const MARKERS = '/api/v1/namespaces/kube-system/configmaps';
 
-/** Creates or deletes the standby marker in a lab. */
+/** Creates or deletes the `ichor-standby` ConfigMap, which marks a lab as the Standby. */
 export function setRole({ lab: { world } }, role: 'Active' | 'Standby'): void {
   const request =
     role === 'Standby'

@@ -127,7 +127,7 @@ describeReal("the controller's web UI on stored objects", { tools: MANAGEMENT_TO
       name: 'absent',
     });
 
-  it.each([undefined, 'wrong'])('refuses every route with the token %s', async (token) => {
+  it.each([undefined, 'wrong'])('rejects every API route as unauthenticated if the token is %s', async (token) => {
     expect(new Set(Object.values(await callAs(token)))).toEqual(new Set(['Unauthenticated']));
   });
 
@@ -218,7 +218,7 @@ describeReal("the controller's web UI on stored objects", { tools: MANAGEMENT_TO
     expect(tab.problems).toEqual([]);
   });
 
-  it("shows an error once, and each node's health during a rotation", async () => {
+  it("shows a cluster-wide error only once, and each node's health during a rotation", async () => {
     const home = await server.newNamespace();
     const [down, busy] = ['down', 'busy'].map((name) => ({ namespace: home, name })) as [ObjectName, ObjectName];
     const error = 'no control plane answers on port 50000';
@@ -294,7 +294,7 @@ describeReal("the controller's web UI on stored objects", { tools: MANAGEMENT_TO
     expect(tab.problems).toEqual([]);
   });
 
-  it('shows one notice per cause and both possible next steps, and never a stale status as in sync', async () => {
+  it('shows one notice per cause and alternative next steps, and never calls a stale status in sync', async () => {
     const at = { namespace: await server.newNamespace(), name: 'prod' };
     const error = 'untrusted-server: cp1 presented a certificate of another CA';
     const spec = { endpoints: ['127.0.0.1'], bundleSecretRef: { name: 'bundle' } };
@@ -344,7 +344,7 @@ describeReal("the controller's web UI on stored objects", { tools: MANAGEMENT_TO
     expect(tab.problems).toEqual([]);
   });
 
-  it('shows findings as text, approves a revision and follows a rewrite', async () => {
+  it('escapes HTML in findings, lets a user approve a key revision, and shows re-encryption progress', async () => {
     const token = await createUser(server.client, { namespace, name: 'approver' }, OPERATOR);
     await using tab = await openTab(browser, `${ui.url}/#token=${token}`);
     await enter(tab, 'Namespace', namespace);

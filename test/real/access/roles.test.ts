@@ -70,7 +70,7 @@ describeReal("the chart's roles", { tools: [...MANAGEMENT_TOOLS, 'kubectl'], pro
     const cases = [...WRITES].flatMap(([type, rows]) =>
       rows.map(([request, body, allowed]) => [type.kind, request, JSON.stringify(body), allowed, type] as const),
     );
-    it.each(cases)('%s: %s %s is allowed only for these roles: %s', async (kind, request, json, allowed, type) => {
+    it.each(cases)('the %s request %s %s is allowed only for roles: %s', async (kind, request, json, allowed, type) => {
       const [method, target] = request.split(' ') as ['POST' | 'PUT' | 'PATCH' | 'DELETE', string?];
       const given = json === undefined ? undefined : JSON.parse(json);
       const [name = ''] = target?.split('/') ?? [];
@@ -149,7 +149,7 @@ describeReal("the chart's roles", { tools: [...MANAGEMENT_TOOLS, 'kubectl'], pro
       expect(result).toMatchObject({ code: 0, stderr: expect.stringMatching(warning) });
     });
 
-    it('a missing user name gets a warning and a false one is rejected, if Kubernetes cannot fill it in', async () => {
+    it('without the mutating policy, a hand-off with no user name warns, and one with a false name fails', async () => {
       const type = {
         apiVersion: 'admissionregistration.k8s.io/v1',
         kind: 'MutatingAdmissionPolicyBinding',
@@ -179,7 +179,7 @@ describeReal("the chart's roles", { tools: [...MANAGEMENT_TOOLS, 'kubectl'], pro
     });
   });
 
-  it('let a namespace-scoped controller rotate and serve the UI by role, but make no unrelated write', async () => {
+  it('let a namespace-scoped controller rotate and enforce UI roles, but write nothing unrelated', async () => {
     await using managed = await startManagedLab(server, { controlPlanes: 1, workers: 0 });
     const { namespace } = managed.store;
     const [home, other] = [await server.newNamespace(), await server.newNamespace()];
@@ -215,7 +215,7 @@ describeReal("the chart's roles", { tools: [...MANAGEMENT_TOOLS, 'kubectl'], pro
       [operator.token, except(/getCredentials/)],
       [keyholder.token, routes],
     ] as const) {
-      // The invalid target stops a plan or a start after its access check.
+      // The target is invalid, so a call to plan or start a rotation fails just after its access check.
       const request = { namespace, cluster: 'lab', name: 'absent', caTargets: ['none'] };
       await eventually(async () => {
         const codes = await callEveryRoute(apiAs(token), request);

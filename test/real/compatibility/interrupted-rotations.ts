@@ -37,7 +37,10 @@ const STOPS = {
 
 type Rotation = keyof typeof STOPS;
 
-/** The rotations that each release is killed in. From ef8b4d6 on, one combined rotation writes every record. */
+/**
+ * The rotations during which each release is killed. From ef8b4d6 on, a rotation of all secrets is enough, because it
+ * writes every kind of rotation record.
+ */
 const INTERRUPTED: Record<Release, Rotation[]> = {
   fa625ab: ['cas'],
   '049db94': ['cas', 'keys'],

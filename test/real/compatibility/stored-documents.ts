@@ -8,9 +8,9 @@ import { bundleIn } from '../../e2e/end-state.ts';
 import { startIchor, untilAudit } from '../../e2e/ichor-process.ts';
 import { aLab, CURRENT } from './released-lab.ts';
 
-/** Continues from the documents that releases have stored since 6e3ba07f. */
+/** Tests that the current program resumes from the documents that releases have stored since 6e3ba07f. */
 export function storedDocuments(released: () => string): void {
-  it.concurrent('finishes a leak response in several parts that the release started', async () => {
+  it.concurrent('finishes a leak response that the release started with one secret at a time', async () => {
     await using lab = await aLab();
     const { directory } = lab;
     const [source, next] = [join(directory, '../next.yaml'), await aNewBundle()];

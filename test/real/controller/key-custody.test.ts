@@ -92,7 +92,7 @@ describeReal("a cluster's keys on a real API server", { tools: MANAGEMENT_TOOLS 
   });
   afterAll(() => server?.[Symbol.asyncDispose]());
 
-  it.each(['applies', 'replaces'])('survive a tool that %s the old bundle after each write', async (how) => {
+  it.each(['applies', 'replaces'])('survive a GitOps tool that %s the old bundle after each write', async (how) => {
     const { store, secrets, inGit, rotate, exportWithCli } = await aCluster();
     const revert = async () => {
       const added = how === 'replaces' ? Object.keys((await secrets.get('prod-bundle'))?.data ?? {}) : [];
@@ -127,7 +127,7 @@ describeReal("a cluster's keys on a real API server", { tools: MANAGEMENT_TOOLS 
     expect(await names()).toEqual([]);
   });
 
-  it('are all in the last export, including documents that an earlier export already had', async () => {
+  it('are all exported after the cluster is deleted, including documents that were exported before', async () => {
     const { store, document, clusters, names, rotate, deleteSecrets, exportWithCli } = await aCluster();
     await retireBackupKey(store, document.bundle);
     await store.writeDocument('encryption-patch.yaml', 'a: 1\n');
@@ -240,7 +240,7 @@ describeReal("a cluster's keys on a real API server", { tools: MANAGEMENT_TOOLS 
     expect(bundleDigest((await store.readBundle()).bundle)).toBe(bundleDigest(document.bundle));
   });
 
-  it('stay in the merged archive when older archives are removed', async () => {
+  it('are kept in one merged archive Secret when the older archive Secrets are removed', async () => {
     const { document, store, secrets, names, rotate } = await aCluster();
     const fingerprints = [document.bundle.etcd.certificate.fingerprint];
     for (let round = 0; round < 4; round += 1) {
@@ -261,7 +261,7 @@ describeReal("a cluster's keys on a real API server", { tools: MANAGEMENT_TOOLS 
     expect(all.map(({ etcd }) => etcd.certificate.fingerprint).sort()).toEqual(fingerprints.slice(0, -1).sort());
   });
 
-  it('lose no completion record from their history when the evidence of an operation is pruned', async () => {
+  it("keep an operation's completion in the cluster history after its evidence file is pruned", async () => {
     const { store } = await aCluster();
     for (const [day, operation] of ['exists', 'old', 'new'].entries()) {
       const completedAt = new Date(day * 86_400_000).toISOString();

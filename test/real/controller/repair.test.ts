@@ -27,7 +27,7 @@ describeReal('a TalosOperation of the type repair', { tools: MANAGEMENT_TOOLS },
     storeConfiguration(world, worker, drifted, { staged: false });
     await managed.apply('repair', repair);
     await managed.until('repair', { phase: 'Completed', message: 'every node matches the bundle' });
-    // Some random IDs are written back in quotes.
+    // Compare parsed YAML instead of text, because some random IDs are written back in quotes.
     expect(documentsOf(worker.config)).toEqual(documentsOf(workerConfig));
     expect(await readEvidence(managed.store, 'repair')).toMatchObject({
       replaced: [],

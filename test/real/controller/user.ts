@@ -57,7 +57,7 @@ export async function aUser(server: ManagementCluster) {
   };
 }
 
-/** Skips the wait for the claim of a dead controller to expire. */
+/** Backdates the Lease with which a dead controller locked the cluster, so the test need not wait for it to expire. */
 export async function expireClaim(home: string): Promise<void> {
   const store = await openEmbeddedStore({ directory: join(home, 'recovered') });
   using view = createClusterView({ store, connections: createConnections(), clock: createSystemClock() });

@@ -135,7 +135,7 @@ describeReal('the rewrite of encrypted objects on a real API server', { tools: D
     const after = await census();
     expect(progress.failures).toEqual([]);
     expect(objectsNotUnder(after, NEW, resources)).toEqual({ count: 0, examples: [] });
-    // No directory of objects was overlooked. Allocator ranges and peer leases are not API objects.
+    // Every etcd key prefix must use the new key, except allocator ranges and peer leases, which are not API objects.
     expect(
       after.groups.filter(
         ({ keyName, directory }) => keyName !== 'new' && !['', 'ranges', 'peerserverleases'].includes(directory),

@@ -19,7 +19,7 @@ describeReal('a RotationPolicy', { tools: MANAGEMENT_TOOLS }, () => {
   });
   afterAll(() => server?.[Symbol.asyncDispose]());
 
-  it('is admitted as in the examples, and rejected with a bad field', async () => {
+  it('is accepted with each example spec from the docs, and rejected with an invalid field', async () => {
     const policies = objectsOf(server.client, ROTATION_POLICY, await server.newNamespace());
     const create = (spec: object): Promise<unknown> =>
       policies.create('bad', { spec: { clusters: { selector: {} }, ...spec } });
@@ -32,7 +32,7 @@ describeReal('a RotationPolicy', { tools: MANAGEMENT_TOOLS }, () => {
     await expect(create({})).rejects.toThrow('set etcdEncryption');
   });
 
-  it("adopts a cluster, rolls out a user's key that is corrected in Accepting, and exports the bundle", async () => {
+  it('adopts a cluster, rolls out a supplied key that is changed in Accepting, and exports the bundle', async () => {
     await using managed = await startManagedLab(server, { controlPlanes: 1, workers: 0 });
     const { store, secrets, operations, lab } = managed;
     await using replica = await startReplica(server.kubeconfig, ['-n', store.namespace]);
