@@ -3,6 +3,7 @@ import { type Explanation, explain } from '../rotation/ca/explain.ts';
 import { DEFAULT_SETTINGS } from '../rotation/context.ts';
 import { decide } from '../rotation/decide.ts';
 import { blockedBy, type Decision, retriesBlock } from '../rotation/decision.ts';
+import { lacksSourceCopy } from '../rotation/queue.ts';
 import { remediesOf } from '../rotation/remedies/index.ts';
 import type { ClusterView } from './cluster-view.ts';
 import { asHurried } from './recovery/hurry.ts';
@@ -59,7 +60,8 @@ function stillBlocked({ status }: TalosOperation, decision: Decision): Decision 
  * the controller has refused or queued the operation, since the engine does not run then.
  */
 export async function diagnoseOperation(operation: TalosOperation, live?: Live): Promise<Diagnosis> {
-  if (live === undefined || ['Completed', 'Refused', 'Queued'].includes(operationStanding(operation).state))
+  const isIdle = ['Completed', 'Refused', 'Queued'].includes(operationStanding(operation).state);
+  if (live === undefined || isIdle || lacksSourceCopy(operation))
     return { explanation: explain(operation), source: { looked: 'stored' } };
   try {
     const observation = await live.view.observe(await asHurried(live.store, operation));

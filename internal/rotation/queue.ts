@@ -28,3 +28,11 @@ export function blocksNothing({ status }: Queued): boolean {
 export function isRefused(operation: Queued): boolean {
   return blocksNothing(operation) && operation.status?.reason !== 'PausedByUser';
 }
+
+/** Whether an operation rotates to a Secret that the controller has not copied yet. The engine cannot run it before. */
+export function lacksSourceCopy(operation: {
+  readonly spec: Pick<OperationSpec, 'rotation'>;
+  readonly status?: Pick<OperationStatus, 'source'> | undefined;
+}): boolean {
+  return operation.spec.rotation?.to?.secretRef !== undefined && operation.status?.source === undefined;
+}

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { adviceFor, pendingStatus, type Remedy } from '../../../api/v1alpha1/index.ts';
+import { adviceFor, pendingStatus, type Reason, type Remedy } from '../../../api/v1alpha1/index.ts';
 import {
   type OperationResource,
   type OperationResourceStatus,
@@ -7,6 +7,8 @@ import {
   TALOS_OPERATION,
   TYPE_ALIASES,
 } from '../../../api/v1alpha1/resources/index.ts';
+import { isLeakResponse, isRefused } from '../../rotation/queue.ts';
+import { fix, run } from '../../rotation/remedies/remedy.ts';
 import { lacksHealthCondition, objectsOf, statusAdvice, withHealthCondition } from '../../store/kubernetes/index.ts';
 import type { ControllerContext } from '../context.ts';
 import { clusterOf } from '../informer.ts';
@@ -16,7 +18,7 @@ import type { Obstacle } from './order.ts';
 export async function reportObstacle(
   { client, clock, events }: ControllerContext,
   operation: OperationResource,
-  { reason, message, remedies: given }: Obstacle,
+  { reason, message, remedies: given, phase }: Obstacle,
 ): Promise<void> {
   const { metadata, spec, status = pendingStatus() } = operation;
   const isSame =
@@ -25,11 +27,11 @@ export async function reportObstacle(
   const types = [TYPE_ALIASES[spec.type] ?? spec.type, 'Complete'];
   const blocked = types.map((type) => ({ type, status: 'False' as const, reason, message }));
   const others = status.conditions.filter(({ type }) => !types.includes(type));
-  const remedies: Remedy[] = given ? [...given] : [{ action: 'fix', description: adviceFor(reason) }];
+  const remedies: Remedy[] = given ? [...given] : generalRemedies(operation, reason);
   const next: OperationResourceStatus = {
     ...status,
     observedGeneration: metadata.generation,
-    phase: status.phase === 'Pending' ? 'Pending' : 'Paused',
+    phase: phase ?? (status.phase === 'Pending' ? 'Pending' : 'Paused'),
     reason,
     message,
     remedies,
@@ -39,4 +41,15 @@ export async function reportObstacle(
   const objects = objectsOf(client, TALOS_OPERATION, metadata.namespace);
   await objects.replaceStatus(operation, withHealthCondition(next, clock.now()));
   events.record(operation, { type: 'Warning', reason, note: message });
+}
+
+/**
+ * The remedies for an obstacle that has none of its own. A refused operation can also be deleted, but that is not
+ * offered for a leak response, because it would end the finding and leave the leak.
+ */
+function generalRemedies(operation: OperationResource, reason: Reason): Remedy[] {
+  const { metadata, status = pendingStatus() } = operation;
+  const withdraw = run('If the operation is no longer wanted, delete it.', ['operation', 'abort', metadata.name]);
+  const mayWithdraw = isRefused({ status: { ...status, reason } }) && !isLeakResponse(operation);
+  return [fix(adviceFor(reason)), ...(mayWithdraw ? [withdraw] : [])];
 }

@@ -14,6 +14,8 @@ export interface Obstacle {
   readonly reason: Reason;
   readonly message: string;
   readonly remedies?: Remedies;
+  /** Set for a failed preflight check, which also moves a pending operation to this phase. */
+  readonly phase?: 'Paused';
 }
 
 /**

@@ -10,7 +10,7 @@ import { isKubeError } from '../../../pkg/kube/index.ts';
 import { createClusterView } from '../../operations/cluster-view.ts';
 import { BLOCKED_RECHECK_MS } from '../../rotation/decision.ts';
 import { pendingRetirements } from '../../rotation/membership/retirements.ts';
-import { blocksNothing } from '../../rotation/queue.ts';
+import { blocksNothing, lacksSourceCopy } from '../../rotation/queue.ts';
 import { StaleOperationError, StoreError } from '../../store/index.ts';
 import {
   clusterLease,
@@ -162,7 +162,7 @@ async function takeTurn(
       return 'ran';
     }
     const operation = parseOperation(await setFinalizer(operations, next, ROTATION_FINALIZER, true));
-    if (isPendingOperation(next)) {
+    if (isPendingOperation(next) || found.source !== undefined) {
       const started = { phase: 'InProgress', reason: 'Starting', message: 'running preflight checks' } as const;
       await store.updateOperation(operation, { status: { ...operation.status, ...started, ...found, conditions: [] } });
     }
@@ -186,11 +186,12 @@ async function prepare(
 ): Promise<Omit<Resolved, 'bundle'>> {
   using view = createClusterView({ store, connections: context.connections, clock: context.clock });
   const { bundle, obstacle, isPreflight, ...found } = await checkStart(context, { store, view }, operation);
-  // Leave a preflight failure to the engine if the operation is pending, since the engine reports it once in the phase
-  // Paused. The same applies if the engine must first pause or retire a node, which it does before preflight.
-  const isEngines =
-    isPendingOperation(operation) || operation.spec.paused || pendingRetirements(parseOperation(operation)).length > 0;
-  if (obstacle && !(isPreflight && isEngines)) return { obstacle };
+  // The engine reports a new operation's preflight failure, unless that would store the keys of its source Secret.
+  const isNew = isPendingOperation(operation) && !lacksSourceCopy(operation);
+  // The engine also pauses an operation, or retires a node, before its preflight.
+  const isEngines = isNew || operation.spec.paused || pendingRetirements(parseOperation(operation)).length > 0;
+  if (obstacle && !isPreflight) return { obstacle };
+  if (obstacle && !isEngines) return { obstacle: { ...obstacle, phase: 'Paused' } };
   // Save a copy of the source bundle, because its Secret is never read again.
   if (bundle) await saveSourceBundle(store, bundle);
   return found;

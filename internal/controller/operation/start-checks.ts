@@ -8,7 +8,7 @@ import { waysOut } from '../../operations/admission/ways-out.ts';
 import type { ClusterContext, ClusterView } from '../../operations/cluster-view.ts';
 import { declareSharedKey, policyForKey } from '../../operations/policy/leak.ts';
 import { revisionAfterLeak } from '../../rotation/keys/pair.ts';
-import { isLeakResponse } from '../../rotation/queue.ts';
+import { isLeakResponse, lacksSourceCopy } from '../../rotation/queue.ts';
 import { type KubernetesStore, parseOperation } from '../../store/kubernetes/index.ts';
 import { sharedSecretProblem } from '../cluster/shared-secret.ts';
 import type { ControllerContext } from '../context.ts';
@@ -39,8 +39,9 @@ export async function checkStart(
     (await reusedName({ store, view }, resource)) ??
     (isPendingOperation(resource) ? await leaveKeyToPair({ store, view, clock }, asked) : undefined);
   if (early) return { obstacle: early };
-  // An operation that is no longer pending already has its copy of the source bundle.
-  const resolved = isPendingOperation(resource) ? await resolveTargets(store, asked, clock) : {};
+  // The targets are fixed once the engine has run the operation.
+  const isUnresolved = isPendingOperation(resource) || lacksSourceCopy(resource);
+  const resolved = isUnresolved ? await resolveTargets(store, asked, clock) : {};
   if (resolved.obstacle) return resolved;
   const move = { kind: 'rotate', operation: asStarted(asked, resolved), source: resolved.bundle } as const;
   const facts = factsOf({ store, view, clock, settings });

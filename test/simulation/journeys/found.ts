@@ -790,4 +790,25 @@ export const FOUND: Readonly<Record<string, Journey>> = {
       { do: 'lose-store' },
     ],
   },
+  'a leak response to a supplied bundle is repeated after an import': {
+    seed: 8326,
+    store: 'controller',
+    cluster: { controlPlanes: 1, workers: 1, version: '1.14.1', shape: 'typed' },
+    steps: [
+      { do: 'power-off', node: 'w1' },
+      { do: 'leak', only: ['kubernetes'], to: 1, triesFirst: true, excludes: true },
+      { do: 'lose-store' },
+      { do: 'repeat' },
+    ],
+  },
+  'a second operation to the same Secret is refused, and a newer operation completes': {
+    seed: 51,
+    store: 'controller',
+    cluster: { controlPlanes: 1, workers: 0, version: '1.14.1', shape: 'typed' },
+    steps: [
+      { do: 'rotate', only: ['talos-token'], to: 1, stop: { applies: 1, laterMs: 0 } },
+      { do: 'use-export' },
+      { do: 'repeat', stop: { applies: 1, laterMs: 0 } },
+    ],
+  },
 };

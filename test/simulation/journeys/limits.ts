@@ -76,19 +76,4 @@ export const LIMITS: Readonly<Record<string, { readonly check: string; readonly 
       isFrugal: true,
     },
   },
-  // The controller copies the source bundle before the preflight refuses it.
-  'a leak response to a supplied bundle is repeated after an import': {
-    check: 'refusal-changes-nothing',
-    journey: {
-      seed: 8326,
-      store: 'controller',
-      cluster: { controlPlanes: 1, workers: 1, version: '1.14.1', shape: 'typed' },
-      steps: [
-        { do: 'power-off', node: 'w1' },
-        { do: 'leak', only: ['kubernetes'], to: 1, triesFirst: true, excludes: true },
-        { do: 'lose-store' },
-        { do: 'repeat' },
-      ],
-    },
-  },
 };

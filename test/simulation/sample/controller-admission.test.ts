@@ -1,5 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { storeConfiguration } from '../../../internal/simulator/index.ts';
+import { objectsOf, SECRET } from '../../../internal/store/kubernetes/index.ts';
+import { differingTargets } from '../../../pkg/bundle/index.ts';
+import { OWN_BUNDLES } from '../journeys/cluster.ts';
 import { CLUSTER } from '../journeys/controller/management.ts';
 import { aManagedCluster } from './managed-cluster.ts';
 
@@ -62,5 +65,37 @@ describe('a response to a leak', () => {
 
     await cluster.until('leak', 'Completed');
     expect(await operations.get('planned')).toMatchObject({ spec, status: { phase: 'Completed' } });
+  });
+});
+
+describe('a refused rotation to a Secret', () => {
+  const to = (name) => ({ targets: ['talos-token'], to: { secretRef: { name } } });
+
+  it('stores no copy of the Secret, and completes once the Secret is corrected', async () => {
+    const cluster = await aManagedCluster();
+    const { store, client } = cluster.management;
+    const secrets = objectsOf(client, SECRET, CLUSTER.namespace);
+    await cluster.rotate('first', to('own-1'));
+    await cluster.until('first', 'Completed');
+    await cluster.rotate('second', { targets: ['talos-token'] });
+    await cluster.until('second', 'Completed');
+
+    await cluster.rotate('again', to('own-1'));
+
+    expect((await cluster.until('again', 'SourceRefused')).phase).toBe('Paused');
+    expect((await store.listDocuments()).join()).not.toContain('source-');
+    expect((await cluster.ichor('operation explain')).stdout).toContain('has used this secret before');
+    await secrets.patch('own-1', { data: (await secrets.get('own-2')).data });
+    await cluster.until('again', 'Completed');
+    expect(differingTargets((await store.readState()).bundle, OWN_BUNDLES[2])).not.toContain('talos-token');
+  });
+
+  it('offers the command that deletes it, unless it responds to a leak', async () => {
+    const cluster = await aManagedCluster();
+    await cluster.rotate('planned', to('missing'));
+    await cluster.rotate('leak', { ...to('missing'), compromised: true });
+
+    expect((await cluster.until('planned', 'SourceRefused')).advice).toContain('delete talosoperation planned');
+    expect((await cluster.until('leak', 'SourceRefused')).advice).not.toContain('delete talosoperation');
   });
 });
