@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 
 const CHECKS = join(import.meta.dirname, '../simulation/journeys/checks');
 
-it.each(readdirSync(CHECKS))('the check %s imports no test code that knows the simulated user actions', (name) => {
+it.each(readdirSync(CHECKS))('the simulation check %s imports only product code and other checks', (name) => {
   const imports = [...readFileSync(join(CHECKS, name), 'utf8').matchAll(/from '([^']+)'/g)].map(([, path]) => path);
 
   expect(imports.filter((path) => !/^(\.\/[\w-]+\.ts$|(\.\.\/){4}(api|pkg|internal)\/)/.test(path))).toEqual([]);

@@ -5,7 +5,7 @@ function aFrame(id: number, url: string, hitCount: number, children: number[] = 
   return { id, hitCount, children, callFrame: { url, functionName: '', scriptId: '', lineNumber: 0, columnNumber: 0 } };
 }
 
-it('attributes CPU time in a shared package to its caller, and the rest to the simulator', () => {
+it("a CPU profile counts time in a shared package as Ichor's or the simulator's, depending on which called the package", () => {
   const nodes = [
     aFrame(1, '', 40, [2]),
     aFrame(2, 'ichor/internal/engine/observe/observe.ts', 20, [3]),

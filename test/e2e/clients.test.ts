@@ -24,7 +24,7 @@ const NEEDS = { tools: ['machined', 'talosctl', 'kubectl'], root: true, linux: t
 const LONG_MS = 900_000;
 
 describeReal('a rotation of a 1+1 cluster with external clients', NEEDS, () => {
-  it('lists the clients, waits until each switches credentials or is waived, and reports backdoor access', async () => {
+  it('lists the clients that use old credentials, and waits until each has switched or the user waives it', async () => {
     await using cluster = await talosCluster({ controlPlanes: 1, workers: 1, name: 'clients' });
     await using directory = await operatorDirectory(cluster);
     const home = directory.path;

@@ -28,7 +28,7 @@ const NEEDS = { tools: ['machined', 'talosctl', 'kubectl'], root: true, linux: t
 const POLL = { timeout: 90_000, interval: 1_000 };
 
 // These tests run in order, and each leaves its changes in the cluster.
-describeReal('join secrets and the leak check on one control plane', NEEDS, () => {
+describeReal('secrets on a cluster with one control plane', NEEDS, () => {
   const connections = createConnections({});
   let cluster: TalosCluster;
   let secretsYaml: string;
@@ -51,13 +51,13 @@ describeReal('join secrets and the leak check on one control plane', NEEDS, () =
     await cluster?.[Symbol.asyncDispose]();
   });
 
-  it('the check finds that the cluster accepts its own nine secrets, and none from another bundle', async () => {
+  it('the test helper that tries leaked secrets finds that all nine current secrets work, and none from another bundle', async () => {
     expect(workingSecrets(await tryLeakedSecrets(cluster, secretsYaml))).toEqual(NINE_SECRETS);
     const other = await output(toolPath('talosctl'), ['gen', 'secrets', '-o', '-']);
     expect(workingSecrets(await tryLeakedSecrets(cluster, other))).toEqual([]);
   });
 
-  it('probes accept only the current join tokens, and the loaded join secrets match the bundle', async () => {
+  it("trustd and the API server accept only the current join tokens, and the node's join secrets match the bundle", async () => {
     const { bundle } = document;
     const other = Secret.of('token', 'abcdef.0123456789abcdef');
     const trust = [bundle.talos.certificate, bundle.kubernetes.certificate];
@@ -77,7 +77,7 @@ describeReal('join secrets and the leak check on one control plane', NEEDS, () =
     await expect(joinWorker(cluster, cluster.secretsFile)).resolves.toMatchObject({ name: 'w1' });
   });
 
-  it('restores join secrets that were changed on the worker', async () => {
+  it('`ichor config apply` restores join secrets that were changed on a worker', async () => {
     await using directory = await operatorDirectory(cluster);
     const ichor = async (line: string): Promise<string> => {
       const started = startIchor([...line.split(' '), '--dir', directory.path], { home: directory.path });

@@ -50,7 +50,7 @@ export function keyRotationSuite(cluster: () => TalosCluster): void {
 
     afterAll(() => directory?.[Symbol.asyncDispose]());
 
-    it('survives a kill in every stage without a failed request', { timeout: 1_500_000 }, async () => {
+    it('loses no write when Ichor is killed in every stage', { timeout: 1_500_000 }, async () => {
       const { apiServers: servers, kubeconfigFile, secretsFile } = cluster();
       const before = await encryptionSecretIn(secretsFile);
       const credentials = kubeconfigCredentials(await readFile(kubeconfigFile, 'utf8'));

@@ -32,7 +32,7 @@ describe('the scan for key bytes', () => {
   });
 });
 
-describe('the scan of a cluster directory', () => {
+describe('the scan of a cluster directory for leaked key bytes', () => {
   /** A directory with a key in its talosconfig, and a program that leaks it. */
   async function leaking(folder: string, leak: string) {
     const { key } = await createCa('talos', { now: Date.parse('2026-01-01T00:00:00Z') });
@@ -45,7 +45,7 @@ describe('the scan of a cluster directory', () => {
     return { key: key.expose(), ended: startIchor([], { home: folder, program }).ended };
   }
 
-  it('finds the keys in key files, and collects the files meant for people to read', async () => {
+  it('reads the keys to search for from the key files, and selects files such as operation records to search', async () => {
     await using folder = await folderOf({});
     const { key, ended } = await leaking(folder.path, 'process.exitCode = 3;');
 

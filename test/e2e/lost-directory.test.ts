@@ -22,7 +22,7 @@ import { followKubeconfig } from './observed-rotation.ts';
 const UNATTENDED = '--yes --follow --settle 5s';
 
 describeReal('a cluster directory deleted in mid-rotation', { tools: RIG_TOOLS, root: true, linux: true }, () => {
-  it('can be imported again from the nodes, and no earlier secret works after the command that Ichor advises', {
+  it('is rebuilt by `ichor cluster import`, and the advised command then revokes every old secret', {
     timeout: 3_000_000,
   }, async () => {
     await using stack = new AsyncDisposableStack();

@@ -8,7 +8,7 @@ for (const scenario of SCENARIOS) {
     scenario.page,
     { tools: scenario.tools ?? [], programs: scenario.screenshot ? ['chromium'] : [] },
     () => {
-      it('matches the real output of its commands; run "npm run generate:output" if this fails', {
+      it('the docs show the real output of their commands; run "npm run generate:output" if this fails', {
         timeout: 3_600_000,
       }, async () => {
         const { stored, fresh } = await generate(scenario);

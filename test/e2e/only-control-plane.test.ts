@@ -15,7 +15,7 @@ import { terminalIn } from './terminal.ts';
 const ROTATE = 'cluster rotate --all --compromised --yes --follow --settle 2s';
 
 describeReal('a sole control plane destroyed in mid-rotation', { tools: RIG_TOOLS, root: true, linux: true }, () => {
-  it('is restored from the earlier backup, and no old secret works at the end', { timeout: 2_400_000 }, async () => {
+  it('is restored from a pre-rotation backup, and the rotation then completes', { timeout: 2_400_000 }, async () => {
     await using stack = new AsyncDisposableStack();
     const cluster = stack.use(await talosCluster({ controlPlanes: 1, workers: 0, name: 'only10' }));
     const directory = stack.use(await operatorDirectory(cluster));

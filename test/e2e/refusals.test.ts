@@ -7,7 +7,7 @@ import { describeReal } from '../support/real.ts';
 import { etcdHealth, TLS_REFUSAL, tryEtcdClient, tryFrontProxy } from './refusals.ts';
 
 // The probes that verify a finished rotation must be able to distinguish an accepted certificate from a refused one.
-describeReal('the probe with an old client certificate, against one etcd', { tools: ['etcd', 'etcdctl'] }, () => {
+describeReal('the test probes, against one etcd', { tools: ['etcd', 'etcdctl'] }, () => {
   let old: CertificateAndKey;
   let present: CertificateAndKey;
 
@@ -16,7 +16,7 @@ describeReal('the probe with an old client certificate, against one etcd', { too
     present = await createCa('etcd', { now: Date.now() });
   });
 
-  it('distinguishes an etcd that dropped the old CA from one that still trusts it', async () => {
+  it('use an old client certificate to tell an etcd that dropped the old CA from one that still trusts that CA', async () => {
     for (const [trusted, oldAccepted] of [
       [[present], false],
       [[present, old], true],
@@ -31,7 +31,7 @@ describeReal('the probe with an old client certificate, against one etcd', { too
     }
   }, 300_000);
 
-  it('passes the health check for a running member, and fails it for an absent one', async () => {
+  it('report a running member as healthy, and fail if one of the endpoints is unreachable', async () => {
     await using etcd = await etcdTrusting([present], present);
     await untilServing(etcd.url, present);
     const nobody = `https://127.0.0.1:${await freePort()}`;

@@ -77,7 +77,7 @@ describeReal(
 
     afterAll(() => stack.disposeAsync());
 
-    it('completes with a replacement control plane and without the worker, and loses no write', {
+    it('completes with a replacement control plane while a worker is excluded, and loses no write', {
       timeout: 3_000_000,
     }, async () => {
       const kubeconfig = join(directory.path, 'kubeconfig');
@@ -113,7 +113,7 @@ describeReal(
       expect(rotation.output()).toContain('w1 was left out');
     });
 
-    it('leaves three voting members, and every Secret readable through each', async () => {
+    it('leaves three voting etcd members, and every Secret readable through each API server', async () => {
       const members = await cluster.talosctl(['etcd', 'members']);
       expect(members.stdout.split('\n').filter((line) => /:2379.*false/.test(line))).toHaveLength(3);
       for (const server of cluster.apiServers) {

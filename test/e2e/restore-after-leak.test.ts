@@ -47,11 +47,11 @@ describeReal('restoring a backup from before a leak', { tools: RIG_TOOLS, root: 
 
   afterAll(() => stack.disposeAsync());
 
-  it('the access review omits the certificates that the kubelets requested during the rotation', () => {
+  it('follows a leak response that does not report renewed kubelet certificates as new access', () => {
     expect(summary).toContain('The access list did not change during the rotation.');
   });
 
-  it('brings leaked secrets back, and the status says so', { timeout: 1_200_000 }, async () => {
+  it('revives leaked secrets, which `ichor cluster status` reports', { timeout: 1_200_000 }, async () => {
     await recoverFromBackup(cluster, ichor, backup);
     await cluster.healthy();
 
@@ -62,7 +62,7 @@ describeReal('restoring a backup from before a leak', { tools: RIG_TOOLS, root: 
     expect(status).toMatch(/bootstrap-token: an old token[\s\S]*still trusts the old CA[\s\S]*has a retired key/);
   });
 
-  it('leaves no leaked secret working after config apply', { timeout: 1_200_000 }, async () => {
+  it('leaves no leaked secret working after `ichor config apply`', { timeout: 1_200_000 }, async () => {
     await ichor('config apply --yes');
 
     await expectHealthy(cluster);
@@ -71,7 +71,7 @@ describeReal('restoring a backup from before a leak', { tools: RIG_TOOLS, root: 
     expect(await ichor('cluster status --check')).toContain('no drift');
   });
 
-  it('reads every Secret back, with the bundle unchanged', async () => {
+  it('recovers every Secret, and leaves the rotated bundle unchanged', async () => {
     expect(Object.keys(before.secrets).length).toBeGreaterThanOrEqual(50);
     expect(await readSecrets(cluster)).toEqual(before.secrets);
     expect(await bundle()).toBe(rotated);

@@ -122,7 +122,7 @@ export function rotateAllSuite(given: () => TalosCluster): void {
       expect(await workloads.pings('reload')).toBe(true);
     });
 
-    it('keeps an in-cluster client working if it reloads its CAs', async () => {
+    it('keeps an in-cluster client working if that client reloads its CAs', async () => {
       await waitFor('a request that succeeds', 60_000, async () => {
         return (await workloads.client('reload')).failuresInARow === 0;
       });

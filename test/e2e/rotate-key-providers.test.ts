@@ -89,7 +89,7 @@ describeReal(
       );
     });
 
-    it('moves back to a local key for every resource, with a patch that talosctl turns into the same rules', async () => {
+    it("moves from KMS to a local key, and writes a patch from which talosctl generates the node's encryption rules", async () => {
       await ichor('cluster rotate-key --yes --provider aesgcm --resources *.*');
       await directory.handBack();
 
@@ -99,7 +99,7 @@ describeReal(
       expect(layoutDigest(readLayout(generated, 'generated'))).toBe(layoutDigest(readLayout(running, 'cp1')));
     });
 
-    it('removes a key that encrypted every resource', async () => {
+    it('leaves no object under an aesgcm key that encrypted every resource, after a move to secretbox', async () => {
       expect(await ichor('cluster rotate-key --yes -o json --provider secretbox')).toContain('0 objects under aesgcm');
     });
   },

@@ -14,7 +14,7 @@ const NEEDS = { tools: ['machined', 'talosctl', 'kubectl', 'kube-proxy'], progra
 const SERVER_TLS_BOOTSTRAP = 'apiVersion: v1alpha1\nkind: KubeletConfig\nconfig:\n  serverTLSBootstrap: true\n';
 
 describeReal('the default restart policy on a 1+1 cluster with serverTLSBootstrap and no approver', NEEDS, () => {
-  it('waits until the CSR of the first worker is approved, and lists the workloads that were not restarted', async () => {
+  it("makes a Kubernetes CA rotation wait until the worker's CSR is approved, and list the workloads left to restart", async () => {
     const patches = { controlPlane: [KUBE_PROXY_PATCH], worker: [SERVER_TLS_BOOTSTRAP] };
     await using cluster = await talosCluster({ controlPlanes: 1, workers: 1, name: 'serving', patches });
     await deployWorkloads(cluster);

@@ -17,7 +17,7 @@ const TARGETS = ['kubernetes', 'talos-token', 'bootstrap-token', 'cluster-identi
 const ROTATE = `cluster rotate --only ${TARGETS.join()} --yes --settle 5s`;
 
 describeReal('stale copies of a cluster directory (1+1 nodes)', { tools: RIG_TOOLS, root: true, linux: true }, () => {
-  it('cannot bring an old secret back, and the current directory repairs a control plane that has its old config', async () => {
+  it('cannot put an old secret back on the nodes after a rotation from the current directory', async () => {
     await using cluster = await talosCluster({ controlPlanes: 1, workers: 1, name: 'copies11' });
     await using directory = await operatorDirectory(cluster);
     const configOf = async (name) => String(await cluster.machine(name).readFile('/system/state/config.yaml'));

@@ -178,7 +178,7 @@ describeReal(
       await expectOldRefused(cluster, before, CA_TARGETS);
     }, 300_000);
 
-    it('warns of downtime, and evicts pods that cannot roll out, once for the new CA and once for the new key', async () => {
+    it('warns of downtime, and evicts pods that cannot roll out, once for the new CA and once for the new service-account key', async () => {
       const evictions = readAudit(directory.path)
         .filter(({ phase, message }) => phase === 'before' && message.includes('so Ichor evicts'))
         .map(({ stage, message }) => `${stage} ${/Deployment\/(\w+)/.exec(message)?.[1]}`);
@@ -201,7 +201,7 @@ describeReal(
       expect(lifts).toBeGreaterThanOrEqual(2);
     });
 
-    it('reads every Secret under a config that is generated from the new bundle, with the key named key1', async () => {
+    it('leaves every Secret readable under a config regenerated from the new bundle that names the encryption key key1', async () => {
       const [oldKey, newKey] = [oldBundle, await readFile(cluster.secretsFile, 'utf8')].map(secretboxOf);
       expect(newKey === oldKey).toBe(false);
       const withNewKey = (argument: string): string => argument.replace(oldKey ?? '', newKey ?? '');

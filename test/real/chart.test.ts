@@ -170,7 +170,7 @@ describeReal('the Helm chart', { programs: ['helm', 'promtool'] }, () => {
     await expect(render(value)).rejects.toThrow(new RegExp(`exit code 1[^]*${named}`));
   });
 
-  it('fires each alert once for two replicas, and only on its condition', async () => {
+  it('has alerts that fire only on their own condition, without duplicates when two replicas report the metrics', async () => {
     const { spec } = (await render(...EVERYTHING)).get('PrometheusRule');
     // Each case is a namespace, numbered from 0.
     const tests = Object.entries(ALERTS).map(([alert, cases]) => ({
@@ -222,7 +222,7 @@ describeReal('the Helm chart', { programs: ['helm', 'promtool'] }, () => {
     expect(await output('promtool', ['check', 'rules', 'rules.json'], { cwd: folder.path })).toContain('9 rules found');
   });
 
-  it('runs an image that starts the same way from the Containerfile and from npm run image', () => {
+  it('runs an image with the same user, environment and command whether the Containerfile or `npm run image` builds it', () => {
     expect(read('Containerfile').replaceAll('", "', '","').trimEnd().split('\n').slice(-4)).toEqual([
       `USER ${CONTAINER.User}`,
       `ENV ${CONTAINER.Env[0]}`,

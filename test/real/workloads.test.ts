@@ -38,7 +38,7 @@ describeReal("Ichor's handling of workloads, on a real control plane", { tools: 
   });
   afterAll(() => plane[Symbol.asyncDispose]());
 
-  it('protects the root CA bundle from kube-controller-manager, but allows new namespaces and cleanup', async () => {
+  it('stops kube-controller-manager from overwriting the root CA bundle, but lets it publish the CA in new namespaces', async () => {
     const single = { namespace: 'default', pem: plane.kubernetesCa.certificate.pem, bundledAt: 'now' };
     const pem = writeCertificates([plane.kubernetesCa.certificate, plane.aggregatorCa.certificate]);
     await expect.poll(() => certificatesIn('default'), PATIENT).toBe(1);

@@ -37,7 +37,7 @@ describe('the cache of artefacts', () => {
 
   const logged = () => readFileSync(log, 'utf8');
 
-  it('builds an artefact once when two processes race, and both get all of it', async () => {
+  it('builds an artefact once when two processes race, and both processes get the complete artefact', async () => {
     const first = builder('pins-1', 500);
     const second = builder('pins-1', 500);
 
@@ -127,7 +127,7 @@ describe('the cache directory', () => {
   it.each([
     [{ ICHOR_CACHE: '/a', XDG_CACHE_HOME: '/b' }, '/a'],
     [{ XDG_CACHE_HOME: '/b' }, '/b/ichor'],
-  ])('with the environment %o is %s', (env, directory) => {
+  ])('follows ICHOR_CACHE, or else XDG_CACHE_HOME: %o gives %s', (env, directory) => {
     expect(cacheDirectory(env)).toBe(directory);
   });
 });

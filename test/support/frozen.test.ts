@@ -8,7 +8,7 @@ describe.runIf(process.platform === 'linux')('isFrozen', () => {
 
   afterEach(() => child.kill('SIGKILL'));
 
-  it('is true once all threads of a process have stopped, and false after it continues', async () => {
+  it('is true once all threads of a process have stopped, and false after the process resumes', async () => {
     // The child has the usual Node.js threads, plus two that run a busy loop.
     const busy = "new (require('node:worker_threads').Worker)('for (;;);', { eval: true });";
     child = spawn(process.execPath, ['-e', `${busy}${busy}console.log('up');`], {

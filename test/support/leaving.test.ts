@@ -93,7 +93,7 @@ describe('the cleanup of a test program', () => {
     });
   });
 
-  it('waits for a resource that is still being created to be cancelled', async () => {
+  it('waits, after a signal, until the creation of an unfinished resource is cancelled', async () => {
     expect(await told('making', { working: 'SIGTERM' })).toEqual({
       code: 143,
       lines: ['working', taking('SIGTERM'), 'given up: directory', 'gone: cluster'],
@@ -135,7 +135,7 @@ describe('the cleanup of a test program', () => {
   });
 });
 
-describe('unlessAborted', () => {
+describe('unlessAborted, which waits for a promise until an abort signal fires', () => {
   it('resolves with the result, or rejects with the reason of the abort signal', async () => {
     const told = new AbortController();
     const never = new Promise<never>(() => undefined);

@@ -102,7 +102,7 @@ export function storeContract(open: (bundle: Uint8Array) => Promise<StorePair>):
   }
   const newIdentity = (): BundleReplacements => ({ join: newJoinSecrets(['cluster-identity']) });
 
-  it('replaces join secrets and a key in one write that can be repeated', async () => {
+  it('replaces join secrets and the encryption key in one write, and changes nothing if that write is repeated', async () => {
     const join = newJoinSecrets(['talos-token', 'bootstrap-token']);
     const replacements = { join, 'etcd-encryption': createEncryptionKey('secretbox', 'key2') };
     const before = joinSecretsOf(await rotate(replacements, 'Archive'));
@@ -112,7 +112,7 @@ export function storeContract(open: (bundle: Uint8Array) => Promise<StorePair>):
     expect((await other.readArchive()).map(joinSecretsOf)).toEqual([before]);
   });
 
-  it('opens every archive after the cluster identity has changed twice', async () => {
+  it('can read every archived bundle after the cluster identity has changed twice', async () => {
     await rotate({ talos: await aNewCa('talos') }, 'Archive');
     const first = await rotate(newIdentity(), 'Archive');
     const second = await rotate(newIdentity(), 'Archive');
@@ -123,7 +123,7 @@ export function storeContract(open: (bundle: Uint8Array) => Promise<StorePair>):
     expect((await readClusterIdDigests(other, bundle))[0]).toBe(clusterIdDigest(first));
   });
 
-  it('returns no archived bundle after a leaked bundle is removed, and keeps only its etcd backup key', async () => {
+  it('keeps only the etcd backup key of a leaked bundle that a rotation removes, and returns no archived bundle', async () => {
     await rotate({ 'etcd-encryption': createEncryptionKey('secretbox', 'key2') }, 'Archive');
     const leaked = await rotate({ ...newIdentity(), talos: await aNewCa('talos') }, 'Remove');
     await retireBackupKey(holder, leaked);
@@ -137,7 +137,7 @@ export function storeContract(open: (bundle: Uint8Array) => Promise<StorePair>):
     for (const value of [leaked.clusterId, leaked.clusterSecret.expose()]) expect(stored).not.toContain(value);
   });
 
-  it('replaces the service-account key', async () => {
+  it('replaces the service-account key in the stored bundle', async () => {
     const key = await createServiceAccountKey();
     await holder.replaceBundle(bundleFingerprint((await other.readState()).bundle), { 'service-account': key });
     expect((await other.readState()).bundle.serviceAccount.fingerprint).toBe(key.fingerprint);
@@ -224,7 +224,7 @@ export function storeContract(open: (bundle: Uint8Array) => Promise<StorePair>):
     expect(await other.readAudit()).toEqual({ entries, torn: 0 });
   });
 
-  it('reports a missing credential', async () => {
+  it('reports the talosconfig as missing if none is stored', async () => {
     await expect(other.readTalosconfig()).rejects.toMatchObject({ kind: 'missing' });
     expect(await other.readCredential('talosconfig')).toBeUndefined();
   });

@@ -11,7 +11,7 @@ describe('the temporary directory of a test run', () => {
     expect(basename(tmpdir())).toMatch(/^ichor-tests-/);
   });
 
-  it('is removed with its contents, which are reported', async () => {
+  it('is removed with any leftover files, whose names are reported', async () => {
     await using parent = await folderOf({});
     const directory = makeTemporaryDirectory(parent.path);
     writeFileSync(join(directory.path, 'forgotten'), '');

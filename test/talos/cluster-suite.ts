@@ -136,7 +136,7 @@ export function rigClusterSuite(given: () => TalosCluster): void {
       expect(machine.isHeld()).toBe(false);
     }, 900_000);
 
-    it('a node whose network is cut is unreachable, keeps running, and returns when it is restored', async () => {
+    it('a node whose network is cut is unreachable, keeps running, and returns when the network is restored', async () => {
       const machine = cluster.machine('cp3');
       const before = machine.bootId();
 
@@ -151,7 +151,7 @@ export function rigClusterSuite(given: () => TalosCluster): void {
     });
 
     it.each(['kube-apiserver', 'etcd', 'kubelet', 'apid', 'machined'])(
-      '%s can be frozen and thawed',
+      'the test harness can suspend and resume the %s process on a node',
       async (program) => {
         const machine = cluster.machine('cp3');
 

@@ -67,7 +67,7 @@ export function workloadsSuite(given: () => TalosCluster): void {
       expect(stats.lastRefusal).toBe('no front-proxy client certificate');
     });
 
-    it('a disruption budget lets one of two replicas go at a time', async () => {
+    it('a disruption budget allows the eviction of only one of two replicas at a time', async () => {
       const pdb = ['-n', workloads.namespace, 'get', 'pdb', 'web', '-o', 'jsonpath={.status.disruptionsAllowed}'];
 
       await waitFor('both replicas', 120_000, async () => (await cluster.kubectl(pdb)).stdout === '1');

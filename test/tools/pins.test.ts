@@ -86,7 +86,7 @@ describe('an edit of the Talos source', () => {
   it.each([
     ['is not there', 'x = Upgrade\n', 0],
     ['is there twice', 'Reboot|Shutdown\nReboot|Shutdown\n', 2],
-  ])('refuses a text that %s', async (_case, text, times) => {
+  ])('fails unless the text to replace occurs exactly once: the text %s', async (_case, text, times) => {
     writeFileSync(join(source, 'mode.go'), text);
 
     await expect(applyEdit(source, edit)).rejects.toThrow(

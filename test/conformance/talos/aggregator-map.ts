@@ -37,7 +37,7 @@ export function aggregatorMapConformance(subject: () => Subject): void {
     };
     const both = () => prints([ca.old.certificate, ca.new.certificate])?.toSorted();
 
-    it('holds both CAs as soon as one API server accepts the new CA', async () => {
+    it('holds the old and the new aggregator CA as soon as one API server accepts the new CA', async () => {
       await restart(subject().first, 'Accepting');
       await using api = await apiServerOf(subject().first);
 

@@ -48,7 +48,7 @@ export function applyConformance(subject: () => Subject): void {
     });
   });
 
-  describe('a staged change', PATIENT, () => {
+  describe('a staged config change', PATIENT, () => {
     it('is persistent but not active, and is discarded by a later apply of the active config', async () => {
       const { first } = subject();
       const active = await current(first);
@@ -133,7 +133,7 @@ export function applyConformance(subject: () => Subject): void {
     });
   });
 
-  describe('concurrent applies', PATIENT, () => {
+  describe('concurrent config applies to one node', PATIENT, () => {
     it('run one after the other, or are refused because one is in progress', async () => {
       const { first } = subject();
       const config = await current(first);
@@ -162,7 +162,7 @@ export function applyConformance(subject: () => Subject): void {
 
 /** Tests the response to a dry run in each mode and for each kind of change. It does not change the node. */
 export function dryRunConformance(subject: () => Subject): void {
-  describe('a dry run', PATIENT, () => {
+  describe('a dry run of a config apply', PATIENT, () => {
     it.each<ApplyMode>(['AUTO', 'NO_REBOOT', 'STAGED', 'TRY'])(
       'in mode %s reports no changes for an unchanged config',
       async (mode) => {
@@ -189,7 +189,7 @@ export function dryRunConformance(subject: () => Subject): void {
     });
 
     it.each<ChangeKind>(['talos', 'kubernetes', 'etcd', 'kubernetes-aggregator', 'service-account', 'etcd-encryption'])(
-      'of a %s change gives the usual answer in each mode, so it cannot predict a reboot',
+      'never predicts a reboot for a change of the %s secret, in any apply mode that Talos accepts',
       async (kind) => {
         const { first, target } = subject();
         const rendered = await accepting(first, await changeOf(kind, target.bundle));

@@ -108,7 +108,7 @@ export function callsConformance(subject: () => Subject): void {
       expect(one.expose()).toContain(Buffer.from(target.bundle.kubernetes.certificate.pem).toString('base64'));
     });
 
-    it('an issued client certificate has the requested role and can read', async () => {
+    it('a client certificate issued for os:reader has that role and can read resources', async () => {
       const { first, target } = subject();
       const issued = await first.issueClient({ roles: ['os:reader'], ttlMs: 3_600_000 });
       const reader = createTalosMachine({ name: first.name, address: first.address, ...issued });

@@ -26,7 +26,7 @@ const NAME = 'extra.example';
  * restart.
  */
 export function clusterFieldsConformance(subject: () => Subject): void {
-  describe('changing cluster fields', PATIENT, () => {
+  describe('changing cluster settings in a machine config', PATIENT, () => {
     const served = async (port: number) => {
       const { first, target } = subject();
       const trust = [target.bundle.talos.certificate, target.bundle.kubernetes.certificate];
@@ -47,7 +47,7 @@ export function clusterFieldsConformance(subject: () => Subject): void {
       return { server: kubeconfig.clusters[0].cluster.server, token: kubeconfig.users[0].user.token };
     };
 
-    it('a new bootstrap token updates the Kubernetes resources and restarts the kubelet with it', async () => {
+    it("a new bootstrap token updates Talos's Kubernetes resources and restarts the kubelet with that token", async () => {
       await seeRow(subject().first, {
         edit: ({ main }) => main.setIn(['cluster', 'token'], 'second.0123456789abcdef'),
         moves: [...KUBERNETES_ROW, ...KUBELET],
@@ -75,7 +75,7 @@ export function clusterFieldsConformance(subject: () => Subject): void {
       });
     });
 
-    it('a new API server SAN is served, and updates the Kubernetes resources but not the kubelet', async () => {
+    it('a new API server SAN appears in the served certificate, without affecting the kubelet', async () => {
       const { first, target } = subject();
       await seeRow(first, {
         edit: (documents) => setValue(documents, 'apiServerSans', [NAME]),

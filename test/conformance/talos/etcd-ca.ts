@@ -61,7 +61,7 @@ export function etcdCaConformance(subject: () => Subject): void {
         [ETCD_TRUST_FILE, API_SERVER_TRUST_FILE].map(async (path) => (await machine.readFile(path)).toString()),
       );
 
-    it('the Accepting stage reissues certificates from the old CA, writes both CAs to disk and restarts nothing', async () => {
+    it('the Accepting stage reissues certificates from the old CA, writes the old and new CA to disk and restarts nothing', async () => {
       const both = ca.old.certificate.pem + ca.new.certificate.pem;
       for (const machine of subject().controlPlanes) {
         const effects = await effectOf(machine, PKI_KINDS, {
@@ -86,7 +86,7 @@ export function etcdCaConformance(subject: () => Subject): void {
       expect(found).toMatchObject({ verdict: 'untrusted-client' });
     });
 
-    it('a rolling reboot makes every etcd accept clients of both CAs', async () => {
+    it('a rolling reboot makes every etcd accept clients of the old and the new CA', async () => {
       await roll(subject().controlPlanes);
 
       for (const machine of subject().controlPlanes) {
@@ -95,7 +95,7 @@ export function etcdCaConformance(subject: () => Subject): void {
       }
     });
 
-    it('the Issuing stage makes etcd serve a new certificate on both ports without a reboot, and stay healthy', async () => {
+    it('the Issuing stage makes etcd serve a new certificate on its client and peer ports without a reboot', async () => {
       for (const machine of subject().controlPlanes) {
         const effects = await effectOf(machine, PKI_KINDS, {
           act: () => bring(machine, change, 'Issuing'),
@@ -113,7 +113,7 @@ export function etcdCaConformance(subject: () => Subject): void {
       }
     });
 
-    it('after Dropping, etcd accepts clients of the old CA until it restarts', async () => {
+    it('after the Dropping stage, etcd accepts clients of the old CA until etcd restarts', async () => {
       for (const machine of subject().controlPlanes) {
         const effects = await effectOf(machine, PKI_KINDS, {
           act: () => bring(machine, change, 'Dropping'),
@@ -126,7 +126,7 @@ export function etcdCaConformance(subject: () => Subject): void {
       }
     });
 
-    it('a second rolling reboot makes every etcd refuse clients of the old CA', async () => {
+    it('a rolling reboot after the Dropping stage makes every etcd refuse clients of the old CA', async () => {
       await roll(subject().controlPlanes);
 
       for (const machine of subject().controlPlanes) {

@@ -29,7 +29,7 @@ export function etcdFieldsConformance(subject: () => Subject): void {
       });
     });
 
-    it('a new argument is applied "without a reboot", but does not reach the running etcd', async () => {
+    it('a new etcd argument that is applied without a reboot has no effect on the running etcd', async () => {
       const { first } = subject();
 
       await change(first, (config) =>

@@ -32,7 +32,7 @@ export function keysConformance(subject: () => Subject): void {
     (await subject().first.get(STATIC_POD, { id: component }))?.spec.annotations[`talos.dev/${name}`];
   let before: Footprint;
 
-  describe('service-account keys', PATIENT, () => {
+  describe('service-account settings in a machine config', PATIENT, () => {
     let next: ServiceAccountKey;
 
     beforeAll(async () => {
@@ -54,7 +54,7 @@ export function keysConformance(subject: () => Subject): void {
       controllerManager: parseServiceAccountKey(await file('kube-controller-manager/service-account.key')).fingerprint,
     });
 
-    it('an accepted public key is listed after the public half of the signing key', async () => {
+    it('an added public key comes after the signing key among the keys that the API server accepts', async () => {
       const { first, target } = subject();
       const old = target.bundle.serviceAccount.fingerprint;
       await seeRow(first, {
@@ -68,7 +68,7 @@ export function keysConformance(subject: () => Subject): void {
       });
     });
 
-    it('a new signing key reaches the API server and controller manager, and is listed first', async () => {
+    it('a new signing key reaches the API server and controller manager, and comes first among the accepted keys', async () => {
       const { first, target } = subject();
       const old = target.bundle.serviceAccount;
       await seeRow(first, {
@@ -84,7 +84,7 @@ export function keysConformance(subject: () => Subject): void {
       });
     });
 
-    it('an invalid public key is applied without an error and written to the file', async () => {
+    it("an invalid public key is applied without an error and written to the API server's service-account.pub", async () => {
       const { first } = subject();
       const { config } = await first.configuration('active');
       const broken = '-----BEGIN PUBLIC KEY-----\nAAAA\n-----END PUBLIC KEY-----\n';
@@ -104,7 +104,7 @@ export function keysConformance(subject: () => Subject): void {
       });
     });
 
-    it('issuers and audiences become API server arguments and change its config version', async () => {
+    it("added issuers and audiences become API server arguments and change the pod's config-version annotation", async () => {
       const { first } = subject();
       const issuer = (await first.get(KUBERNETES_ROOT))?.spec.issuerUrl;
       const version = await annotation('kube-apiserver', 'config-version');
@@ -123,7 +123,7 @@ export function keysConformance(subject: () => Subject): void {
     });
   });
 
-  describe('encryption keys', PATIENT, () => {
+  describe('encryption keys in a machine config', PATIENT, () => {
     let one: EncryptionKey;
     let two: EncryptionKey;
 
@@ -148,7 +148,7 @@ export function keysConformance(subject: () => Subject): void {
     };
     const ROW = [...KUBERNETES_ROW, 'EtcdEncryptionConfig'];
 
-    it('are written as configured when a key is added, reordered or removed', async () => {
+    it("reach the API server's encryption config unchanged when a key is added, reordered or removed", async () => {
       const { first } = subject();
       for (const list of [[one], [one, two], [two, one], [two]]) {
         await seeRow(first, {
@@ -167,7 +167,7 @@ export function keysConformance(subject: () => Subject): void {
       });
     });
 
-    it('that are not valid base64 are applied without an error and written to the file', async () => {
+    it("that are not valid base64 are applied without an error and written to the API server's encryption config", async () => {
       const broken = [{ secretbox: { keys: [{ name: 'broken', secret: 'no base64' }] } }];
       await seeRow(subject().first, {
         edit: withRule(broken),
@@ -177,7 +177,7 @@ export function keysConformance(subject: () => Subject): void {
     });
   });
 
-  describe('after key changes', PATIENT, () => {
+  describe('after the service-account and encryption keys change in a machine config', PATIENT, () => {
     it('all three static pods have restarted, and the kubelet has not', async () => {
       const { first } = subject();
 

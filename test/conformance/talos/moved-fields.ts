@@ -64,7 +64,7 @@ const MOVES: Readonly<Record<string, Move>> = {
 
 /** Tests moving unchanged secrets from the legacy document to a typed one. Needs a cluster with a legacy config. */
 export function movedFieldsConformance(subject: () => Subject): void {
-  describe('moving fields from the legacy document to a typed one', PATIENT, () => {
+  describe('moving fields from the legacy machine config document to a typed document', PATIENT, () => {
     it.each(Object.entries(MOVES))('updates the expected resources: %s', async (_name, { fields, document, moves }) => {
       const { first, target } = subject();
       await seeRow(first, {

@@ -28,7 +28,7 @@ export function talosPkiConformance(subject: () => Subject, changes: StagedChang
       return probeTls({ host: first.address, port: 50_000, trust, credentials });
     };
 
-    it('admits clients of both CAs in the Accepting stage, with no restart and no dropped connection', async () => {
+    it('admits clients of the old and the new CA in the Accepting stage, with no restart and no dropped connection', async () => {
       const ca = caOf(await changes.change('talos'));
       expect(await enter(await admin(ca.new))).toMatchObject({
         verdict: 'untrusted-client',
@@ -70,7 +70,7 @@ export function talosPkiConformance(subject: () => Subject, changes: StagedChang
       expect((await first.version()).rbac).toBe(true);
     });
 
-    it('refuses old clients on their next connection after the Dropping stage, as a probe confirms', async () => {
+    it('refuses clients of the old CA on their next connection after the Dropping stage', async () => {
       const { first } = subject();
       const ca = caOf(await changes.change('talos'));
 

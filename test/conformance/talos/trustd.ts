@@ -22,7 +22,7 @@ export function trustdConformance(subject: () => Subject): void {
       return chain[0];
     };
 
-    it('signs a server certificate for a client with the token, without the requested organization', async () => {
+    it('signs a server certificate for a client that has the Talos token, and omits the requested organization from the subject', async () => {
       const { bundle } = subject().target;
 
       const answer = await ask(bundle.trustdToken.expose());
@@ -32,11 +32,11 @@ export function trustdConformance(subject: () => Subject): void {
       expect(prints(answer.accepted)).toEqual(prints([bundle.talos.certificate]));
     });
 
-    it('refuses a wrong token', async () => {
+    it('refuses a certificate request with a wrong Talos token', async () => {
       await expect(ask('wrongg.0123456789abcdef')).rejects.toMatchObject({ code: status.UNAUTHENTICATED });
     });
 
-    it('accepts a new token at once, and the leaves are reissued by the same CA without a restart', async () => {
+    it('accepts only the new Talos token once the config changes, and gets a new server certificate without a restart', async () => {
       const { first, target } = subject();
       const old = target.bundle.trustdToken.expose();
       const before = await Promise.all([served(50_000), served(50_001)]);

@@ -17,7 +17,7 @@ export function workerPkiConformance(subject: () => Subject): void {
     return found;
   };
 
-  describe('a worker accepting a Kubernetes CA', PATIENT, () => {
+  describe('a worker whose config lists a new Kubernetes CA as accepted', PATIENT, () => {
     let change: Change;
 
     it('restarts its kubelet and nothing else', async () => {
@@ -35,7 +35,7 @@ export function workerPkiConformance(subject: () => Subject): void {
       expect(prints(trusted)).toEqual(prints([ca.old.certificate, ca.new.certificate]));
     });
 
-    it('restarts the kubelet again if only the CA order changes, and keeps its client certificate', async () => {
+    it("restarts the kubelet when the old and new CA swap places in the config, and keeps the kubelet's client certificate", async () => {
       const ca = caOf(change);
       const shown = await worker().readFile(KUBELET_CLIENT);
 
@@ -52,11 +52,11 @@ export function workerPkiConformance(subject: () => Subject): void {
     });
   });
 
-  describe('a worker accepting a Talos CA', PATIENT, () => {
+  describe('a worker whose config lists a new Talos CA as accepted', PATIENT, () => {
     let change: Change;
     const accepted = async () => prints((await worker().get(API_CERTIFICATES))?.spec.accepted);
 
-    it('trusts the client CAs of the control plane that signed its certificate, not its own list', async () => {
+    it('does not trust clients of the new CA while no control plane accepts that CA', async () => {
       change = await changeOf('talos', subject().target.bundle);
       const ca = caOf(change);
 
@@ -73,7 +73,7 @@ export function workerPkiConformance(subject: () => Subject): void {
       expect(await accepted()).toEqual(prints([ca.old.certificate]));
     });
 
-    it('trusts the new CA after the control planes accept that CA and the worker requests a new certificate', async () => {
+    it("trusts clients of the new CA once a control plane that accepts that CA has renewed the worker's certificate", async () => {
       const ca = caOf(change);
       for (const machine of subject().controlPlanes) await bring(machine, change, 'Accepting');
       const { config } = await worker().configuration('active');

@@ -78,7 +78,7 @@ describeReal("Ichor's bundle code, checked against talosctl", { tools: ['talosct
       secrets = await genSecrets(contract);
     });
 
-    it('reads the output of gen secrets, and writes it back byte for byte, also from its parts', async () => {
+    it('reads the output of `talosctl gen secrets` and writes it back byte for byte, even when rebuilt from the parsed values', async () => {
       const document = await openBundle(secrets, { path: 'secrets.yaml' });
 
       expect(document.bundle.talos.certificate.subject).toBe('O=talos');
@@ -88,7 +88,7 @@ describeReal("Ichor's bundle code, checked against talosctl", { tools: ['talosct
       );
     });
 
-    it('rotates every secret in the bundle, and gen config renders the new values', async () => {
+    it('rotates every secret in the bundle, and `talosctl gen config` renders the new values', async () => {
       const before = await openBundle(secrets, { path: 'secrets.yaml' });
       const [talos, kubernetes, etcd, aggregator] = await Promise.all([
         aNewCa('talos'),

@@ -8,7 +8,7 @@ import { startReplica } from '../../real/controller/replica.ts';
 import { describeReal } from '../../support/real.ts';
 
 describeReal('an operation of the type rotation', { tools: MANAGEMENT_TOOLS }, () => {
-  it('replaces one join secret or all nine secrets, and keeps them if the bundle Secret is reverted', async () => {
+  it('replaces one join secret or all nine secrets, and the new secrets survive a revert of the bundle Secret', async () => {
     await using server = await startManagementCluster();
     await using replica = await startReplica(server.kubeconfig, ['--settle', '1s', '--resync', '10s']);
     onTestFailed(() => console.log(replica.log()));

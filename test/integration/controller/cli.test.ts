@@ -17,7 +17,7 @@ describeReal('the CLI, used together with the controller', { tools: MANAGEMENT_T
 
   afterAll(() => server?.[Symbol.asyncDispose]());
 
-  it.concurrent('finishes a key rotation from an export; the restarted controller keeps those keys', async () => {
+  it.concurrent("finishes a stopped controller's key rotation, whose new keys the controller then adopts", async () => {
     await using user = await aUser(server);
     const { ichor, store, home } = user;
     await using controller = await user.startController();
@@ -44,7 +44,7 @@ describeReal('the CLI, used together with the controller', { tools: MANAGEMENT_T
     ]);
   }, 900_000);
 
-  it.concurrent('finishes the revert of an aborted etcd rotation with config apply', async () => {
+  it.concurrent('reboots the control plane with `ichor config apply` after an aborted etcd CA rotation', async () => {
     await using user = await aUser(server);
     const { ichor, store } = user;
     await using _controller = await user.startController();
@@ -59,7 +59,7 @@ describeReal('the CLI, used together with the controller', { tools: MANAGEMENT_T
     expect(await store.leaseHolder()).toBeUndefined();
   }, 900_000);
 
-  it.concurrent('runs cluster verify on a directory and on a registered cluster', async () => {
+  it.concurrent('runs `ichor cluster verify` on a cluster directory and on a registered cluster', async () => {
     await using user = await aUser(server);
     const { ichor } = user;
     await using _controller = await user.startController();

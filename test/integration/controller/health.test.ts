@@ -54,7 +54,7 @@ describeReal("the controller's health reporting", { tools: MANAGEMENT_TOOLS, pro
     expect(await alertsIfUnchanged(await scrape(replica))).toEqual([]);
   });
 
-  it('alerts on a refused leak response until it is deleted, and on a node that cannot be read', async () => {
+  it('alerts while a refused leak response exists, and when a node is unreachable', async () => {
     await using lab = await startManagedLab(server, ONE_NODE);
     await using replica = await replicaFor(lab);
     await lab.apply('leak', { ...ALL, rotation: { compromised: true, to: { secretRef: { name: 'mistyped' } } } });

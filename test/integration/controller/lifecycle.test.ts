@@ -22,7 +22,7 @@ describeReal('a controller with two replicas', { tools: MANAGEMENT_TOOLS }, () =
   });
   afterAll(() => running.disposeAsync());
 
-  it.concurrent('rotates to the same keys although the bundle Secret is reverted, edited and deleted', async () => {
+  it.concurrent("keeps a rotation's new CAs when the bundle Secret is reverted, edited and deleted", async () => {
     await using lab = await startManagedLab(server);
     const { secrets, operations, until, store } = lab;
     await lab.apply('rotate');
@@ -68,7 +68,7 @@ describeReal('a controller with two replicas', { tools: MANAGEMENT_TOOLS }, () =
     );
   });
 
-  it.concurrent('runs other operations while a key rotation fails its preflight, then retries it', async () => {
+  it.concurrent('runs other operations while a key rotation fails preflight, then retries that rotation', async () => {
     await using lab = await startManagedLab(server);
     const keyRotation = { keyFrom: { document: 'supplied.yaml' } };
     await lab.apply('keys', { type: 'key-rotation', caRotation: undefined, keyRotation });
@@ -113,7 +113,7 @@ describeReal('a controller with two replicas', { tools: MANAGEMENT_TOOLS }, () =
     });
   });
 
-  it.concurrent("ignores a premature hand-off, defers a too-late abort, keeps a deleted cluster's keys", async () => {
+  it.concurrent("keeps a cluster's keys if its TalosCluster is deleted past the point of no return", async () => {
     await using lab = await startManagedLab(server);
     const { operations, store } = lab;
     // Store the rotation record in advance, so that the hand-off token is known before the operation exists.

@@ -19,7 +19,7 @@ describeReal(
   'the reports on clients and access, on a real API server',
   { tools: ['etcd', 'kube-apiserver', 'kubectl'] },
   () => {
-    it('identify a certificate, a token and a rejected request, and list objects that grant access', async () => {
+    it('find certificate, token and rejected requests in the audit log, and list the objects that grant access', async () => {
       using folder = aFolder();
       const node = aNodeWithLogs();
       const [policy = '', log = '', kubeconfig = ''] = ['policy', 'log', 'config'].map((name) =>

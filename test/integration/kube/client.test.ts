@@ -65,7 +65,7 @@ describeReal('the Kubernetes client on a real API server', { tools: ['etcd', 'ku
     await expect(asking).rejects.toMatchObject({ kind: 'unauthorized', status: 401, outcome: 'not-done' });
   });
 
-  it('rejects the server if it trusts only another CA of the same name', async () => {
+  it("rejects the server certificate if the client trusts only a different CA with the issuer's name", async () => {
     const other = await createCa('kubernetes', { now: Date.now() });
 
     await expect(whoAmI(plane.client({ trust: [other.certificate] }))).rejects.toMatchObject({

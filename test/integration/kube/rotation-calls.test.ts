@@ -61,7 +61,7 @@ describeReal("Ichor's Kubernetes client code, on a real control plane", { tools:
     expect(whyNotReady(node, { now: (node.leaseRenewedAt ?? 0) + 30_000 })).toContain('renewed its Lease 30 s ago');
   });
 
-  it('removes only its own cordon', async () => {
+  it('uncordons a node only for the operation that cordoned it', async () => {
     const ours = { node: NODE, owner: 'rotate-1' };
     const unschedulable = async () => (await listNodes(client))[0]?.unschedulable;
 
@@ -170,7 +170,7 @@ describeReal("Ichor's Kubernetes client code, on a real control plane", { tools:
     expect(await listStalePods(client, { startedBefore: Date.now() - 3_600_000 })).toEqual([]);
   });
 
-  it('holds a Lease against other writers', async () => {
+  it('creates and renews a Lease, and gets a conflict when updating or deleting an outdated version', async () => {
     const name = { namespace: 'default', name: 'cluster-test' };
     const spec = {
       holder: 'a',

@@ -182,7 +182,7 @@ describe('the evacuation hook of a rotation, on a lab', () => {
     expect(calls()).toEqual([]);
   });
 
-  it('runs before the cordon and after the reboot, despite delays, hangs, failures and a kill', async () => {
+  it('runs before each cordon and after each reboot, even if the hook is slow, hangs or fails, or Ichor is killed', async () => {
     await behave('not-yet', 'not-yet', 'paused', 'hangs', 'done', 'not-yet', 'done', 'done', 'broken');
     const killed = rotating('--evacuation-hook', hook);
     const slow = await stands('EvacuatingStorage', /not done yet/);

@@ -208,7 +208,7 @@ describeReal('kubectl against a lab', { tools: ['kubectl'] }, () => {
     expect((await kubectl('get node w1 -o jsonpath={.spec}')).out).toBe('{}');
   });
 
-  it('answers auth whoami, auth can-i, readyz and version', async () => {
+  it('gets answers to `auth whoami`, `auth can-i`, `version` and a request for /readyz', async () => {
     expect((await kubectl('auth whoami')).out).toContain('[system:masters system:authenticated]');
     expect((await kubectl('auth can-i delete nodes')).out).toBe('yes\n');
     expect((await kubectl('auth can-i delete nodes --as=bob')).out).toMatch(/^no\b/);

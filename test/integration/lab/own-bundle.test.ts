@@ -31,7 +31,7 @@ async function aLab() {
 }
 
 describeReal('ichor cluster rotate --to on a lab', { programs: ['sops'] }, () => {
-  it('rotates to a SOPS file after a leak, and leaves the file alone', async () => {
+  it('rotates to a SOPS-encrypted bundle after a leak, and does not change that file', async () => {
     const { ichor, expectOn, path } = await aLab();
     const [next, user] = [await aNewBundle(), await aSopsUser()];
     const encrypt = ['encrypt', '--age', user.recipient, '--filename-override', 'next.sops.yaml'];
@@ -46,7 +46,7 @@ describeReal('ichor cluster rotate --to on a lab', { programs: ['sops'] }, () =>
     expect(readFileSync(path('next.sops.yaml'), 'utf8')).toBe(encrypted);
   });
 
-  it('rotates to the second resource of a piped Terraform state, in two runs', async () => {
+  it('picks the new bundle from a piped Terraform state that also holds the old one, even after a partial rotation', async () => {
     const { ichor, expectOn, path } = await aLab();
     const next = await aNewBundle();
     const stdin = aTerraformState({ old: readFileSync(path('secrets.yaml'), 'utf8'), next: bundleText(next) });

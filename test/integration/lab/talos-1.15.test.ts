@@ -7,7 +7,7 @@ import { startLab } from '../../../internal/lab/index.ts';
 import { createSystemClock } from '../../../pkg/clock/index.ts';
 import { aCliEnvironment, aFolder } from '../../builders/cli.ts';
 
-describe.concurrent('a lab with the documents of Talos 1.15', () => {
+describe.concurrent('a lab with the config documents of Talos 1.15', () => {
   it.for([
     ['1.15.0', 6],
     ['1.15.0-beta.1', 0],

@@ -48,13 +48,13 @@ describeReal('talosctl on a lab', { tools: ['talosctl'] }, () => {
 
   const everywhere = () => ['-n', ['cp1', 'cp2', 'cp3', 'w1'].map(addressOf).join(',')];
 
-  it('version answers from every machine through one endpoint', async () => {
+  it('`talosctl version` answers from every machine through one endpoint', async () => {
     const text = await printed('version', '--short', ...everywhere());
 
     expect(text.match(/Tag: +v1\.14\.1/g)).toHaveLength(4);
   });
 
-  it('get finds kinds by their short names and prints tables and YAML', async () => {
+  it('`talosctl get` finds kinds by their short names and prints tables and YAML', async () => {
     const members = await printed('get', 'members');
     const config: unknown = parse(await printed('get', 'mc', 'v1alpha1', '-o', 'yaml'));
     const definitions = await printed('get', 'rd');
@@ -64,11 +64,11 @@ describeReal('talosctl on a lab', { tools: ['talosctl'] }, () => {
     expect(definitions).toContain('kubernetesrootsecrets.secrets.talos.dev');
   });
 
-  it('services lists the services with their health', async () => {
+  it('`talosctl services` lists the services with their health', async () => {
     expect(await printed('services', '-n', addressOf('w1'))).toMatch(/kubelet +Running +OK/);
   });
 
-  it('etcd status, members and alarm list name every member and the leader', async () => {
+  it('`talosctl etcd status`, `members` and `alarm list` name every member and the leader', async () => {
     const version = historyOf(lab.world).latest();
     const status = await printed('etcd', 'status', '-n', ['cp1', 'cp2', 'cp3'].map(addressOf).join(','));
     const members = await printed('etcd', 'members');
@@ -84,7 +84,7 @@ describeReal('talosctl on a lab', { tools: ['talosctl'] }, () => {
     expect(await printed('etcd', 'alarm', 'list')).not.toContain('NOSPACE');
   });
 
-  it('etcd forfeit-leadership moves the leader', async () => {
+  it('`talosctl etcd forfeit-leadership` moves the leader', async () => {
     const leader = lab.world.etcd.leader ?? '';
 
     await printed('etcd', 'forfeit-leadership', '-n', addressOf(leader));
@@ -92,7 +92,7 @@ describeReal('talosctl on a lab', { tools: ['talosctl'] }, () => {
     expect(lab.world.etcd.leader).not.toBe(leader);
   });
 
-  it('etcd snapshot saves a file that etcd’s own reader opens', async () => {
+  it('`talosctl etcd snapshot` saves a file that etcd’s own reader opens', async () => {
     const path = join(folder, 'snapshot');
     const { code, stdout, stderr } = await talosctl(['etcd', 'snapshot', path]);
 
@@ -100,7 +100,7 @@ describeReal('talosctl on a lab', { tools: ['talosctl'] }, () => {
     expect((await readFile(path)).length % 512).toBe(32);
   });
 
-  it('patch and apply-config change the configuration; a dry run shows the difference', async () => {
+  it('`talosctl patch` and `apply-config` change the configuration; a dry run shows the difference', async () => {
     await printed('patch', 'mc', '--patch', '{"machine":{"sysctls":{"vm.swappiness":"1"}}}');
     const file = join(folder, 'config.yaml');
     await writeFile(file, `# by hand\n${machine('cp1').config}`);
@@ -131,11 +131,11 @@ describeReal('talosctl on a lab', { tools: ['talosctl'] }, () => {
     [['etcd', 'defrag'], ''],
     [['get', 'kubeletsecrets'], 'KubeletSecret'],
     [['get', 'machinestatus', '-o', 'json'], '"stage": "running"'],
-  ] as const)('%s prints the expected output', async (args, expected) => {
+  ] as const)('the command %s prints the expected output', async (args, expected) => {
     expect(await printed(...args)).toContain(expected);
   });
 
-  it('service restarts the kubelet but not etcd, and a watch sees the restart', async () => {
+  it('`talosctl service` restarts the kubelet but not etcd, and a watch sees the restart', async () => {
     const watch = spawn(toolPath('talosctl'), [
       ...['--talosconfig', join(folder, 'talosconfig'), '-n', addressOf('w1')],
       ...['get', 'services', 'kubelet', '-w'],
@@ -157,7 +157,7 @@ describeReal('talosctl on a lab', { tools: ['talosctl'] }, () => {
     }
   });
 
-  it('kubeconfig writes a file that trusts the Kubernetes CA', async () => {
+  it('`talosctl kubeconfig` writes a file that trusts the Kubernetes CA', async () => {
     const path = join(folder, 'kubeconfig');
     await printed('kubeconfig', '-f', path);
 
@@ -165,13 +165,13 @@ describeReal('talosctl on a lab', { tools: ['talosctl'] }, () => {
     expect(await readFile(path, 'utf8')).toContain(data);
   });
 
-  it('read, dmesg and logs return the files and logs of the node', async () => {
+  it('`talosctl read`, `dmesg` and `logs` return the files and logs of the node', async () => {
     expect((await printed('read', '/proc/sys/kernel/random/boot_id')).trim()).toBe(machine('cp1').bootId);
     expect(await printed('dmesg')).toContain('[talos] Talos v1.14.1');
     expect(await printed('logs', 'kubelet')).toContain('Started task kubelet');
   });
 
-  it('config new issues a reader config that cannot read secrets', async () => {
+  it('`talosctl config new` issues a reader config that cannot read secrets', async () => {
     const path = join(folder, 'reader');
     await printed('config', 'new', path, '--roles', 'os:reader');
     const asReader = (...args: readonly string[]) =>
@@ -182,7 +182,7 @@ describeReal('talosctl on a lab', { tools: ['talosctl'] }, () => {
     expect(stderr).toContain('PermissionDenied desc = not authorized');
   });
 
-  it('reboot waits for the next boot', async () => {
+  it('`talosctl reboot` waits for the next boot', async () => {
     const before = machine('cp2').bootId;
 
     const { code, stderr } = await talosctl(['reboot', '--wait', '-n', addressOf('cp2')]);
@@ -194,7 +194,7 @@ describeReal('talosctl on a lab', { tools: ['talosctl'] }, () => {
   it.each([
     ['by the node', []],
     ['by talosctl itself', ['--server=false']],
-  ])('health waits until the cluster is healthy, checked %s', async (_who, flags) => {
+  ])('`talosctl health` waits until the cluster is healthy, checked %s', async (_who, flags) => {
     const { code, stderr } = await talosctl(['health', '--wait-timeout', '100s', ...flags]);
 
     expect([code, stderr]).toEqual([0, expect.stringContaining('waiting for all k8s nodes to report schedulable: OK')]);
@@ -209,7 +209,7 @@ describeReal('talosctl on a lab', { tools: ['talosctl'] }, () => {
     expect([code, stderr]).toEqual([1, expect.stringMatching(/Unavailable.*connection refused/)]);
   });
 
-  it('rotate-ca replaces the Talos and Kubernetes CAs, after which only new credentials work', async () => {
+  it('`talosctl rotate-ca` replaces the Talos and Kubernetes CAs, after which only new credentials work', async () => {
     expect((await talosctl(['health', '--wait-timeout', '100s'])).code).toBe(0);
     const path = join(folder, 'rotated');
     const rotated = await talosctl(['rotate-ca', '--dry-run=false', '-o', path]);

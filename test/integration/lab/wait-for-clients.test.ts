@@ -13,7 +13,7 @@ import { callKubernetes, callTalos } from '../../builders/other-clients.ts';
 import { withAcceptedCa } from '../../builders/planted-access.ts';
 import { waitFor } from '../../talos/wait.ts';
 
-it('a rotation blocks on an unknown CA, waits for old clients to switch or be waived, and reports them', async () => {
+it('a leak response waits until each client with old credentials has switched or is waived by the user', async () => {
   const home = aFolder();
   const lab = await startLab({
     directory: home.path,

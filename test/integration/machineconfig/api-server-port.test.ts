@@ -51,7 +51,7 @@ describeReal('the kube-apiserver port that Talos reads from a config', { tools: 
     }
   }
 
-  it('matches the port that Ichor reads, in both config shapes', async () => {
+  it('matches the port that Ichor reads, in legacy and in typed configs', async () => {
     expect(await ports(generated.get('v1.13') ?? '')).toEqual([6443, 6443]);
     expect(await ports(generated.get('v1.14') ?? '')).toEqual([6443, 6443]);
     expect(await ports(legacy('7443'))).toEqual([7443, 7443]);

@@ -140,7 +140,7 @@ describeReal(
       'k8s:enc:secretbox:v1:new-resourcequotas:',
     ];
 
-    it('starts in each stage, reads earlier data and writes with the stage’s key, for every provider', async () => {
+    it('reads the data of previous rotation stages and writes with the current stage’s key, for every provider', async () => {
       await withServer('Accepting', async (client) => {
         for (const each of SWITCHES) await store(client, each, 'first');
       });

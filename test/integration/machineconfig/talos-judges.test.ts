@@ -128,7 +128,7 @@ describeReal('rendered configs, checked by Talos', { tools: ['talosctl', 'config
     expect(refused).toEqual(expected);
   });
 
-  it('talosctl validate accepts all of them: every contract, role, target and stage', async () => {
+  it('`talosctl validate` accepts the config for every contract, role, target and stage', async () => {
     // 11 contracts and versions, 2 roles, 7 sets of targets, 3 stages, less what was refused.
     expect(renderings.length).toBe(11 * 2 * 7 * 3 - refused.length);
     const faults: string[] = [];

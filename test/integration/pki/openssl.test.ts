@@ -110,7 +110,7 @@ describeWithOpenssl('openssl', () => {
     });
   });
 
-  it('cannot tell apart two CAs of one name without key identifiers, which is why the lint refuses them', async () => {
+  it('cannot tell apart two CAs of one name without key identifiers, which is why Ichor refuses such CAs', async () => {
     const keys = await oddKeys();
     const old = await anOddCertificate({ ...valid, subjectKeyId: false });
     const fresh = await anOddCertificate({ ...valid, subjectKeyId: false, keys });

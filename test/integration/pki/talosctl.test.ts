@@ -143,7 +143,7 @@ describeReal('talosctl', { tools: ['talosctl'] }, () => {
     });
   });
 
-  it('takes our Kubernetes, etcd and aggregator CAs and service-account key, and keeps them byte for byte', async () => {
+  it('takes Ichor’s Kubernetes, etcd and aggregator CAs and service-account key, and keeps them byte for byte', async () => {
     const [kubernetes, etcd, aggregator] = [
       await aCa('kubernetes', { now }),
       await aCa('etcd', { now }),
@@ -176,7 +176,7 @@ describeReal('talosctl', { tools: ['talosctl'] }, () => {
     expect(decoded(secrets.certs.k8sserviceaccount?.key ?? '')).toBe(serviceAccount.privateKey.expose());
   });
 
-  it('issues an administrator’s certificate from our Talos CA', async () => {
+  it('issues an administrator’s certificate from a Talos CA that Ichor generated', async () => {
     const ca = await aCa('talos', { now });
     const bundle = parse(await talosctl('gen', 'secrets', '-o', '-')) as SecretsFile;
     const base64 = (text: string) => Buffer.from(text).toString('base64');

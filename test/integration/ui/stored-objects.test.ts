@@ -147,7 +147,7 @@ describeReal("the controller's web UI on stored objects", { tools: MANAGEMENT_TO
     });
   });
 
-  it('shows a user of another namespace none of these clusters', async () => {
+  it('shows no cluster from a namespace that the user cannot access', async () => {
     const home = await server.newNamespace();
     await using tab = await openTab(browser, ui.url);
     await enter(tab, 'Token', 'wrong');
@@ -191,7 +191,7 @@ describeReal("the controller's web UI on stored objects", { tools: MANAGEMENT_TO
     expect(tab.problems).toEqual([]);
   });
 
-  it('shows a viewer the policies and a pair, and no control that they cannot use', async () => {
+  it('shows a read-only user the policies and the state of a pair, without any action button', async () => {
     const token = await createUser(server.client, { namespace, name: 'reader' }, VIEWER);
     await using tab = await openTab(browser, `${ui.url}/#token=${token}`);
     const { page } = tab;
@@ -294,7 +294,7 @@ describeReal("the controller's web UI on stored objects", { tools: MANAGEMENT_TO
     expect(tab.problems).toEqual([]);
   });
 
-  it('shows one notice per cause and alternative next steps, and never calls a stale status in sync', async () => {
+  it('shows one notice for findings that share a cause, and never shows a cluster with an outdated status as in sync', async () => {
     const at = { namespace: await server.newNamespace(), name: 'prod' };
     const error = 'untrusted-server: cp1 presented a certificate of another CA';
     const spec = { endpoints: ['127.0.0.1'], bundleSecretRef: { name: 'bundle' } };

@@ -135,7 +135,7 @@ describeReal("the chart's roles", { tools: [...MANAGEMENT_TOOLS, 'kubectl'], pro
       ['rpol/exporting', { etcdEncryption: { provider: 'aesgcm' } }, /^$/],
       ['top/rewriting', { keyRotation: { provider: 'aesgcm' } }, /past Accepting, so it keeps its key/],
       ['top/waiting', { keyRotation: { provider: 'aesgcm' } }, /^$/],
-    ])('kubectl warns only if a change of key cannot take effect now: %s %j', async (object, spec, warning) => {
+    ])('kubectl warns only if an encryption key edit cannot apply now: %s %j', async (object, spec, warning) => {
       const result = await kubectl(
         users.operator,
         'patch',
@@ -179,7 +179,7 @@ describeReal("the chart's roles", { tools: [...MANAGEMENT_TOOLS, 'kubectl'], pro
     });
   });
 
-  it('let a namespace-scoped controller rotate and enforce UI roles, but write nothing unrelated', async () => {
+  it("let a namespace-scoped controller rotate a cluster and check UI users' roles, but not write unrelated objects", async () => {
     await using managed = await startManagedLab(server, { controlPlanes: 1, workers: 0 });
     const { namespace } = managed.store;
     const [home, other] = [await server.newNamespace(), await server.newNamespace()];

@@ -6,7 +6,7 @@ import { fieldsOf, missingFrom } from './same-answers.ts';
 
 /** Reads and rotates a directory in which a release has completed a rotation. */
 export function finishedDirectory(released: () => string): void {
-  it.concurrent('keeps the exit codes, JSON fields and metrics on a directory that the release rotated', async () => {
+  it.concurrent('keeps exit codes, JSON fields and metrics on a directory that an older release rotated', async () => {
     await using lab = await aLab();
     const rotate = 'cluster rotate-ca --ca talos --yes --follow --settle 1s --metrics-file ../metrics.prom';
     const metrics = () => readFileSync(join(lab.directory, '../metrics.prom'), 'utf8').match(/^# TYPE .*/gm) ?? [];

@@ -75,7 +75,7 @@ export function interruptedRotations(stops: readonly Stop[], released: () => str
     stops.filter((stop) => stop.rotation === rotation).map(({ stage, effect }) => [stage, effect]);
 
   it.concurrent.each(casesOf('cas'))(
-    'completes a rotation that the release left in %s, with the same keys',
+    'completes, with the same keys, a rotation that an older release left in %s',
     async (stage, effect) => {
       await using lab = await aLab();
       const { directory } = lab;
@@ -108,7 +108,7 @@ export function interruptedRotations(stops: readonly Stop[], released: () => str
   );
 
   it.concurrent.each(casesOf('keys'))(
-    'completes a key rotation that the release left in %s, with the same keys',
+    'completes a key rotation that an older release left in %s, with the same keys',
     async (stage, effect) => {
       await using lab = await aLab();
       const { directory } = lab;
@@ -137,7 +137,7 @@ export function interruptedRotations(stops: readonly Stop[], released: () => str
   );
 
   it.concurrent.each(casesOf('all'))(
-    'completes a rotation of all nine secrets that the release left in %s',
+    'completes a rotation of all nine secrets that an older release left in %s',
     async (stage) => {
       await using lab = await aLab();
       const { directory } = lab;

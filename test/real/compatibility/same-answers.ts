@@ -49,7 +49,7 @@ export const missingFrom = (now: string[], before: string[]) =>
 
 /** Runs the commands of a release and of all earlier ones with both programs, and compares the answers. */
 export function sameAnswers(commit: (typeof RELEASES)[number], released: () => string): void {
-  it.concurrent(`answers the commands and routes of ${commit} with the same exit codes and JSON fields`, async () => {
+  it.concurrent(`gives the same exit codes and JSON fields as release ${commit}, in the CLI and the API`, async () => {
     // A release cannot read what a later one has stored, so each has its own lab.
     await using theirs = await aLab();
     await using ours = await aLab();

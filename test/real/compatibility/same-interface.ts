@@ -36,7 +36,7 @@ async function interfaceOf(cwd: string) {
 
 /** Compares this source tree with that of a release. */
 export function sameInterface(tree: () => string): void {
-  it('keeps every command, flag, exit code, reason, npm script and export', async () => {
+  it('keeps every command, flag, exit code, reason, npm script and export of an older release', async () => {
     const before = await interfaceOf(tree());
 
     expect(before).toEqual(

@@ -10,7 +10,7 @@ import { aLab, CURRENT } from './released-lab.ts';
 
 /** Tests that the current program resumes from the documents that releases have stored since 6e3ba07f. */
 export function storedDocuments(released: () => string): void {
-  it.concurrent('finishes a leak response that the release started with one secret at a time', async () => {
+  it.concurrent('finishes a single-secret leak response during which an older release was killed', async () => {
     await using lab = await aLab();
     const { directory } = lab;
     const [source, next] = [join(directory, '../next.yaml'), await aNewBundle()];
@@ -44,7 +44,7 @@ export function storedDocuments(released: () => string): void {
     expect(differing).toEqual(TARGETS.filter((target) => !target.startsWith('talos')));
   }, 900_000);
 
-  it.concurrent('recovers a cluster that the release imported in the middle of a rotation', async () => {
+  it.concurrent('recovers a cluster that an older release imported in the middle of a rotation', async () => {
     await using lab = await aLab();
     const { directory } = lab;
     const rotate = 'cluster rotate --only kubernetes-aggregator --yes --follow --settle 1s';

@@ -66,7 +66,7 @@ describeReal("Ichor's Kubernetes store and CRDs on a real API server", { tools: 
     });
   });
 
-  it('register a cluster a second time, but refuse to if its keys differ', async () => {
+  it('accept a repeated registration of a cluster with the same bundle, and refuse one with a different bundle', async () => {
     const cluster = await newCluster();
     const document = await aBundleDocument();
     const registration = { ...cluster, bundle: await document.write() };
@@ -77,7 +77,7 @@ describeReal("Ichor's Kubernetes store and CRDs on a real API server", { tools: 
     await expect(registerCluster(server.client, { ...cluster, bundle })).rejects.toMatchObject({ kind: 'exists' });
   });
 
-  it('let only the policy approve, or change the key of, an operation that it created for a pair', async () => {
+  it("refuse a direct approval or provider change on an operation that a pair's RotationPolicy created", async () => {
     const keyRotation = { awaitApproval: true, provider: 'secretbox' } as const;
     const annotations = { [POLICY_LABEL]: 'pair', [RUN_ANNOTATIONS.checkValue]: '0123456789abcdef' };
     const spec = { ...minimal, type: 'key-rotation', keyRotation };

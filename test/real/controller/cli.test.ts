@@ -16,7 +16,7 @@ describeReal('the CLI against the controller', { tools: MANAGEMENT_TOOLS }, () =
 
   afterAll(() => server?.[Symbol.asyncDispose]());
 
-  it.concurrent('selects a cluster as kubectl would, and never guesses one to change', async () => {
+  it.concurrent('finds a TalosCluster in the default namespace, but never rotates one that it had to guess', async () => {
     await using user = await aUser(server);
     const { ichor, home } = user;
 
@@ -42,7 +42,7 @@ describeReal('the CLI against the controller', { tools: MANAGEMENT_TOOLS }, () =
     expect(existsSync(join(home, '.ichor'))).toBe(false);
   });
 
-  it.concurrent('pauses, aborts and completes a rotation, and clears BundleBackupStale', async () => {
+  it.concurrent('pauses, aborts and completes rotations, and clears BundleBackupStale with an export', async () => {
     await using user = await aUser(server);
     const { ichor, store } = user;
     await using _controller = await user.startController();

@@ -111,7 +111,7 @@ describeReal("a cluster's keys on a real API server", { tools: MANAGEMENT_TOOLS 
     expect((await store.readBundle()).bundle.etcd.certificate.fingerprint).toBe(second);
   });
 
-  it('outlive their Secrets and their TalosCluster until they are exported', async () => {
+  it('can still be exported after a request to delete their Secrets and their TalosCluster', async () => {
     const { store, document, clusters, names, rotate, deleteSecrets, exportWithCli } = await aCluster();
     const etcd = await rotate();
     await retireBackupKey(store, document.bundle);
@@ -127,7 +127,7 @@ describeReal("a cluster's keys on a real API server", { tools: MANAGEMENT_TOOLS 
     expect(await names()).toEqual([]);
   });
 
-  it('are all exported after the cluster is deleted, including documents that were exported before', async () => {
+  it('are exported in full after the TalosCluster is deleted, including the files that a previous export contained', async () => {
     const { store, document, clusters, names, rotate, deleteSecrets, exportWithCli } = await aCluster();
     await retireBackupKey(store, document.bundle);
     await store.writeDocument('encryption-patch.yaml', 'a: 1\n');
@@ -174,7 +174,7 @@ describeReal("a cluster's keys on a real API server", { tools: MANAGEMENT_TOOLS 
   });
 
   it.each([false, true])(
-    'are adopted from an export in the bundle Secret, and kept when it is overwritten (rotated before: %s)',
+    'include retired keys from an export put in the bundle Secret, even after an overwrite (rotated first: %s)',
     async (wasRotated) => {
       const { store, secrets, document, rotate, exportWithCli } = await aCluster();
       if (wasRotated) await rotate();
@@ -192,7 +192,7 @@ describeReal("a cluster's keys on a real API server", { tools: MANAGEMENT_TOOLS 
     },
   );
 
-  it('are neither given to a new cluster of the same name nor deleted when it is registered', async () => {
+  it('are neither reused nor deleted when a different cluster is registered under the same name', async () => {
     const { at, store, secrets, clusters, document, exportWithCli } = await aCluster();
     const take = async () =>
       takeBundleSecret(store, await store.readCluster(), await store.readKeys(), await readHistory(store));
@@ -228,7 +228,7 @@ describeReal("a cluster's keys on a real API server", { tools: MANAGEMENT_TOOLS 
     expect(bundleDigest((await store.readBundle()).bundle)).toBe(bundleDigest(rotated.bundle));
   });
 
-  it('are set aside in a separate Secret if the nodes turn out to use the older bundle', async () => {
+  it('are moved to a separate Secret if the nodes turn out to use the pre-rotation bundle from the bundle Secret', async () => {
     const { document, store, secrets, inGit, rotate } = await aCluster();
     await rotate();
     const newer = (await secrets.get('prod.recovery'))?.data;
@@ -240,7 +240,7 @@ describeReal("a cluster's keys on a real API server", { tools: MANAGEMENT_TOOLS 
     expect(bundleDigest((await store.readBundle()).bundle)).toBe(bundleDigest(document.bundle));
   });
 
-  it('are kept in one merged archive Secret when the older archive Secrets are removed', async () => {
+  it('survive in one merged Secret when the Secrets of older archived bundles are removed', async () => {
     const { document, store, secrets, names, rotate } = await aCluster();
     const fingerprints = [document.bundle.etcd.certificate.fingerprint];
     for (let round = 0; round < 4; round += 1) {
@@ -261,7 +261,7 @@ describeReal("a cluster's keys on a real API server", { tools: MANAGEMENT_TOOLS 
     expect(all.map(({ etcd }) => etcd.certificate.fingerprint).sort()).toEqual(fingerprints.slice(0, -1).sort());
   });
 
-  it("keep an operation's completion in the cluster history after its evidence file is pruned", async () => {
+  it('come with a cluster history that still records an operation as completed after its evidence file is pruned', async () => {
     const { store } = await aCluster();
     for (const [day, operation] of ['exists', 'old', 'new'].entries()) {
       const completedAt = new Date(day * 86_400_000).toISOString();

@@ -13,7 +13,7 @@ import { startReplica } from './replica.ts';
 const documentsOf = (config) => parseAllDocuments(config).map((document) => document.toJS());
 
 describeReal('a TalosOperation of the type repair', { tools: MANAGEMENT_TOOLS }, () => {
-  it('restores the cluster identity, but sends nothing to a node on a retired Talos CA', async () => {
+  it("restores a worker's drifted cluster identity, but applies no config to a node that has reverted to the old Talos CA", async () => {
     await using server = await startManagementCluster();
     await using managed = await startManagedLab(server);
     await using replica = await startReplica(server.kubeconfig);

@@ -71,7 +71,7 @@ describeReal('the rewrite of encrypted objects on a real API server', { tools: D
 
   afterAll(() => plane?.[Symbol.asyncDispose]());
 
-  it('counts the same live objects over the client port and from a snapshot', async () => {
+  it("counts the same number of objects under the old key through etcd's client port as from a snapshot", async () => {
     using etcd = await etcdOverTls(plane);
     const read = (port: number | undefined): Promise<Census> =>
       takeCensus({ direct: () => readEtcd({ ...etcd, port }), snapshot: () => snapshotOf(plane) });
@@ -126,7 +126,7 @@ describeReal('the rewrite of encrypted objects on a real API server', { tools: D
     );
   });
 
-  it('encrypts every resource for the first time under a wildcard', async () => {
+  it('encrypts the objects of every resource for *.*, including those that were never encrypted', async () => {
     const resources = await resolveResources(client, ['*.*']);
     expect(objectsNotUnder(await census(), NEW, resources).count).toBeGreaterThan(100);
 

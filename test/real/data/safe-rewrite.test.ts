@@ -108,7 +108,7 @@ async function everyObject(client: KubeClient): Promise<Record<string, object>> 
 }
 
 // The tests follow one rotation, in order.
-describeReal('a rotation of *.* with custom resources and webhooks', { tools: DATA_TOOLS }, () => {
+describeReal('a key rotation for all resources (*.*) with custom resources and webhooks', { tools: DATA_TOOLS }, () => {
   const route = planRoute(BEFORE, { resources: ['*.*'], keyName: 'next' }, NEW);
   const [full, small] = [['retention', 'size'], ['size']];
   let steps: Steps;
@@ -244,7 +244,7 @@ describeReal('a rotation of *.* with custom resources and webhooks', { tools: DA
     expect(original['converteds.example.com//one'].spec).toEqual({ retention: 'forever', size: '1' });
   });
 
-  it('completes once the blocking objects are fixed, and the purge leaves no old or unencrypted value', async () => {
+  it('completes once the blocking objects are fixed, and leaves no unencrypted value or value under the old key in etcd', async () => {
     const client = steps.client();
     await patch(client, `${SECRETS}/labelled`, {});
     await patch(client, '/apis/example.com/v1/moveds/one', {});

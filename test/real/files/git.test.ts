@@ -31,8 +31,8 @@ async function writeSecrets(directory: string, gitignore?: string): Promise<void
   writeFileSync(join(directory, 'documents', '.retired-keys.yaml.0123456789abcdef.tmp'), 'left by a killed process');
 }
 
-describeReal('plain keys in a git repository', { programs: ['git'] }, () => {
-  it.each(['main', 'linked'])('are not staged in the %s work tree, and the user’s files still are', async (tree) => {
+describeReal('unencrypted key files in a git repository', { programs: ['git'] }, () => {
+  it.each(['main', 'linked'])('are skipped by `git add` in the %s work tree, unlike user files', async (tree) => {
     await using folder = await folderOf({});
     const git = (where: string, ...args: string[]) =>
       output('git', [...IDENTITY, ...args], { cwd: join(folder.path, where) });
@@ -51,7 +51,7 @@ describeReal('plain keys in a git repository', { programs: ['git'] }, () => {
   it.each([
     ['Ichor has not run since', undefined],
     ['it has the user’s own .gitignore, and Ichor has opened it', 'clusterconfig/\n'],
-  ])('are not staged after git has moved the directory, if %s', async (_situation, rules) => {
+  ])('are skipped by `git add` after `git mv` of the cluster directory, if %s', async (_situation, rules) => {
     await using folder = await folderOf({});
     const git = (...args: string[]) => output('git', [...IDENTITY, ...args], { cwd: folder.path });
     await git('init');
@@ -68,7 +68,7 @@ describeReal('plain keys in a git repository', { programs: ['git'] }, () => {
     expect((await git('ls-files')).trim().split('\n')).toEqual(expected);
   });
 
-  it('are not written if a .gitignore rule includes them again', async () => {
+  it('are not written if a negated .gitignore rule would let git track them', async () => {
     await using folder = await folderOf({});
     await output('git', ['init'], { cwd: folder.path });
 

@@ -47,7 +47,7 @@ describeReal('Ichor, with a SOPS-encrypted bundle', { programs: ['sops', 'git'] 
     {},
     { encrypted_regex: '^(key|secret.*|.*token)$', mac_only_encrypted: true },
     { unencrypted_regex: '^(crt|id)$' },
-  ])('keeps the recipients, layout and rules %j on a write, whatever the environment sets', async (rules) => {
+  ])('keeps the recipients, layout and SOPS rules %j on a write, ignoring SOPS_AGE_RECIPIENTS', async (rules) => {
     const before = await encrypted({ age, ...rules }, `# production\n${plain}`);
     const etcd = await aNewCa('etcd');
     const document = await openBundle(before, { path, env: { ...first.env, SOPS_AGE_RECIPIENTS: third.recipient } });
@@ -75,7 +75,7 @@ describeReal('Ichor, with a SOPS-encrypted bundle', { programs: ['sops', 'git'] 
     await expect(decrypted(record, first)).rejects.toThrow();
   });
 
-  it('encrypts its own documents completely in a topf directory, whose SOPS rules would not cover them', async () => {
+  it('encrypts the whole rotation record in a directory of the topf tool, although the SOPS rules cover only some fields', async () => {
     await using folder = await folderOf({
       'topf.yaml': 'nodes: [{host: a, ip: 127.0.0.2, role: control-plane}, {host: b, role: worker}]',
     });
@@ -139,7 +139,7 @@ describeReal('Ichor, with a SOPS-encrypted bundle', { programs: ['sops', 'git'] 
   it.each([
     ['only a history', []],
     ['retired keys', [createEncryptionKey('secretbox', 'old')]],
-  ])('exports it with %s and imports it again, without writing it in plain text', async (_what, keys) => {
+  ])('exports the bundle with %s and imports that export, without writing plain text', async (_what, keys) => {
     await using folder = await folderOf({});
     writeFileSync(join(folder.path, path), await encrypted({ age, encrypted_regex: '^key$' }));
     const credentials = { env: first.env };
@@ -158,7 +158,7 @@ describeReal('Ichor, with a SOPS-encrypted bundle', { programs: ['sops', 'git'] 
     expect(await readRetiredKeys(imported)).toHaveLength(keys.length);
   });
 
-  it.each(['state.json', 'terraform.tfstate'])('keeps it encrypted when extracting it from %s', async (name) => {
+  it.each(['state.json', 'terraform.tfstate'])('keeps the bundle encrypted on import from %s', async (name) => {
     const state = await encrypted({ age }, aTerraformState({ prod: plain }), name);
 
     const { document } = await extractBundle(state, { path: name, env: first.env });
@@ -174,7 +174,7 @@ describeReal('Ichor, with a SOPS-encrypted bundle', { programs: ['sops', 'git'] 
     );
   });
 
-  it('explains a missing key, a missing program and a modified file', async () => {
+  it('explains why decryption fails: the age key is wrong, sops is not installed, or the file was modified', async () => {
     const bytes = await encrypted({ age });
     const modified = Buffer.from(bytes.toString().replace(/ {2}id: .*\n/, ''));
 

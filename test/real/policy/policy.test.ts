@@ -32,7 +32,7 @@ describeReal('a RotationPolicy', { tools: MANAGEMENT_TOOLS }, () => {
     await expect(create({})).rejects.toThrow('set etcdEncryption');
   });
 
-  it('adopts a cluster, rolls out a supplied key that is changed in Accepting, and exports the bundle', async () => {
+  it('rotates to the latest encryption key in keySecretRef if the user changes that key during the Accepting stage', async () => {
     await using managed = await startManagedLab(server, { controlPlanes: 1, workers: 0 });
     const { store, secrets, operations, lab } = managed;
     await using replica = await startReplica(server.kubeconfig, ['-n', store.namespace]);
