@@ -4,8 +4,8 @@ import { BundleError } from '../../pkg/bundle/index.ts';
 import { StoreError } from '../store/index.ts';
 import { explainError } from './cli-error.ts';
 
-describe('explainError', () => {
-  it('reports the original error, not a second one from the cleanup', () => {
+describe('explainError, which turns an error into a message and an exit code', () => {
+  it('reports the original error if the cleanup after that error also fails', () => {
     const full = new StoreError('disk-full', 'operations/x.yaml', 'could not write it: the disk is full');
     const lock = new StoreError('disk-full', 'lock/owner', 'could not release the lock: the disk is full');
 

@@ -15,7 +15,7 @@ async function saidBy(check: () => void | Promise<void>) {
 }
 
 describe('the cluster NAME argument', () => {
-  it('is not checked, and the cluster is not queried, if it is omitted', async () => {
+  it('may be omitted, in which case the nodes are not asked for the cluster name', async () => {
     const asked: string[] = [];
     const view = {
       clusterName: async () => {
@@ -29,7 +29,7 @@ describe('the cluster NAME argument', () => {
     assert.deepEqual(asked, []);
   });
 
-  it('must match one of the names that the cluster is known by', async () => {
+  it('must match the cluster name from the directory or from the talosconfig', async () => {
     const names = [
       { name: 'prod', by: 'its directory' },
       { name: 'blue', by: 'its talosconfig' },

@@ -17,7 +17,7 @@ async function refusalOf(path: string, directory: string): Promise<string | unde
   }
 }
 
-describe('the check for output paths that Ichor manages', () => {
+describe('the check that an output file does not overwrite a file that Ichor manages', () => {
   it.each([
     ...[
       'secrets.yaml',
@@ -47,7 +47,7 @@ describe('the check for output paths that Ichor manages', () => {
     },
   );
 
-  it('allows a managed file name outside this cluster directory', async () => {
+  it('allows a file named rotation.yaml outside the cluster directory in use', async () => {
     using folder = aClusterFolder();
     using other = aClusterFolder();
     mkdirSync(join(folder.path, 'below'));
@@ -80,7 +80,7 @@ describe('the check for output paths that Ichor manages', () => {
 });
 
 describe('ichor cluster rotate-ca', () => {
-  it.each(['--log', '--metrics-file'])('refuses to write %s over secrets.yaml', async (option) => {
+  it.each(['--log', '--metrics-file'])('refuses secrets.yaml as the output file of %s', async (option) => {
     using folder = aClusterFolder();
     const bundle = readFileSync(join(folder.path, 'secrets.yaml'));
 

@@ -3,7 +3,7 @@ import { describe, it } from 'vitest';
 import { aFolder, runInProcess } from '../../test/builders/cli.ts';
 import { COMMANDS } from './commands/index.ts';
 
-describe('runCli', () => {
+describe('the ichor command line', () => {
   it('prints the version as text, JSON and YAML', async () => {
     const platform = `${process.platform}-${process.arch}`;
 
@@ -54,7 +54,7 @@ describe('runCli', () => {
     ['--ca', 'nonsense', '--ca', 'talos'],
     ['--ca', 'talos', '--ca', 'nonsense'],
     ['--ca', 'talos,nonsense'],
-  ])('reads a list from one option or from repeated options: %j', async (...options) => {
+  ])('reads every value of --ca, whether comma-separated or repeated: %j', async (...options) => {
     const run = await runInProcess(['cluster', 'rotate-ca', ...options]);
 
     assert.equal(run.code, 2);
@@ -74,7 +74,7 @@ describe('runCli', () => {
     assert.ok(run.stderr.includes(found), run.stderr);
   });
 
-  it('exits with code 2 for an empty list', async () => {
+  it('exits with code 2 if an option that takes a list is given no items', async () => {
     const run = await runInProcess(['cluster', 'rotate-ca', '--ca', ' , ']);
 
     assert.deepEqual([run.code, run.stderr], [2, 'error: --ca is an empty list\n']);
@@ -145,7 +145,7 @@ describe('runCli', () => {
     }
   });
 
-  it('names the directory and says what to do if it has no bundle', async () => {
+  it('prints the expected path and what to do if the cluster directory has no bundle', async () => {
     using folder = aFolder();
 
     const run = await runInProcess(['cluster', 'rotate-ca', '--yes'], { directory: folder.path });

@@ -18,8 +18,8 @@ function begunWith(argv: readonly string[], overrides: Partial<Host> = {}): read
   return begun;
 }
 
-describe('beginWithSmallHeap', () => {
-  it('re-executes a rotation with a small young generation and the same arguments', () => {
+describe('beginWithSmallHeap, which re-executes long-running commands with a small Node.js heap', () => {
+  it('adds the V8 heap flags to `ichor cluster rotate-ca` and keeps its arguments', () => {
     assert.deepEqual(begunWith(['cluster', 'rotate-ca', '--all'], { execArgv: ['--no-warnings'] }), [
       process.execPath,
       '--max-semi-space-size=4',
@@ -34,15 +34,15 @@ describe('beginWithSmallHeap', () => {
     ]);
   });
 
-  it.each(['cluster rotate', 'cluster clients', 'config apply'])('re-executes %s with a small heap', (command) => {
+  it.each(['cluster rotate', 'cluster clients', 'config apply'])('re-executes `ichor %s`', (command) => {
     assert.ok(begunWith(command.split(' '))?.includes('--max-semi-space-size=4'));
   });
 
-  it('does not re-execute a second time', () => {
+  it('does not re-execute a process that was already re-executed', () => {
     assert.equal(begunWith(['cluster', 'rotate-ca'], { execArgv: ['--max-semi-space-size=4'] }), undefined);
   });
 
-  it('respects a heap size that is set in NODE_OPTIONS', () => {
+  it('does not re-execute if NODE_OPTIONS sets a heap size', () => {
     const env = { NODE_OPTIONS: '--max-semi-space-size=32' };
 
     assert.equal(begunWith(['cluster', 'rotate-ca'], { env }), undefined);

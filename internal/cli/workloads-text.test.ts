@@ -3,7 +3,7 @@ import { anOperation } from '../../test/builders/rotation.ts';
 import { workloadOptionsOf } from './workload-options.ts';
 import { workloadLines } from './workloads-text.ts';
 
-it('prints a restart command only for names that are safe to paste', () => {
+it('suggests `kubectl rollout restart` for a workload only if its name is safe to paste into a shell', () => {
   const owners = ['shop/StatefulSet/db', 'shop/Pod/debug', 'shop/DaemonSet/a;\nb'];
 
   expect(
@@ -16,7 +16,7 @@ it('prints a restart command only for names that are safe to paste', () => {
   ]);
 });
 
-it('reads the workload options and refuses two restart policies', () => {
+it('parses the workload restart and drain flags, and refuses --restart-workloads together with --restart-policy', () => {
   expect(workloadOptionsOf({})).toEqual({});
   expect(workloadOptionsOf({ restartPolicy: 'wait', rootCaBundle: 'skip', drain: 'never' })).toEqual({
     restartWorkloads: 'Wait',

@@ -32,7 +32,7 @@ it.each([
   },
 );
 
-it('lets any cluster directory take over an expired Lease that a repair or an earlier Ichor release left', () => {
+it('lets any cluster directory take over an expired rotation Lease that has no annotations, as left by a repair', () => {
   const claimant = { owner: 'directory', rotation: 'b', copy: 'there' };
 
   expect(claimRefusal({ holder: 'directory a', renewedAt: 0 }, claimant, CLAIM_MS)).toBeUndefined();
@@ -43,7 +43,7 @@ it.each([
   ['is dated far ahead', 365 * 86_400_000, undefined],
   ['is being renewed', 0, expect.stringContaining('being rotated')],
 ])(
-  'after a leak, takes over the Lease of another rotation unless its holder is active (the Lease %s)',
+  'a leak response takes over the rotation Lease unless the holder is still active (the Lease %s)',
   (_what, renewedAt, expected) => {
     const claimant = { owner: 'directory', rotation: 'b', copy: 'here', isAfterLeak: true };
 
@@ -51,7 +51,7 @@ it.each([
   },
 );
 
-it('takes over a Lease that an etcd restore brought back, if the history shows that its operation has ended', () => {
+it('takes over a rotation Lease that an etcd restore brought back, if the operation that held the Lease is known to have ended', () => {
   const annotations = annotationsOf({ targets: ['talos'], compromised: false, owners: ['a'], fingerprints: {} });
   const refusal = (ended) =>
     claimRefusal(

@@ -12,7 +12,7 @@ async function endAfter(stage: CaStage, signal = new AbortController().signal) {
   return (await passTime(clock, followOperation({ store, clock, signal, onStatus: () => false }, 'rotate-1'))).end;
 }
 
-it('reports a rollback only if the operation was deleted before its point of no return', async () => {
+it('a command that follows an operation reports a rollback only if the operation was deleted before its point of no return', async () => {
   expect(await endAfter('Accepting')).toBe('gone');
   expect(await endAfter('Done')).toBe('done');
   await expect(endAfter('Finalizing')).rejects.toThrow('deleted after its point of no return');

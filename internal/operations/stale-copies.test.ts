@@ -26,7 +26,7 @@ async function repository(files: Record<string, string | Uint8Array>) {
   return { ...folder, store, found };
 }
 
-it('finds files that contain any cluster secret, in any folder of the repository', async () => {
+it('the search for stale copies of secrets finds files with any cluster secret, in any folder of the repository', async () => {
   const copies = {
     'nodes/eu/w1.yaml': worker,
     'talos/_out/aggregator.yaml': `key: ${btoa(bundle.aggregator.key.expose())}`,
@@ -54,7 +54,7 @@ it('finds files that contain any cluster secret, in any folder of the repository
   expect(await folder.found()).toEqual(Object.keys(copies));
 });
 
-it('finds an old worker config even after the join secrets in the bundle were replaced', async () => {
+it('the search for stale copies of secrets finds an old worker config even after the join secrets in the bundle were replaced', async () => {
   await using folder = await repository({ 'talos/w1.yaml': worker });
   await folder.store.acquireLock({ purpose: 'a test' });
   await retireBackupKey(folder.store, bundle);

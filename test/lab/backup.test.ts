@@ -64,7 +64,7 @@ describe('ichor etcd backup', () => {
     await writeFile(file, (await readFile(file, 'utf8')).replace(key, Buffer.alloc(32, 7).toString('base64')));
   }
 
-  it('writes an encrypted, owner-only backup, lists it with its encryption key, and prunes older backups', async () => {
+  it('writes an encrypted, owner-only backup, lists which encryption key it needs, and prunes older backups', async () => {
     using folder = await backedUp();
 
     const second = await json<Backup>(folder, 'etcd backup now --keep 1');
@@ -83,7 +83,7 @@ describe('ichor etcd backup', () => {
     });
   });
 
-  it('records the Talos and Kubernetes versions, and prints them in the config generation command', async () => {
+  it('records the Talos and Kubernetes versions, and prints them in the restore instructions when the backup is decrypted', async () => {
     using folder = await backedUp();
     const { name, talosVersion, kubernetesVersion } = folder.backup;
 
@@ -95,7 +95,7 @@ describe('ichor etcd backup', () => {
     );
   });
 
-  it('recovers a retired key from nothing but an encrypted export and the backup file', async () => {
+  it('recovers the retired key that a backup needs in a new cluster directory imported from an encrypted export', async () => {
     using folder = await backedUp();
     const store = await openEmbeddedStore({ directory: folder.path, clock });
     await retireKeys(store, [parseEncryptionKey('secretbox', 'key2', key)], { now: Date.now(), operation: 'rotate' });
@@ -120,7 +120,7 @@ describe('ichor etcd backup', () => {
     expect(await readFile(join(folder.path, 'again'), 'utf8')).not.toContain('ATTACHMENTS');
   });
 
-  it('asks for the path of a backup that was moved', async () => {
+  it('asks for the file path when told to decrypt, by name, a backup whose file was moved', async () => {
     using folder = await backedUp();
     await rename(folder.backup.path, join(folder.path, 'moved'));
 
@@ -130,7 +130,7 @@ describe('ichor etcd backup', () => {
     expect((await ichor(folder, 'etcd backup decrypt moved --to db')).code).toBe(0);
   });
 
-  it('names the missing key in its error, and writes no patch, if the store has a different key', async () => {
+  it('fails to decrypt a backup, and names the missing key, if the store lacks the encryption key that the backup needs', async () => {
     using folder = await backedUp();
     await replaceKey(folder);
 
@@ -203,7 +203,7 @@ describe('ichor etcd backup', () => {
     }
   });
 
-  it("records the key that decrypts the objects, not the node's key of the same name", async () => {
+  it('records which key really decrypts the snapshot, even if the node has a different key with the same name', async () => {
     using folder = await backedUp();
     await json(folder, `etcd backup decrypt ${folder.backup.name} --to db`);
     const store = await openEmbeddedStore({ directory: folder.path, clock });
@@ -220,7 +220,7 @@ describe('ichor etcd backup', () => {
     expect(backup).toMatchObject({ rules, keys, keysNotLoaded: keys });
   });
 
-  it("refuses to run from a store that lacks the cluster's encryption key, and does not copy that key", async () => {
+  it("refuses to take a backup if the store lacks the cluster's encryption key, and does not copy that key into the store", async () => {
     using folder = await backedUp();
     await replaceKey(folder);
 

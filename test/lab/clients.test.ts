@@ -13,7 +13,7 @@ import { aFolder, runInProcess } from '../builders/cli.ts';
 import { callKubernetes, callTalos } from '../builders/other-clients.ts';
 import { PLANTED, withAcceptedCa } from '../builders/planted-access.ts';
 
-describe('ichor cluster clients and access', () => {
+describe('`ichor cluster clients` and `ichor cluster access`', () => {
   const home = aFolder();
   let lab: Lab;
 
@@ -37,7 +37,7 @@ describe('ichor cluster clients and access', () => {
   const ichor = (line: string) =>
     runInProcess(line.split(' '), { directory: home.path, now: Date.now(), connections: createConnections({}) });
 
-  it('lists the clients of the Talos and Kubernetes APIs, and includes Ichor itself only with --all', async () => {
+  it('list the clients of the Talos and Kubernetes APIs, and include Ichor itself only with --all', async () => {
     const { code, stdout, stderr } = await ichor('cluster clients -o json');
     const list: ClientList = JSON.parse(stdout);
 
@@ -50,7 +50,7 @@ describe('ichor cluster clients and access', () => {
     expect((await ichor('cluster clients --all')).stdout).toMatch(/kubernetes +admin +certificate +ichor/);
   });
 
-  it('reads rotated log files, prints their text without control characters, and honours --since', async () => {
+  it('read clients from rotated log files, honour --since, and print no control characters from the logs', async () => {
     const plane = lab.world.planes()[0] ?? expect.unreachable();
     const request = {
       user: { name: 'ci\u001b[31m', groups: [] },
@@ -68,7 +68,7 @@ describe('ichor cluster clients and access', () => {
     expect(await ichor('cluster clients --since yesterday')).toMatchObject({ code: 2 });
   });
 
-  it('finds no extra access on a new cluster, and lists a CA, tokens and an admin binding added later', async () => {
+  it('find no extra access on a new cluster, and list an extra CA, tokens and a cluster-admin binding once those are added', async () => {
     expect(await ichor('cluster access')).toMatchObject({
       code: 0,
       stdout: expect.stringContaining('Found no access'),
@@ -94,7 +94,7 @@ describe('ichor cluster clients and access', () => {
     expect(stdout).not.toContain('0123456789abcdef');
   });
 
-  it('exits with code 12 and names the node whose log is missing', async () => {
+  it('exit with code 12 and name the node that could not be checked if a worker is powered off', async () => {
     lab.break('power-loss', 'w1');
 
     const { code, stdout } = await ichor('cluster clients');

@@ -36,7 +36,7 @@ describe('drift in keys and join secrets', () => {
     await check().finally(() => (before === undefined ? rm(file) : writeFile(file, before)));
   }
 
-  it('blocks config apply if the bundle differs from the control planes and may be out of date', async () => {
+  it('blocks `ichor config apply` if the bundle differs from the control planes and may be out of date', async () => {
     const { trustdToken, secretboxEncryptionSecret } = lab.world.bundle;
     expect(await failed()).toEqual([]);
     await withFile(

@@ -75,7 +75,7 @@ describe.each(['1.14.1', '1.12.11'])('the Talos and Kubernetes clients, on a lab
     await expect.poll(async () => (await probe()).outcome, POLL).toBe('refused');
   });
 
-  it('restart apid and see its new process', async () => {
+  it('restart apid on a node, and then see a new apid process', async () => {
     const before = await readApidProcess(talos);
     expect(before).toBeDefined();
     await talos.restartApid();

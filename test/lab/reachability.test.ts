@@ -20,7 +20,7 @@ describe('Ichor, with a cluster behind a firewall', { timeout: 300_000 }, () => 
     expect(proxy.targets).toEqual(expect.arrayContaining([`${addressOf('w1')}:50000`, `${addressOf('cp3')}:6443`]));
   });
 
-  it('reaches a blocked node at the address given with --node-address', async () => {
+  it('reaches a firewalled node at the address given with --node-address', async () => {
     const address = await forwardPort(addressOf('w1'), 50_000);
 
     expect(await rotate(WORKER, '--dry-run', '--node-address', `w1=${address}`)).not.toMatch(
@@ -35,7 +35,7 @@ describe('Ichor, with a cluster behind a firewall', { timeout: 300_000 }, () => 
     expect(output).toContain('An address is set for w9, but the cluster has no such node');
   });
 
-  it('sends no change to a node that answers under another name', async () => {
+  it('does not send a reboot request if a different node answers in place of the intended node', async () => {
     const { trust, credentials } = selectContext(await readTalosconfigFile(join(folder.path, 'talosconfig')), 'lab');
     const route = { address: addressOf('cp1'), node: addressOf('cp2'), verifyName: true };
     const client = createTalosMachine({ name: 'w1', ...route, trust, credentials });

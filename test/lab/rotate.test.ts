@@ -8,7 +8,7 @@ import { startLab } from '../../internal/lab/index.ts';
 import { createSystemClock } from '../../pkg/clock/index.ts';
 import { aCliEnvironment, aFolder } from '../builders/cli.ts';
 
-it('replaces all nine secrets after a leak, with five applies to the control plane and one bundle write', async () => {
+it('a leak response replaces all nine secrets with five config applies to the control plane and one write of the bundle', async () => {
   const home = aFolder();
   const lab = await startLab({
     directory: home.path,

@@ -107,7 +107,7 @@ describe('the local server', () => {
       return session;
     }
 
-    it.each([{}, { authorization: 'Bearer wrong' }])('returns 401 at once for the headers %j', async (headers) => {
+    it.each([{}, { authorization: 'Bearer wrong' }])('returns 401 at once if not signed in: %j', async (headers) => {
       expect(await unfinished(open(), headers)).toBe(401);
     });
 
@@ -256,7 +256,7 @@ describe("the server's API for operations", () => {
     await expect(api.acknowledgeCredentials({ cluster, name: 'early' })).rejects.toThrow('in stage Accepting');
   });
 
-  it('starts only one of two concurrent rotations, refuses a wrong hand-off token, and aborts on delete', async () => {
+  it('starts only one of two rotations that are requested at once, and aborts the rotation when its operation is deleted', async () => {
     const secrets = await readFile(join(store.directory, 'secrets.yaml'), 'utf8');
     const started = await Promise.allSettled([1, 2].map(() => api.createOperation({ cluster, caTargets: ['talos'] })));
     expect(started.map(({ status }) => status).sort()).toEqual(['fulfilled', 'rejected']);

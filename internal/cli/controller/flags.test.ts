@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { DEFAULT_SETTINGS } from '../../rotation/context.ts';
 import { controllerFlags } from './flags.ts';
 
-it('the controller allows no evacuation hook and uses the default waits unless flags change them', () => {
+it('`ichor controller` by default allows no evacuation hook and uses the default engine settings', () => {
   expect(controllerFlags({ listen: '[::1]:9000' })).toMatchObject({
     allowedHooks: [],
     settings: DEFAULT_SETTINGS,
@@ -17,6 +17,9 @@ it.each([
   ['--resync', { resync: '0s' }],
   ['--reboot-retry', { rebootRetry: 'soon' }],
   ['--allow-evacuation-hook', { allowEvacuationHook: '/a,b' }],
-])('the controller rejects an invalid %s with an error that mentions the flag: %j', (flag, options) => {
-  expect(() => controllerFlags({ listen: ':0', ...options })).toThrow(flag);
-});
+])(
+  '`ichor controller` rejects an invalid value for the flag %s, and names the flag in the error: %j',
+  (flag, options) => {
+    expect(() => controllerFlags({ listen: ':0', ...options })).toThrow(flag);
+  },
+);

@@ -61,7 +61,7 @@ describe('ichor cluster import', () => {
   });
 
   it.each(['legacy', 'mixed', 'typed'] as const)(
-    'reports the extra CAs that a %s config accepts in mid-rotation, and none outside a rotation',
+    'reports the extra CAs that a node accepts only during a rotation (%s config format)',
     async (shape) => {
       using folder = aFolder();
       const [before, after] = [await someMaterial('key2'), await someMaterial('key3')];
@@ -92,7 +92,7 @@ describe('ichor cluster import', () => {
     },
   );
 
-  it.runIf(process.platform === 'linux')('reports a directory that cannot be created in /proc', async () => {
+  it.runIf(process.platform === 'linux')('fails with the cause if --dir is a path under /proc', async () => {
     using folder = aFolder();
     const material = await someMaterial();
     writeFileSync(join(folder.path, 'config'), await aTalosconfig(material.talos, MADE_AT));
@@ -182,7 +182,7 @@ describe('ichor cluster import', () => {
     assert.equal(run.stderr, 'error: no directory specified\nPass --dir DIRECTORY or a cluster NAME.\n');
   });
 
-  it('keeps the given talosconfig if it is already in the directory, and overwrites no other', async () => {
+  it('refuses a --dir that already has a talosconfig, unless --talosconfig points to that very file', async () => {
     using folder = aFolder();
     const material = await someMaterial();
     const talosconfig = `# mine\n${await aTalosconfig(material.talos, MADE_AT)}`;
@@ -291,7 +291,7 @@ describe('ichor cluster import', () => {
   it.each([
     [['--offline'], '--offline requires --secrets'],
     [['--identity', 'key'], '--identity requires --secrets'],
-  ])('rejects %j without --secrets, because it would have no effect', async (options, message) => {
+  ])('rejects the option %j, which has no effect without --secrets', async (options, message) => {
     using folder = aFolder();
 
     const run = await runInProcess(['cluster', 'import', '--dir', 'home', ...options], { directory: folder.path });
@@ -338,7 +338,7 @@ describe('ichor cluster import', () => {
 });
 
 describe('ichor cluster bundle-export', () => {
-  it('writes the same bytes, readable by the owner only, and prints no key', async () => {
+  it('writes an exact, owner-only copy of secrets.yaml, and prints no key', async () => {
     using folder = aClusterFolder();
     const original = readFileSync(join(folder.path, 'secrets.yaml'));
 

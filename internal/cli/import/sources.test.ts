@@ -25,14 +25,17 @@ describe('the talosconfig that TALOSCONFIG points to', () => {
       'Rotate its CAs in Omni',
     ],
     ['too many bytes', '#'.repeat(5_000_000), 6, 'exceeds the limit of 4 MiB'],
-  ])('is imported, or refused with the cause, if it has %s', async (_name, content, code, message) => {
-    using folder = aFolder();
-    writeFileSync(join(folder.path, 'mine'), content);
+  ])(
+    'is used by `ichor cluster import`, or refused with the cause (a file with %s)',
+    async (_name, content, code, message) => {
+      using folder = aFolder();
+      writeFileSync(join(folder.path, 'mine'), content);
 
-    const run = await runInProcess([...IMPORT, '-'], { directory: folder.path, stdin, env: { TALOSCONFIG: 'mine' } });
+      const run = await runInProcess([...IMPORT, '-'], { directory: folder.path, stdin, env: { TALOSCONFIG: 'mine' } });
 
-    expect([run.code, run.stdout + run.stderr]).toEqual([code, expect.stringContaining(message)]);
-  });
+      expect([run.code, run.stdout + run.stderr]).toEqual([code, expect.stringContaining(message)]);
+    },
+  );
 
   it('supplies the endpoints for a cluster directory only if it trusts the Talos CA of that cluster', async () => {
     using folder = aClusterFolder();
@@ -47,7 +50,7 @@ describe('the talosconfig that TALOSCONFIG points to', () => {
 });
 
 describe('ichor cluster bundle-export', () => {
-  it('names the Cluster API Secrets after the Cluster that the bundle was imported from', async () => {
+  it('names exported Cluster API Secrets after the Cluster resource that the bundle was imported from', async () => {
     using folder = aFolder();
     const ichor = (line: string, input = '') => runInProcess(line.split(' '), { directory: folder.path, stdin: input });
     writeFileSync(join(folder.path, 'mine'), talosconfig);
@@ -65,7 +68,7 @@ describe('ichor cluster bundle-export', () => {
     expect(ca).toMatchObject({ metadata: { name: 'no-ca' }, data: { 'tls.crt': crt, 'tls.key': key } });
   });
 
-  it('requires NAME for --format cluster-api if the name of the Cluster is unknown', async () => {
+  it('requires NAME for --format cluster-api if the name of the Cluster resource is unknown', async () => {
     using folder = aClusterFolder();
 
     const run = await runInProcess(['cluster', 'bundle-export', '--format', 'cluster-api', '--to', 'out.yaml'], {

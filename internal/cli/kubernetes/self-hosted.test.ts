@@ -21,7 +21,7 @@ async function call(server: KubeServer, ca: typeof newCa | undefined) {
   return client.request({ method: 'GET', path: '/version', doing: 'read the version' }).finally(() => client.close());
 }
 
-it('retries at the same address with the new kubeconfig once the API server has dropped the old CA', async () => {
+it('the controller retries a request with the kubeconfig from the hand-off once its own API server has dropped the old CA', async () => {
   await using server = await startKubeServer({ answer, ca: newCa, onlyClientsOf: newCa });
 
   expect(await call(server, newCa)).toEqual({ ok: true });
@@ -37,7 +37,7 @@ it.each([
   expect(server.seen).toEqual([]);
 });
 
-it('reuses the server and proxy of the kubeconfig only if the rotated cluster also runs the controller', async () => {
+it('the controller reuses the server and proxy of its own kubeconfig only for the cluster that it runs in', async () => {
   const { bundle } = await aBundleDocument();
   const state = { bundle, previous: undefined, record: undefined };
   const route = { server: 'https://127.0.0.1:16443', serverName: 'api', proxy: 'http://127.0.0.1:3128' };

@@ -19,7 +19,7 @@ describe('wrapped prose', () => {
     ['what to do  2. ', '               '],
     ['12:00:00   ', '           '],
     ['  # ', '  # '],
-  ])('indents the continuation of a line that starts with "%s" by "%s"', (lead, indent) => {
+  ])('indents continuation lines to match the prefix of the first line (prefix "%s", indent "%s")', (lead, indent) => {
     const [first, second] = lines(`${lead}${'word '.repeat(14)}end`, 60);
 
     expect([first.startsWith(`${lead}word`), second.startsWith(`${indent}word`)]).toEqual([true, true]);
@@ -140,7 +140,7 @@ describe('the output of a command', () => {
   it.each([
     ['completion', 'bash'],
     ['completion', 'bash', '-o', 'json'],
-  ])('is not wrapped if a program reads it: %s %s', async (...args) => {
+  ])('is not wrapped, even on a terminal, if it is meant for a program: `ichor %s %s`', async (...args) => {
     expect(await printedBy(args, true)).toBe(await printedBy(args, false));
   });
 });

@@ -53,7 +53,7 @@ describe('ichor operation list', () => {
 });
 
 describe('ichor operation get', () => {
-  it('prints the object as it is stored', async () => {
+  it('prints the stored operation unchanged with -o json', async () => {
     using folder = aClusterFolder();
     const opened = await store(folder.path, 'Issuing');
 
@@ -79,7 +79,7 @@ describe('ichor operation get', () => {
 });
 
 describe('ichor operation explain', () => {
-  it('shows the reason, the advice, the running process and the latest changes', async () => {
+  it('shows the status reason of an operation, what to do, how to resume and the latest status changes', async () => {
     using folder = aClusterFolder();
     await store(folder.path, 'Accepting');
 
@@ -103,7 +103,7 @@ describe('ichor operation explain', () => {
     ]);
   });
 
-  it("prints the engine's explanation as JSON", async () => {
+  it('prints the explanation and the phase of an operation as JSON with -o json', async () => {
     using folder = aClusterFolder();
     const opened = await store(folder.path, 'Accepting');
 
@@ -152,8 +152,8 @@ describe('ichor operation explain', () => {
   });
 });
 
-describe('a process that was killed', () => {
-  it('is not shown as running the operation', async () => {
+describe('an Ichor process that was killed while it held the directory lock', () => {
+  it('is not shown by `ichor operation explain` as running the operation', async () => {
     using folder = aClusterFolder();
     const opened = await store(folder.path, 'Accepting');
     await opened.acquireLock({ purpose: 'rotating certificate authorities' });
@@ -168,7 +168,7 @@ describe('a process that was killed', () => {
   });
 });
 
-describe('ichor operation pause and continue', () => {
+describe('`ichor operation pause` and `ichor operation continue`', () => {
   it('set spec.paused, and can be repeated safely', async () => {
     using folder = aClusterFolder();
     const opened = await store(folder.path, 'Issuing');
@@ -234,7 +234,7 @@ describe('ichor operation pause and continue', () => {
     assert.ok(!existsSync(join(folder.path, 'ran')));
   });
 
-  it('take effect in list, get and explain even if no process runs the operation', async () => {
+  it('make `ichor operation list`, `get` and `explain` show a pause even if no process runs the operation', async () => {
     using folder = aClusterFolder();
     await store(folder.path, 'Issuing');
     await runInProcess(['operation', 'pause', '--dir', folder.path]);
@@ -251,7 +251,7 @@ describe('ichor operation pause and continue', () => {
     assert.match(explained.stdout, /^runner {6}none$/m);
   });
 
-  it('work while another process holds the lock', async () => {
+  it('work while another process holds the directory lock', async () => {
     using folder = aClusterFolder();
     const opened = await store(folder.path, 'Issuing');
     await opened.acquireLock({ purpose: 'rotating certificate authorities' });
@@ -282,7 +282,7 @@ describe('ichor operation delete', () => {
     ['Dropping', ['talos'], 'nodes no longer trust the old CAs'],
     ['Finalizing', ['talos'], 'nodes no longer trust the old CAs'],
   ] as const)(
-    'is refused in stage %s for the targets %j, with an error that mentions the stage',
+    'is refused past the point of no return, with an error that names the stage (stage %s, targets %j)',
     async (stage, targets, why) => {
       using folder = aClusterFolder();
       const opened = await store(folder.path, stage, targets);
@@ -298,7 +298,7 @@ describe('ichor operation delete', () => {
     },
   );
 
-  it('marks the operation for deletion and leaves the rollback to the process that runs it', async () => {
+  it('marks an operation for deletion, and leaves the rollback to the process that is running the operation', async () => {
     using folder = aClusterFolder();
     const opened = await store(folder.path, 'Accepting');
     await opened.acquireLock({ purpose: 'rotating certificate authorities' });

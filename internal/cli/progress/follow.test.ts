@@ -23,7 +23,7 @@ function aLook(
   return { operation: observation.operation, observation, decision };
 }
 
-describe('progress in plain lines', () => {
+describe('rotation progress printed as plain lines', () => {
   it('prints each new message once, and the stage when it changes', () => {
     const { environment, printed } = aCliEnvironment();
     const progress = createProgress(createOutput(environment, 'text'), createManualClock());
@@ -44,7 +44,7 @@ describe('progress in plain lines', () => {
     );
   });
 
-  it('goes to standard error if the result is printed as a document', () => {
+  it('goes to standard error if the output format is JSON', () => {
     const { environment, printed } = aCliEnvironment();
     const progress = createProgress(createOutput(environment, 'json'), createManualClock());
 
@@ -53,7 +53,7 @@ describe('progress in plain lines', () => {
     assert.deepEqual(printed, { stdout: '', stderr: 'hello\n' });
   });
 
-  it('is used on a terminal with colours turned off', () => {
+  it('replaces the live display on a terminal if NO_COLOR is set', () => {
     const { environment, printed } = aCliEnvironment({ isTerminal: true, env: { NO_COLOR: '1' } });
 
     createProgress(createOutput(environment, 'text'), createManualClock()).look(aLook('cp1: proving'));
@@ -62,7 +62,7 @@ describe('progress in plain lines', () => {
   });
 });
 
-describe('the live display', () => {
+describe('the live progress display on a terminal', () => {
   it('redraws in place, and keeps printed lines above itself', () => {
     const { environment, printed } = aCliEnvironment({ isTerminal: true });
     const progress = createProgress(createOutput(environment, 'text'), createManualClock());
@@ -78,7 +78,7 @@ describe('the live display', () => {
     );
   });
 
-  it('shows the advice last while blocked, and does not redraw the advice, so that the user can copy it', () => {
+  it('prints the advice for a blocked rotation last and does not redraw it, so that the user can copy the text', () => {
     const { environment, printed } = aCliEnvironment({ isTerminal: true });
     const progress = createProgress(createOutput(environment, 'text'), createManualClock());
     const advice = wrap(adviceFor('ProvingMachine'), 100);
@@ -93,7 +93,7 @@ describe('the live display', () => {
   });
 });
 
-describe('renderPicture', () => {
+describe('renderPicture, which draws the live progress display of a rotation', () => {
   const picture = pictureOf(
     aLook('cp2: waiting for a new kube-apiserver', {
       stage: 'Issuing',
@@ -152,7 +152,7 @@ describe('renderPicture', () => {
     assert.equal(drawn(11).slice(4, -2).length, 4);
   });
 
-  it.each([40, 80, 100, 120, 200])('shows elapsed and remaining time for all secrets at %i columns', (columns) => {
+  it.each([40, 80, 100, 120, 200])('keeps the time visible with nine targets at %i columns', (columns) => {
     const all = { ...picture, operation: 'rotate-20261229-132155', targets: TARGETS };
 
     assert.match(renderPicture(all, { ...options, columns })[0] ?? '', /3 min 10 s so far, about 4 min left$/);
@@ -174,7 +174,7 @@ describe('renderPicture', () => {
   });
 });
 
-describe('the estimate of the remaining time', () => {
+describe('the estimate of the remaining time of a rotation', () => {
   /** A rotation of the Talos CA on one control plane, with this many stages done. */
   function onePlane(done: number): Picture {
     const state = (index: number) => (index < done ? 'done' : 'todo');
@@ -196,7 +196,7 @@ describe('the estimate of the remaining time', () => {
     assert.equal(after, 2 * 100_000 + 30_000);
   });
 
-  it('starts from the earlier reboot times of this cluster and the settle times of this run', () => {
+  it('starts from the reboot time measured in past rotations and from the configured settle time', () => {
     const rolled = pictureOf(aLook('', { controlPlanes: 1, workers: 0, targets: ['etcd', 'kubernetes-aggregator'] }));
     const left = createEstimator().look(rolled, 0) ?? 0;
 
@@ -213,7 +213,7 @@ describe('the estimate of the remaining time', () => {
     assert.equal(createEstimator().look(picture, 0), 6 * 15_000 + 50_000);
   });
 
-  it('includes the rest of the wait for old tokens', () => {
+  it('adds the time left to wait for kubelets to replace old service account tokens', () => {
     const picture = { ...onePlane(0), leftMs: 135_000 };
 
     assert.equal(createEstimator().look(picture, 0), 135_000);

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { aFolder } from '../../../test/builders/cli.ts';
 import { openMetricsFile } from './metrics-file.ts';
 
-describe('a metrics file', () => {
+describe('the file that --metrics-file writes', () => {
   it('holds the latest metrics, is readable by all users and leaves no temporary file', async () => {
     using folder = aFolder();
     const path = join(folder.path, 'ichor.prom');

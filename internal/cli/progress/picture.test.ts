@@ -15,7 +15,7 @@ function cells(options: Parameters<typeof anObservation>[0]): Record<string, str
   return Object.fromEntries(rows.map(({ machine, cells: each }) => [machine, Object.values(each).join(' ')]));
 }
 
-describe('pictureOf', () => {
+describe('pictureOf, which builds the data for the live progress display of a rotation', () => {
   it('shows which nodes are done, being verified and still to do', () => {
     const behind = { stands: 'Before' } as const;
 
@@ -101,7 +101,7 @@ describe('pictureOf', () => {
   });
 });
 
-describe('the count of remaining steps', () => {
+describe('the count of the remaining steps of a rotation', () => {
   it('counts the remaining config applies of every stage and the unavoidable reboots', () => {
     const picture = pictureOf(
       look({
@@ -116,7 +116,7 @@ describe('the count of remaining steps', () => {
     assert.deepEqual(remaining(picture), { plane: 1 + 3 + 3, worker: 1 + 1 + 1, roll: 2 + 0 + 3 });
   });
 
-  it('counts no workers if no target affects them', () => {
+  it('includes no config applies for workers if the rotated secrets affect only control planes', () => {
     const picture = pictureOf(look({ stage: 'Issuing', targets: ['kubernetes-aggregator'] }));
 
     assert.deepEqual(remaining(picture), { plane: 3, worker: 0, roll: 0 });

@@ -21,7 +21,7 @@ function linesFor(steps: readonly Partial<ProgressStep>[], verbose = false): str
 const REFUSED = { message: 'cp3: kube-apiserver is not ready: unreachable: ECONNREFUSED' };
 const RESTART = [{ message: 'cp3: kube-apiserver is still container 0123' }, REFUSED];
 
-it('prints an expected wait once, and its details only with --verbose', () => {
+it('progress output prints one line for an API server restart, and each check of the restart only with --verbose', () => {
   expect(linesFor([{ reason: 'StageProved', message: 'entering Issuing' }, ...RESTART])).toEqual([
     'waiting for kube-apiserver on cp3',
   ]);

@@ -62,7 +62,7 @@ describe('the text of a rotation plan', () => {
     assert.ok(!text.includes('your switch'), text);
   });
 
-  it('says that no machine reboots for the Talos and the Kubernetes CA, and that the hand-off needs the user', () => {
+  it('announces a hand-off but no reboots for a rotation of the Talos and Kubernetes CAs', () => {
     const text = planFor({ targets: ['talos', 'kubernetes'] });
 
     assert.ok(text.includes('No node reboots.\n'), text);
@@ -89,7 +89,7 @@ describe('the text of a rotation plan', () => {
     assert.ok(!text.includes('readmit'), text);
   });
 
-  it('shows that workers drop the old Kubernetes CA first', () => {
+  it('shows that workers drop the old Kubernetes CA before the control planes do', () => {
     const text = planFor({ targets: ['talos', 'kubernetes'], workers: 2 });
 
     assert.ok(

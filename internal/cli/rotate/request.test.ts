@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { settingsOf, specOf } from '../../operations/request.ts';
 import { readRequest } from './request.ts';
 
-describe('readRequest', () => {
+describe('readRequest, which parses the flags of a rotate command', () => {
   it.each([
     ['rotate-ca', {}, { type: 'CARotation', caRotation: { targets: ['talos', 'kubernetes'] } }],
     ['rotate-ca', { ca: 'etcd, talos,etcd' }, { caRotation: { targets: ['talos', 'etcd'] } }],
@@ -17,7 +17,7 @@ describe('readRequest', () => {
     expect(specOf(readRequest(command, options, '/home/me'))).toMatchObject({ ...defaults, ...spec });
   });
 
-  it('returns only the options that the user gave, so that a resumed operation keeps the others', () => {
+  it('fills in no defaults for omitted flags, so that a resumed operation keeps its stored options', () => {
     const { given, targets } = readRequest('rotate-ca', {}, '/home/me');
     const all = {
       restartWorkloads: true,
@@ -47,8 +47,8 @@ describe('readRequest', () => {
   });
 });
 
-describe('settingsOf', () => {
-  it('shortens only the settle times and the token wait with --settle', () => {
+describe('settingsOf, which derives the engine settings from the flags of a rotate command', () => {
+  it('applies --settle only to the settle times and to the wait for service account tokens', () => {
     const { aggregatorSettleMs, authenticationWatchMs, tokenWaitLimitMs, ...others } = settingsOf(
       readRequest('rotate-ca', { settle: '2s' }, '/home/me'),
     );
@@ -76,7 +76,7 @@ describe('settingsOf', () => {
   });
 });
 
-describe('specOf', () => {
+describe('specOf, which builds an operation spec from the flags of a rotate command', () => {
   it('copies the requested options into the spec', () => {
     const spec = specOf(
       readRequest('rotate-ca', { ca: 'etcd', restartWorkloads: true, previousBundle: 'remove' }, '/home/me'),
@@ -95,7 +95,7 @@ describe('specOf', () => {
     ['report', 'Report'],
     ['hold', 'Hold'],
     [undefined, undefined],
-  ])('stores the choice for unreachable endpoints: %s', (unreachableEndpoints, expected) => {
+  ])('stores the value of --unreachable-endpoints: %s', (unreachableEndpoints, expected) => {
     const spec = specOf(readRequest('rotate-ca', { ca: 'etcd', unreachableEndpoints }, '/home/me'));
 
     assert.equal(spec.unreachableEndpoints, expected);

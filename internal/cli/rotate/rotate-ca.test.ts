@@ -119,7 +119,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     },
   );
 
-  it.each(['--dry-run', '--yes'])('refuses a kubeconfig that the hand-off could not edit, with %s', async (flag) => {
+  it.each(['--dry-run', '--yes'])('refuses a SOPS-encrypted kubeconfig up front, with %s', async (flag) => {
     using folder = aClusterFolder();
     const { run, store, machine } = await aCluster(folder);
     writeFileSync(join(folder.path, 'kubeconfig'), 'clusters: []\nsops: {version: 3.10.0}\n', { mode: 0o600 });
@@ -158,7 +158,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     assert.match(stdout, /new keys in secrets\.yaml, not in talsecret\.sops\.yaml\. .* move secrets\.yaml out/);
   });
 
-  it('exits with code 5 at an unattended hand-off, and resumes once it is acknowledged', async () => {
+  it('exits with code 5 at an unattended hand-off, and resumes once the new credentials are acknowledged', async () => {
     using folder = aClusterFolder();
     const { run, store } = await aCluster(folder);
 
@@ -225,7 +225,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     assert.deepEqual(await store.listOperations(), []);
   });
 
-  it('leaves the credential files unchanged if rotation.yaml exists but its operation was removed', async () => {
+  it('keeps `ichor cluster credentials` from changing files while rotation.yaml exists without an operation', async () => {
     using folder = aClusterFolder();
     const { run } = await aCluster(folder);
     await run([...ROTATE, '--yes']);
@@ -244,7 +244,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     );
   });
 
-  it('keeps the rotation.yaml of a removed operation when a later operation is deleted before it starts', async () => {
+  it('keeps a rotation.yaml left by a removed operation when a new, still Pending operation is deleted', async () => {
     using folder = aClusterFolder();
     const { run, store, machine } = await aCluster(folder);
     await run([...ROTATE, '--yes']);
@@ -261,7 +261,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     assert.notEqual((await store.readState()).record, undefined);
   });
 
-  it('refuses to merge credentials that the rotation is about to replace', async () => {
+  it('makes `ichor cluster credentials --merge` fail during the Accepting stage, before new credentials are issued', async () => {
     using folder = aClusterFolder();
     const { run, store } = await aCluster(folder);
     const { spec, status } = anOperation({ stage: 'Accepting', targets: ['talos'] });
@@ -323,7 +323,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     assert.deepEqual([await store.listOperations(), machine.applied], [[], []]);
   });
 
-  it('resumes from rotation.yaml after its operation was force-removed, and refuses to rotate other CAs', async () => {
+  it('resumes from rotation.yaml after the operation was force-removed, unless --ca names different CAs than that file', async () => {
     using folder = aClusterFolder();
     const { run, store, bundle } = await aCluster(folder);
     await run([...ROTATE, '--yes']);
@@ -352,7 +352,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
   it.each([
     [1, /^Dry run: .* Nothing was changed\.$/m],
     [100, /^The rotation cannot start: /m],
-  ])('retries a preflight check that may be transient (%i failed requests)', async (times, expected) => {
+  ])('retries a failed preflight check before refusing to start (%i failed requests)', async (times, expected) => {
     using folder = aClusterFolder();
     const { run, machine } = await aCluster(folder);
     machine.failKubernetes(times);
@@ -363,7 +363,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     assert.equal(looked.stdout.includes('The rotation cannot start'), times > 1, looked.stdout);
   });
 
-  it('lists closed ports in the plan, and completes with --unreachable-endpoints report', async () => {
+  it('lists unreachable node ports in the plan, and still completes with `--unreachable-endpoints report`', async () => {
     using folder = aClusterFolder();
     const { run, store, machine } = await aCluster(folder);
     machine.closePorts([50_001]);
@@ -422,7 +422,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     );
   });
 
-  it('estimates the outage from earlier reboots of this cluster', async () => {
+  it('estimates the outage of a single control plane from the reboot times in the audit log', async () => {
     using folder = aClusterFolder();
     const { run } = await aCluster(folder);
     const line = { operation: 'rotate-1', stage: 'Accepting', machine: 'cp1', message: '' };
@@ -535,7 +535,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     );
   });
 
-  it('refuses an acknowledgement before the hand-off', async () => {
+  it('cannot be acknowledged in advance: `ichor cluster credentials --acknowledge` fails if no operation is in progress', async () => {
     using folder = aClusterFolder();
     const { run, store } = await aCluster(folder);
 
@@ -550,10 +550,10 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
   });
 });
 
-describe('a node that returns with the config of an earlier stage after a rotation', {
+describe('a node that reverts to its config from the Issuing stage after a rotation has completed', {
   timeout: 120_000,
 }, () => {
-  it('is reported as drift, and blocks the next rotation until it is fixed', async () => {
+  it('is reported as drift, and blocks the next rotation until the node has the final config', async () => {
     using folder = aClusterFolder();
     const { run, bundle, machine, store } = await aCluster(folder);
     await run([...ROTATE, '--yes', '--follow']);
@@ -576,8 +576,8 @@ describe('a node that returns with the config of an earlier stage after a rotati
   });
 });
 
-describe('ichor operation delete of a rotation that no process is running', { timeout: 120_000 }, () => {
-  it('aborts the rotation, removes its record and restores the previous credentials', async () => {
+describe('`ichor operation delete` on a rotation that no process is running', { timeout: 120_000 }, () => {
+  it('aborts the rotation, removes the rotation record and restores the previous credentials', async () => {
     using folder = aClusterFolder();
     const { run, store, bundle } = await aCluster(folder);
     const before = readFileSync(join(folder.path, 'talosconfig'), 'utf8');

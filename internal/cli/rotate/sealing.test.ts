@@ -69,7 +69,7 @@ describe('--recipient of a command that runs a rotation', () => {
     assert.match(run.stderr, /secrets\.yaml is encrypted with a passphrase; --recipient applies only /);
   });
 
-  it('is accepted once the plain bundle is replaced with an encrypted export, as advised', async () => {
+  it('is accepted once an unencrypted secrets.yaml is replaced with an encrypted export', async () => {
     using folder = aClusterFolder();
     const [mine = ''] = /age1\w+/.exec(String(bundleFixture('identity.txt'))) ?? [];
     writeFileSync(join(folder.path, 'identity.txt'), bundleFixture('identity.txt'));

@@ -52,11 +52,14 @@ it.each<[string, EncryptionLayout, CensusGroup[], EncryptionLayout]>([
     [group('deployments', other)],
     [{ resources: ['*.apps'], ciphers: [other] }],
   ],
-])('the encryption config for restoring a snapshot %s', (_name, base, groups, expected) => {
-  expect(layoutValues(layoutThatReads(base, { groups }))).toEqual(layoutValues(expected));
-});
+])(
+  'builds an encryption config that can read every object in an etcd snapshot (the config %s)',
+  (_name, base, groups, expected) => {
+    expect(layoutValues(layoutThatReads(base, { groups }))).toEqual(layoutValues(expected));
+  },
+);
 
-it('reports an unknown key if a key of the same name does not decrypt the objects', () => {
+it('reports the encryption key of a snapshot as unknown if the known key with that name does not decrypt the objects', () => {
   const groups = [{ ...group('secrets'), provider: 'secretbox', keyName: 'key2' }];
 
   expect(neededKeys([secrets(current)], { groups }).filter(isUnknownKey)).toMatchObject([{ name: 'key2', objects: 1 }]);

@@ -6,8 +6,8 @@ import { namesWithBackups } from '../../../test/builders/backups.ts';
 import { aFolder } from '../../../test/builders/cli.ts';
 import { credentialFiles } from './credential-files.ts';
 
-describe('credential files', () => {
-  it('move from *.new to current to *.old during a hand-off, and keep their file mode and a backup', async () => {
+describe('the talosconfig and kubeconfig files in a cluster directory', () => {
+  it('are replaced by the *.new files at a hand-off, and the previous contents are kept as backups', async () => {
     using folder = aFolder();
     const files = credentialFiles(folder.path);
     writeFileSync(join(folder.path, 'talosconfig'), 'first talosconfig');

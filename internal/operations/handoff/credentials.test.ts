@@ -21,7 +21,7 @@ function prints(certificates: readonly { readonly fingerprint: string }[]): stri
   return certificates.map((each) => each.fingerprint);
 }
 
-describe('makeCredentials', () => {
+describe('makeCredentials, which issues the admin credentials for a hand-off', () => {
   it('issues certificates from the new CAs, and trusts both the old and the new CAs', async () => {
     const [talos, kubernetes] = [await aNewCa('talos'), await aNewCa('kubernetes')];
     const state = await aState({ talos, kubernetes });
@@ -44,7 +44,7 @@ describe('makeCredentials', () => {
     assert.equal(kube.credentials.certificate.subject, 'O=system:masters, CN=admin');
   });
 
-  it('keeps the endpoints, the nodes and everything else of the context', async () => {
+  it('keeps the endpoints, nodes and extra fields of the existing talosconfig context', async () => {
     const state = await aState({ talos: await aNewCa('talos') });
 
     const { talos } = await makeCredentials({
@@ -66,7 +66,7 @@ describe('makeCredentials', () => {
     assert.equal(made.kubeconfig.expose(), issuedKubeconfig.expose());
   });
 
-  it('refuses a kubeconfig with two clusters, and reports what it found', async () => {
+  it('fails if the kubeconfig that a node issued has two clusters, and gives the entry counts in the error', async () => {
     const state = await aState({ kubernetes: await aNewCa('kubernetes') });
     const one = await aKubeconfig(state.bundle.kubernetes, NOW);
     const two = Secret.of(
@@ -80,8 +80,8 @@ describe('makeCredentials', () => {
   });
 });
 
-describe('authoritiesFor', () => {
-  it('still trusts the old CA, from the previous bundle, once the bundle holds the new one', async () => {
+describe('authoritiesFor, which selects the CAs that admin credentials trust', () => {
+  it('still includes the old CA during a rotation, after the new CA was written to the bundle', async () => {
     const talos = await aNewCa('talos');
     const before = (await aBundleDocument()).bundle;
     const after: SecretsBundle = { ...before, talos };

@@ -45,7 +45,7 @@ async function open(directory: string) {
   return { store: await openEmbeddedStore({ directory }), files: credentialFiles(directory) };
 }
 
-describe('finishCredentials', () => {
+describe('finishCredentials, which updates the talosconfig and kubeconfig at the end of a rotation', () => {
   it('leaves credentials unchanged if they are valid for more than 30 days', async () => {
     using folder = aClusterFolder();
     const { bundle } = await aBundleDocument();
@@ -84,7 +84,7 @@ describe('finishCredentials', () => {
     );
   });
 
-  it('renews only the context of this cluster, even if that of another cluster is selected', async () => {
+  it('renews only the rotated cluster’s talosconfig context, even if the current context is for a different cluster', async () => {
     using folder = aClusterFolder();
     const { bundle } = await aBundleDocument();
     const files = credentialFiles(folder.path);
@@ -101,7 +101,7 @@ describe('finishCredentials', () => {
     assert.deepEqual(await (await openEmbeddedStore({ directory: folder.path })).endpoints(), ['10.0.0.1']);
   });
 
-  it('keeps a context from an unknown CA, even if it has the name and address of this cluster', async () => {
+  it('does not overwrite a talosconfig context from an unknown CA, even if it has the rotated cluster’s name and address', async () => {
     using folder = aClusterFolder();
     const files = credentialFiles(folder.path);
     const other = await aTalosconfig(await aNewCa('talos'), MADE_AT);
@@ -127,7 +127,7 @@ describe('finishCredentials', () => {
     assert.deepEqual([context, contexts.home?.endpoints], ['home', ['10.0.0.1']]);
   });
 
-  it('removes the old CA from a talosconfig that still trusts both CAs after a rotation', async () => {
+  it('removes the old CA from a talosconfig that still trusts the old and the new CA', async () => {
     using folder = aClusterFolder();
     const { bundle } = await aBundleDocument();
     const old = await aNewCa('talos');
@@ -156,7 +156,7 @@ describe('finishCredentials', () => {
     assert.deepEqual(namesWithBackups(folder.path), ['secrets.yaml', 'talosconfig', 'talosconfig.backup']);
   });
 
-  it('reissues a kubeconfig that still trusts the old CA, and reports it', async () => {
+  it('reissues a kubeconfig that still trusts the old CA, and reports the change', async () => {
     using folder = aClusterFolder();
     const { bundle } = await aBundleDocument();
     const alsoTrusted = [await aNewCa('kubernetes')];
@@ -192,7 +192,7 @@ describe('finishCredentials', () => {
   });
 });
 
-describe('settleLeftovers', () => {
+describe('settleLeftovers, which cleans up the hand-off files of an operation that has ended', () => {
   it('restores the previous credentials after an aborted rotation', async () => {
     using folder = aClusterFolder();
     const { bundle } = await aBundleDocument();
@@ -226,7 +226,7 @@ describe('settleLeftovers', () => {
     assert.deepEqual(namesWithBackups(folder.path), ['secrets.yaml', 'talosconfig', 'talosconfig.backup']);
   });
 
-  it('keeps a user’s own talosconfig.old as a backup, whatever it holds', async () => {
+  it('keeps a talosconfig.old that the user created as a backup, even if the file is not valid YAML', async () => {
     using folder = aClusterFolder();
     const files = credentialFiles(folder.path);
     await files.write({ talosconfig: await aTalosconfig((await aBundleDocument()).bundle.talos, MADE_AT) });

@@ -14,7 +14,7 @@ function updated(text: string | undefined): string {
     .text;
 }
 
-describe('updateKubeconfig', () => {
+describe('updateKubeconfig, which writes new admin credentials into an existing kubeconfig', () => {
   it.each<[string, (text: string) => string]>([
     [
       'a server and a TLS name',
@@ -30,7 +30,7 @@ describe('updateKubeconfig', () => {
     expect(updated(customise(old))).toBe(customise(fresh));
   });
 
-  it('gives an OIDC login the new CA, and adds the administrator beside it', () => {
+  it('updates the CA but keeps an OIDC user, and adds the admin as a separate user and context', () => {
     const login = { name: 'admin@home', user: { exec: { command: 'kubelogin' } } };
 
     const result = JSON.parse(updated(JSON.stringify({ ...parse(old), users: [login] })));
@@ -41,7 +41,7 @@ describe('updateKubeconfig', () => {
     expect(result['current-context']).toBe('admin@home');
   });
 
-  it('keeps a user that another cluster’s context also uses', () => {
+  it('does not change a user entry that is shared with the context of a different cluster', () => {
     const shared = old.replace(
       'contexts:\n',
       'contexts:\n  - {name: work, context: {cluster: work, user: admin@home}}\n',

@@ -52,7 +52,7 @@ function contextsIn(home: string) {
   return parseTalosconfig(readFileSync(path, 'utf8'), path);
 }
 
-describe('mergeIntoHome', () => {
+describe('mergeIntoHome, which merges a cluster’s credentials into the user’s default talosconfig and kubeconfig', () => {
   it('creates a missing talosconfig and kubeconfig, readable only by their owner', async () => {
     using home = aFolder();
     const { source, known } = await someCredentials();
@@ -67,7 +67,7 @@ describe('mergeIntoHome', () => {
     assert.equal(contextsIn(home.path).context, 'home');
   });
 
-  it('replaces the context of this cluster, which it identifies by its CA', async () => {
+  it('finds the cluster’s existing context by CA, and replaces that context', async () => {
     using home = aFolder();
     const old = await aCa('talos');
     mkdirSync(join(home.path, '.talos'));
@@ -95,7 +95,7 @@ describe('mergeIntoHome', () => {
     assert.equal(contexts.home?.trust[0]?.fingerprint, other.certificate.fingerprint);
   });
 
-  it('suffixes a context name that another cluster has, reuses the suffix, and reports the name', async () => {
+  it('adds the suffix -1 to a context name that a different cluster uses, and updates the suffixed context on the next merge', async () => {
     using home = aFolder();
     const other = await someCredentials();
     const first = await someCredentials();
@@ -139,7 +139,7 @@ describe('mergeIntoHome', () => {
       'a cluster with a CA that cannot be read',
       'clusters: [{name: home, cluster: {certificate-authority-data: bm9uZQ==}}]',
     ],
-  ])('does not overwrite %s when its name collides with a new kubeconfig entry', async (_, entries) => {
+  ])('does not overwrite an unrelated kubeconfig entry that has the name of a new entry: %s', async (_, entries) => {
     using home = aFolder();
     mkdirSync(join(home.path, '.kube'));
     const path = join(home.path, '.kube', 'config');
@@ -156,7 +156,7 @@ describe('mergeIntoHome', () => {
     }
   });
 
-  it('honours TALOSCONFIG and a KUBECONFIG list, and keeps settings, modes and a backup', async () => {
+  it('updates the files that TALOSCONFIG and KUBECONFIG name, and preserves their custom settings and file modes', async () => {
     using home = aFolder();
     const [other, old, fresh] = [await someCredentials(), await someCredentials(), await someCredentials()];
     const at = (name: string): string => join(home.path, name);
@@ -177,7 +177,7 @@ describe('mergeIntoHome', () => {
     assert.equal(readdirSync(home.path).length, 6);
   });
 
-  it('updates every file of a KUBECONFIG list that has the cluster, and adds no second administrator', async () => {
+  it('updates every file in KUBECONFIG that lists the cluster, and adds no duplicate admin user', async () => {
     using home = aFolder();
     const [old, fresh] = [await someCredentials(), await someCredentials()];
     const at = (name: string): string => join(home.path, name);
@@ -197,7 +197,7 @@ describe('mergeIntoHome', () => {
     for (const [name, text] of Object.entries(filesOf(fresh))) assert.equal(readFileSync(at(name), 'utf8'), text, name);
   });
 
-  it('does not replace a real cluster’s credentials with those of a lab that was copied from it', async () => {
+  it('refuses to replace a real cluster’s credentials with the credentials of a lab copy of that cluster', async () => {
     using home = aFolder();
     const { source, known } = await someCredentials();
     await mergeIntoHome(home.path, source, known);
@@ -220,7 +220,7 @@ describe('mergeIntoHome', () => {
     assert.match(readFileSync(join(home.path, 'dotfiles'), 'utf8'), /admin@home/);
   });
 
-  it('writes neither file if one of them cannot be parsed', async () => {
+  it('writes neither the talosconfig nor the kubeconfig if either file cannot be parsed', async () => {
     using home = aFolder();
     const { source, known } = await someCredentials();
     mkdirSync(join(home.path, '.kube'));

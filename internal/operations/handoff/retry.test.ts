@@ -16,7 +16,7 @@ function kubeError(kind: KubeErrorKind, status?: number, retryAfterMs?: number):
   });
 }
 
-describe('retryHandoff', () => {
+describe('retryHandoff, which retries API calls during a hand-off', () => {
   it('waits 1, 2, 4, 8 and then 15 seconds between tries', async () => {
     const clock = createManualClock();
     const tries: number[] = [];
@@ -74,7 +74,7 @@ describe('retryHandoff', () => {
   });
 
   it.each(['unreachable', 'timeout', 'too-many-requests', 'webhook', 'discovery'] as const)(
-    'tries again after %s',
+    'retries after the transient error %s',
     async (kind) => {
       const clock = createManualClock();
       const waited: string[] = [];
@@ -96,7 +96,7 @@ describe('retryHandoff', () => {
   );
 
   it.each(['untrusted-client', 'untrusted-server', 'unauthorized', 'forbidden', 'not-found', 'invalid'] as const)(
-    'stops at once after %s',
+    'fails without a retry after the permanent error %s',
     async (kind) => {
       const clock = createManualClock();
       const error = kubeError(kind);

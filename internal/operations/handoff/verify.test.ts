@@ -68,8 +68,8 @@ async function someConnections(whoAmI: (server: string, attempt: number) => read
   return { connections: { ...base, talos, kube } as unknown as Connections, opened, closed };
 }
 
-describe('verifyCredentials', () => {
-  it('tries every control plane and the server of the kubeconfig, each over a connection of its own', async () => {
+describe('verifyCredentials, which tests new admin credentials before a hand-off', () => {
+  it('connects separately to every control plane and to the server in the kubeconfig', async () => {
     const { connections, opened, closed } = await someConnections(() => ['system:masters', 'system:authenticated']);
     const clock = createManualClock();
 
@@ -90,7 +90,7 @@ describe('verifyCredentials', () => {
     assert.deepEqual(closed, opened);
   });
 
-  it('reports an endpoint without a route as not verified, and does not wait for it', async () => {
+  it('reports the Kubernetes endpoint as not verified, without retrying, if there is no route to the host', async () => {
     const { connections } = await someConnections((server) => {
       if (server !== 'https://api.home:6443') return ['system:masters'];
       throw new KubeError({ kind: 'unreachable', server, doing: 'ask', found: 'EHOSTUNREACH', outcome: 'not-done' });
@@ -102,7 +102,7 @@ describe('verifyCredentials', () => {
     assert.match(tried.at(-1) ?? '', /api.home:6443\) was not verified: EHOSTUNREACH/);
   });
 
-  it('checks permissions on Kubernetes 1.27, which has no SelfSubjectReview', async () => {
+  it('falls back to a SelfSubjectAccessReview on Kubernetes 1.27, which has no SelfSubjectReview', async () => {
     const request = async ({ path }: { path: string }) => {
       if (path.endsWith('/selfsubjectaccessreviews')) return { status: { allowed: true } };
       throw new KubeError({ kind: 'discovery', server: '', doing: 'ask', found: '404', outcome: 'not-done' });

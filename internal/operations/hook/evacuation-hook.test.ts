@@ -127,7 +127,7 @@ describe('an evacuation hook receives', () => {
   });
 
   it.each([true, false])(
-    'the environment, with ICHOR_ variables replaced by its own (kubeconfig exists: %s)',
+    'Ichor’s environment, with inherited ICHOR_ variables replaced by node and operation details (kubeconfig: %s)',
     async (hasKubeconfig) => {
       using folder = aFolder();
       if (hasKubeconfig) writeFileSync(join(folder.path, 'kubeconfig'), 'secret', { mode: 0o600 });
@@ -153,11 +153,11 @@ describe('an evacuation hook receives', () => {
   );
 });
 
-describe('a hook that hangs', () => {
+describe('an evacuation hook that hangs', () => {
   /** A script that starts a child process, prints a line and hangs. */
   const HANGS = 'sleep 1000 & echo $! >child; echo copying; echo $$ >self; sleep 1000';
 
-  it('is killed with its children at the timeout, which is reported', async () => {
+  it('is killed with its child processes at the timeout, and the result reports the timeout', async () => {
     using folder = aFolder();
     const { ask } = aHook(folder, HANGS, { timeoutMs: 3_000 });
 
@@ -182,7 +182,7 @@ describe('a hook that hangs', () => {
     await gone(pid);
   });
 
-  it('is not waited for if Ichor was already interrupted', async () => {
+  it('counts as not done yet, without a wait, if Ichor was interrupted before calling the hook', async () => {
     using folder = aFolder();
     const { ask } = aHook(folder, HANGS, { signal: AbortSignal.abort() });
 
@@ -209,8 +209,8 @@ describe('a hook that hangs', () => {
   });
 });
 
-describe('a hook that leaves a background process', () => {
-  it('returns without waiting for that process, which is killed', async () => {
+describe('an evacuation hook that exits and leaves a background process', () => {
+  it('has its result returned at once, and the background process is killed', async () => {
     using folder = aFolder();
     const { ask } = aHook(folder, 'sleep 1000 & echo $! >child; exit 75');
 

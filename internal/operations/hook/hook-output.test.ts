@@ -5,7 +5,7 @@ import { lastWords } from './hook-output.ts';
 const BODY = 'MC4CAQAwBQYDK2VwBCIEIH7pWqfS0cq2sNYQ';
 const SHORT = 'dGhlIGVuZCBvZiBpdA==';
 
-describe('the excerpt of a hook’s output', () => {
+describe('the excerpt of an evacuation hook’s output', () => {
   it.each([
     ['nothing', '', ''],
     ['one line', 'waiting for 3 replicas\n', 'waiting for 3 replicas'],
@@ -14,7 +14,7 @@ describe('the excerpt of a hook’s output', () => {
     ['no window title sequence', '\u001b]0;owned\u0007done', 'done'],
     ['no control or text-direction characters', 'a\u0007b\u009bc\u202ed\tz', 'a b c d z'],
     ['spaces in place of NUL and other control bytes', 'caf\u00e9 \u0000\u0001 ok', 'caf\u00e9   ok'],
-  ])('contains %s', (_what, printed, expected) => {
+  ])('is a single line of plain text that contains %s', (_what, printed, expected) => {
     assert.equal(lastWords(printed), expected);
   });
 
@@ -31,7 +31,7 @@ describe('the excerpt of a hook’s output', () => {
     ['the tail of a PEM key', `${SHORT}\n-----END PRIVATE KEY-----\nfailed`],
     ['a PEM key without its footer', `failed\n-----BEGIN PRIVATE KEY-----\n${BODY}\n${SHORT}`],
     ['a base64-encoded key', `failed with LS0tLS1CRUdJTiBQUklWQVRFIEtFWS0tLS0t${BODY}${SHORT}`],
-  ])('redacts %s', (_what, printed) => {
+  ])('redacts private keys: %s', (_what, printed) => {
     const words = lastWords(printed);
 
     assert.match(words, /failed/);

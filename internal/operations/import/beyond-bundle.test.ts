@@ -30,7 +30,7 @@ function imported(config: string) {
   return { bundle, ...beyondBundle(config, bundle, 'cp1') };
 }
 
-describe('an import', () => {
+describe('importing a cluster from a control plane config', () => {
   it.each([
     ['the generated secretbox key', false, forSecrets({ secretbox: key('key2', 'a') }, IDENTITY)],
     ['the generated aescbc key', false, forSecrets({ aescbc: key('key1', 'a') }, IDENTITY)],
@@ -49,17 +49,20 @@ describe('an import', () => {
         { resources: ['secrets'], providers: [{ secretbox: key('key2', 'b') }] },
       ),
     ],
-  ])('preserves an encryption config with %s, in a patch if needed', async (_name, needsPatch, config) => {
-    const { bundle, encryptionPatch } = imported(config);
-    const store = documentsIn(new Map(encryptionPatch ? [[ENCRYPTION_PATCH_DOCUMENT, encryptionPatch]] : []));
+  ])(
+    'preserves the encryption config, in a patch if the bundle cannot hold it: %s',
+    async (_name, needsPatch, config) => {
+      const { bundle, encryptionPatch } = imported(config);
+      const store = documentsIn(new Map(encryptionPatch ? [[ENCRYPTION_PATCH_DOCUMENT, encryptionPatch]] : []));
 
-    expect(layoutDigest(await readCurrentLayout(store, bundle))).toBe(layoutDigest(readLayout(config, 'cp1')));
-    expect(encryptionPatch !== undefined).toBe(needsPatch);
-    // `talosctl gen config` requires exactly one of these two keys.
-    expect([bundle.secretboxEncryptionSecret, bundle.aescbcEncryptionSecret].filter(Boolean)).toHaveLength(1);
-  });
+      expect(layoutDigest(await readCurrentLayout(store, bundle))).toBe(layoutDigest(readLayout(config, 'cp1')));
+      expect(encryptionPatch !== undefined).toBe(needsPatch);
+      // `talosctl gen config` requires exactly one of these two keys.
+      expect([bundle.secretboxEncryptionSecret, bundle.aescbcEncryptionSecret].filter(Boolean)).toHaveLength(1);
+    },
+  );
 
-  it('says how to generate a config that keeps an aescbc key', () => {
+  it('tells the user which --talos-version generates a config that keeps the cluster’s aescbc key', () => {
     expect(imported(forSecrets({ aescbc: key('key1', 'a') }, IDENTITY)).warnings.join()).toContain(
       '--talos-version v1.2',
     );
@@ -75,7 +78,7 @@ describe('an import', () => {
     ['KMS v1 is not supported', forSecrets({ kms: { name: 'old', endpoint: 'unix:///kms.sock' } })],
     ['does not encrypt Secrets', base],
     ['has no cluster.id', base.replaceAll(/^ +(id|secret): .*\n/gm, '')],
-  ])('warns "%s" for a control plane config with that problem', (warning, config) => {
+  ])('warns about an unsupported or missing setting: "%s"', (warning, config) => {
     expect(imported(config).warnings.join('\n')).toContain(warning);
   });
 });

@@ -33,7 +33,7 @@ it.each([
     undefined,
   ],
   ['the import encrypts the bundle', EXPORT, recipients],
-])('an import encrypts the rotation record like the bundle if %s', async (_name, bytes, encryptFor) => {
+])('an import stores the rotation record from an export encrypted if %s', async (_name, bytes, encryptFor) => {
   using folder = aFolder();
 
   await importInto(folder.path, bytes, encryptFor);

@@ -8,7 +8,7 @@ function noteFor(roles: readonly string[], lastBackupAt: string | null): string[
   return backupNote({ nodes }, lastBackupAt, NOW).map(({ text }) => text);
 }
 
-it('asks for a backup if there is one control plane and no recent backup', () => {
+it('a rotation plan asks for an etcd backup if there is one control plane and no recent backup', () => {
   const asked = [expect.stringMatching(/^Back up etcd first. n0 is the only control plane/)];
 
   expect(noteFor(['controlplane', 'worker'], null)).toEqual(asked);

@@ -27,7 +27,7 @@ async function warned(pod, { budget = {}, spec = {} } = {}) {
   return drafts.flat().filter(Boolean).join(' ');
 }
 
-it('suggests --drain never if a disruption budget makes the drain impossible', async () => {
+it('a rotation plan suggests `--drain never` if a PodDisruptionBudget makes a drain impossible', async () => {
   expect(await warned({})).toMatch(/cannot finish.*default\/strict.*--drain never/);
 });
 
@@ -35,7 +35,7 @@ it.each([
   ['the pod', LONGHORN, {}],
   ['the budget', VOLUME, { ownerReferences: [CLUSTER] }],
 ])(
-  'says that the drain waits for the operator that owns %s, and suggests an evacuation hook',
+  'a rotation plan says that a blocked drain waits for an operator, if the operator owns %s',
   async (_what, pod, budget) => {
     const text = await warned(pod, { budget });
 
@@ -44,14 +44,14 @@ it.each([
   },
 );
 
-it('does not offer to skip the drain of a node with storage', async () => {
+it('a rotation plan suggests an evacuation hook instead of `--drain never` if a pod with storage blocks a drain', async () => {
   const text = await warned(VOLUME);
 
   expect(text).toMatch(/cannot finish.*--evacuation-hook/);
   expect(text).not.toContain('--drain');
 });
 
-it('suggests an evacuation hook for pods with storage even without a drain, unless one is set', async () => {
+it('a rotation plan warns about pods with storage even with `--drain never`, unless an evacuation hook is set', async () => {
   expect(await warned(LONGHORN, { spec: { drain: 'Never' } })).toMatch(/^These pods hold storage/);
   expect(await warned(LONGHORN, { spec: { drain: 'Never', evacuationHook: '/hook' } })).toBe('');
 });

@@ -52,7 +52,7 @@ async function check(request: KubeDryRunOptions['request']) {
   return { lines: results.map(kubeDryRunText), changes: server.seen.filter(({ method }) => method !== 'GET').length };
 }
 
-it('dry-runs each Kubernetes change of a rotation, and reports what would block it', async () => {
+it('dry-runs each Kubernetes API write of a rotation, and reports what would block the write', async () => {
   const { lines, changes } = await check({ targets: CA_TARGETS, restartWorkloads: 'Rolling' });
 
   expect(lines).toEqual([

@@ -4,7 +4,7 @@ import { aCa } from '../../../test/builders/certificates.ts';
 import { expiryWarnings } from './expiry-warnings.ts';
 
 describe('expiry warnings', () => {
-  it('appear for a CA that has expired or expires within a week, but not earlier', async () => {
+  it('appear only for a CA that has expired or expires within a week', async () => {
     const etcd = await aCa('etcd', { now: Date.parse('2027-01-09'), validityMs: 86_400_000 });
     const bundle = { ...(await aBundleDocument()).bundle, etcd };
 

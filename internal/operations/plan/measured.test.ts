@@ -27,14 +27,14 @@ function reboot(from: number, to: number, machine = 'cp1'): AuditEntry[] {
   ];
 }
 
-describe('measuredDurations', () => {
+describe('measuredDurations, which reads past reboot times from the audit log', () => {
   it('returns the median reboot time, from the request to the uncordon', () => {
     const trail = [...reboot(0, 40), ...reboot(100, 190, 'cp2'), ...reboot(200, 270, 'cp3')];
 
     expect(measuredDurations(trail)).toEqual({ rebootMs: 70_000 });
   });
 
-  it('measures a repeated reboot from the first request', () => {
+  it('measures from the first request if the reboot of a node was requested twice', () => {
     expect(measuredDurations([line(0, 'reboot', 'cp1'), ...reboot(300, 350)])).toEqual({ rebootMs: 350_000 });
   });
 

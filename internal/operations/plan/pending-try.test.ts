@@ -14,7 +14,7 @@ it.each([
   ['v1.9.6', 2n, { file: 'running' }, false],
   ['v1.14.1', 2n, {}, false],
 ])(
-  'on Talos %s (config version %s, stored configs %o), a dry run may cancel a pending --mode try rollback: %s',
+  'detects whether a dry run could cancel a --mode try rollback (Talos %s, config version %s, stored configs %o): %s',
   async (tag, version, stored, expected) => {
     const shown = { active: 'running', ...stored };
     const text = async (which) => shown[which] ?? Promise.reject(absent);

@@ -25,7 +25,7 @@ describe('the plan warnings about replaced secrets', () => {
     expect(replacedNotes(own, ['talos'])).toEqual([]);
   });
 
-  it('say that a replaced key stays in use if another CA shares it', () => {
+  it('say that the key of a rotated CA stays in use if a CA that is not rotated has the same key', () => {
     const shared = { ...bundle, etcd: bundle.kubernetes };
 
     expect(replacedNotes(shared, ['talos', 'kubernetes'])).toMatchObject([

@@ -44,8 +44,8 @@ const evidence = {
 await writeEvidence(store, evidence);
 const files = await reportOn('done');
 
-describe('the content of a report', () => {
-  it('lists an old credential as rejected only if a direct test was refused, and otherwise as not verified', () => {
+describe('the content of an operation report', () => {
+  it('lists an old credential as rejected only if a server refused it in a direct test, and otherwise as not verified', () => {
     const { report } = JSON.parse(files.json);
 
     expect(report.rejected).toEqual([{ what: 'apid of cp1', response: 'unknown CA' }]);
@@ -108,7 +108,7 @@ describe.each(['json', 'html'] as const)('the signature of a %s report', (format
   });
 });
 
-describe('the signing certificate', () => {
+describe('the certificate that signs an operation report', () => {
   async function signedBy(signer: CertificateAndKey): Promise<Buffer> {
     const x5c = [signer, bundle.talos].map(({ certificate }) => Buffer.from(certificate.der).toString('base64'));
     const jws = await new FlattenedSign(Buffer.from('page'))
@@ -126,7 +126,7 @@ describe('the signing certificate', () => {
     });
   });
 
-  it('comes from the CA that was rotated', async () => {
+  it('is issued by the etcd CA if only the etcd CA was rotated', async () => {
     await writeEvidence(store, { ...evidenceOf(anObservation({ targets: ['etcd'] })), operation: 'etcd' });
     const { fingerprint } = bundle.etcd.certificate;
 
@@ -135,13 +135,13 @@ describe('the signing certificate', () => {
     });
   });
 
-  it('cannot be the certificate of a talosconfig', async () => {
+  it('fails verification if it is a talosconfig admin certificate', async () => {
     const file = await signedBy(await issueLeaf(bundle.talos, talosAdminProfile({ now })));
 
     await expect(verifyReport(file, trusted)).rejects.toThrow('not for document signing');
   });
 
-  it('cannot come from another CA of the same name', async () => {
+  it('fails verification if its issuer is an untrusted CA with the same name as the trusted CA', async () => {
     const file = await signedBy(
       await issueLeaf(await aNewCa('talos'), { subject: { cn: 'ichor-report' }, usages: ['document'], now }),
     );
@@ -154,7 +154,7 @@ describe('ichor operation report', () => {
   const run = (...words: string[]) => runInProcess(['operation', 'report', ...words], { now });
   const [file, ca] = [join(folder.path, 'report.html'), join(folder.path, 'ca.crt')];
 
-  it('prints a report that verifies against the directory, a CA file or a fingerprint', async () => {
+  it('prints a report whose signature verifies against the cluster directory, a CA file or a CA fingerprint', async () => {
     await writeFile(file, (await run('done', '--format', 'html', '--dir', folder.path)).stdout);
     await writeFile(ca, bundle.talos.certificate.pem);
     const { fingerprint256 } = new X509Certificate(bundle.talos.certificate.der);

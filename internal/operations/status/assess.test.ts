@@ -21,7 +21,7 @@ function assessed(stored: Partial<Stored>, nodes: Partial<Compared>): Assessment
   });
 }
 
-describe('assess', () => {
+describe('assess, which lists the findings for a cluster', () => {
   it('has no finding for a healthy cluster', () => {
     expect(assessed({}, {})).toEqual({ findings: [] });
   });
@@ -29,7 +29,7 @@ describe('assess', () => {
   it.each([
     [true, 'cp1 has an API server that is not ready'],
     [false, 'cp1 is not Ready'],
-  ])('reports a node that is not ready (API server: %s)', (isApiServer, message) => {
+  ])('says whether a node or its API server is not ready (API server: %s)', (isApiServer, message) => {
     const { findings } = assessed({}, { notReady: [{ name: 'cp1', isApiServer }] });
 
     expect(findings).toEqual([{ kind: 'NotReady', message, nodes: ['cp1'] }]);

@@ -5,7 +5,7 @@ import { driftLines, driftOf } from './drift.ts';
 
 const cp1 = aMachine({ name: 'cp1' });
 
-describe('driftOf', () => {
+describe('driftOf, which lists how nodes differ from the bundle', () => {
   it('is empty if every node config matches the bundle', () => {
     assert.deepEqual(driftOf({ machines: [cp1, aMachine({ name: 'w1', role: 'worker' })] }), []);
   });
@@ -35,7 +35,7 @@ describe('driftOf', () => {
   });
 });
 
-describe('driftLines', () => {
+describe('the drift summary in the cluster status', () => {
   const known = { name: 'cp1', isKnown: true };
 
   it.each([
@@ -43,7 +43,7 @@ describe('driftLines', () => {
     ['no drift, with one node unreachable', [], [known, { name: 'w1', isKnown: false }], ['drift: unknown for w1']],
     ['no nodes', [], [], ['drift: unknown']],
     ['drift on one node', ['w1: x'], [known, { name: 'w1', isKnown: false }], ['drift:', '  w1: x']],
-  ] as const)('prints the summary for: %s', (_, drift, machines, lines) => {
+  ] as const)('says whether drift is present, absent or unknown: %s', (_, drift, machines, lines) => {
     assert.deepEqual(driftLines(drift, machines), lines);
   });
 });

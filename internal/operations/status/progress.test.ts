@@ -22,8 +22,8 @@ function withStatus(operation: TalosOperation, status: Partial<OperationStatus>)
   return { ...operation, status: { ...operation.status, ...status } };
 }
 
-describe('nodeProgressOf', () => {
-  it('does not yet show a node as done if it was the last to receive the config', () => {
+describe('nodeProgressOf, which gives the state of each node in each stage of a rotation', () => {
+  it('shows the node that most recently received its config as applied, not yet as done', () => {
     expect(column(anOperation({ status: { applied } }), 0)).toEqual(['done', 'applied', 'pending', 'pending']);
   });
 
@@ -36,7 +36,7 @@ describe('nodeProgressOf', () => {
     expect(column(operation, 0)).toEqual(['done', 'rebooting', 'unaffected', 'unaffected']);
   });
 
-  it('marks the unreachable node, not its proxy or a node with a similar name', () => {
+  it('marks only w10 as unreachable, not w1 or cp1, if the status says that w10 cannot be reached through cp1', () => {
     const operation = withStatus(anOperation({ stage: 'Issuing' }), {
       reason: 'MachineUnknown',
       message: 'cannot reach w10, directly or through cp1.',
@@ -47,7 +47,7 @@ describe('nodeProgressOf', () => {
   });
 });
 
-describe('stageProgressOf', () => {
+describe('stageProgressOf, which lists the stages of a rotation for display', () => {
   it.each([
     ['talos', 'Dropping', true],
     ['kubernetes', 'Issuing', true],
@@ -61,7 +61,7 @@ describe('stageProgressOf', () => {
   });
 });
 
-describe('a rotation of several kinds of secret', () => {
+describe('the displayed progress of a rotation of several kinds of secret', () => {
   function rotation(targets: Target[]): TalosOperation {
     const operation = anOperation({ status: { applied, targets: [] } });
     return { ...operation, spec: withRotationDefaults({ ...operation.spec, type: 'Rotation', rotation: { targets } }) };
@@ -76,7 +76,7 @@ describe('a rotation of several kinds of secret', () => {
       'pending pending pending',
     ],
   ] as [Target[], string, string][])(
-    'shows only the stages that the targets %j need, and marks those that change a worker',
+    'has only the stages that the targets %j need, and shows which stages affect a worker',
     (targets, stages, worker) => {
       const operation = rotation(targets);
 
@@ -90,7 +90,7 @@ describe('a rotation of several kinds of secret', () => {
   );
 });
 
-describe('operationStanding', () => {
+describe('operationStanding, which summarises an operation for display', () => {
   it.each([
     ['Paused', anOperation({ paused: true })],
     ['Abandoning', anOperation({ paused: true, deleted: true })],

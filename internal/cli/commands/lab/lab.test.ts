@@ -59,7 +59,7 @@ function isGone(pid: number): boolean {
 }
 
 describe('ichor lab', () => {
-  it('adds, moves, renames and replaces a node, and refuses a wrong role or a loss of quorum', async () => {
+  it('adds, moves, renames and replaces a worker, but refuses to replace the only control plane', async () => {
     await up();
     const isReady = async (name: string) =>
       (await status()).machines.some((each) => each.name === name && each.state === 'running' && each.node === 'Ready');
@@ -93,7 +93,7 @@ describe('ichor lab', () => {
     assert.match(incomplete, /Node w1 was left behind.*Node w5 was left behind/);
   });
 
-  it('writes credentials that only their owner can read, and removes everything on lab down', async () => {
+  it('writes owner-only credential files, and removes the files of the lab on `ichor lab down`', async () => {
     const { pid, machines } = await up();
     const modes = ['secrets.yaml', 'talosconfig', 'kubeconfig', join('lab', 'control.sock')].map(
       (name) => statSync(join(directory, name)).mode & 0o777,
@@ -110,7 +110,7 @@ describe('ichor lab', () => {
     await until('its process has ended', () => isGone(pid));
   });
 
-  it('provides a cluster that the other commands can use', async () => {
+  it('starts a simulated cluster that commands outside `ichor lab` can use', async () => {
     await up();
 
     const { stdout } = await promisify(execFile)(process.execPath, [
@@ -170,7 +170,7 @@ describe('ichor lab', () => {
     assert.deepEqual(well.faults, []);
   });
 
-  it('reboots a node and shows the reboot in its log', async () => {
+  it('reboots a node and shows the reboot in `ichor lab logs`', async () => {
     await up();
 
     const reboot = await lab('reboot', 'cp1');
@@ -200,7 +200,7 @@ describe('ichor lab', () => {
     assert.match(again.stdout, /^note: deleted the leftover files of an earlier lab\n/);
   });
 
-  it('exits when its directory is removed', async () => {
+  it('stops the lab process when the lab directory is removed', async () => {
     const { pid } = await up();
 
     rmSync(directory, { recursive: true });
@@ -209,7 +209,7 @@ describe('ichor lab', () => {
     assert.equal(existsSync(directory), false);
   });
 
-  it('refuses a directory that holds a running lab or a real cluster, and says why', async () => {
+  it('refuses to start a lab in the directory of a running lab or a real cluster, and says why', async () => {
     await up();
 
     const second = await runInProcess(['lab', 'up', directory, ...SMALL]);
@@ -231,7 +231,7 @@ describe('ichor lab', () => {
     rmSync(precious.path, { recursive: true });
   });
 
-  it.each(['down', 'status', 'shell'])('%s refuses a DIR that differs from --dir', async (command) => {
+  it.each(['down', 'status', 'shell'])('refuses `ichor lab %s` if DIR differs from --dir', async (command) => {
     const two = await runInProcess(['lab', command, 'a', '--dir', 'b'], { directory: folder.path });
     const same = await runInProcess(['lab', command, 'a', '--dir', './a'], { directory: folder.path });
 
@@ -257,7 +257,7 @@ describe('ichor lab', () => {
     [['--control-planes', '0'], 'a lab has 1 to 9 control planes, not 0'],
     [['--replace-keys'], '--replace-keys needs --from: a new lab has new keys'],
     [['--identity', 'key.txt'], '--identity needs --from: the secrets of a new lab are not encrypted'],
-  ])('refuses lab up with the invalid options %j and leaves no files behind', async (options, message) => {
+  ])('refuses `ichor lab up` with the invalid options %j and leaves no files behind', async (options, message) => {
     const run = await runInProcess(['lab', 'up', directory, ...options]);
 
     assert.deepEqual([run.code, run.stderr.split('\n')[0]], [2, `error: ${message}`]);
