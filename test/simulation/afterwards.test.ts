@@ -21,7 +21,7 @@ const aRotation = (targets: Scenario['targets'], afterwards: readonly Happening[
   afterwards,
 });
 
-describe('a node that returns to an old config after a rotation', () => {
+describe('after a finished rotation', () => {
   const simulate = simulations();
 
   it.each([
@@ -31,7 +31,7 @@ describe('a node that returns to an old config after a rotation', () => {
     ['kubernetes', 'w1'],
     ['etcd', 'cp1'],
     ['kubernetes-aggregator', 'cp2'],
-  ] as const)('is reported as drift and blocks the next operation (target %s, node %s)', async (target, machine) => {
+  ] as const)('an old %s CA restored on node %s is drift that blocks the next operation', async (target, machine) => {
     const scenario = aRotation([target], [{ at: 1_000, what: 'restore', machine }]);
 
     const result = await simulate(scenario);
@@ -41,7 +41,7 @@ describe('a node that returns to an old config after a rotation', () => {
     expect((await driftIn(result)).join('\n')).toContain(machine);
   });
 
-  it('stops the next operation if it was reinstalled with its original config', async () => {
+  it('a node that is reinstalled with its pre-rotation config is reported as drift', async () => {
     const scenario = aRotation(CA_TARGETS, [
       { at: 1_000, what: 'replace', machine: 'cp1', with: 'born', forMs: 5_000 },
     ]);
@@ -55,7 +55,7 @@ describe('a node that returns to an old config after a rotation', () => {
   it.each<[string, Happening]>([
     ['rebooted', { at: 1_000, what: 'reboot', machine: 'cp1' }],
     ['reinstalled with its latest config', { at: 1_000, what: 'replace', machine: 'cp3', with: 'last', forMs: 5_000 }],
-  ])('does not stop the next operation if it was only %s', async (_what, happening) => {
+  ])('a node that keeps the new secrets does not block the next operation: %s', async (_what, happening) => {
     const scenario = aRotation(['etcd'], [happening]);
 
     const result = await simulate(scenario);

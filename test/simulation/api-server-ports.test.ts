@@ -34,7 +34,7 @@ describe('API servers on other ports than 6443', () => {
     );
   });
 
-  it('are probed on their own port, which blocks the rotation if closed under unreachableEndpoints: Hold', async () => {
+  it('block a rotation in Finalizing if their port is closed to Ichor and unreachableEndpoints is Hold', async () => {
     const result = await simulate({
       ...all,
       targets: ['kubernetes'],

@@ -8,7 +8,7 @@ describe('an operation that is force-removed and recreated from its rotation rec
   const simulate = simulations();
   const base = plain('3+1', CA_TARGETS);
 
-  it('resumes from the state of the nodes with the same keys, in any stage', async () => {
+  it('resumes at the stage that the nodes have reached, without generating more CAs', async () => {
     const { took, calls } = await simulate(base);
     const moments = Array.from({ length: 16 }, (_, index) => Math.floor((took * (index + 1)) / 17));
     // Finalizing takes no virtual time, so the test uses a crash to stop the operation in that stage.
@@ -34,7 +34,7 @@ describe('an operation that is force-removed and recreated from its rotation rec
     expect([...resumedIn]).toEqual(['Accepting', 'Issuing', 'Dropping', 'Finalizing']);
   });
 
-  it('rolls nothing back and keeps the record if the new operation is deleted before resuming', async () => {
+  it('rolls nothing back and keeps the rotation record if the new operation is deleted before resuming', async () => {
     const { took } = await simulate(base);
 
     for (const share of [0.1, 0.4, 0.6, 0.8, 0.95]) {

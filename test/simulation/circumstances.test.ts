@@ -20,7 +20,7 @@ describe('a rotation in unusual circumstances', () => {
     { foreignRecordMs: 10_000 },
     { happenings: [{ at: 5_000, what: 'swap-record', forMs: 30_000 }] },
     { happenings: [{ at: 5_000, what: 'add-name', machine: 'cp1' }] },
-  ])('completes when the scenario has %j', async (more) => {
+  ])('completes despite a harmless oddity, such as a small clock skew: %j', async (more) => {
     const { end, violations } = await rotate(more);
 
     expect({ end, violations }).toEqual({ end: 'done', violations: [] });
@@ -33,7 +33,7 @@ describe('a rotation in unusual circumstances', () => {
     [{ skew: { machine: 'cp1', aheadMs: -3_600_000 } }, 'expired certificate'],
     [{ targets: ['etcd'], etcdBundle: 'twice' }, 'expected what secrets.yaml holds'],
     [{ recordLimitBytes: 512 }, 'file too large'],
-  ])('refuses to start, and gives the reason, when the scenario has %j', async (more, why) => {
+  ])('stays in Pending and names the problem, such as a bad key or a large clock skew: %j', async (more, why) => {
     const { end, violations, operation, store } = await rotate(more);
 
     expect({ end, violations, record: store.record }).toEqual({ end: 'blocked', violations: [], record: undefined });
@@ -46,7 +46,7 @@ describe('a rotation in unusual circumstances', () => {
     expect([end, operation?.status.message]).toEqual(['blocked', expect.stringContaining('certificate has expired')]);
   });
 
-  it('completes ten times in a row, and leaves the node with its original config', async () => {
+  it('leaves nothing behind in the node config after ten rotations that end on the original CAs', async () => {
     const { violations, store, world } = await rotate({ earlier: [1, 2, 3, 4, 5, 6, 7, 8, 9] });
 
     expect(violations).toEqual([]);

@@ -34,7 +34,7 @@ describe('a firewall that allows only the Talos and Kubernetes APIs', () => {
     expect(open).toEqual([]);
   });
 
-  it('blocks a rotation in Finalizing, after nine reboots, if the user requires direct checks', async () => {
+  it('blocks a rotation in Finalizing if unreachableEndpoints is Hold, and Ichor names the closed trustd port', async () => {
     const result = await simulate({ ...everything, spec: { unreachableEndpoints: 'Hold' } });
     const { status } = result.operation ?? {};
 

@@ -6,7 +6,7 @@ import { RepairWorld } from './harness/repair-world.ts';
 
 const mint = await createMint(2);
 
-describe('config apply after a stale config was applied', () => {
+describe('ichor config apply, after a pre-rotation config was applied to a node,', () => {
   it.each<[string, readonly CaTarget[], string[]]>([
     ['one control plane', CA_TARGETS, ['cp2']],
     ['a worker', ['talos', 'kubernetes'], ['w1']],
@@ -28,7 +28,7 @@ describe('config apply after a stale config was applied', () => {
     [['cp2', 'w1'], 'before'],
     [['cp1', 'cp2', 'cp3', 'w1'], 'after'],
   ] as const)(
-    'restores a CA and the join secrets on %j, and revokes the stale token (killed at each call: %s)',
+    'restores the Talos CA and join secrets on nodes %j, even if Ichor is killed at each call (kill: %s)',
     async (nodes, kill) => {
       const cluster = new RepairWorld(mint);
       await cluster.rotate(['talos']);
@@ -55,7 +55,7 @@ describe('config apply after a stale config was applied', () => {
     expect(cluster.fewestHealthyMembers()).toBe(2);
   });
 
-  it('refuses to swap the CA of a working etcd quorum', async () => {
+  it('refuses to change any config if a quorum of etcd members is running on the old etcd CA', async () => {
     const cluster = new RepairWorld(mint);
     await cluster.rotate(['etcd']);
     await cluster.applyStale(['cp1', 'cp2'], { reboot: true });
@@ -84,7 +84,7 @@ describe('config apply after a stale config was applied', () => {
   });
 });
 
-describe('config apply after an abandoned rotation', () => {
+describe('ichor config apply after an abandoned rotation', () => {
   it('removes the abandoned new CA from a node that was off during the abort', async () => {
     const cluster = new RepairWorld(mint);
     const configs = cluster.configs();
@@ -97,7 +97,7 @@ describe('config apply after an abandoned rotation', () => {
   });
 
   it.each([undefined, 'before', 'after'] as const)(
-    'reboots each etcd member once and keeps quorum (killed at each call: %s)',
+    'reboots each etcd member once and keeps quorum (Ichor killed at each call: %s)',
     async (kill) => {
       const cluster = new RepairWorld(mint);
       await cluster.abandon(['talos', 'etcd']);
@@ -154,7 +154,7 @@ describe('a repair operation', () => {
   });
 });
 
-describe('an unfinished repair that release 049db94 recorded in config-apply.yaml', () => {
+describe('an unfinished repair that an older Ichor release (049db94) recorded in config-apply.yaml', () => {
   it.each([
     ['before the reboot', {}, false, 1],
     ['after requesting the reboot', { sentAt: 1 }, false, 1],

@@ -113,7 +113,7 @@ describe('a rotation during which a control plane leaves', () => {
 describe('a control plane that is replaced while Ichor reboots another', () => {
   const simulate = simulations();
 
-  it('gets the config although it is unhealthy, without a deadlock with the pending reboot', async () => {
+  it('gets the current CAs while still unhealthy, so that the rotation does not deadlock', async () => {
     // The replacement boots with its original config after the other nodes have stopped trusting the old CA.
     const replaced: Happening = { at: 73_000, what: 'replace', machine: 'cp3', with: 'born', forMs: 6_000 };
     const scenario = { ...aRotation('3+1', [replaced], 205), settings: { aggregatorSettleMs: 20_000 } };
@@ -124,7 +124,7 @@ describe('a control plane that is replaced while Ichor reboots another', () => {
     expect(result.end).toBe('done');
   });
 
-  it('gets the config although the reboot request was dropped, and the rotation completes', async () => {
+  it('does not deadlock the rotation if the reboot request to the other control plane is lost', async () => {
     const free = aRotation('3+0', []);
     const { calls, world } = await simulate(free);
     const at = calls.lastIndexOf('Reboot cp2');

@@ -59,7 +59,7 @@ describe('the fault enumeration', () => {
   });
 });
 
-describe('an enumeration that runs out of time', () => {
+describe('a fault enumeration that runs out of time', () => {
   const part = { topology: '1+0', share: 0.05, of: 'calls', targets: [['talos']] } as const;
   const rest = { ...part, mayEndEarly: true } as const;
   const shard = { index: 0, of: 8 };
@@ -70,7 +70,7 @@ describe('an enumeration that runs out of time', () => {
     expect(await scoreOf({ seconds: 0 })).toMatchObject({ plans: 0, isCut: true, endedEarly: false });
   });
 
-  it('skips only its optional plans if they have their own time limit', async () => {
+  it('still runs the required fault plans if only the time limit for optional plans has expired', async () => {
     const whole = await scoreOf({ seconds: 600 });
     const early = await scoreOf({ seconds: 600, secondsForTheRest: 0 });
 

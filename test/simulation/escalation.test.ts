@@ -11,12 +11,12 @@ import { stopAfterApplies, UNATTENDED } from './sample/lost-directory.ts';
 const heldBy = (cluster) =>
   cluster.configs().flatMap((config) => secretsInConfig(config, 'a config').map(({ fingerprint }) => fingerprint));
 
-describe('--compromised during an ordinary rotation', () => {
+describe('ichor cluster rotate --compromised during an ordinary rotation', () => {
   it.each([
     ['rotate-ca --ca talos,etcd', 1, 'Ichor aborts it'],
     ['rotate --only kubernetes,service-account,talos-token', 3, 'Ichor finishes it'],
   ])(
-    'aborts or finishes "%s" that stopped after %i applies, then replaces both its old and its new secrets',
+    'replaces both the old and the new secrets of the ordinary rotation ("%s", stopped after %i applies)',
     async (line, applies, said) => {
       const cluster = await aCaCluster(1, { workers: 1 });
       await stopAfterApplies(cluster, `cluster ${line}`, applies);
@@ -59,7 +59,7 @@ describe('--compromised during an ordinary rotation', () => {
     expect(existsSync(join(cluster.path, 'documents/leaked-secrets.yaml'))).toBe(false);
   });
 
-  it('skips an excluded worker during the abort too, and resumes after an interruption', async () => {
+  it('can abort the ordinary rotation while a worker is off, if that worker is excluded', async () => {
     const cluster = await aCaCluster(1, { workers: 1 });
     await stopAfterApplies(cluster, 'cluster rotate --only talos,talos-token', 1);
     powerOff(cluster.world, cluster.world.find('w1'), undefined);

@@ -16,7 +16,7 @@ async function anExpiredCluster(targets: readonly string[], controlPlanes: numbe
 }
 
 describe('an expired Kubernetes CA', () => {
-  it('is reported by cluster status, by config apply and by any rotation that includes other secrets', async () => {
+  it('is reported by ichor cluster status, by ichor config apply and by any rotation that includes other secrets', async () => {
     const { ichor, read } = await anExpiredCluster(['kubernetes'], 1);
     const before = read('secrets.yaml');
 
@@ -78,7 +78,7 @@ describe('a Kubernetes CA that expires during a rotation of other secrets', () =
   it.each([
     ['AwaitingCredentials', 'talos'],
     ['Dropping', 'talos,service-account,bootstrap-token'],
-  ])('is replaced while that rotation is stopped in %s, and the rotation of %s then finishes', async (stage, only) => {
+  ])('can be replaced first, so that the stopped rotation can finish (stage %s, targets %s)', async (stage, only) => {
     const madeAt = (target) => (target === 'kubernetes' ? WORLD_START + 3_600_000 - LIFETIME_MS : undefined);
     const cluster = await aTroubledCluster(1, 1, { mint: await createMint(1, { madeAt }) });
     await cluster.stopIn(stage, `cluster rotate --only ${only}`);
@@ -95,7 +95,7 @@ describe('a Kubernetes CA that expires during a rotation of other secrets', () =
   });
 });
 
-it('cluster rotate reports that Ichor cannot replace an expired Talos CA', async () => {
+it('ichor cluster rotate reports that Ichor cannot replace an expired Talos CA', async () => {
   const { ichor } = await anExpiredCluster(['talos'], 1);
 
   const run = await ichor('cluster rotate --only talos --yes');

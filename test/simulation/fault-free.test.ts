@@ -31,7 +31,7 @@ describe('a rotation without any fault', () => {
     expect(failuresOf(scenario, result)).toEqual([]);
   });
 
-  it('does not wait for workers whose kubelets no API server accepts any more', async () => {
+  it('replaces the Kubernetes CA on twelve workers without waiting forever on a locked-out kubelet', async () => {
     const scenario = plain('3+12', ['kubernetes'], 3);
 
     const result = await simulate(scenario);

@@ -37,7 +37,7 @@ describe('fault injection at every call', () => {
     },
   );
 
-  it('plans every applicable outcome for store calls and node calls', () => {
+  it('plans every kind of fault that can hit a store write or a node call, with conflicts only for the store', () => {
     const plans = singleFaults(['store status', 'Reboot cp1']);
 
     expect(plans.filter(([fault]) => fault?.at === 0).map(([fault]) => fault?.outcome)).toEqual([

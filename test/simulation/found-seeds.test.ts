@@ -401,7 +401,7 @@ const FOUND: readonly (readonly [string, string, Scenario])[] = [
 describe('regressions from the random fault search', () => {
   const { mint } = simulations();
 
-  it.each(FOUND)('when %s, the run ends as "%s"', async (_story, end, scenario) => {
+  it.each(FOUND)('no invariant is violated when %s (expected result: %s)', async (_story, end, scenario) => {
     const result = await run(scenario, { mint: mint(), checkers: checkersFor(scenario) });
 
     expect(failuresOf(scenario, result)).toEqual([]);
@@ -417,7 +417,7 @@ describe('regressions from the random fault search', () => {
       1,
       'taken-over',
     ],
-  ] as const)('the rotation completes if %s', async (_story, undisturbed, call, nth, outcome) => {
+  ] as const)('a rotation completes despite a delayed call: %s', async (_story, undisturbed, call, nth, outcome) => {
     const { calls } = await run(undisturbed, { mint: mint(), checkers: [] });
     const at = calls.flatMap((name, index) => (call.test(name) ? index : []))[nth - 1];
     const scenario = { ...undisturbed, faults: [{ at, outcome, delayMs: 25_000 }] };

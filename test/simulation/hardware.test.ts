@@ -75,7 +75,7 @@ describe('nodes whose STATE partition cannot be read through the Talos API', () 
   });
 
   it.each(['goes on', 'is aborted'])(
-    'never have a trial config made permanent if the trial starts after a reboot and the rotation %s',
+    'do not have a trial config, applied by a user after a reboot, made permanent by a rotation that %s',
     async (how) => {
       const result = await onMetal(
         { ...TALOS, happenings: how === 'is aborted' ? [{ what: 'delete', at: 1.5 * MINUTE }] : [] },
@@ -103,7 +103,7 @@ describe('nodes whose STATE partition cannot be read through the Talos API', () 
     },
   );
 
-  it('are not changed while STATE has failed', async () => {
+  it('are not changed by a rotation while the STATE volume reports a failure', async () => {
     const fail = ({ node }: Cluster) => Object.assign(node('w1').hardware, { stateError: 'input/output error' });
     const result = await onMetal(TALOS, {}, fail, MINUTE);
 
@@ -116,7 +116,7 @@ describe('a rotation that reboots nodes', () => {
   it.each([
     [{ stagedVersion: '1.15.0' }, 'UpgradeStaged', 'installer:v1.15.0'],
     [{ timeServers: { 'ntp.down': false } }, 'TimeServerUnreachable', 'ntp.down: i/o timeout'],
-  ])('does not start on a node with %j, although a rotation without reboots does', async (hardware, reason, text) => {
+  ])('stays in Pending if a node is unsafe to reboot: %j', async (hardware, reason, text) => {
     const result = await onMetal(ETCD, hardware, undefined, MINUTE);
 
     expect(result).toMatchObject({

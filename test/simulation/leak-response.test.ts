@@ -19,7 +19,7 @@ const TO = { to: { secretRef: { name: 'own-1' } } };
 const ENCRYPTION = 'etcd-encryption';
 
 describe('a leak response that is requested during another operation', () => {
-  it("aborts nothing if refused, and marks that operation's new bundle as leaked if a user aborts it", async () => {
+  it('is refused, without aborting the running rotation, if it asks for the same new bundle as that rotation', async () => {
     const cluster = await aManagedCluster();
     await cluster.rotate('planned', { targets: ['talos'], ...TO });
     await cluster.until('planned', 'AwaitingCredentials');
@@ -34,7 +34,7 @@ describe('a leak response that is requested during another operation', () => {
     expect(await cluster.leaked()).toContain(secretsInBundle(OWN_BUNDLES[1])[0].fingerprint);
   });
 
-  it('is planned and created through the API, and goes ahead of the queue', async () => {
+  it('aborts the running rotation and starts before a queued rotation, when created through the Ichor API', async () => {
     const cluster = await aManagedCluster();
     await cluster.rotate('running', { targets: ['talos'] });
     await cluster.until('running', 'AwaitingCredentials');
@@ -88,7 +88,7 @@ it('a leak response aborts the operation that the local UI server is running, an
   await witness.time.during(Promise.resolve(fleet[Symbol.asyncDispose]()));
 });
 
-it('a leak response leaves the shared encryption key of an Active/Standby pair to the RotationPolicy', async () => {
+it('a leak response skips the shared encryption key of an Active/Standby pair, which the RotationPolicy rotates', async () => {
   const cluster = await aManagedCluster();
   const deterministic = { rootSecretRef: { name: 'root' }, replicationGroupID: '3f0c1d6a9b7e4852a1c4e07d5b92f638' };
   await cluster.policy({ etcdEncryption: { interval: '168h', deterministic } });

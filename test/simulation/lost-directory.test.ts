@@ -51,12 +51,12 @@ describe('a rotation of all nine secrets whose cluster directory is lost', () =>
   });
 });
 
-describe('a copy of the cluster directory from earlier in a rotation', () => {
+describe('a copy of the cluster directory that was taken after the first apply of a rotation', () => {
   it.each([
     ['one control plane already issues from the new CAs', 5],
     ['one control plane has dropped the old CAs', 10],
     ['two control planes have dropped the old CAs', 11],
-  ])('cannot abort the rotation but can finish it, when %s', async (_where, applies) => {
+  ])('can finish but not abort the rotation after the point of no return: %s', async (_where, applies) => {
     const cluster = await aCaCluster(3, { workers: 1 });
     await stopAfterApplies(cluster, LEAK, 1);
     const copy = cluster.copy();

@@ -35,7 +35,7 @@ it.each([
   'cluster rotate-ca --ca etcd,kubernetes',
   'cluster rotate-key --all --restart-workloads --old-tokens invalidate',
   'cluster rotate --only talos-token,bootstrap-token,cluster-identity',
-])('"%s" accepts the replacement of a lost control plane that was not retired first', async (command) => {
+])('a rotation finishes if a lost control plane is replaced without being retired: ichor %s', async (command) => {
   const cluster = await aTroubledCluster(3, 1);
   const lost = await cluster.loseIn('Accepting', 'cp3', command);
 

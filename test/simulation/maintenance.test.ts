@@ -58,7 +58,7 @@ describe('a rotation during cluster maintenance', () => {
     ]);
   });
 
-  it.each(['approval-pending', 'node-status-lag'] as const)('waits until the fault %s ends', async (what) => {
+  it.each(['approval-pending', 'node-status-lag'] as const)('waits out a Kubernetes delay: %s', async (what) => {
     const { took } = await survived(
       brisk('1+0', ['kubernetes', 'etcd'], { happenings: [{ at: 1_000, what, forMs: 200_000 }] }),
     );
@@ -74,7 +74,7 @@ describe('a rotation during cluster maintenance', () => {
     expect(world.find('cp1')?.node?.unschedulable).toBe(true);
   });
 
-  it('cordons again before it repeats a reboot if the Node was recreated in the meantime', async () => {
+  it('cordons a recreated Node object before retrying a lost reboot request', async () => {
     const base = brisk('1+0', ['etcd']);
     const { calls } = await simulate(base);
 

@@ -102,7 +102,7 @@ describe('after the only control plane is destroyed', () => {
     await cluster.ok('cluster status --check --dir imported');
   });
 
-  it('operation join-config refuses to build the replacement from the config of another cluster', async () => {
+  it('ichor operation join-config refuses to build the replacement from the config of another cluster', async () => {
     const cluster = await aBackedUpCluster();
     await cluster.stopIn('Accepting', 'cluster rotate --only talos-token');
     cluster.destroy();

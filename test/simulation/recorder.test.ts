@@ -56,7 +56,7 @@ describe('a recorded rotation', () => {
     expect(text).not.toMatch(/[A-Za-z0-9+/]{32}/);
   });
 
-  it('is compared with its replay on all node state, except what the recording lists as unobserved', async () => {
+  it("differs from its replay if a node's state differs, unless the recording lists that state as unobserved", async () => {
     const whole = await recorded('1+0', ['talos']);
     const facts = { ...whole.before.cp1, 'etcd takes': '?' };
     const found = { ...whole, before: { cp1: facts } };

@@ -4,7 +4,7 @@ import { RepairWorld } from './harness/repair-world.ts';
 import { exited, mint } from './sample/cli-cluster.ts';
 import { restoredAfter } from './sample/restored-cluster.ts';
 
-describe('config apply after a restore', () => {
+describe('ichor config apply after a restore from backup', () => {
   it.each([
     ['a patch that writes with the old key', ['cluster rotate-key'], { withPatch: false }],
     ['another provider and more resources', ['cluster rotate-key --provider aesgcm --resources configmaps'], {}],

@@ -16,7 +16,7 @@ async function withWorkerOff() {
   return { ...cluster, w1, boot };
 }
 
-describe('an excluded worker that returns', () => {
+describe('a worker that comes back online after being excluded from a rotation', () => {
   it('is repaired as advised after missing two rotations of the Kubernetes CA', async () => {
     const cluster = await withWorkerOff();
     await cluster.finish(`cluster rotate-ca --ca kubernetes ${WITHOUT}`);
@@ -85,7 +85,7 @@ describe('an excluded worker that returns', () => {
     expect(await cluster.ok('cluster status')).toMatch(/w1 was left out.*reset it at its console/);
   });
 
-  it('has no Talos API after an abort that kept the new Talos token, and Ichor says so', async () => {
+  it('must be reset, as Ichor advises, if an aborted rotation left the new Talos token in place', async () => {
     const cluster = await withWorkerOff();
     const { world, w1, ichor, ok } = cluster;
     exited(await ichor(`cluster rotate --only talos,talos-token ${WITHOUT} --yes --settle 1s`), 'handoff');
@@ -109,7 +109,7 @@ describe('an excluded worker that returns', () => {
   });
 });
 
-it('a worker without a Node can be excluded', async () => {
+it('a worker without a Node object can be excluded from a rotation', async () => {
   const cluster = await aTroubledCluster(1, 1, { standalone: ['w1'] });
   const command = 'cluster rotate --only talos-token';
 

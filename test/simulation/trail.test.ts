@@ -47,7 +47,7 @@ describe('the rotation steps that are derived from an audit trail', () => {
     ]);
   });
 
-  it('leave other operations out', () => {
+  it('omit audit entries that belong to a different operation', () => {
     expect(stepsOf([entry(0, 'before', { operation: 'another' })], 'rotate')).toEqual([]);
   });
 
@@ -79,7 +79,7 @@ describe('a node change that the rotation recorder observes', () => {
     facts,
   });
 
-  it("is attributed to Ichor's preceding action, and to a reboot only if it results from the new boot", () => {
+  it('is attributed to the config apply or reboot that caused the change', () => {
     const sights = [
       sight(0, [], { apid: 'old' }),
       sight(11, ['OSRoot'], { apid: 'old' }),

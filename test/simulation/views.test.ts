@@ -50,7 +50,7 @@ describe('a webhook that reverts the patches of Ichor', () => {
       brisk('1+1', ['kubernetes'], { spec: { restartWorkloads: 'Rolling' }, happenings: [{ ...mutated, at: 0 }] }),
     ],
   ])(
-    'is reported in the audit entry of the %s effect, which Ichor retries until the patch persists',
+    'is reported in the audit log, and Ichor retries the reverted action until the patch persists: %s',
     async (effect, scenario) => {
       const result = await simulate(scenario);
 
@@ -83,8 +83,8 @@ describe('Ichor treats a failed read as unknown, not as an empty result,', () =>
   });
 });
 
-describe('a process that loses its lock with a cordon in flight', () => {
-  it('does not cordon a node that its successor has since rebooted', async () => {
+describe('an Ichor process that loses its lock with a cordon request in flight', () => {
+  it('does not cordon a node that the new lock holder has since rebooted', async () => {
     const base = brisk('1+1', ['etcd']);
     const { calls } = await simulate(base);
     const at = calls.lastIndexOf('PATCH nodes', calls.lastIndexOf('Reboot cp1'));

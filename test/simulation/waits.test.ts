@@ -25,7 +25,7 @@ async function rotate(): Promise<Look[]> {
 }
 
 describe('a rotation', () => {
-  it('polls only the node that it waits for, and reads all nodes every 5 s and before each action', async () => {
+  it('reads all nodes every 5 s and before each action, and in between polls only the node being waited for', async () => {
     const looks = await rotate();
     const doing = looks.filter(({ decision }) => decision.kind === 'act');
     const alone = looks.filter(({ read }) => read.length === 1);

@@ -6,7 +6,7 @@ describe.each([undefined, 'controller'] as const)('a worker that was reverted to
   it.each([
     ['talos-token', 'talos', 'no control plane accepts the Talos join token of w1'],
     ['bootstrap-token', 'kubernetes', 'Kubernetes does not accept the bootstrap token of w1'],
-  ] as const)('has an old %s, so Ichor refuses to rotate the %s CA', async (token, ca, message) => {
+  ] as const)('makes Ichor refuse a CA rotation that needs the token (%s, %s CA)', async (token, ca, message) => {
     const steps = [
       { do: 'rotate', only: [token] },
       { do: 'revert-node', node: 'w1' },

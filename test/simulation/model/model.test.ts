@@ -108,7 +108,7 @@ const CASES: readonly Case[] = [
   { without: ['release'], left: ONE_AWAY, property: 'S24 truthful: done, and a machine is still being rebooted' },
 ];
 
-describe('the protocol without one of its rules', () => {
+describe('the rolling reboot protocol without one of its rules', () => {
   it.each(CASES)('violates an invariant if the rule $without is omitted', ({ without, left, property, shape = {} }) => {
     const { violation } = explore({ shape: shapeOf(shape), rules: rulesWithout(...without) }, left);
 
@@ -139,11 +139,11 @@ describe('the protocol without one of its rules', () => {
   });
 });
 
-describe('a state of the model', () => {
+describe('a state of the rolling reboot model', () => {
   const model = { shape: shapeOf({ controlPlanes: 1, restartsPods: true, probeFails: true }), rules: RULES };
   const left: Left = { calls: 1, foreign: 1, restores: 1 };
 
-  it('is unchanged by packing and unpacking, and is counted once', () => {
+  it('is unchanged by bit-packing and unpacking, and the model checker counts it only once', () => {
     const words = new Uint32Array(wordsOf(1));
     const known = new Set<string>();
     const queue = [initialState(1, left)];
@@ -158,7 +158,7 @@ describe('a state of the model', () => {
     expect(explore(model, left).states).toBe(known.size);
   });
 
-  it.each([0, 3, 4])('is packed so that the fields of node %s of five do not affect the other nodes', (place) => {
+  it.each([0, 3, 4])('is bit-packed without the fields of node %s spilling into another node', (place) => {
     const state = initialState(5, left);
     const machines = state.machines.map((machine, at) =>
       at === place ? { ...machine, restored: true, note: 4, call: 4 } : machine,

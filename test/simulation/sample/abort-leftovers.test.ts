@@ -30,7 +30,7 @@ describe('an abort in Accepting', () => {
     },
   );
 
-  it('that an earlier release left incomplete is cleaned up by config apply, with no restore advice', async () => {
+  it('that left the new Kubernetes CA trusted, as older Ichor releases did, is cleaned up by ichor config apply', async () => {
     const { run, world, certificate, published, isTrusted } = await stoppedInAccepting('kubernetes');
     await run('operation abort --yes');
     world.kubernetes.authentication.client = [...published(), certificate];

@@ -64,7 +64,7 @@ describe('an invalid option value', () => {
 });
 
 describe('the next step that Ichor advises', () => {
-  it('is a manual fix if a repair would refuse to approve a worker on Talos 1.12', async () => {
+  it('is a manual fix for a Talos 1.12 worker that missed a leak response and needs a reboot to take the new token', async () => {
     const cluster = await aCaCluster(1, { workers: 1, talosVersion: '1.12.0', shape: 'legacy' });
     exited(await cluster.run(`${JOIN} --compromised --exclude-node w1`));
 
@@ -86,7 +86,7 @@ describe('the next step that Ichor advises', () => {
     expect(await nextOf(cluster)).toMatchObject({ action: 'fix', description: expect.stringContaining('w2') });
   });
 
-  it('is to finish a leak response without an excluded worker, or to power on one that is off', async () => {
+  it('after a partial leak response is to rotate the remaining leaked secrets, with the same worker excluded', async () => {
     const cluster = await aCaCluster(1, { workers: 2 });
     exited(await cluster.run('cluster rotate --only talos-token --compromised --exclude-node w1 --yes'));
     expect((await nextOf(cluster)).args.join(' ')).toBe(
@@ -110,7 +110,7 @@ describe('the next step that Ichor advises', () => {
   });
 });
 
-it('cluster credentials does not overwrite a working talosconfig if the Talos CA in the bundle is old', async () => {
+it('ichor cluster credentials does not overwrite a working talosconfig if the Talos CA in the bundle is old', async () => {
   const cluster = await aCaCluster(1);
   const bundle = cluster.read('secrets.yaml');
   exited(await cluster.run('cluster rotate --only talos --yes --follow --settle 1s'));

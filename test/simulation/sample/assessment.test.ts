@@ -28,7 +28,7 @@ it('Ichor advises an import for an outdated directory, and refuses to change the
   exited(await ichor(`${CHECK} --dir ${copy}-new`));
 });
 
-it('cluster import skips the leaked token of a reverted control plane, and advises a repair of it', async () => {
+it('ichor cluster import takes the current token if one control plane reverted to a leaked token, and advises a repair', async () => {
   const { world, ichor, path, read, sleep } = await aCluster(3);
   const [plane] = world.planes();
   const [stale, folder] = [plane.config, anEmptyFolder()];

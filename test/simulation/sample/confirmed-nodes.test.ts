@@ -45,7 +45,7 @@ describe('a node that is excluded during a rotation after a leak', () => {
     return { ...cluster, old: cluster.world.find('w2').config };
   }
 
-  it.each([[['w2']], [['w2', 'w1']]])('keeps its old config after the exclusions %j', async (exclusions) => {
+  it.each([[['w2']], [['w2', 'w1']]])('keeps its old config (excluded in turn: %j)', async (exclusions) => {
     const { world, ichor, old } = await started(1);
     for (const name of exclusions) exited(await ichor(`operation resume --exclude-node ${name}`));
     const approved = JSON.parse(exited(await ichor('operation get -o json')));
@@ -81,7 +81,7 @@ describe('a node that is excluded during a rotation after a leak', () => {
 });
 
 describe('once a rotation after a leak has finished', () => {
-  it('config apply needs approval for a worker with a revoked secret, even if the records are lost', async () => {
+  it("ichor config apply needs approval for a worker with a revoked secret, even if Ichor's records are lost", async () => {
     const { world, ichor, path } = await aCluster(1, { workers: 2 });
     const old = world.find('w2').config;
     await ichor(`${AFTER_LEAK} --exclude-node w2`);
@@ -94,7 +94,7 @@ describe('once a rotation after a leak has finished', () => {
     expect(world.find('w2').join.secrets).toEqual(world.find('w1').join.secrets);
   });
 
-  it('config apply repairs the other nodes, but repairs an excluded worker only after approval', async () => {
+  it('ichor config apply repairs the other nodes, but repairs an excluded worker only after approval', async () => {
     const { world, ichor, sleep, path } = await aCluster(1, { workers: 2 });
     const [w1, w2] = [world.find('w1'), world.find('w2')];
     const [old1, old2] = [w1.config, w2.config];
@@ -121,7 +121,7 @@ describe('once a rotation after a leak has finished', () => {
     expect(w2.join.secrets).toEqual(w1.join.secrets);
   });
 
-  it('a node that joined later needs approval only if it lacks a current secret', async () => {
+  it('a node that joined after the rotation needs approval only if it lacks a current secret', async () => {
     const { world, ichor, sleep } = await aCluster(1, { workers: 1 });
     const old = world.find('w1').config;
     exited(await ichor(AFTER_LEAK));

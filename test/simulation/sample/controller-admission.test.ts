@@ -49,7 +49,7 @@ describe('a response to a leak', () => {
     expect(await cluster.leaked()).toEqual([]);
   });
 
-  it('first finishes a paused key rotation, skipping its token overlap without editing its spec', async () => {
+  it('first finishes a paused service-account key rotation, without waiting for old tokens to expire', async () => {
     const cluster = await aManagedCluster();
     const { operations, management } = cluster;
     const keyRotation = { targets: ['service-account'], tokenOverlapSeconds: 5 };
@@ -68,7 +68,7 @@ describe('a response to a leak', () => {
   });
 });
 
-describe('a refused rotation to a Secret', () => {
+describe('a rotation that the controller refuses because the Secret with the new bundle is unusable', () => {
   const to = (name) => ({ targets: ['talos-token'], to: { secretRef: { name } } });
 
   it('stores no copy of the Secret, and completes once the Secret is corrected', async () => {
@@ -90,7 +90,7 @@ describe('a refused rotation to a Secret', () => {
     expect(differingTargets((await store.readState()).bundle, OWN_BUNDLES[2])).not.toContain('talos-token');
   });
 
-  it('offers the command that deletes it, unless it responds to a leak', async () => {
+  it('advises deleting the TalosOperation, unless the rotation is a leak response', async () => {
     const cluster = await aManagedCluster();
     await cluster.rotate('planned', to('missing'));
     await cluster.rotate('leak', { ...to('missing'), compromised: true });

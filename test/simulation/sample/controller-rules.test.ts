@@ -26,7 +26,7 @@ describe('the controller', () => {
   it.each([
     ["the store's history", true],
     ["the rotated cluster's history", false],
-  ])('does not rerun a finished operation that is recorded only in %s', async (_where, compromised) => {
+  ])('does not rerun a recreated operation that %s lists as finished', async (_where, compromised) => {
     const cluster = await aManagedCluster();
     const { api, store, wait } = cluster.management;
     const rotation = { targets: JOIN_TARGETS, compromised };

@@ -18,7 +18,7 @@ describe('ichor cluster status on a cluster directory', () => {
     exited(await ichor(CHECK));
   });
 
-  it('gives one notice for a node that is off, and its error only with --verbose', async () => {
+  it('gives one notice for a node that is off, and the connection error only with --verbose', async () => {
     const { world, ichor } = await aCluster(1, { workers: 1 });
     powerOff(world, world.machines().at(-1));
     const [{ detail }] = JSON.parse(exited(await ichor(CHECK), 'check-failed')).findings;
@@ -29,7 +29,7 @@ describe('ichor cluster status on a cluster directory', () => {
     expect(exited(await ichor('cluster status --verbose'))).toContain(detail);
   });
 
-  it.each(['talos', 'talos-token'])('shows one notice if it was copied before a rotation of %s', async (target) => {
+  it.each(['talos', 'talos-token'])('gives one notice if the bundle predates a %s rotation', async (target) => {
     const cluster = await aCaCluster(1);
     const copy = cluster.copy();
     exited(await cluster.run(`cluster rotate --only ${target} --yes --follow --settle 1s`));
@@ -52,7 +52,7 @@ describe('the status of a TalosCluster', () => {
     };
   }
 
-  it('reports a refused leak response as Exposed until another runs, then as Blocked until deleted', async () => {
+  it('reports Exposed for a refused leak response, and only Blocked once a second leak response has completed', async () => {
     const cluster = await aManagedCluster();
     const response = { targets: ['talos-token'], compromised: true };
     await cluster.rotate('typo', { ...response, to: { secretRef: { name: 'mistyped' } } });
@@ -77,7 +77,7 @@ describe('the status of a TalosCluster', () => {
     expect(await reported(cluster)).toMatchObject({ healthy: 'False', kinds: ['Exposed'] });
   });
 
-  it('reports an operation whose controller has stopped, and not one that waits at its hand-off', async () => {
+  it('reports an operation at the hand-off as Unfinished only if the controller has stopped', async () => {
     const cluster = await aManagedCluster();
     const { store, wait } = cluster.management;
     await cluster.rotate('planned', { targets: ['talos'] });

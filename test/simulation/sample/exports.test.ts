@@ -34,7 +34,7 @@ it('no retired key or history is lost when an export is used as the bundle for t
 });
 
 it.each(['', ' --provider aesgcm --key-name gcm'])(
-  'bundle-export warns that a reverted bundle is outdated, and does not overwrite a newer export (rotate%s)',
+  'ichor cluster bundle-export warns that a reverted bundle is outdated, and does not overwrite a newer export (rotate%s)',
   async (options) => {
     const { ichor, path, read } = await aCluster(1);
     const before = read('secrets.yaml');

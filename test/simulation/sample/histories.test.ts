@@ -49,7 +49,7 @@ describe('a cluster with older or custom settings', () => {
     exited(await ichor('cluster status --dir new --check'));
   });
 
-  it('keeps the custom name of its encryption key in a rotation, and Ichor advises keeping the patch', async () => {
+  it('keeps the custom name of its encryption key in a rotation, and Ichor advises keeping the config patch', async () => {
     const { ichor, world, read, configs } = await aClusterWith((config) => config.replace('name: key2', 'name: key1'), {
       provider: 'secretbox',
       name: 'key1',
@@ -116,7 +116,7 @@ describe('a cluster with older or custom settings', () => {
     exited(await ichor('cluster status --check'));
   });
 
-  it('is refused a rotation at planning time if its config would block the rotation later', async () => {
+  it("cannot start a rotation that a node's config would block partway through", async () => {
     const kubernetes = mint.ca('kubernetes', 1);
     const { ichor, path, configs } = await aClusterWith((config, node) =>
       node === 'w1'

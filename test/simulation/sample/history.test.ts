@@ -60,7 +60,7 @@ describe('after a rotation', () => {
     await expectNoWrite(cluster, cluster.path);
   });
 
-  it('an outdated directory advises an import, or lists two causes if the history is lost or forged', async () => {
+  it('Ichor advises an import for an outdated directory, unless the in-cluster rotation history is lost or forged', async () => {
     const cluster = await rotated();
     const { copy } = cluster.before;
     expect((await cluster.assessed(copy)).next.args.slice(0, 2)).toEqual(['cluster', 'import']);
@@ -77,7 +77,7 @@ describe('after a rotation', () => {
     }
   });
 
-  it('the current directory repairs a control plane with a reverted config, and republishes the history', async () => {
+  it('ichor config apply repairs a reverted control plane, and restores the lost in-cluster rotation history', async () => {
     const cluster = await rotated();
     const published = cluster.published();
     await cluster.revertPlane();
@@ -103,7 +103,7 @@ describe('after a rotation', () => {
     expect(Math.abs(ageOf(await ages()) - ageOf(before))).toBeLessThan(5_000);
   });
 
-  it('status --check fails if both cluster and bundle are reverted, until the secret is replaced again', async () => {
+  it('ichor cluster status --check reports drift if both the cluster and the bundle go back to the old token', async () => {
     const cluster = await rotated();
     const { copy } = cluster.before;
     await cluster.revertPlane();
@@ -115,7 +115,7 @@ describe('after a rotation', () => {
     exited(await cluster.ichor(`${CHECK} --dir ${copy}`));
   });
 
-  it('a forged history does not stop the response to a leak', async () => {
+  it('a forged rotation history does not stop the response to a leak', async () => {
     const cluster = await rotated();
     cluster.publish(cluster.published().map(reversed));
 

@@ -32,7 +32,7 @@ const traced = ({ world }: Cluster, pattern: RegExp) =>
 describe('a rotation of talos-token before Talos 1.14', () => {
   const ROTATE = 'cluster rotate --only talos-token --yes';
 
-  it('shares its reboots with the etcd CA, and reboots the workers after the first control plane', async () => {
+  it('reboots each node only once in Accepting when combined with an etcd CA rotation', async () => {
     const cluster = await aCluster(3, { workers: 1, ...OLD_TALOS });
     const rotate = 'cluster rotate --only etcd,talos-token,bootstrap-token --yes';
     const plan = exited(await cluster.ichor(`${rotate} --dry-run`));
@@ -87,7 +87,7 @@ describe('the cluster identity on a cluster with KubeSpan', () => {
   it.each([
     [ROTATE, {}, /stops for up to 3.5 minutes. Accept that with --accept-mesh-interruption/],
     [ACCEPTED, { firewalled: ['w1'] }, /reaches w1 only through another node/],
-  ])('is not rotated without consent, or with a firewalled node: %s %j', async (command, more, why) => {
+  ])('is not rotated without consent to an outage, or with a firewalled node: %s %j', async (command, more, why) => {
     const run = await (await aMesh(more)).ichor(command);
 
     exited(run, 'refused');

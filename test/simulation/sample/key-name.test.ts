@@ -28,7 +28,7 @@ async function aClusterToRename(controlPlanes: number) {
 
 const toKey1 = (config: string) => config.replace('name: key2', 'name: key1');
 
-describe('the current encryption key under another name', () => {
+describe('the current encryption key, renamed in a machine config,', () => {
   it('is reported as drift on two of three control planes, and the repair keeps every object readable', async () => {
     const { ichor, world, apply, names, unreadable, read } = await aClusterToRename(3);
     const texts = () => [...world.planes().map(({ config }) => config.replaceAll(/^ +/gm, '')), read('secrets.yaml')];
@@ -47,7 +47,7 @@ describe('the current encryption key under another name', () => {
     exited(await ichor(CHECK));
   });
 
-  it('is renamed back on a single control plane, to match the stored objects', async () => {
+  it('is renamed back by ichor config apply on a single control plane, so that stored objects are readable', async () => {
     const { ichor, apply, names, unreadable } = await aClusterToRename(1);
     await apply(['cp1'], toKey1);
 
@@ -58,7 +58,7 @@ describe('the current encryption key under another name', () => {
     exited(await ichor(CHECK));
   });
 
-  it('is recognized in a plain etcd snapshot, and backup decrypt writes that name to the config patch', async () => {
+  it('is recognized in a plain etcd snapshot, and ichor etcd backup decrypt writes the new name to the config patch', async () => {
     const { ichor, world, apply, read, path } = await aClusterToRename(1);
     relabelObjects(world, { provider: 'secretbox', name: 'key1' });
     await apply(['cp1'], toKey1);
@@ -71,7 +71,7 @@ describe('the current encryption key under another name', () => {
     expect(read('plain.db.patch.yaml').match(/name: .*/g)).toEqual(['name: key1']);
   });
 
-  it('gets its custom name back from config apply if a regenerated config reset it to key2', async () => {
+  it('gets its custom name back from ichor config apply if a regenerated config reset it to key2', async () => {
     const { ichor, apply, names, unreadable, path } = await aClusterToRename(1);
     exited(await ichor('cluster rotate-key --yes --key-name key1'));
     await apply(['cp1'], (config) => config.replace('name: key1', 'name: key2'));

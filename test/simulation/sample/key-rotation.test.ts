@@ -123,7 +123,7 @@ function applies({ calls }: RunResult): string[] {
 const storedSecrets = (world) => storedObjects(world).filter(({ resource }) => resource.plural === 'secrets');
 
 describe('a key rotation', () => {
-  it.each(['typed', 'legacy'] as const)('replaces both keys in a %s config, naming the new one key2', async (shape) => {
+  it.each(['typed', 'legacy'] as const)('replaces the etcd and service-account keys (%s config)', async (shape) => {
     const result = await rotate({ ...keyRotation('3+1'), shape });
     const { status } = TalosOperation.parse(result.operation);
     const { bundle } = result.store.document;
@@ -147,7 +147,7 @@ describe('a key rotation', () => {
     );
   });
 
-  it('changes the provider, encrypts another resource and writes the patch', async () => {
+  it('can switch to aesgcm and start encrypting ConfigMaps, and saves those settings as a config patch', async () => {
     const result = await rotate(
       keyRotation('3+0', { provider: 'aesgcm', keyName: 'next', resources: ['configmaps'] }),
       {
@@ -199,7 +199,7 @@ describe('a key rotation', () => {
     expect(result.store.texts.get('retired-keys.yaml')).toContain(newer.secret.expose());
   });
 
-  it('accepts a new key name while it waits for approval, but ignores a change in Issuing', async () => {
+  it('accepts a new key name in the spec while waiting for approval, but not once in Issuing', async () => {
     const result = await rotate(keyRotation('3+0', { keyName: 'wrong', awaitApproval: true }), {
       on: [
         [/WaitingApproval/, respec({ keyName: 'right' })],
@@ -267,8 +267,8 @@ describe("deleting a key rotation's operation", () => {
   });
 });
 
-describe('the old encryption key', () => {
-  it('lets etcd reencrypt recover a Secret that a reverted node wrote with it after its removal', async () => {
+describe('the old encryption key in a key rotation', () => {
+  it('is used by ichor etcd reencrypt to recover a Secret written in Finalizing by a node with a pre-rotation config', async () => {
     const result = await rotate(
       { ...keyRotation('3+0', {}), operator: 'ordinary' },
       {
@@ -278,7 +278,7 @@ describe('the old encryption key', () => {
     expect(result.helped).toBe('etcd reencrypt (ObjectUnreadable)');
   });
 
-  it('is kept for another rewrite if an object is written with it after the first rewrite', async () => {
+  it('causes a second rewrite of the stored objects if a Secret is still encrypted with that key in Dropping', async () => {
     const old = { provider: 'secretbox', name: 'key2', secret: OLD_SECRET };
     const { store } = await rotate(keyRotation('1+0', {}), {
       on: [[/^Dropping/, ({ world }) => addSecrets(world, 1, old)]],
@@ -293,7 +293,7 @@ describe('the old encryption key', () => {
     expect(storedObjects(result.world).map(({ key }) => key.secret)).not.toContain(OLD_SECRET);
   });
 
-  it('is replaced safely if a node returns to its old config while the temporary key name is removed', async () => {
+  it("is replaced safely if a node returns to its old config while Finalizing removes the new key's temporary name", async () => {
     await rotate(keyRotation('3+0', {}), {
       on: [[/^Finalizing.*temporary key name on cp2/, (cluster) => revert(cluster, 'cp3')]],
     });
@@ -314,10 +314,10 @@ describe('the old encryption key', () => {
   );
 });
 
-describe('the old service-account key', () => {
+describe('the old service-account key in a key rotation', () => {
   const scenario = keyRotation('1+1', { targets: ['service-account'] });
 
-  it('is accepted for over an hour after the switch, unless the workloads are restarted', async () => {
+  it('is accepted for over an hour after the new key starts signing, unless the workloads are restarted', async () => {
     const unlimited = { ...scenario, settings: {}, happenings: [{ at: 4_500_000, what: 'leader' }] } as const;
     expect((await rotate(unlimited)).took).toBeGreaterThan(3_907_000);
     expect((await rotate({ ...unlimited, spec: { ...scenario.spec, restartWorkloads: 'Rolling' } })).took).toBeLessThan(
@@ -334,7 +334,7 @@ describe('the old service-account key', () => {
     ]);
   });
 
-  it('is accepted for as long as a Secret holds a token that it signed', async () => {
+  it('is accepted for as long as a Secret holds a token signed with that key', async () => {
     const stringData = { token: signToken({}, mint.bundle().bundle.serviceAccount).expose() };
     const result = await rotate(scenario, {
       before: (cluster) =>
@@ -357,7 +357,7 @@ describe('during a key rotation', () => {
     expect(keys).toEqual(Array(4).fill(keys[0]));
   });
 
-  it('a control plane can be retired only once it is unreachable, and the others then finish', async () => {
+  it('a control plane can be retired only once it is unreachable, and the rotation then finishes without it', async () => {
     const { world } = await rotate(keyRotation('3+0'), {
       on: [
         [/^Issuing/, respec({ retiredNodes: ['cp2'] })],

@@ -122,7 +122,7 @@ describe('the purge of old values from etcd after a key rotation', () => {
   });
 });
 
-describe('a rewrite that does not fit into etcd at once', () => {
+describe('re-encrypting more objects than etcd has free space for', () => {
   /** Fills `share` of etcd's quota, and adds 100 Secrets whose rewrite needs another 80% of the quota. */
   const filled = (share: number) => (world: World) => {
     addSecrets(world, 100);
@@ -175,7 +175,7 @@ describe('the plan of a key rotation', () => {
   it.each([
     ['{etcd-prefix: /prod}', 'not in etcd under /prod/, which is their --etcd-prefix'],
     ['{etcd-servers-overrides: "/secrets#https://a"}', '--etcd-servers-overrides on cp1 keeps secrets'],
-  ])('refuses an API server with the extraArgs %s', async (args, message) => {
+  ])('refuses an API server with incompatible extraArgs: %s', async (args, message) => {
     const { ichor } = await withApiServerArgs(args);
 
     expect(exited(await ichor('cluster rotate-key --dry-run'))).toContain(message);
@@ -193,8 +193,8 @@ describe('the plan of a key rotation', () => {
   });
 });
 
-describe("an object encrypted with another key that has the current key's name", () => {
-  it('is listed in the next plan, and ichor etcd reencrypt repairs it if the key is a retired one', async () => {
+describe('an etcd object encrypted with a key that the API servers do not have', () => {
+  it('is listed in a rotation plan, and is repaired by ichor etcd reencrypt if Ichor holds that key as a retired key', async () => {
     const { ichor, world, sleep, path } = await aSimulatedCluster(mint, 1);
     const retired = { ...OLD, secret: Buffer.alloc(32, 9).toString('base64') };
     const keys = [{ ...retired, retiredAt: '2026-01-01T00:00:00Z', operation: 'earlier' }];
@@ -238,7 +238,7 @@ describe("an object encrypted with another key that has the current key's name",
     expect([key.name, result.end]).toEqual(['next', 'done']);
   });
 
-  it('blocks the final check of a rotation if it is written late in the rotation', async () => {
+  it('blocks a key rotation with ObjectUnreadable if the object is written during Finalizing', async () => {
     let isWritten = false;
     const result = await run(
       { ...keyRotation('1+0', {}), expect: 'blocked' },

@@ -46,7 +46,7 @@ describe('a rotation after a leak', () => {
     expect(exposed).toEqual(listed.filter((target) => target !== 'etcd-encryption'));
   });
 
-  it('lists the join secrets as leaked when it replaces only one of them', async () => {
+  it('lists all three join secrets as leaked even if only the bootstrap token is replaced', async () => {
     const { revoked, exposed } = await afterLeak(['bootstrap-token']);
 
     expect([revoked, exposed]).toEqual([['bootstrap-token'], ['cluster-identity', 'talos-token']]);
@@ -73,7 +73,7 @@ describe('a rotation after a leak', () => {
   });
 });
 
-it('records a new leak even if the list of leaked secrets is full', async () => {
+it('Ichor records a new leak even if the list of leaked secrets is full', async () => {
   const store = documentsIn(new Map());
   const entry = (index) => ({
     target: 'talos',
@@ -91,7 +91,7 @@ it('records a new leak even if the list of leaked secrets is full', async () => 
   expect((await readLeaks(store)).at(-1)).toEqual(entry(MAX_LEAKED_SECRETS));
 });
 
-describe('a CA that is listed as leaked', () => {
+describe('a new CA of a rotation that is on the list of leaked secrets', () => {
   const entry = {
     target: 'talos',
     fingerprint: mint.ca('talos', 1).certificate.publicKeyFingerprint,
@@ -125,7 +125,7 @@ describe('a CA that is listed as leaked', () => {
   });
 });
 
-it('cluster status reports exposed secrets until they are replaced, even if its list of leaks is lost', async () => {
+it('ichor cluster status reports exposed secrets until they are replaced, even if its list of leaks is lost', async () => {
   const { world, ichor, path, read, sleep } = await aCluster(1, { workers: 1 });
   const worker = world.find('w1');
   const stale = worker.config;

@@ -16,7 +16,7 @@ it.each([
   ['talos', 'in Accepting', 1, 1],
   ['talos,bootstrap-token', 'in Issuing', 2, 2],
 ])(
-  'rotate --only %s --to reaches the given bundle after the directory is lost %s',
+  'ichor cluster rotate --only %s --to reaches the given bundle after the directory is lost %s',
   async (only, _, applies, rotations) => {
     const cluster = await aCaCluster(1);
     const source = join(anEmptyFolder(), 'next.yaml');
@@ -35,7 +35,7 @@ it.each([
   },
 );
 
-it('rotate --to reads a piped bundle only once, even if it takes two rotations to reach that bundle', async () => {
+it('ichor cluster rotate --to reads a piped bundle only once, even if it takes two rotations to reach that bundle', async () => {
   const cluster = await aCaCluster(1, {}, { stdin: bundleText(NEXT) });
   const line = 'cluster rotate --only bootstrap-token --to -';
   await stopAfterApplies(cluster, line, 1);

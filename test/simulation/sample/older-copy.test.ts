@@ -73,7 +73,7 @@ describe('two copies of a directory', () => {
 });
 
 describe('a cluster whose directory is lost in mid-rotation', () => {
-  it('can be imported while the worker lags behind, and one more rotation removes every earlier secret', async () => {
+  it('is recovered by an import and one more rotation, even if a worker is a stage behind the control plane', async () => {
     const cluster = await aCaCluster(1, { workers: 1 });
     await stopAfterApplies(cluster, 'cluster rotate --only talos,service-account,talos-token', 3);
 
@@ -85,8 +85,8 @@ describe('a cluster whose directory is lost in mid-rotation', () => {
   });
 });
 
-describe('operation abort', () => {
-  it('refreshes apid on a worker that picked up the new CA when it got its new token', async () => {
+describe('ichor operation abort', () => {
+  it('refreshes apid on a worker that began to trust the new Talos CA on receiving the new Talos token', async () => {
     const cluster = await aCaCluster(1, { workers: 1 });
     await cluster.interrupted(
       'cluster rotate --only talos,talos-token --yes --settle 1s',
@@ -102,7 +102,7 @@ describe('operation abort', () => {
     exited(await cluster.run('cluster status --check --expiry-days 0'));
   });
 
-  it('fails if no operation is named or in progress, whereas operation delete removes the newest one', async () => {
+  it('fails if no operation is named or in progress, whereas ichor operation delete removes the newest operation', async () => {
     const cluster = await aCaCluster(1);
     exited(await cluster.run('cluster rotate --only talos-token --yes'));
     const operations = () => readdirSync(join(cluster.path, 'operations')).filter((name) => name.endsWith('.yaml'));

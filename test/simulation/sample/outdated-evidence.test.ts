@@ -25,8 +25,8 @@ async function check(scenario: Scenario, ...more) {
   return result;
 }
 
-describe('a control plane that gets an earlier config', () => {
-  it('makes a key rotation verify the nodes again, even if the revert happened while Ichor was down', async () => {
+describe('when a control plane is reverted to its pre-rotation config in mid-rotation', () => {
+  it('all API servers end up with the same encryption keys, even if Ichor was down during the revert', async () => {
     const base = keyRotation('3+0', { targets: ['etcd-encryption'] });
     const { at, call } = (await rehearse(base))('store bundle');
 
@@ -41,7 +41,7 @@ describe('a control plane that gets an earlier config', () => {
     expect(new Set(world.planes().map(({ plane }) => JSON.stringify(plane.apiServer.storageKeys))).size).toBe(1);
   });
 
-  it('recreates the old bootstrap token on Talos 1.12, which is revoked at once and reported', async () => {
+  it('Ichor revokes the old bootstrap token within seconds of Talos 1.12 recreating it, and reports the incident', async () => {
     const targets = ['talos', 'kubernetes', 'bootstrap-token'] as const;
     const base = {
       ...rotation('3+1', targets, { compromised: true }),

@@ -36,7 +36,7 @@ async function withSource(bundle, more = {}) {
 }
 
 describe('ichor cluster rotate --to', () => {
-  it('rotates to the given bundle in two runs, and lists the remaining secrets after the first', async () => {
+  it('lists the secrets that a run with --only left out, and rotates them to the given bundle in a second run', async () => {
     const cluster = await withSource(NEXT, { workers: 1 });
     const left = /matches neither its old bundle nor next.yaml yet.* rotated etcd, .*cluster-identity/;
 
@@ -76,7 +76,7 @@ describe('ichor cluster rotate --to', () => {
     expect(differingTargets(await cluster.held(), next)).toEqual([]);
   });
 
-  it('takes the same bundle again after an abort', async () => {
+  it('accepts the bundle of an aborted rotation for a second attempt', async () => {
     const next = { ...OLD, aggregator: NEXT.aggregator };
     const cluster = await withSource(next);
     await cluster.interrupted(TO, () => true);
@@ -110,7 +110,7 @@ describe('ichor cluster rotate --to', () => {
       { algorithm: 'ecdsa-p256' },
       { talosVersion: '1.9.5', shape: 'legacy' },
     ],
-  ])('refuses a bundle and changes nothing, with the error %s', async (message, options, world) => {
+  ])('refuses an unusable bundle and changes nothing: %s', async (message, options, world) => {
     const cluster = await withSource({ ...OLD, talos: await aCa('talos', { now: mint.startsAt, ...options }) }, world);
 
     expect(await cluster.refusal(TO)).toMatch(message);

@@ -6,7 +6,7 @@ import { hasBootstrapSecret } from '../../../internal/simulator/index.ts';
 import { exited } from './cli-cluster.ts';
 import { restoredAfter } from './restored-cluster.ts';
 
-it('config apply removes leaked secrets that an etcd restore brought back, even without past operations', async () => {
+it('ichor config apply removes leaked secrets that an etcd restore brought back, even without past operations', async () => {
   const only = 'kubernetes-aggregator,etcd-encryption,bootstrap-token';
   const { world, ichor, path, patched, expectCurrent } = await restoredAfter([
     `cluster rotate --only ${only} --compromised`,

@@ -53,7 +53,7 @@ describe('ichor cluster rotate', () => {
     ['rotate --only kubernetes', true, 'Rolling'],
     ['rotate --only kubernetes', false, 'System'],
     ['rotate-ca --ca kubernetes', true, 'Rolling'],
-  ])('%s offers to restart all workloads, and the answer %s selects %s', async (line, answer, policy) => {
+  ])('asks whether to restart all workloads (command: %s, answer: %s, policy: %s)', async (line, answer, policy) => {
     const cluster = await aCluster(1, { workers: 1 }, { answers: [true, answer] });
 
     const { questions } = await cluster.ichor(`cluster ${line} --settle 1s`);
@@ -144,7 +144,7 @@ describe('ichor cluster rotate', () => {
     [' --all --only talos', 'cannot be combined'],
     [' --all --compromised --retain-keys 1', '--compromised cannot be combined with --retain-keys'],
     [' --only talos --provider aescbc', 'names neither key'],
-  ])('rejects "cluster rotate%s"', async (flags, message) => {
+  ])('exits with a usage error for missing or invalid flags: "ichor cluster rotate%s"', async (flags, message) => {
     const run = await (await aCluster(1)).ichor(`cluster rotate${flags}`);
 
     exited(run, 'usage');
@@ -155,7 +155,7 @@ describe('ichor cluster rotate', () => {
 describe('a rotation of the service-account key before Talos 1.14', () => {
   const OLD_TALOS = { talosVersion: '1.13.9', shape: 'legacy' };
 
-  it.each(['--only service-account', '--all --compromised'])('is refused with %s', async (targets) => {
+  it.each(['--only service-account', '--all --compromised'])('is refused with the flags %s', async (targets) => {
     const cluster = await aCluster(1, OLD_TALOS);
 
     const result = await cluster.ichor(`cluster rotate ${targets} --yes`);
@@ -214,7 +214,7 @@ describe('a rotation of the service-account key before Talos 1.14', () => {
   });
 });
 
-describe('config apply after a rotation of both keys', () => {
+describe('ichor config apply after a rotation of the encryption and service-account keys', () => {
   async function rotatedThenStale(controlPlanes, edit = (config) => config) {
     const cluster = await aCluster(controlPlanes);
     const [node] = cluster.world.planes();
@@ -248,7 +248,7 @@ describe('config apply after a rotation of both keys', () => {
   it.each([
     ["no control plane has the bundle's etcd-encryption key", undefined],
     ['hold different secrets (etcd-encryption), and Ichor cannot tell which are newer', withUnknownKey],
-  ])('refuses and changes nothing, with the error: %s', async (problem, edit) => {
+  ])('refuses an unsafe repair and changes nothing: %s', async (problem, edit) => {
     const { cluster, node, stale } = await rotatedThenStale(1, edit);
 
     const result = await cluster.ichor('config apply --yes');

@@ -38,7 +38,7 @@ describe('ichor cluster rotate-key', () => {
     expect(readdirSync(path)).not.toContain('keyrotation.yaml');
   });
 
-  it('rotates only when --if-older-than is due, and removes the patch once the key has its default name', async () => {
+  it('skips the rotation until the key has reached the age given in --if-older-than', async () => {
     const { ichor, path, read, sleep } = await aCluster(1);
     exited(await ichor('cluster rotate-key --yes --if-older-than 5m --key-name mine --metrics-file ichor.prom'));
     expect(read('documents/encryption-patch.yaml')).toContain('name: mine');
@@ -54,7 +54,7 @@ describe('ichor cluster rotate-key', () => {
     expect(readdirSync(join(path, 'archive'))).toHaveLength(2);
   });
 
-  it('stops for approval, and finishes after a lost node is retired', async () => {
+  it('finishes after a control plane is lost and retired during the wait for approval', async () => {
     const { ichor, world, read, sleep } = await aCluster(3);
     exited(await ichor('cluster rotate-key --yes --await-approval --key-name mine'), 'handoff');
     exited(await ichor('cluster rotate-key --all'), 'refused');
@@ -89,7 +89,7 @@ describe('ichor cluster rotate-key', () => {
     expect(cas).toContain('--drain has no effect');
   });
 
-  it('names a workload that was never ready, and does not wait for its tokens', async () => {
+  it("warns about a workload with no ready pod, and does not wait for that workload's old tokens to expire", async () => {
     const { ichor, world } = await aCluster(1);
     const { pods } = world.kubernetes.workloads;
     const broken = { name: 'broken-1', uid: 'broken', app: 'broken', namespace: 'default', node: undefined };
@@ -103,7 +103,7 @@ describe('ichor cluster rotate-key', () => {
     expect(world.clock.now() - startedAt).toBeLessThan(300_000);
   });
 
-  it('advises, after a move away from KMS, updating the patch and keeping the KMS key for old snapshots', async () => {
+  it('advises, after a move away from KMS, updating the config patch and keeping the KMS key for old snapshots', async () => {
     const { ichor } = await aCluster(1);
     exited(await ichor('cluster rotate-key --yes --kms vault=unix:///run/kms.sock'));
     expect(exited(await ichor('cluster rotate-key --dry-run'))).not.toContain('while it restarts');
@@ -127,7 +127,7 @@ describe('ichor cluster rotate-key', () => {
     );
   });
 
-  it('can be explained by operation explain, and aborted by operation delete, while it awaits approval', async () => {
+  it('can be explained by ichor operation explain, and aborted by ichor operation delete, while it awaits approval', async () => {
     const { ichor, world, path } = await aCluster(1);
     const { operation } = JSON.parse(
       exited(await ichor('cluster rotate-key --all --yes --await-approval -o json'), 'handoff'),
@@ -150,7 +150,7 @@ describe('ichor cluster rotate-key', () => {
     '--retain-keys many',
     '--rewrite-rate 0',
     '--if-older-than 7',
-  ])('rejects %s', async (flags) => {
+  ])('exits with a usage error that names the invalid flag: %s', async (flags) => {
     const run = await runInProcess(['cluster', 'rotate-key', ...flags.split(' ')]);
     exited(run, 'usage');
     expect(run.stderr).toContain(flags.split(' ')[0]);

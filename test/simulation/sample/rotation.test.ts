@@ -20,7 +20,7 @@ describe('workloads in a combined rotation', () => {
     [TARGETS, false, 'Rewriting'],
     [TARGETS, true, 'Issuing'],
     [['kubernetes'], true, 'Issuing'],
-  ])('restart twice for %j (compromised: %s): in Accepting and in %s', async (targets, compromised, stage) => {
+  ])('restart in Accepting and once more (targets %j, compromised: %s, in %s)', async (targets, compromised, stage) => {
     const { store } = await rotate(rotation('1+1', targets, { compromised, restartWorkloads: 'Rolling' }));
 
     const restarts = store.audit.filter(({ effect, phase }) => effect === 'restart-workload' && phase === 'before');
@@ -86,7 +86,7 @@ describe('the only control plane', () => {
 });
 
 describe('an aborted combined rotation', () => {
-  it('does not wait for the restart after an apply that was never sent', async () => {
+  it('does not wait for an API server restart if Ichor crashed before sending the config that would cause one', async () => {
     const scenario = rotation('3+0', ['kubernetes', 'etcd-encryption']);
     const { calls } = await run({ ...scenario, happenings: [{ at: 30_000, what: 'delete' }] }, { mint, checkers: [] });
     const faults = [{ at: calls.indexOf('ApplyConfiguration cp2'), outcome: 'crash-before' }];

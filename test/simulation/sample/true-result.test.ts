@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { aCluster, exited } from './cli-cluster.ts';
 
-it('reports accurate results during and after a rotation that excludes a running worker', async () => {
+it('the summary and report of a leak response say that an excluded worker still accepts the old cluster identity', async () => {
   const { world, ichor, path } = await aCluster(1, { workers: 1 });
   const rotate =
     'cluster rotate --only etcd-encryption,talos-token,cluster-identity --compromised --exclude-node w1 --yes';
@@ -27,7 +27,7 @@ it('reports accurate results during and after a rotation that excludes a running
   exited(await ichor('cluster bundle-export --format terraform --to out.yaml'));
 });
 
-it('bundle-export --format talosctl warns but succeeds in mid-rotation if the old bundle still works', async () => {
+it('ichor cluster bundle-export --format talosctl warns but succeeds in mid-rotation if the old bundle still works', async () => {
   const { ichor } = await aCluster(1);
   exited(await ichor('cluster rotate-key --await-approval --yes'), 'handoff');
 

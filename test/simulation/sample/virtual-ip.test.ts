@@ -21,7 +21,7 @@ describe("the simulator's virtual IP", () => {
     ['moves when a reboot begins', beginReboot, 0, 'cp2'],
     ['is lost with the power', (world, node) => powerOff(world, node, undefined), 50, undefined],
     ['returns when the lease has expired', (world, node) => powerOff(world, node, undefined), 65, 'cp2'],
-  ])('%s', async (_name, disturb, seconds, holder) => {
+  ])('is held by the expected node after a disruption: it %s', async (_name, disturb, seconds, holder) => {
     const world = createWorld({ seed: 1, controlPlanes: 3, workers: 0, virtualIp: true, mint: mint() });
 
     disturb(world, virtualIpHolder(world));
@@ -77,8 +77,8 @@ describe('a rotation on a cluster with a virtual IP', () => {
   });
 });
 
-describe('with signed kubelet certificates', () => {
-  it('no kubelet is restarted to move the virtual IP while Talos has no static pod status', async () => {
+describe('a Kubernetes CA rotation with serverTLSBootstrap on the kubelets', () => {
+  it('restarts no kubelet to move the virtual IP while Talos has no static pod status', async () => {
     const { end, effects } = await rotate(['kubernetes'], { serverTlsBootstrap: true }, []);
 
     const moves = effects.filter(({ message }) => message.includes('virtual IP')).map(({ stage }) => stage);
@@ -86,8 +86,8 @@ describe('with signed kubelet certificates', () => {
   });
 });
 
-describe('if the cluster endpoint is a control plane', () => {
-  it.each([2, 3])('at least one of %i API servers has been ready for 40 s at all times', async (controlPlanes) => {
+describe('a rotation on a cluster whose endpoint is the address of one control plane', () => {
+  it.each([2, 3])('always leaves one of %i API servers that has been ready for 40 s', async (controlPlanes) => {
     const settled = () => ({
       property: 'KubePrism has an upstream',
       check({ world }) {

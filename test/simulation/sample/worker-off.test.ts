@@ -73,7 +73,7 @@ describe('a worker that is off', () => {
     [['w1', 'cp1'], 'InvalidExclusion', 'cp1 is a control plane'],
     [['w01'], 'InvalidExclusion', 'cannot exclude w01'],
   ])(
-    'blocks a rotation that involves workers before it starts, given the exclusions %j',
+    'keeps a rotation that involves workers in Pending if excludeNodes is missing or invalid: %j',
     async (excludeNodes, reason, text) => {
       const result = await rotate({ spec: { excludeNodes } }, { start: off }, 30_000);
 
@@ -133,7 +133,7 @@ describe('an excluded worker that is up', () => {
   it.each<[string, Hook]>([
     ['has a failed disk', ({ w1 }) => Object.assign(w1.hardware, { hidesState: true, stateError: 'I/O error' })],
     ['runs a trial config', ({ world, w1 }) => tryConfiguration(world, w1, `# trial\n${w1.config}`, 3_600_000)],
-  ])('gets no change if it %s', async (_what, start) => {
+  ])('is left unchanged and does not block the rotation, even if it %s', async (_what, start) => {
     const result = await rotate({ ...EXCLUDED, targets: ['talos'] }, { start });
 
     expect(result).toMatchObject({ end: 'done', leftOut: ['w1'], current: ['cp1', 'w2'] });

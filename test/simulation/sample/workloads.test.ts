@@ -61,7 +61,7 @@ function expectNoBundle({ world }: RunResult): void {
 }
 
 describe('pods in a Kubernetes CA rotation', () => {
-  it('get both CAs from before Issuing through Dropping, also in a namespace created at the hand-off', async () => {
+  it('get the old and new CA from before Issuing through Dropping, also in a namespace created at the hand-off', async () => {
     const seen: number[][] = [];
     const result = await rotate(
       {},
@@ -93,7 +93,7 @@ describe('pods in a Kubernetes CA rotation', () => {
   it.each([
     ['Publish', 'Accepting'],
     ['Skip', 'Issuing'],
-  ] as const)('restart once under the Rolling policy with rootCaBundle %s, in %s', async (rootCaBundle, stage) => {
+  ] as const)('restart once under the Rolling policy (rootCaBundle: %s, stage: %s)', async (rootCaBundle, stage) => {
     const result = await rotate({ spec: { restartWorkloads: 'Rolling', rootCaBundle } });
 
     expect(effects(result, 'restart-workload')).toEqual([
@@ -213,7 +213,7 @@ describe('a CA rotation', () => {
     [0, 'Always', 2],
     [1, 'Auto', 2],
     [1, 'Never', 0],
-  ] as const)('with %i workers and the drain mode %s, cordons %i times', async (workers, drain, times) => {
+  ] as const)('cordons as the drain mode requires (%i workers, mode %s: %i cordons)', async (workers, drain, times) => {
     const result = await rotate({ workers, targets: ['etcd'], spec: { drain } });
 
     expect(effects(result, 'cordon')).toHaveLength(times);
@@ -237,7 +237,7 @@ describe('a CA rotation', () => {
     expect(effects(await rotate({ timing }), 'restart-kubelet')).toEqual([]);
   });
 
-  it('takes no longer with long settle times, because they overlap with the reboots', async () => {
+  it('takes no longer with a settle time of 60 s than of 1 s, because the wait overlaps with the reboots', async () => {
     const scenario = { controlPlanes: 3, workers: 0, targets: ['etcd', 'kubernetes-aggregator'], timing: {} } as const;
     const short = await rotate({ ...scenario, settings: { aggregatorSettleMs: 1_000, authenticationWatchMs: 1_000 } });
     const long = await rotate({ ...scenario, settings: { aggregatorSettleMs: 60_000, authenticationWatchMs: 60_000 } });
