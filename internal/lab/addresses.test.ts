@@ -3,21 +3,21 @@ import { createServer } from 'node:net';
 import { describe, it } from 'vitest';
 import { addressesOf, allAddresses, checkFree, reserveAddresses } from './addresses.ts';
 
-describe('addressesOf', () => {
-  it('gives every node its own address', () => {
+describe('the loopback addresses of a lab', () => {
+  it('are different for every node', () => {
     const all = allAddresses(addressesOf(3), { controlPlanes: 2, workers: 2 });
 
     assert.deepEqual(all, ['127.77.3.10', '127.77.3.11', '127.77.3.12', '127.77.3.31', '127.77.3.32']);
   });
 
-  it('never gives the largest lab the same address twice', () => {
+  it('contain no duplicate even in the largest lab, with 9 control planes and 20 workers', () => {
     const all = allAddresses(addressesOf(1), { controlPlanes: 9, workers: 20 });
 
     assert.equal(new Set(all).size, 30);
   });
 });
 
-describe('reserveAddresses', () => {
+describe('reserving loopback addresses for a lab', () => {
   it('suggests the command that adds loopback addresses if the host lacks them, as on macOS', async () => {
     // 192.0.0.0/16 is not a loopback network, so the host cannot listen on the addresses of block 1.
     const reserving = reserveAddresses({ controlPlanes: 1, workers: 1 }, '192.0');
@@ -31,7 +31,7 @@ describe('reserveAddresses', () => {
     });
   });
 
-  it('gives two labs of one host different blocks', async () => {
+  it('gives different address blocks to two labs on the same host', async () => {
     const counts = { controlPlanes: 1, workers: 0 };
     const first = await reserveAddresses(counts);
     const second = await reserveAddresses(counts);
@@ -42,7 +42,7 @@ describe('reserveAddresses', () => {
   });
 });
 
-describe('checkFree', () => {
+describe('checking that a port is free for a lab node', () => {
   it('names the node whose configured API server port is already in use', async () => {
     const other = createServer();
     const port = await new Promise<number>((resolve) => {

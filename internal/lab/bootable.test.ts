@@ -3,7 +3,7 @@ import { aBundleDocument } from '../../test/builders/bundle.ts';
 import { writeConfiguration } from '../simulator/index.ts';
 import { checkBootable } from './bootable.ts';
 
-it('accepts a control plane config without an etcd encryption key only before Talos 1.14', async () => {
+it('a lab accepts a control plane config without an etcd encryption key only before Talos 1.14', async () => {
   const { bundle } = await aBundleDocument();
   const node = { name: 'cp1', role: 'controlplane' } as const;
   const usual = writeConfiguration({ ...node, shape: 'legacy', bundle, hostname: 'cp1' });

@@ -69,7 +69,7 @@ describe('the certificates of a lab', () => {
     expect(verifyChain(certificate, [ca], { now, usage: 'server' })).toMatchObject({ reason: 'expired' });
   });
 
-  it.each(['typed', 'legacy'] as const)('are issued by the CAs of a %s configuration', async (shape) => {
+  it.each(['typed', 'legacy'] as const)('are issued by the CAs in the machine config (%s)', async (shape) => {
     const certificates = await learned(shape);
 
     for (const [use, ca] of [
@@ -86,7 +86,7 @@ describe('the certificates of a lab', () => {
     }
   });
 
-  it("are issued only once for a worker, with the CA key from a control plane's config", async () => {
+  it('are not reissued for a worker when its unchanged config is loaded a second time', async () => {
     const certificates = await learned();
     const { fingerprint } = bundle.talos.certificate;
 
@@ -104,7 +104,7 @@ describe('the certificates of a lab', () => {
     expect(certificate.subject).toBe('O=os:impersonator, CN=cp1');
   });
 
-  it('identify the issuer of an external certificate, even if two CAs have the same name', async () => {
+  it('are told apart from certificates issued by a foreign CA with the same name as the lab CA', async () => {
     const certificates = await learned();
     const foreign = await createCa('talos', { now: Date.now() });
     const ours = await issueLeaf(bundle.talos, talosAdminProfile({ now: Date.now() }));

@@ -31,7 +31,7 @@ const concerned = (fault: LabFault): string | undefined => (fault.concerns === '
 /** Faults that affect only connections, which `look` does not capture. */
 const UNSEEN = ['cut-etcd'];
 
-describe('LAB_FAULTS', () => {
+describe('the faults that can be injected into a lab', () => {
   it('match the fault names that shell completion offers', () => {
     assert.deepEqual(
       LAB_FAULTS.map(({ name }) => name),
@@ -40,7 +40,7 @@ describe('LAB_FAULTS', () => {
   });
 
   it.each(LAB_FAULTS.map((fault) => [fault.name, fault] as const))(
-    'the fault %s changes the state of the cluster, unless it affects only connections',
+    'change the simulated cluster state, unless they affect only connections (%s)',
     async (name, fault) => {
       const world = aWorld();
       const before = look(world);
@@ -53,7 +53,7 @@ describe('LAB_FAULTS', () => {
 
   const lasting = LAB_FAULTS.filter((fault) => fault.end !== undefined);
   it.each(lasting.map((fault) => [fault.name, fault] as const))(
-    'every node recovers when the fault %s is ended',
+    'let every node recover once the fault is ended (%s)',
     async (name, fault) => {
       const world = aWorld();
       const faults = createFaults(world);
@@ -78,8 +78,8 @@ describe('LAB_FAULTS', () => {
   );
 });
 
-describe('createFaults', () => {
-  it('refuses a control plane fault on a worker, a cluster fault on a node, and a node fault without a node', () => {
+describe('fault injection in a lab', () => {
+  it('refuses a fault with the wrong scope, such as etcd-stop on a worker or cut-off without a node', () => {
     const faults = createFaults(aWorld());
 
     assert.throws(() => faults.start('etcd-stop', 'w1'), {
@@ -114,7 +114,7 @@ describe('createFaults', () => {
   });
 
   it.each(LAB_FAULTS.filter((fault) => fault.isOfProcess).map(({ name }) => name))(
-    '%s ends when its node reboots, and can be injected again',
+    'ends the process fault %s when the node reboots, and can inject the same fault afterwards',
     async (name) => {
       const world = aWorld();
       const faults = createFaults(world);
@@ -158,7 +158,7 @@ describe('createFaults', () => {
     assert.deepEqual(faults.inForce, []);
   });
 
-  it('restores PodDisruptionBudgets when full-budget ends, except one that was edited meanwhile', () => {
+  it('restores PodDisruptionBudgets when the "full-budget" fault ends, except a budget edited during the fault', () => {
     const world = aWorld();
     const [first, second] = world.kubernetes.workloads.deployments.filter(({ replicas }) => replicas > 1);
     assert.ok(first !== undefined && second !== undefined);

@@ -145,7 +145,7 @@ describe('the Kubernetes API of a lab', () => {
     expect((await readAggregatorAuth(client))?.uid).not.toBe(before?.uid);
   });
 
-  it('sends every change in order to a watch, even one on another API server', async () => {
+  it('sends every change in order to a watch, even if the writes go through a different API server', async () => {
     const stop = new AbortController();
     const { metadata } = await client.request<{ metadata: { resourceVersion: string } }>({
       method: 'GET',
@@ -185,7 +185,7 @@ describe('the Kubernetes API of a lab', () => {
     await expect(watching()).rejects.toMatchObject({ kind: 'expired' });
   });
 
-  it('authenticates only users of its client CA and front proxies of the aggregator CA', async () => {
+  it('authenticates only client certificates from the Kubernetes CA and front proxy certificates from the aggregator CA', async () => {
     const { kubernetes, aggregator } = lab.bundle;
     const now = Date.now();
     const foreign = await createCa('kubernetes', { now });

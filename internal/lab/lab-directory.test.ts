@@ -36,8 +36,8 @@ function killOwner(directory: string): void {
   giveTo(directory, 4_999_999);
 }
 
-describe('claimDirectory', () => {
-  it('creates the directory with an owner-only lab record, and releaseDirectory removes it', async () => {
+describe('claiming a directory for a new lab', () => {
+  it('creates a missing directory with lab.json in mode 0600, and releasing the directory deletes it', async () => {
     using folder = aFolder();
     const directory = join(folder.path, 'new');
 
@@ -68,7 +68,7 @@ describe('claimDirectory', () => {
     await assert.rejects(claimDirectory(folder.path, NOW), { kind: 'refused' });
   });
 
-  it("removes only the lab's own files when the previous lab process is dead", async () => {
+  it('deletes the files left by a lab whose process died, and keeps unrelated files', async () => {
     using folder = aFolder();
     await claimDirectory(folder.path, NOW);
     for (const name of ['secrets.yaml', 'kubeconfig', 'talosconfig.old', 'audit.jsonl', 'notes.txt'])
@@ -84,7 +84,7 @@ describe('claimDirectory', () => {
   });
 });
 
-describe('releaseDirectory', () => {
+describe('cleaning up the directory of a lab', () => {
   it('keeps unrelated files in a directory that the lab created', async () => {
     using folder = aFolder();
     const directory = join(folder.path, 'new');
@@ -117,7 +117,7 @@ describe('releaseDirectory', () => {
   });
 });
 
-describe('isReleased', () => {
+describe('isReleased, which tells whether all files of a lab are gone from its directory', () => {
   const made = (madeDirectory: boolean): LabRecord => ({
     process: { pid: 1, host: 'here', startedAt: '', bootId: '', pidNamespace: '' },
     ...{ startedAt: '', madeDirectory },
@@ -146,7 +146,7 @@ describe('isReleased', () => {
   });
 });
 
-describe('watchDirectory', () => {
+describe('watching the directory of a lab', () => {
   it('calls back when the directory is deleted', async () => {
     using folder = aFolder();
     const directory = join(folder.path, 'new');

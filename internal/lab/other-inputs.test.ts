@@ -11,7 +11,7 @@ kind: KubeServiceAccountConfig
 issuer: {${fields}}
 `);
 
-it('otherInputs ignores the order of config fields, but not their values', () => {
+it('a lab node sees a change in its service account config when a value differs, but not when fields are reordered', () => {
   const before = withServiceAccount('privateKey: a, issuerURL: b');
 
   expect(withServiceAccount('issuerURL: b, privateKey: a')).toEqual(before);

@@ -3,7 +3,7 @@ import { describe, it, onTestFinished, vi } from 'vitest';
 import { createSystemClock } from '../../pkg/clock/index.ts';
 import { createRealClock } from './real-clock.ts';
 
-describe('createRealClock', () => {
+describe('the real-time clock of a lab', () => {
   it('runs scheduled events in time order, and calls onEvent after each', () => {
     // With real timers, a pause between the two calls would change which is due first.
     vi.useFakeTimers();
@@ -31,7 +31,7 @@ describe('createRealClock', () => {
     assert.equal(happened, false);
   });
 
-  it('moves the wall clock but not the monotonic clock on a jump', () => {
+  it('moves wall-clock time but not monotonic time when a clock jump is simulated', () => {
     const clock = createRealClock({ now: () => 1_000, monotonic: () => 50, sleep: async () => undefined });
 
     clock.jump(3_600_000);

@@ -57,7 +57,7 @@ function secretsOf(bundle: SecretsBundle): string[] {
   ].filter((secret) => secret !== '');
 }
 
-describe('readRehearsal', () => {
+describe('building a rehearsal lab from the files of a real cluster', () => {
   it('creates one node for each machine config, named after its hostname', async () => {
     using folder = aFolder();
     await writeCluster(
@@ -84,7 +84,7 @@ describe('readRehearsal', () => {
     assert.deepEqual([controlPlanes, workers], [3, 1]);
   });
 
-  it('takes the nodes and the version from the running cluster when the directory has only templates', async () => {
+  it('takes the nodes and Talos version from the running cluster if the only configs are controlplane.yaml and worker.yaml', async () => {
     using folder = aFolder();
     const config = writeConfiguration({ role: 'controlplane', shape: 'legacy', bundle: real.bundle, hostname: 'solo' });
     const liveNodes = async () => [{ name: 'solo', config, talosVersion: 'v1.12.3' }];
@@ -191,7 +191,7 @@ describe('readRehearsal', () => {
     await assert.rejects(rehearsal.blueprint(wanted(1, 0, '1.12.0')), { kind: 'directory' });
   });
 
-  it('explains what it expects when the source path does not exist', async () => {
+  it('fails if the source path does not exist, and says which files are expected there', async () => {
     await assert.rejects(readRehearsal({ from: '/nowhere/at/all', replaceKeys: false, credentials: {} }), {
       kind: 'directory',
       message:

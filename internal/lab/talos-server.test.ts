@@ -114,7 +114,7 @@ describe('the Talos API of a lab', () => {
     expect(seen).toEqual(['created', 'destroyed', 'created', 'updated']);
   });
 
-  it('emits events with the actor ID of a reboot, disconnects, and returns with a new boot ID', async () => {
+  it('tags the events of a reboot with the actor ID from the reboot reply, and reports a new boot ID afterwards', async () => {
     const lab = await aLab();
     const client = lab.client('cp1');
     const before = await client.bootId();

@@ -3,12 +3,12 @@ import { describe, it } from 'vitest';
 import { MEASURED } from '../simulator/index.ts';
 import { labTiming } from './timing.ts';
 
-describe('labTiming', () => {
-  it('returns the measured timings when the boot time is that of a real node', () => {
+describe('computing the simulated durations of a lab from its boot time', () => {
+  it('returns the durations measured on real components for a realistic boot time of 13 seconds', () => {
     assert.deepEqual(labTiming(13), MEASURED);
   });
 
-  it('scales the other durations in proportion to a shorter boot time', () => {
+  it('halves the etcd start and pod eviction times when the boot time is halved', () => {
     const { boot, etcdStart, eviction } = labTiming(6.5);
 
     assert.deepEqual(

@@ -67,7 +67,7 @@ describe('a TLS listener of the lab', () => {
     expect((await probe(listener, await admin(next))).verdict).toBe('accepted');
   });
 
-  it('sends an unknown-authority alert, as Go does, to a client of another CA with the same name', async () => {
+  it('sends an unknown-authority alert to a client whose CA only shares its name with an accepted CA', async () => {
     const refusals: string[] = [];
     const listener = await listen({ served: await leafOf(old), accepts: [old.certificate] }, refusals);
 
@@ -78,7 +78,7 @@ describe('a TLS listener of the lab', () => {
     expect(refusals.join()).toContain('failed to verify certificate');
   });
 
-  it('sends the matching alert to a client with no certificate or an expired one', async () => {
+  it('tells the client by TLS alert whether the client certificate is missing or expired', async () => {
     const listener = await listen({ served: await leafOf(old), accepts: [old.certificate] });
 
     expect(await probe(listener, undefined)).toMatchObject({ verdict: 'untrusted-client', reason: 'no-certificate' });

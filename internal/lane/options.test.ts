@@ -10,8 +10,8 @@ import { LANE_USAGE, readOptions } from './options.ts';
 import { collectSnapshot, isWhole } from './snapshot.ts';
 import { STEPS } from './steps/index.ts';
 
-describe('readOptions', () => {
-  it('rejects missing, unknown and unpaired options, and lists the valid steps for an unknown step', () => {
+describe('parsing the options of the cluster verification script', () => {
+  it('rejects a missing --dir, an unknown option or step, and --power-off without --power-on', () => {
     assert.throws(() => readOptions([]), { message: '--dir is required' });
     assert.throws(() => readOptions(['--dir', '.', '--only', 'etcd,nothing']), {
       message: `unknown step "nothing"; valid steps: ${STEPS.map((step) => step.id).join(', ')}`,
@@ -28,8 +28,8 @@ describe('readOptions', () => {
   });
 });
 
-describe('STEPS', () => {
-  it('cover every item of both hardware verification checklists', () => {
+describe('the steps of `ichor cluster verify`', () => {
+  it('cover all 11 items of the checklists for verification on real hardware', () => {
     const stands = STEPS.flatMap((step) => step.stands);
 
     for (const [list, length] of [
@@ -42,7 +42,7 @@ describe('STEPS', () => {
     }
   });
 
-  it('depend only on earlier steps', () => {
+  it('are ordered so that each step comes after the steps that it depends on', () => {
     STEPS.forEach(({ id, needs = [] }, index) => {
       const before = STEPS.slice(0, index).map((step) => step.id);
       for (const need of needs) assert.ok(before.includes(need), `${id} needs ${need}`);
@@ -50,7 +50,7 @@ describe('STEPS', () => {
   });
 });
 
-describe('collectSnapshot', () => {
+describe('downloading an etcd snapshot', () => {
   it('accepts a snapshot that ends in its own SHA-256', async () => {
     const taken = await collectSnapshot(aSnapshot('rows'));
 
@@ -71,7 +71,7 @@ describe('collectSnapshot', () => {
   });
 });
 
-describe('readAudit', () => {
+describe('reading the audit log of a cluster directory', () => {
   it('returns nothing without an audit log, and skips a line that is still being written', async () => {
     const folder = await mkdtemp(join(tmpdir(), 'ichor-lane-'));
     try {

@@ -27,7 +27,7 @@ function outcomes(report: LaneReport): string[] {
   return report.steps.map(({ id, outcome, why }) => `${id} ${outcome}${why === undefined ? '' : `: ${why}`}`);
 }
 
-describe('runLane', () => {
+describe('running the steps of `ichor cluster verify`', () => {
   it('passes if every check of every step passes', async () => {
     const report = await run([reads, disturbing('rotates', { needs: ['reads'] })]);
 
@@ -36,7 +36,7 @@ describe('runLane', () => {
     assert.deepEqual(report.steps[0]?.checks, [{ what: 'it is there', ok: true, found: 'yes' }]);
   });
 
-  it('skips disruptive steps after a failure, but still runs the others', async () => {
+  it('skips disruptive steps after a step fails, but still runs non-disruptive steps', async () => {
     const failing = disturbing('rotates', {
       async run(_context, checks) {
         checks.that('it ends well', false, 'exit code 7');
@@ -79,8 +79,8 @@ describe('runLane', () => {
   });
 });
 
-describe('reportText', () => {
-  it('shows machines, steps, checks and figures', async () => {
+describe('the Markdown report of `ichor cluster verify`', () => {
+  it('lists the nodes, the result of each step and check, and measurements such as the reboot count', async () => {
     const step: Step = {
       ...reads,
       async run(_context, checks) {

@@ -25,7 +25,7 @@ function tallyOf(...looks: readonly Look[]) {
   return tally.watched();
 }
 
-describe('createTally', () => {
+describe('the tally of what `ichor cluster verify` observes during a rotation', () => {
   it('counts a reboot when the boot ID changes, but not while the node is unreachable', () => {
     const silent = aLook(1, {
       boots: [
@@ -66,7 +66,7 @@ describe('createTally', () => {
     assert.deepEqual([longestUnreadyMs, allUnready], [{ cp1: 3_000 }, 0]);
   });
 
-  it('counts each period with no ready API server once', () => {
+  it('counts an outage of all API servers once, however many observations it spans', () => {
     const none = (at: number) =>
       aLook(at, {
         perPlane: ['cp1', 'cp2'].map((name) => ({ name, members: undefined, trust: undefined, ready: false })),
@@ -75,7 +75,7 @@ describe('createTally', () => {
     assert.equal(tallyOf(none(0), none(1), aLook(2), none(3)).allUnready, 2);
   });
 
-  it('records each successive content of a trust file, and ignores failed reads', () => {
+  it('records each change to the list of CAs that a control plane trusts, and ignores failed reads', () => {
     const trusting = (at: number, trust: readonly string[] | undefined) =>
       aLook(at, { perPlane: [{ name: 'cp1', members: undefined, trust, ready: true }] });
 
@@ -106,7 +106,7 @@ describe('createTally', () => {
     assert.deepEqual([watched.cordonedAtOnce, watched.cordoned], [1, ['cp1', 'cp2']]);
   });
 
-  it('counts requests to the metrics API and their failures, only while it is installed', () => {
+  it('counts total and failed requests to the metrics API, only while that API is installed', () => {
     const { metrics } = tallyOf(aLook(0), aLook(1, { metrics: 'answered' }), aLook(2, { metrics: 'failed' }));
 
     assert.deepEqual(metrics, { asked: 2, failed: 1 });

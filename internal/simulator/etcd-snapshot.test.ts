@@ -30,7 +30,7 @@ describe('counting the objects in an etcd snapshot by encryption key', () => {
     expect(census.watched).toEqual({ '/registry/secrets/a/s0': { provider: 'aesgcm', keyName: 'key2' } });
   });
 
-  it('identifies the encryption key under a custom etcd prefix, with a colon in its name, or in a KMS', async () => {
+  it('recognizes KMS keys, key names that contain a colon, and objects under a custom etcd prefix', async () => {
     const census = await censusOf(
       snapshotWith([
         ['/other/secrets/a/b', 'k8s:enc:aescbc:v1:a:b:x'],

@@ -35,8 +35,8 @@ function aCluster(target: JoinTarget, options: Partial<WorldOptions> = {}) {
   };
 }
 
-describe('machine.token', () => {
-  it('leaves a rebooted worker without a Talos API certificate until trustd has the same token', async () => {
+describe('the Talos token (machine.token) in the simulator', () => {
+  it('when changed only on a worker, leaves the worker without an apid certificate from its next reboot until trustd gets the new token', async () => {
     const { world, cp1, w1, apply, pass } = aCluster('talos-token');
     apply(w1);
     await pass(30);
@@ -61,8 +61,8 @@ describe('machine.token', () => {
   });
 });
 
-describe('cluster.token', () => {
-  it('restarts the kubelet and the API server when changed, and adds a Secret beside the old one', async () => {
+describe('the bootstrap token (cluster.token) in the simulator', () => {
+  it('when changed, restarts the kubelet and API server and gets a new Secret while the old token Secret remains', async () => {
     const { world, cp1, next, old, apply, pass } = aCluster('bootstrap-token');
     apply(cp1);
     await pass(60);
@@ -129,7 +129,7 @@ describe('the cluster identity', () => {
     },
   );
 
-  it('stalls a KubeSpan mesh briefly when every node changes at once', async () => {
+  it('briefly makes etcd unhealthy in a KubeSpan cluster when changed on every node at once', async () => {
     const { world, cp1, apply, pass } = aCluster('cluster-identity', { kubeSpan: true });
     for (const machine of world.machines()) apply(machine);
     await pass(4);

@@ -6,7 +6,7 @@ import { createEncryptionKey } from '../../pkg/pki/index.ts';
 import { snapshotOf } from './etcd-snapshot.ts';
 import { storedValue } from './stored-value.ts';
 
-describe.each(['secretbox', 'aescbc', 'aesgcm'] as const)('two %s encryption keys with the same name', (provider) => {
+describe.each(['secretbox', 'aescbc', 'aesgcm'] as const)('finding the %s key that decrypts etcd data', (provider) => {
   const [old, current] = [1, 2].map((byte) =>
     createEncryptionKey(provider, 'key2', (size) => Buffer.alloc(size, byte)),
   );
@@ -15,7 +15,7 @@ describe.each(['secretbox', 'aescbc', 'aesgcm'] as const)('two %s encryption key
     return { key: etcdKey, value: storedValue(etcdKey, { ...key, secret: key.secret.expose() }) };
   };
 
-  it('are distinguished by decrypting either a whole stored value or only its start', () => {
+  it('picks the right one of two keys with the same name, from the whole value or only its first bytes', () => {
     for (let index = 0; index < 300; index += 1) {
       const entry = entryOf(index, old);
       expect(keyThatOpens([current, old], entry)).toBe(old);
@@ -23,7 +23,7 @@ describe.each(['secretbox', 'aescbc', 'aesgcm'] as const)('two %s encryption key
     }
   });
 
-  it('decrypt neither a truncated value nor a value encrypted with a different key', () => {
+  it('finds no key if the value is truncated, or if the only candidate has the right name but the wrong secret', () => {
     const { key, value } = entryOf('x', old);
 
     for (let end = 0; end < value.length; end += 1)
@@ -31,14 +31,14 @@ describe.each(['secretbox', 'aescbc', 'aesgcm'] as const)('two %s encryption key
     expect(keyThatOpens([current], { key, value })).toBeUndefined();
   });
 
-  it('decrypt a value stored under another key name, but a key with the matching name is preferred', () => {
+  it('accepts a renamed copy of the right key, but prefers the copy whose name is stored in the value', () => {
     const renamed = { ...old, name: 'with:colon' };
 
     expect(keyThatOpens([renamed], entryOf('x', old))).toBe(renamed);
     expect(keyThatOpens([old, renamed], entryOf('x', renamed))).toBe(renamed);
   });
 
-  it('have their objects counted separately in an etcd snapshot', async () => {
+  it('counts the objects in an etcd snapshot separately for two keys with the same name', async () => {
     const snapshot = snapshotOf('3.6.0', [entryOf('a', old), entryOf('b', current), entryOf('c', current)]);
 
     const { groups } = await takeCensus({ snapshot: () => Readable.from([snapshot]), keys: [current] });

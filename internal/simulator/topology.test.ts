@@ -16,7 +16,7 @@ function aWorld() {
   };
 }
 
-it('keeps the Node and etcd member of a lost node, and admits a replacement once the member is removed', async () => {
+it('a lost control plane keeps its Node and etcd member, and its replacement joins etcd only after that member is removed', async () => {
   const { world, pass, nodes, members } = aWorld();
   const cp3 = world.find('cp3');
   loseNode(world, cp3);
@@ -33,7 +33,7 @@ it('keeps the Node and etcd member of a lost node, and admits a replacement once
   expect(members()).toEqual(['cp1', 'cp2', 'cp4']);
 });
 
-it('leaves a stale Node after a hostname change, but not after an address change', async () => {
+it('a simulated machine leaves a stale Node behind after a hostname change, but not after an address change', async () => {
   const { world, pass, nodes } = aWorld();
   moveNode(world, world.find('cp1'), { name: 'cp9' });
   moveNode(world, world.find('w1'), { address: '10.5.9.9' });
@@ -44,7 +44,7 @@ it('leaves a stale Node after a hostname change, but not after an address change
   expect(world.at('10.5.9.9').name).toBe('w1');
 });
 
-it('runs the DaemonSet on the Nodes that exist, and moves other pods off one that stays unreachable', async () => {
+it('a new Node gets a DaemonSet pod, and a Node that stays unreachable loses all pods except its DaemonSet pod', async () => {
   const { world, pass, podsOn } = aWorld();
   const w1 = world.find('w1');
   addNode(world, { name: 'w2', role: 'worker', config: w1.born });

@@ -119,7 +119,7 @@ describe('the trustd token in a bundle', () => {
 });
 
 describe('replacing secrets in a bundle', () => {
-  it('changes the two values of a CA and nothing else', async () => {
+  it('changes only the crt and key lines of the replaced CA', async () => {
     const etcd = await aNewCa('etcd');
     const text = `# keep me\n${fixture()}`;
 
@@ -177,7 +177,7 @@ describe('replacing secrets in a bundle', () => {
     expect(replaced.bundle.serviceAccount.fingerprint).toBe(serviceAccount.fingerprint);
   });
 
-  it('replaces an encryption key of the same provider, and renames the field for the other provider', async () => {
+  it('writes a new secretbox key in place of the old encryption key, whether that was a secretbox or an aescbc key', async () => {
     const secretbox = createEncryptionKey('secretbox', 'key3');
     const legacy = fixture().replace('secretboxencryptionsecret', 'aescbcencryptionsecret');
 
@@ -199,7 +199,7 @@ describe('replacing secrets in a bundle', () => {
     expect(await replaced(fixture().replace('secrets:\n', `secrets:\n${line}`))).toBe(await replaced(fixture()));
   });
 
-  it('empties the aescbc key of a JSON bundle', async () => {
+  it('empties the aescbc key field of a JSON bundle when the secretbox key is replaced', async () => {
     const json = parse(fixture());
     json.secrets.aescbcencryptionsecret = 'AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=';
     const document = await open(JSON.stringify(json));

@@ -51,7 +51,7 @@ describe('a bundle encrypted with the age CLI', () => {
       'unsupported',
       'secrets.yaml: the age identity is not valid; expected lines AGE-SECRET-KEY-…',
     ],
-  ])('refuses to open %s with %o, and names the credential that it needs', async (name, credentials, kind, message) => {
+  ])('cannot be opened without the right credential (%s, given %o)', async (name, credentials, kind, message) => {
     await expect(openBundle(bundleFixture(name), { path, ...credentials })).rejects.toMatchObject({ kind, message });
   });
 
@@ -93,7 +93,7 @@ describe('writing an age-encrypted bundle after replacing a secret', () => {
     expect(again.bundle.etcd.certificate.fingerprint).toBe(etcd.certificate.fingerprint);
   });
 
-  it('keeps a passphrase file under its passphrase, even when an identity is known too', async () => {
+  it('encrypts a passphrase-protected bundle with the same passphrase, even if an age identity is also given', async () => {
     const envelope = createEnvelope({ passphrase, scryptWorkFactor: 8 }, { armored: true });
     const sealed = await envelope.seal(bundleFixture('secrets-v1.14.txt'), path);
     const document = await openBundle(sealed, { path, passphrase, identity, scryptWorkFactor: 8 });
@@ -190,7 +190,7 @@ describe('writing an age-encrypted bundle after replacing a secret', () => {
 });
 
 describe('a file stored next to a bundle', () => {
-  it('is encrypted when the bundle is, and plain when the bundle is', async () => {
+  it('is encrypted with age if and only if the bundle is encrypted', async () => {
     const sealed = await openBundle(bundleFixture('secrets-identity.age'), { path, identity });
     const plain = await openBundle(bundleFixture('secrets-v1.14.txt'), { path });
 

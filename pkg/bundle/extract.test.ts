@@ -72,7 +72,7 @@ describe('the output of talosctl get machineconfig', () => {
     expect(text).toBe((await extract(config)).text);
   });
 
-  it('is refused if it has only a worker, or control planes that differ', async () => {
+  it('is refused if it has only a worker config, or control plane configs with different secrets', async () => {
     const worker = stringify(aResource('w1', await aConfig('key2', { role: 'worker' })));
     const planes = [aResource('cp1', await aConfig('key2')), aResource('cp2', await aConfig('key3'))];
 
@@ -81,7 +81,7 @@ describe('the output of talosctl get machineconfig', () => {
   });
 });
 
-describe('extractBundle', () => {
+describe('extracting a bundle from a user-supplied file', () => {
   it.each([
     ['one output', JSON.stringify(pulumiSecrets(prod))],
     ['all outputs', JSON.stringify({ name: 'prod', secrets: pulumiSecrets(prod) })],
@@ -91,7 +91,7 @@ describe('extractBundle', () => {
     expect(await extract(text)).toMatchObject({ text: prod, kind: 'pulumi' });
   });
 
-  it('fills an empty cluster ID and secret with placeholders, but refuses them in a bundle to rotate to', async () => {
+  it('fills in placeholders for an empty cluster ID and secret, but fails instead if the cluster is to be rotated to that bundle', async () => {
     const config = (await aConfig('key2')).replaceAll(/^ +(id|secret): .*\n/gm, '');
     const { text } = await extract(config);
     const emptied = text.replaceAll(/^( +(?:id|secret)): .*/gm, '$1: ""');
@@ -127,7 +127,7 @@ describe('extractBundle', () => {
     expect(await extract(secret)).toEqual({ text: prod, kind: 'cluster-api', resource: 'prod-talos' });
   });
 
-  it('reads a config of type init', async () => {
+  it('reads a machine config whose machine.type is "init"', async () => {
     const material = await someMaterial();
     const config = aMachineConfig({ material }).replaceAll('c2VjcmV0', btoa('s'.repeat(32)));
 

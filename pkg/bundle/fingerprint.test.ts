@@ -13,7 +13,7 @@ describe('bundle and export fingerprints', () => {
     expect(exportFingerprint(bundle)).toBe('d1b1e03fa0ef19f1af1cdafec5743d875e6e3dd8d804940ebef8a7be63be97ca');
   });
 
-  it('change only when a CA that they cover is replaced', async () => {
+  it('both change with the Talos or Kubernetes CA, but only the export fingerprint changes with the etcd or aggregator CA', async () => {
     const document = await aBundleDocument();
     const before = [bundleFingerprint(document.bundle), exportFingerprint(document.bundle)];
     const after = (replaced: typeof document) => [
@@ -36,7 +36,7 @@ describe('bundle and export fingerprints', () => {
   });
 });
 
-describe('the backup key', () => {
+describe('the backup encryption key derived from a bundle', () => {
   // Made with Python's hmac: HKDF-SHA256, RFC 5869, over 32 bytes 00 to 1f.
   it('matches the test vector for a fixed cluster ID and secret', () => {
     const key = backupKey({

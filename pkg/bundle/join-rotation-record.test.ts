@@ -18,7 +18,7 @@ const text = writeJoinRotationRecord(record);
 const parse = (changed: string, against = bundle) => parseJoinRotationRecord(changed, 'joinrotation.yaml', against);
 
 describe('join secrets', () => {
-  it.each([0, 7, 255])('have the formats of talosctl when every random byte is %i', (byte) => {
+  it.each([0, 7, 255])('are generated in the formats that talosctl uses (every random byte: %i)', (byte) => {
     const made = newJoinSecrets(JOIN_TARGETS, (length) => Buffer.alloc(length, byte));
     for (const token of [made.talosToken, made.bootstrapToken]) {
       expect(token?.expose()).toMatch(/^[0-9a-z]{6}\.[0-9a-z]{16}$/);
@@ -26,7 +26,7 @@ describe('join secrets', () => {
     expect(Buffer.from(made.clusterIdentity?.secret.expose() ?? '', 'base64')).toHaveLength(32);
   });
 
-  it('are replaced together with a CA, and no other line changes', async () => {
+  it('can be replaced in a bundle in the same edit as a CA, without changing unrelated lines', async () => {
     const replaced = document.replace({ join: next, talos: await aNewCa('talos') });
     expect(joinSecretsOf(replaced.bundle)).toEqual(next);
     const [before = [], after = []] = [document, replaced].map((each) =>
@@ -36,14 +36,14 @@ describe('join secrets', () => {
     expect(changed).toEqual(['id', 'secret', 'bootstraptoken', 'token', 'crt', 'key']);
   });
 
-  it('cannot be replaced with a bootstrap token that has the same token ID', () => {
+  it('cannot be replaced if the new bootstrap token has the same token ID as the old token', () => {
     const bootstrapToken = Secret.of('token', `${bundle.bootstrapToken.expose().slice(0, 6)}.0000000000000000`);
     expect(() => document.replace({ join: { bootstrapToken } })).toThrow('the new bootstrap token ID equals');
   });
 });
 
 describe('joinrotation.yaml', () => {
-  it('parses whether the bundle has the old or the new join secrets, and reports which it has', () => {
+  it('reports, when parsed, whether the bundle still has the old join secrets or already has the new ones', () => {
     const replaced = document.replace({ join: next }).bundle;
     expect([parse(text), parse(text, replaced), parse(text.replaceAll('\n', '\r\n'))]).toEqual([
       record,
@@ -72,7 +72,7 @@ describe('joinrotation.yaml', () => {
     expect(() => parse(changed)).toThrow(message);
   });
 
-  it('is refused when the bundle belongs to another rotation', () => {
+  it('is refused when the bundle has neither the old nor the new value of a rotated secret', () => {
     const other = document.replace({ join: newJoinSecrets(['bootstrap-token']) }).bundle;
     expect(() => parse(text, other)).toThrow('bootstrap-token: the bundle has neither the old nor the new value');
   });

@@ -37,7 +37,7 @@ const parse = (changed: string, bundle = document.bundle) =>
   parseKeyRotationRecord(changed, 'keyrotation.yaml', bundle);
 
 describe('keyrotation.yaml', () => {
-  it('is read back as it was written, and written again byte for byte', () => {
+  it('is unchanged, byte for byte, after being parsed and serialized', () => {
     const record = parse(text);
 
     expect(record.targets['etcd-encryption']?.name).toBe('key3');
@@ -108,7 +108,7 @@ describe('keyrotation.yaml', () => {
     expect(() => parse(change(text))).toThrow(message);
   });
 
-  it('refuses keys that equal the old ones, and a bundle of another rotation', () => {
+  it('is refused if a new key equals the key that it replaces, or if the bundle has neither the old nor the new key', () => {
     const { bundle } = document;
     const held = bundle.secretboxEncryptionSecret;
     if (held === undefined) throw new Error('the fixture has a secretbox key');

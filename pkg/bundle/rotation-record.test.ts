@@ -30,7 +30,7 @@ function refusal(changed: string): { kind: string; message: string } {
 }
 
 describe('rotation.yaml', () => {
-  it('holds the targets in a fixed order, with what each new CA replaces', () => {
+  it('lists the new CAs in a fixed order, each with the fingerprint of the CA that it replaces', () => {
     const keys = text
       .split('\n')
       .filter((line) => /^[a-z]/.test(line))
@@ -40,7 +40,7 @@ describe('rotation.yaml', () => {
     expect(text).toContain(`    replaces: ${document.bundle.etcd.certificate.fingerprint}\n`);
   });
 
-  it('is read back as it was written, and written again byte for byte', () => {
+  it('is unchanged, byte for byte, after being parsed and serialized', () => {
     const record = parse(text);
 
     expect(record.operation).toBe('uid-1');
@@ -51,7 +51,7 @@ describe('rotation.yaml', () => {
     expect(writeRotationRecord(record)).toBe(text);
   });
 
-  it('stores the aggregator target under the key aggregator', async () => {
+  it('stores the kubernetes-aggregator CA under the YAML key "aggregator"', async () => {
     const aggregator = await aNewCa('kubernetes-aggregator');
 
     const written = writeRotationRecord(createRotationRecord(document.bundle, { 'kubernetes-aggregator': aggregator }));
@@ -187,7 +187,7 @@ describe('rotation.yaml is refused', () => {
     );
   });
 
-  it('when two targets share one key', () => {
+  it('when a new CA shares its private key with another CA, whether new or already in the bundle', () => {
     expect(() => createRotationRecord(document.bundle, { etcd, kubernetes: etcd })).toThrow(
       'rotation.yaml: etcd: the new etcd CA has the same key as the new kubernetes CA',
     );
@@ -200,7 +200,7 @@ describe('rotation.yaml is refused', () => {
     expect(() => createRotationRecord(document.bundle, {})).toThrow('rotation.yaml: has no targets');
   });
 
-  it('when the bundle belongs to another rotation', async () => {
+  it('when the bundle has neither the old nor the new CA of a target', async () => {
     const elsewhere = document.replace({ etcd: await aNewCa('etcd') }).bundle;
 
     expect(() => parse(text, elsewhere)).toThrow(

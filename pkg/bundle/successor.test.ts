@@ -68,12 +68,12 @@ describe('choosing the bundle to rotate to from a Terraform state', () => {
     return secretsFingerprint(document.bundle);
   };
 
-  it('picks the one of two bundles that the cluster does not use, in either order', async () => {
+  it('picks whichever of two bundles the cluster does not use, regardless of their order in the state', async () => {
     expect(await read(stateOf({ current, next }))).toBe(secretsFingerprint(next));
     expect(await read(stateOf({ next, current }))).toBe(secretsFingerprint(next));
   });
 
-  it('picks the bundle that the user names, or that an earlier run chose', async () => {
+  it('picks the bundle that the user names, or the bundle whose fingerprint was saved from a previous choice', async () => {
     const state = stateOf({ current, next, third });
     const resource = 'module.talos.talos_machine_secrets.this["third"]';
 

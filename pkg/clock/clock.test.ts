@@ -66,7 +66,7 @@ describe('the manual clock', () => {
     await all;
   });
 
-  it('runs every due iteration of a sleeping loop within one advance', async () => {
+  it('wakes a loop that sleeps repeatedly as often as is due, within a single call to advance()', async () => {
     const clock = createManualClock(0);
     let turns = 0;
     const loop = (async () => {
@@ -79,7 +79,7 @@ describe('the manual clock', () => {
     expect(turns).toBe(5);
   });
 
-  it('keeps monotonic time when the wall clock jumps', () => {
+  it('leaves monotonic time unchanged when the wall clock jumps', () => {
     const clock = createManualClock(1_000_000);
 
     clock.jump(-3_600_000);

@@ -127,7 +127,7 @@ describe('a client of one API server', () => {
     expect(error.message).toContain('aws: not found');
   });
 
-  it('does not wait for a plugin beyond the deadline of the call', async () => {
+  it('does not wait for a credential plugin beyond the deadline of the call', async () => {
     await using server = await startKubeServer({ answer: () => ({ json: {} }) });
     const client = server.client({
       credentials: { kind: 'plugin', name: 'cloud login', resolve: () => new Promise(() => undefined) },
@@ -139,7 +139,7 @@ describe('a client of one API server', () => {
   });
 
   it.each(['http://10.0.0.1:6443', 'https://10.0.0.1:6443/path', '10.0.0.1:6443', 'https://me@10.0.0.1'])(
-    'refuses %s as an API server',
+    'refuses a server URL that is not of the form https://host:port (%s)',
     async (server) => {
       const { certificate } = await aCa('kubernetes');
 
@@ -340,7 +340,7 @@ describe('a Kubernetes API call', () => {
   });
 });
 
-describe('a client that presents a certificate', () => {
+describe('a Kubernetes client that connects over mutual TLS', () => {
   it('is accepted if the server trusts the issuing CA', async () => {
     const clients = await aCa('kubernetes', { now: Date.now() });
     await using server = await startKubeServer({ answer: () => ({ json: {} }), onlyClientsOf: clients });
@@ -367,7 +367,7 @@ describe('a client that presents a certificate', () => {
     expect(seen).toEqual([{}, 'untrusted-client', {}]);
   });
 
-  it('fails with untrusted-client and outcome not-done if it has none and the server requires one', async () => {
+  it('fails with untrusted-client and outcome not-done if a client certificate is required but not configured', async () => {
     const clients = await aCa('kubernetes', { now: Date.now() });
     await using server = await startKubeServer({ answer: () => ({ json: {} }), onlyClientsOf: clients });
 

@@ -13,8 +13,8 @@ function withNode(node: object, patched: readonly Answer[] = []) {
     method === 'GET' ? { json: node } : (answers.shift() ?? { json: { ...node, ...(body as object) } });
 }
 
-describe('cordon', () => {
-  it('marks the node unschedulable and annotates the owner, with the resourceVersion as precondition', async () => {
+describe('cordoning a node for an operation', () => {
+  it('marks the node unschedulable and names the operation in an annotation, with the resourceVersion as precondition', async () => {
     await using server = await startKubeServer({
       answer: withNode(aNode('cp-1', { metadata: { resourceVersion: '42' } })),
     });
@@ -40,7 +40,7 @@ describe('cordon', () => {
     expect(server.seen.map(({ method }) => method)).toEqual(['GET']);
   });
 
-  it('recognizes its own cordon after a restart and writes nothing', async () => {
+  it('writes nothing if the same operation already cordoned the node, as after a restart of Ichor', async () => {
     const node = aNode('cp-1', { metadata: { annotations: OURS }, spec: { unschedulable: true } });
     await using server = await startKubeServer({ answer: withNode(node) });
 
@@ -71,8 +71,8 @@ describe('cordon', () => {
   });
 });
 
-describe('uncordon', () => {
-  it('makes a node that it cordoned schedulable, and then removes its annotation', async () => {
+describe('uncordoning a node for an operation', () => {
+  it('makes the node schedulable if that operation cordoned it, and then removes the cordoned-by annotation', async () => {
     const node = aNode('cp-1', {
       metadata: { annotations: OURS, resourceVersion: '43' },
       spec: { unschedulable: true },
@@ -95,7 +95,7 @@ describe('uncordon', () => {
   it.each([
     ['a person', {}],
     ['another operation', { annotations: { 'ichor.maesh.dev/cordoned-by': 'rotate-2' } }],
-  ])('does not change a node that %s cordoned', async (_who, metadata) => {
+  ])('leaves the node cordoned if someone else cordoned it (%s)', async (_who, metadata) => {
     const node = aNode('cp-1', { metadata, spec: { unschedulable: true } });
     await using server = await startKubeServer({ answer: withNode(node) });
 
@@ -104,7 +104,7 @@ describe('uncordon', () => {
     expect(server.seen.map(({ method }) => method)).toEqual(['GET']);
   });
 
-  it('fails and keeps its annotation if admission keeps the node unschedulable', async () => {
+  it('fails and keeps the cordoned-by annotation if the patch is accepted but the node stays unschedulable', async () => {
     const node = aNode('cp-1', { metadata: { annotations: OURS }, spec: { unschedulable: true } });
     await using server = await startKubeServer({ answer: withNode(node, [{ json: node }]) });
 

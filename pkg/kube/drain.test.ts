@@ -73,7 +73,7 @@ describe('a pod that tolerates the cordon', () => {
     ['every NoExecute taint', { operator: 'Exists', effect: 'NoExecute' }, 1],
     ['another taint', { key: 'node-role.kubernetes.io/control-plane', operator: 'Exists' }, 1],
     ['nothing', { operator: 'Equal' }, 1],
-  ])('is told apart from one that does not, given a toleration for %s', (_what, toleration, count) => {
+  ])('is recognized only by a toleration that covers the unschedulable taint (%s)', (_what, toleration, count) => {
     expect(evicted(operator([toleration], '2026-11-05T12:01:00Z'))).toBe(count);
   });
 });
@@ -101,7 +101,7 @@ function podsNamed(...names: string[]) {
 const LEAVING = { deletionTimestamp: '2026-11-05T12:00:00Z' };
 
 describe('one round of evictions in a node drain', () => {
-  it('evicts each listed pod once, by UID, and reports it until it is gone', async () => {
+  it('evicts each pod only once, by UID, and reports the pod as leaving until it is gone', async () => {
     const pods = podsNamed('web-1-b', 'web-1-a');
     const answer = aNodeOf(pods, (pod) => {
       pods.set(pod, aPod(pod, { owner: WEB, metadata: LEAVING }));
@@ -206,7 +206,7 @@ describe('one round of evictions in a node drain', () => {
   it.each([
     ['the pods cannot be listed', 'GET'],
     ['an eviction is unauthorized', 'POST'],
-  ])('throws if %s', async (_what, refused) => {
+  ])('throws on a 401 from the API server, when %s', async (_what, refused) => {
     const answer = aNodeOf(podsNamed('web-1-a'), () => ACCEPTED);
     await using server = await startKubeServer({
       answer: (request) =>

@@ -167,11 +167,11 @@ describe('errors during the credential hand-off', () => {
     ['server-error', false],
     ['cancelled', false],
     ['unexpected-reply', false],
-  ] as const)('are retried or not by their kind (%s is retried: %s)', (kind, waits) => {
+  ] as const)('are retried only if their kind is transient (kind: %s, retried: %s)', (kind, waits) => {
     expect(isTransientForHandoff(failure(kind))).toBe(waits);
   });
 
-  it('are not transient unless they are a KubeError', () => {
+  it('are not retried if they do not come from the Kubernetes client', () => {
     expect(isTransientForHandoff(new Error('failed calling webhook'))).toBe(false);
   });
 });

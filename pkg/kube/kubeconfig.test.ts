@@ -157,7 +157,7 @@ describe('a kubeconfig', () => {
       { cluster: { 'certificate-authority': 'ca.crt' } },
       'it names the file ca.crt; embed its content in the kubeconfig',
     ],
-  ])('with %s is refused', async (_what, options, of, message) => {
+  ])('is refused if its context or cluster is unusable (%s)', async (_what, options, of, message) => {
     await expect(fromKubeconfig(aKubeconfig(of), options)).rejects.toThrow(message);
   });
 
@@ -171,11 +171,11 @@ describe('a kubeconfig', () => {
       { 'client-certificate': 'a.crt', 'client-key': 'a.key' },
       'user "admin" names the file a.crt',
     ],
-  ])('whose user has %s is refused', async (_what, user, message) => {
+  ])('is refused if its user entry is unusable (%s)', async (_what, user, message) => {
     await expect(fromKubeconfig(aKubeconfig({ cluster: caData, user }))).rejects.toThrow(message);
   });
 
-  it.each(['', '[]', '42', 'just text', 'contexts: {a: {}}'])('with the content %j is refused', async (text) => {
+  it.each(['', '[]', '42', 'just text', 'contexts: {a: {}}'])('is refused if it is malformed (%j)', async (text) => {
     await expect(fromKubeconfig(text, { where: 'k.yaml' })).rejects.toThrow('k.yaml: not a kubeconfig');
   });
 

@@ -25,7 +25,7 @@ const NAMES = ['a', 'b', 'c', 'd', 'e'];
 const REQUEST = { path: '/api/v1/nodes', doing: 'list the nodes', pageSize: 2 } as const;
 const EXPIRED = aStatus(410, 'Expired', 'The provided continue parameter is too old');
 
-describe('listAll', () => {
+describe('listing Kubernetes objects page by page', () => {
   it('returns the items of every page', async () => {
     await using server = await startKubeServer({ answer: pagesOf(NAMES) });
 

@@ -76,7 +76,7 @@ describe('a node that reports Ready', () => {
     [40, 25],
     [20, 25],
     [120, 75],
-  ])('with a Lease of %i s counts as ready for %i s, until two renewals are missed', (durationS, untilS) => {
+  ])('counts as ready until it misses two Lease renewals (%i s Lease: ready for %i s)', (durationS, untilS) => {
     const node = toNodeView(aNode('cp-1'), NOON - untilS * 1_000, durationS * 1_000);
 
     expect(whyNotReady(node, { now: NOON })).toBeUndefined();

@@ -44,7 +44,7 @@ it('a port-forward carries large replies over one reused tunnel, which closes wi
   await expect.poll(() => front.open(), { timeout: 30_000 }).toBe(0);
 });
 
-it('sends no request if the port-forward leads to a server with another name', async () => {
+it('sends no request through a port-forward if the server certificate is not valid for the expected name', async () => {
   await using target = await startKubeServer({ answer: () => ({ json: {} }) });
   await using front = await forwarderTo(target);
   const client = target.client({ ...through(front), serverName: 'cp3' });

@@ -70,7 +70,7 @@ describe('the health of an API server', () => {
 });
 
 describe('listing the root CA ConfigMaps', () => {
-  it('reports missing, invalid and two-CA bundles, and terminating namespaces', async () => {
+  it('reports the CAs in each namespace, and flags a missing or invalid ConfigMap and a terminating namespace', async () => {
     const old = await aCa('kubernetes');
     const fresh = await aCa('kubernetes');
     const map = (namespace: string, data: object) => ({ metadata: aMeta('kube-root-ca.crt', { namespace }), data });
@@ -109,7 +109,7 @@ describe('listing the root CA ConfigMaps', () => {
     expect(all[1]?.problem).toBeDefined();
   });
 
-  it('reads namespaces first, so that one created in between is not reported as lacking its ConfigMap', async () => {
+  it('lists namespaces before ConfigMaps, so that a namespace created in between is not reported as lacking its ConfigMap', async () => {
     await using server = await startKubeServer({ answer: byPath({}) });
 
     await listRootCas(server.client());
@@ -149,14 +149,14 @@ describe('the extension-apiserver-authentication ConfigMap', () => {
     });
   });
 
-  it('has an unknown deletion outcome if the reply is lost', async () => {
+  it('is reported as possibly deleted (outcome unknown) if the reply to the DELETE request is lost', async () => {
     await using server = await startKubeServer({ answer: () => (response) => response.destroy() });
 
     await expect(deleteAggregatorAuth(server.client(), 'u1')).rejects.toMatchObject({ outcome: 'unknown' });
   });
 });
 
-describe('signing requests', () => {
+describe('CertificateSigningRequests', () => {
   it('are classified as pending, approved, issued, denied or failed', async () => {
     const request = (name: string, status?: object) => ({
       metadata: aMeta(name),

@@ -46,7 +46,7 @@ function aServer(count: number, intercept: (request: KubeRequest) => Answer | un
 }
 
 describe('rewriteSlice, which re-encrypts stored objects in time-limited slices', () => {
-  it('respects its rate limit and time budget, and resumes within a page', async () => {
+  it('stops in the middle of a list page when its time is up, and the following slices rewrite each remaining object once', async () => {
     const { client, stored, options } = aServer(1_100);
     const slow = { ...options, maxPerSecond: 100, budgetMs: 1_000 };
 
@@ -61,7 +61,7 @@ describe('rewriteSlice, which re-encrypts stored objects in time-limited slices'
   it.each([
     ['continues from the token of a 410', { metadata: { continue: '500' } }, 600],
     ['starts again after a 410 without a token', {}, 1_100],
-  ])('%s, when a paged list expires', async (_name, fields, calls) => {
+  ])('rewrites every object even if a paged list expires: %s', async (_name, fields, calls) => {
     const answers = [refusal(410, fields)];
     const { client, stored, options } = aServer(600, ({ query }) => (query?.continue ? answers.pop() : undefined));
 
@@ -80,7 +80,7 @@ describe('rewriteSlice, which re-encrypts stored objects in time-limited slices'
   it.each([
     [404, 0, 0],
     [403, 30, 20],
-  ])('counts 30 updates refused with HTTP %i as %i failures, and names %i of them', async (status, failed, named) => {
+  ])('counts a 403 on update as a failure, but not a 404 (%i: %i failed, %i named)', async (status, failed, named) => {
     const { client, options } = aServer(30, ({ method }) => (method === 'PUT' ? refusal(status) : undefined));
 
     const progress = await rewriteSlice(client, options);
@@ -109,7 +109,7 @@ describe('rewriteSlice, which re-encrypts stored objects in time-limited slices'
     expect(count).toBe(40 * requests);
   });
 
-  it('stops at the first object that an update changes, and names the fields but not their values', async () => {
+  it('stops if a rewrite unexpectedly changes the content of an object, and names the changed fields without their values', async () => {
     const changed = { metadata: { namespace: 'a', name: 's0', uid: 'u0', resourceVersion: '2' }, data: 'hidden' };
     const { client, options } = aServer(40, ({ method }) => (method === 'PUT' ? [200, changed] : undefined));
 
@@ -128,7 +128,7 @@ describe('rewriteSlice, which re-encrypts stored objects in time-limited slices'
     ]);
   });
 
-  it('lists large objects in smaller pages, also in later slices', async () => {
+  it('requests smaller list pages in the next slice after it finds large objects', async () => {
     const limits: unknown[] = [];
     const items = [{ metadata: { namespace: 'a', name: 'large', uid: 'u' }, data: 'x'.repeat(1_000_000) }];
     const { client, options } = aServer(1, ({ path, query }) =>
@@ -143,7 +143,7 @@ describe('rewriteSlice, which re-encrypts stored objects in time-limited slices'
     expect(limits).toEqual([500, 5]);
   });
 
-  it('stops when its objects exceed the byte budget', async () => {
+  it('ends a slice early once the rewritten objects exceed the byte budget of the slice', async () => {
     const { client, stored, options } = aServer(100);
 
     expect((await rewriteSlice(client, { ...options, budgetBytes: 5_000 })).done).toBe(false);
@@ -162,7 +162,7 @@ describe('migrateSlice, which re-encrypts stored objects through a StorageVersio
   it.each([
     ['storagemigration.k8s.io/v1', 'Succeeded', {}, { rewritten: 3, failed: 0 }],
     ['migration.k8s.io/v1alpha1', 'Failed', { version: 'v1' }, { rewritten: 0, failed: 1 }],
-  ])('polls a %s migration until it has %s, and then deletes it', async (api, type, version, result) => {
+  ])('polls the migration until it ends, and then deletes it (%s, %s)', async (api, type, version, result) => {
     const writes: KubeRequest[] = [];
     const conditions: object[] = [];
     const { client, options } = aServer(3, (request) => {
@@ -210,6 +210,6 @@ it.each([
   ['*.example.com', false, true],
   ['secrets.example.com', false, true],
   ['*.com', false, false],
-])('matches the encryption config pattern %s (core Secrets: %s, secrets.example.com: %s)', (pattern, ...expected) => {
+])('finds which resources the encryption config pattern %s covers (Secrets: %s, a CRD: %s)', (pattern, ...expected) => {
   expect(['', 'example.com'].map((group) => coversResource(pattern, { group, plural: 'secrets' }))).toEqual(expected);
 });

@@ -15,7 +15,7 @@ describe('Kubernetes timestamps', () => {
     ['2026-11-05T12:00:00.999999Z', Date.UTC(2026, 10, 5, 12, 0, 0, 999)],
     ['2026-11-05T12:00:00.1Z', Date.UTC(2026, 10, 5, 12, 0, 0, 100)],
     ['2026-11-05T14:30:00+02:30', Date.UTC(2026, 10, 5, 12)],
-  ])('can be parsed from %s', (text, ms) => {
+  ])('are parsed from RFC 3339 text to milliseconds (%s)', (text, ms) => {
     expect(parseTime(text)).toBe(ms);
   });
 
@@ -28,11 +28,11 @@ describe('Kubernetes timestamps', () => {
     expect(before).toEqual([Date.UTC(2026, 10, 5, 12), Date.UTC(2026, 10, 5, 12, 0, 1, 500)]);
   });
 
-  it.each([undefined, null, ''])('are undefined if the text is %s', (text) => {
+  it.each([undefined, null, ''])('parse to undefined if the text is absent or empty (%s)', (text) => {
     expect(parseTime(text)).toBeUndefined();
   });
 
-  it.each(['yesterday', '2026-11-05', '2026-11-05 12:00:00Z', '2026-13-05T12:00:00Z'])('reject "%s"', (text) => {
+  it.each(['yesterday', '2026-11-05', '2026-11-05 12:00:00Z', '2026-13-05T12:00:00Z'])('reject bad text %s', (text) => {
     expect(() => parseTime(text)).toThrow(`"${text}" is not an RFC 3339 time`);
   });
 });

@@ -54,7 +54,7 @@ describe('trusting two CAs with the same subject', async () => {
   const fresh = await aCa('kubernetes', { now });
   const olderFresh = await aCa('kubernetes', { now: now - 3_600_000 });
 
-  it('uses test CAs that have the same subject', () => {
+  it('is tested with fixture CAs whose subjects really are identical', () => {
     expect(fresh.certificate.subject).toBe(old.certificate.subject);
   });
 
@@ -68,7 +68,7 @@ describe('trusting two CAs with the same subject', async () => {
     ['the new CA, old first, without key identifier', fresh, [old, fresh], aLeafWithoutKeyId],
     ['the new CA, new first, without key identifier', fresh, [fresh, old], aLeafWithoutKeyId],
     ['a CA that expires earlier, without key identifier', olderFresh, [old, olderFresh], aLeafWithoutKeyId],
-  ])('accepts a server certificate issued by %s', async (_name, issuer, trust, make) => {
+  ])('accepts a server certificate from either CA (issuer: %s)', async (_name, issuer, trust, make) => {
     await using server = await startKubeServer({ answer: () => ({ json: {} }), certificate: await make(issuer) });
 
     await server.client({ trust: trust.map((ca) => ca.certificate) }).request(WRITE);
@@ -81,7 +81,7 @@ describe('trusting two CAs with the same subject', async () => {
     ['the new CA alone', old, [fresh], aServerLeaf],
     ['the old CA alone, and a leaf without key identifier', fresh, [old], aLeafWithoutKeyId],
     ['two others, and a leaf without key identifier', olderFresh, [old, fresh], aLeafWithoutKeyId],
-  ])('rejects the server before sending a request if the client trusts %s', async (_name, issuer, trust, make) => {
+  ])('sends no request if the server CA is not trusted (client trusts %s)', async (_name, issuer, trust, make) => {
     const certificate = await make(issuer);
     await using server = await startKubeServer({ answer: () => ({ json: {} }), certificate });
 

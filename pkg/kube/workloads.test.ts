@@ -26,7 +26,7 @@ describe('a rollout', () => {
     [{ updatedReplicas: 1 }, '1 of 3 pods are new'],
     [{ replicas: 4 }, '1 old pods are still there'],
     [{ availableReplicas: 2 }, '2 of 3 new pods are available'],
-  ])('is not done with the status %j', (status, message) => {
+  ])('is not done while pods are outdated or unavailable, or the status is stale (%j)', (status, message) => {
     expect(rolloutState('Deployment', aWorkload('web', { status }))).toEqual({ done: false, message });
   });
 
@@ -39,7 +39,7 @@ describe('a rollout', () => {
     });
   });
 
-  it('has a restart time only if the restartedAt annotation holds a valid one', () => {
+  it('has a restart time only if the restartedAt annotation holds a valid timestamp', () => {
     const annotations = { 'kubectl.kubernetes.io/restartedAt': '2026-11-05T12:00:00Z' };
 
     expect(restartAskedAt(aWorkload('web', { spec: { template: { metadata: { annotations } } } }))).toBe(
@@ -84,7 +84,7 @@ describe('a label selector', () => {
     [{ matchExpressions: [{ key: 'zone', operator: 'Exists' }] }, false],
     [{ matchExpressions: [{ key: 'zone', operator: 'DoesNotExist' }] }, true],
     [{ matchLabels: { app: 'web' }, matchExpressions: [{ key: 'zone', operator: 'Exists' }] }, false],
-  ] as const)('%j matches a pod labelled app=web, tier=front: %s', (selector, picked) => {
+  ] as const)('matches a pod only if its labels meet every requirement (%j: %s)', (selector, picked) => {
     expect(selects(selector, labels)).toBe(picked);
   });
 });
@@ -143,27 +143,27 @@ async function heldBy(workload: string, budgets: readonly object[]) {
 }
 
 describe('PodDisruptionBudgets', () => {
-  it('do not block a workload if each allows a disruption', async () => {
+  it('do not block a workload restart if every budget allows a disruption', async () => {
     expect(await heldBy('web', [aBudget('web-pdb', 1)])).toEqual({
       budget: undefined,
       asked: ['/apis/policy/v1/namespaces/default/poddisruptionbudgets'],
     });
   });
 
-  it('block a workload if one allows no disruption, and that one is reported with its pod counts', async () => {
+  it('block a workload restart if any budget allows no disruption, and that budget is reported with its pod counts', async () => {
     const { budget } = await heldBy('web', [aBudget('lenient', 1), aBudget('web-pdb', 0)]);
 
     expect(budget).toEqual({ name: 'web-pdb', message: 'it needs 2 healthy pods and has 2' });
   });
 
-  it('do not block a workload whose pods they do not select', async () => {
+  it('do not block the restart of a workload whose pods they do not select', async () => {
     expect((await heldBy('api', [aBudget('web-pdb', 0)])).budget).toBeUndefined();
   });
 
   it.each([
     ['is from an older generation', aBudget('web-pdb', 1, { metadata: { generation: 2 } })],
     ['is missing', aBudget('web-pdb', 1, { status: undefined })],
-  ])('block a workload if the status of its budget %s', async (_what, budget) => {
+  ])('block a workload restart if the budget status is not up to date (it %s)', async (_what, budget) => {
     expect((await heldBy('web', [budget])).budget).toEqual({
       name: 'web-pdb',
       message: 'its status is not up to date',

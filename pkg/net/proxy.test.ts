@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { forwardProxy } from '../../test/support/forward-proxy.ts';
 import { dial, parseProxy, proxyFromEnvironment } from './index.ts';
 
-describe('proxyFromEnvironment', () => {
+describe('choosing a proxy from environment variables', () => {
   it.each([
     ['', '192.0.2.1', true],
     ['', '127.77.0.1', false],
@@ -43,7 +43,7 @@ describe('a proxy URL', () => {
     ['socks5://me:hunter2@', 'did not connect to 127.0.0.1:1'],
     ['ftp://me:hunter2@', 'invalid proxy URL'],
     ['http://me:hunter2%@', 'invalid proxy URL'],
-  ])('%s fails with "%s" and does not reveal the password', async (prefix, message) => {
+  ])('never has its password revealed in a connection error (%s fails with "%s")', async (prefix, message) => {
     using proxy = await forwardProxy('me:other');
     const destination = { host: '127.0.0.1', port: 1, proxy: prefix + proxy.address };
 

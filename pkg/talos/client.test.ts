@@ -68,7 +68,7 @@ describe('a Talos client for one node', () => {
   it.each([
     [2, 3, 'listed'],
     [3, 3, 'not-found'],
-  ])('lists containers up to 3 times if one is removed mid-call (%i failed tries)', async (inVain, asked, expected) => {
+  ])('lists containers up to 3 times if one vanishes mid-call (%i failures)', async (inVain, asked, expected) => {
     let calls = 0;
     const server = await aServer({
       machine: {
@@ -190,7 +190,7 @@ describe('a failed Talos call', () => {
     [status.INTERNAL, 'oops', 'refused', 'unknown'],
     [status.UNAVAILABLE, 'shutting down', 'refused', 'unknown'],
     [status.DEADLINE_EXCEEDED, 'context deadline exceeded', 'timeout', 'unknown'],
-  ])('with status %i "%s" has kind %s and outcome %s', async (code, details, kind, outcome) => {
+  ])('is classified by its gRPC status (%i "%s": kind %s, outcome %s)', async (code, details, kind, outcome) => {
     const server = await aServer({ machine: { reboot: (_call, reply) => reply({ code, details }) } });
 
     const error = await errorOf(aMachine(server).reboot('DEFAULT'));
@@ -382,7 +382,7 @@ describe('reconnecting to a node', () => {
     expect((await machine.version()).tag).toBe('v1.14.1');
   });
 
-  it('uses the new credentials after a swap, and lets calls in flight finish', async () => {
+  it('uses the new credentials once the client is given them, and lets calls on the old connection finish', async () => {
     const [old, incoming] = [await aTalosCa(), await aTalosCa()];
     const release = Promise.withResolvers<void>();
     const arrived = Promise.withResolvers<void>();

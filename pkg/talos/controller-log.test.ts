@@ -33,6 +33,6 @@ it.each([
   ['is empty', []],
   ['has another format', ['{"level":"error","msg":"hello failed"}']],
   ['has another format for this controller', [line('INFO', 'time.SyncController'), line('ERR')]],
-])('fails if the controller log %s', async (_name, lines) => {
+])('searching the Talos controller log for errors fails as malformed if the log %s', async (_name, lines) => {
   await expect(errorIn(...lines)).rejects.toMatchObject({ kind: 'malformed' });
 });

@@ -12,7 +12,7 @@ describe('the address of an endpoint', () => {
     ['[fd00::1]:50443', '[fd00::1]:50443'],
     ['https://talos.example.org', 'talos.example.org:443'],
     ['10.0.0.1:6443', '10.0.0.1:6443'],
-  ])('%s is normalized to %s', (endpoint, address) => {
+  ])('is normalized to omit the scheme and the default port 50000 (%s becomes %s)', (endpoint, address) => {
     expect(addressOfEndpoint(endpoint)).toBe(address);
   });
 });

@@ -12,13 +12,13 @@ describe('publicKeyFingerprint', () => {
       expect(pem.map((text) => publicKeyFingerprint(text, 'a field'))).toEqual(expected);
   });
 
-  it('rejects an invalid key on every call, and names the field', () => {
+  it('rejects the same invalid key each time it is passed, and names the resource field that holds the key', () => {
     for (const where of ['spec.key', 'spec.other'])
       expect(() => publicKeyFingerprint(Buffer.from('-----BEGIN PRIVATE KEY-----'), where)).toThrow(where);
   });
 });
 
-describe('readAddress', () => {
+describe('decoding an IP address from a Talos resource', () => {
   it.each([
     [[10, 77, 0, 11], '10.77.0.11'],
     [[0xfd, 0, ...Array(13).fill(0), 1], 'fd00::1'],
@@ -29,7 +29,7 @@ describe('readAddress', () => {
     [[0, 1, 0, 2, 0, 3, 0, 4, 0, 5, 0, 6, 0, 7, 0, 8], '1:2:3:4:5:6:7:8'],
     [[1, 0, 0, 0, 0x10, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 2], '100:0:1000::2'],
     [[], ''],
-  ])('reads %j as %s', (bytes, text) => {
+  ])('formats the bytes %j as the text %s', (bytes, text) => {
     expect(readAddress(Uint8Array.from(bytes as number[]))).toBe(text);
   });
 });

@@ -17,7 +17,7 @@ async function aMachine(options: TalosServerOptions = {}): Promise<{ machine: Ta
   return { machine, server };
 }
 
-describe('message sizes', () => {
+describe('the message size limits of the Talos client', () => {
   it('a reply of 8 MB is accepted', async () => {
     const modeDetails = 'x'.repeat(8_000_000);
     const { machine } = await aMachine({

@@ -88,7 +88,7 @@ describe('reading a resource', () => {
     expect(await machine.get(NODENAME)).toBeUndefined();
   });
 
-  it('fails and quotes the version if that is not a number', async () => {
+  it('fails if the resource version is not a number, and quotes that version in the error', async () => {
     const machine = await aMachine({
       state: { get: (_call, reply) => reply(null, { resource: aResource('x', new Uint8Array(), 'latest') }) },
     });

@@ -73,7 +73,7 @@ describe('talosconfig', () => {
     expect(await readTalosconfigFile(path)).toEqual(config);
   });
 
-  it('renames a merged context whose name is taken, and selects the incoming current context', async () => {
+  it('adds a numeric suffix to a merged-in context whose name is taken, and switches to the current context of the merged-in file', async () => {
     const [first, second, third] = [await aContext(), await aContext(), await aContext()];
 
     const merged = mergeTalosconfig(
@@ -111,7 +111,7 @@ describe('talosconfig', () => {
     ['hello', 'talosconfig file: is empty; expected "context" and "contexts"'],
     ['contexts: {a: 1}', 'talosconfig file: context "a" is not a mapping'],
     ['a: [', 'talosconfig file: is not valid YAML (bad indent) at line 1'],
-  ])('rejects %j with a one-line error', (text, message) => {
+  ])('rejects empty or malformed content with a one-line error (%j)', (text, message) => {
     expect(() => parseTalosconfig(text, 'file')).toThrow(message);
   });
 

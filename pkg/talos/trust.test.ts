@@ -82,7 +82,7 @@ describe('a Talos client during a rotation between CAs with the same subject', (
     expect(seen).toEqual(['v1.14.1', 'v1.14.1', 'v1.14.1', 'v1.14.1']);
   });
 
-  it('rejects a leaf of the CA that it does not trust, and names the leaf and the trusted CA', async () => {
+  it('rejects a server certificate from the untrusted CA, and names that certificate and the trusted CA', async () => {
     const [old, incoming] = [await aTalosCa(), await aTalosCa()];
     const leaf = await aServerLeaf(incoming);
     const machine = await aMachine({ cas: [incoming, old], served: leaf });
@@ -95,7 +95,7 @@ describe('a Talos client during a rotation between CAs with the same subject', (
     expect(machine.received).toEqual([]);
   });
 
-  it('uses the given trust list, even if the same credentials were used with another list before', async () => {
+  it('verifies the server against its own CA list, even if a previous client used the same credentials with different CAs', async () => {
     const [old, incoming] = [await aTalosCa(), await aTalosCa()];
     const machine = await aMachine({ cas: [incoming] });
     const credentials = await aClient(incoming);
@@ -108,7 +108,7 @@ describe('a Talos client during a rotation between CAs with the same subject', (
     expect(seen).toEqual(['v1.14.1', refused, 'v1.14.1', refused]);
   });
 
-  it('sends no request to a node that rejects its certificate', async () => {
+  it('sends no request to a node that rejects the client certificate', async () => {
     const [old, incoming] = [await aTalosCa(), await aTalosCa()];
     const machine = await aMachine({ cas: [incoming] });
 
@@ -256,7 +256,7 @@ describe('a TLS probe', () => {
     expect(blind.chain.map((certificate) => certificate.fingerprint)).toEqual([served.certificate.fingerprint]);
   });
 
-  it('reads after the handshake, and so detects a rejected client certificate', async () => {
+  it('detects that the server rejected the client certificate by reading from the connection after the handshake', async () => {
     const [old, incoming] = [await aTalosCa(), await aTalosCa()];
     const machine = await aMachine({ cas: [incoming] });
 

@@ -10,7 +10,7 @@ const join = (...parts: readonly Buffer[]): Buffer => Buffer.concat(parts);
 const body = (apiVersion: string, kind: string, raw: Buffer): Buffer =>
   join(Buffer.from('k8s\0'), bytes(1, join(bytes(1, apiVersion), bytes(2, kind))), bytes(2, raw));
 
-describe('readProtobuf', () => {
+describe('reading a Kubernetes request body in protobuf', () => {
   it('decodes a ConfigMap and omits unset fields', () => {
     const raw = join(
       bytes(1, join(bytes(1, 'map'), bytes(2, ''), bytes(3, 'default'), bytes(5, ''), bytes(8, ''))),

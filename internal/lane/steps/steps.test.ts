@@ -47,7 +47,7 @@ const listOf = (phase: string): string =>
     items: [{ metadata: { name: 'rotate-1' }, status: { phase, history: [{ phase: 'Pending' }, { phase }] } }],
   });
 
-describe('the lane step "etcd"', () => {
+describe('the `ichor cluster verify` step that rotates the etcd CA', () => {
   it('passes every check for a correct rotation', async () => {
     const { context } = aLane(rotateEtcd);
 
@@ -106,7 +106,7 @@ describe('the lane step "etcd"', () => {
     ],
   ];
   for (const [name, harm, expected] of wrong) {
-    it(`fails a check when it observes ${name}`, async () => {
+    it(`reports a failed check if the rotation misbehaves: ${name}`, async () => {
       const { context } = aLane(async (_args, world, run) => {
         // Keep the fault in place for several observations, then restore the cluster and rotate correctly.
         await world.looks();
@@ -128,7 +128,7 @@ describe('the lane step "etcd"', () => {
     });
   }
 
-  it('fails if ichor exits with an error, and reports its last output', async () => {
+  it('fails if the rotation command exits with an error, and reports the last output of that command', async () => {
     const { context } = aLane(async (_args, world, run) => {
       await rotateEtcdWell(world, run);
       run.print('error: cp2 does not answer');
@@ -147,7 +147,7 @@ describe('the lane step "etcd"', () => {
   });
 });
 
-describe('the lane steps "before" and "etcd-after"', () => {
+describe('the `ichor cluster verify` steps before and after the etcd CA rotation', () => {
   it('write an age-encrypted snapshot and a test ConfigMap, and pass after a correct rotation', async () => {
     await using folder = await aFolder();
     const { context, world } = aLane(rotateEtcd, { reports: folder.path });
@@ -188,7 +188,7 @@ describe('the lane steps "before" and "etcd-after"', () => {
   });
 });
 
-describe('the lane step "aggregator"', () => {
+describe('the `ichor cluster verify` step that rotates the aggregator CA', () => {
   function rotateFront(change: (world: LaneWorld) => void = () => undefined): Script {
     return async (_args, world) => {
       await world.looks();
@@ -201,7 +201,7 @@ describe('the lane step "aggregator"', () => {
     };
   }
 
-  it('passes if the request header CAs were first the old and the new one, then only the new one', async () => {
+  it('passes if the request header CA list holds the old and new CA together, and then only the new CA', async () => {
     const { context, world } = aLane(rotateFront());
     world.extensions = [{ name: 'v1beta1.metrics.k8s.io', available: true, message: '' }];
     world.metrics = 4;
@@ -219,7 +219,7 @@ describe('the lane step "aggregator"', () => {
   });
 });
 
-describe('the lane step "interrupted"', () => {
+describe('the `ichor cluster verify` step that kills, resumes and then aborts a rotation', () => {
   /** A fake ichor that resumes after being killed. The options make its deletion leave something behind. */
   function resuming(options: { readonly loseDeletion?: boolean; readonly left?: string } = {}): Script {
     const trust = (world: LaneWorld, held: string[]) => {
@@ -253,7 +253,7 @@ describe('the lane step "interrupted"', () => {
     return async (args, world, run) => (await commands[args.slice(0, 2).join(' ')]?.(args, world, run)) ?? 0;
   }
 
-  it('passes if a rotation that is killed twice resumes with the same node and leaves nothing behind', async () => {
+  it('passes if the rotation resumes at the same node after each of two kills, and the abort leaves nothing behind', async () => {
     const { context } = aLane(resuming());
 
     assert.deepEqual(await failures(interrupted, context), []);
@@ -278,7 +278,7 @@ describe('the lane step "interrupted"', () => {
     assert.deepEqual(await failures(interrupted, context), ['no operation is left']);
   });
 
-  it('fails if a node still trusts the CA of the abandoned rotation', async () => {
+  it('fails if a node still trusts the new CA after the abort', async () => {
     const { context } = aLane(resuming({ loseDeletion: true }));
 
     const found = await failures(interrupted, context);
@@ -287,7 +287,7 @@ describe('the lane step "interrupted"', () => {
   });
 });
 
-describe('the lane step "hand-off"', () => {
+describe('the "hand-off" step of `ichor cluster verify`', () => {
   it('rotates with a single endpoint in the talosconfig, and restores the other endpoints afterwards', async () => {
     await using folder = await aFolder();
     const path = join(folder.path, 'talosconfig');
@@ -315,7 +315,7 @@ describe('the lane step "hand-off"', () => {
   });
 });
 
-describe('the lane step "machine-off"', () => {
+describe('the `ichor cluster verify` step that powers off a control plane', () => {
   const refuse: Script = async (args, _world, run) => {
     run.print(args[0] === 'cluster' ? 'error: cp3 does not answer' : listOf('Completed'));
     return args[0] === 'cluster' ? 4 : 0;
@@ -334,7 +334,7 @@ describe('the lane step "machine-off"', () => {
     assert.deepEqual(await failures(machineOff, { ...context, power }), []);
   });
 
-  it('fails if ichor starts anyway, and still powers the node back on', async () => {
+  it('fails if ichor starts a rotation while the node is off, and still powers the node back on', async () => {
     const { context, world } = aLane(async () => 0);
     const power = {
       off: async (machine: string) => {
@@ -352,7 +352,7 @@ describe('the lane step "machine-off"', () => {
   });
 
   for (const phase of ['Pending', 'InProgress', 'Paused']) {
-    it(`fails if an operation is left in phase ${phase}`, async () => {
+    it(`fails if the refused rotation leaves an operation behind in phase ${phase}`, async () => {
       const { context } = aLane(async (args, world, run) => {
         if (args[0] === 'cluster') return await refuse(args, world, run);
         run.print(listOf(phase));
@@ -373,7 +373,7 @@ describe('the lane step "machine-off"', () => {
   });
 });
 
-describe('the check of the old secrets', () => {
+describe('the `ichor cluster verify` check that a rotation revoked an old secret', () => {
   /** The check's findings, given the outcomes of the old secret before and after the rotation, and of the new one. */
   async function found(...outcomes) {
     const { context, world } = aLane(rotateEtcd);
@@ -391,15 +391,15 @@ describe('the check of the old secrets', () => {
     ['works', 'refused', 'refused', 'false the new one fails at etcd on cp1'],
     ['unknown', 'unknown', 'unknown', 'etcd: unreachable or unused before, so not checked'],
   ])(
-    'reports its verdict if the old secret gives "%s" before a rotation and "%s" after it, and the new one "%s"',
+    'passes only if the old secret stops working and the new one works (old before: %s, old after: %s, new: %s)',
     async (before, after, control, expected) => {
       assert.deepEqual(await found(before, after, control), [expected]);
     },
   );
 });
 
-describe('the lane step "all"', () => {
-  it('tries to delete the operation past the point of no return, and compares the export with the bundle', async () => {
+describe('the "all" step of `ichor cluster verify`', () => {
+  it('passes if `ichor operation delete` is refused past the point of no return and the export matches the bundle', async () => {
     await using folder = await aFolder();
     const deletions: string[] = [];
     const { context, world } = aLane(

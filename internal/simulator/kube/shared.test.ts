@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { once, shared, sharedByAll } from './shared.ts';
 
-describe('an object memoized for each owner by shared()', () => {
+describe('a simulated Kubernetes object that shared() caches under a key', () => {
   const build = () => {
     let made = 0;
     const of = shared(({ name, labels }: { name: string; labels: readonly string[] }) => {
@@ -23,7 +23,7 @@ describe('an object memoized for each owner by shared()', () => {
     expect(made()).toBe(1);
   });
 
-  it('is rebuilt when an input changes, and for a different owner', () => {
+  it('is rebuilt when an input changes, and is not reused under a different cache key', () => {
     const { of } = build();
     const owner = {};
     const labels = ['a'];
@@ -42,11 +42,11 @@ describe('an object memoized for each owner by shared()', () => {
   });
 });
 
-describe('an object memoized across owners by sharedByAll()', () => {
+describe('a simulated Kubernetes object that sharedByAll() caches by its inputs', () => {
   const build = () =>
     sharedByAll(({ name, labels }: { name: string; labels?: object | undefined }) => ({ name, labels }));
 
-  it('is frozen, and reused for every owner with equal inputs', () => {
+  it('is frozen, and is reused by every caller that passes equal inputs', () => {
     const of = build();
     const first = of({}, { name: 'x', labels: { a: '1' } });
 
@@ -65,7 +65,7 @@ describe('an object memoized across owners by sharedByAll()', () => {
 });
 
 describe('a value memoized by once()', () => {
-  it('is built once for each string, and is frozen', () => {
+  it('is built once for each distinct string argument, and is frozen', () => {
     let made = 0;
     const of = once((name) => {
       made += 1;

@@ -5,7 +5,7 @@ import { recipientsOf } from './metadata.ts';
 const recipients = (metadata: Mapping): Mapping =>
   recipientsOf({ type: 'yaml', isBinary: false, indent: 4, metadata }, 'secrets.yaml');
 
-describe('recipientsOf', () => {
+describe('reading the recipients of a SOPS file', () => {
   it.each<[string, Mapping, Mapping]>([
     ['pgp', { fp: 'AAAA' }, { pgp: ['AAAA'] }],
     [

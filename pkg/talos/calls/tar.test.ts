@@ -13,12 +13,12 @@ function padded(entry: Buffer): Buffer {
   return Buffer.concat([entry, Buffer.alloc((512 - (entry.length % 512)) % 512)]);
 }
 
-describe('readTarEntry', () => {
+describe('reading a named entry from a tar archive', () => {
   it('reads an archive without padding or end marker, as Talos sends it', () => {
     expect(readTarEntry(anEntry('kubeconfig', 'apiVersion: v1\n'), 'kubeconfig').toString()).toBe('apiVersion: v1\n');
   });
 
-  it('reads a complete archive and skips other entries', () => {
+  it('skips the entries before the requested one in an archive with padding and an end marker', () => {
     const archive = Buffer.concat([
       padded(anEntry('a', 'x'.repeat(700))),
       padded(anEntry('b', 'yes')),
@@ -37,16 +37,16 @@ describe('readTarEntry', () => {
     ],
     ['an empty archive', Buffer.alloc(0), 'there is no entry kubeconfig'],
     ['a size that is not a number', Buffer.from(`kubeconfig${'\0'.repeat(114)}zzz`.padEnd(600, '\0')), 'is truncated'],
-  ])('refuses %s', (_name, archive, message) => {
+  ])('fails if the entry is absent or damaged (%s)', (_name, archive, message) => {
     expect(() => readTarEntry(archive, 'kubeconfig')).toThrow(message);
   });
 });
 
-describe('streamFirstFile', () => {
+describe('streaming the first file of a tar archive', () => {
   const read = async (archive: Buffer, bytes: number) =>
     (await Array.fromAsync(streamFirstFile(inChunks(archive, bytes)))).join('');
 
-  it.each([1, 100, 512, 5_000])('skips an extended header in chunks of %i bytes', async (bytes) => {
+  it.each([1, 100, 512, 5_000])('skips a PAX extended header in an archive read in %i-byte chunks', async (bytes) => {
     const extended = padded(anEntry('pax', 'y'.repeat(600))).fill('x', 156, 157);
     const archive = Buffer.concat([extended, padded(anEntry('log', 'z'.repeat(700))), Buffer.alloc(1024)]);
 
