@@ -9,7 +9,7 @@ function ichorOn(version: string, platform: string = process.platform) {
   return spawnSync(process.execPath, args, { encoding: 'utf8' });
 }
 
-describe('ichor', () => {
+describe('starting the `ichor` command', () => {
   it('exits on a Node.js that is too old, and prints the required version', () => {
     const { status, stdout, stderr } = ichorOn('20.20.2');
 
@@ -19,14 +19,14 @@ describe('ichor', () => {
     );
   });
 
-  it('points to WSL on Windows and stops', () => {
+  it('exits on Windows, and tells the user to use WSL', () => {
     const { status, stdout, stderr } = ichorOn('24.0.0', 'win32');
 
     expect([status, stdout]).toEqual([2, '']);
     expect(stderr).toContain('Install it in WSL');
   });
 
-  it.each(['24.0.0', '26.1.0'])('runs on Node %s', (version) => {
+  it.each(['24.0.0', '26.1.0'])('succeeds on a supported Node.js version (%s)', (version) => {
     const { status, stdout } = ichorOn(version);
 
     expect(status).toBe(0);

@@ -17,7 +17,7 @@ const legacy = (line = '') => aMachineConfig({ material }).replace(ENDPOINT, `${
 const typed = (line: string) =>
   `${aMachineConfig({ material, shape: 'typed' })}---\napiVersion: v1alpha1\nkind: KubeAPIServerConfig\n${line}`;
 
-describe('the port of kube-apiserver', () => {
+describe('the kube-apiserver port in a machine config', () => {
   it.each<[string, () => string, number]>([
     ['6443 when a legacy config sets none', () => legacy(), 6443],
     [
@@ -38,7 +38,7 @@ describe('the port of kube-apiserver', () => {
       () => `${legacy('        localAPIServerPort: 7443\n')}---\napiVersion: v1alpha1\nkind: KubeAPIServerConfig\n`,
       6443,
     ],
-  ])('is %s', (_what, config, port) => {
+  ])('is read from the legacy or typed field, or has a default: it is %s', (_what, config, port) => {
     expect(readApiServerPort(config())).toBe(port);
     expect(readMachineConfig(config()).apiServerPort).toBe(port);
   });
@@ -51,7 +51,7 @@ describe('the port of kube-apiserver', () => {
   });
 
   it.each(['-1', '65536', '123456', '7443.0', '0x1D13', '07443', '7_443', '+7443', 'https', '"7443"'])(
-    'is refused with its line and field when it is %s',
+    'is refused with its line and field unless it is a valid port in plain digits: %s',
     (text) => {
       const found = text === '"7443"' ? 'a string instead of a number' : text;
       const message = `expected a port, 1 to 65535 in plain digits, found ${found}`;

@@ -52,7 +52,7 @@ describe('a large machine config', () => {
         'aliases',
       ],
       ['a file of 17 MB', () => worker([`  pad: ${'x'.repeat(17 * 1024 * 1024)}`]), 'too-large'],
-    ])('when it is refused for having %s', (_name, config, kind) => {
+    ])('when it is refused for exceeding a size, nesting or alias limit: %s', (_name, config, kind) => {
       const { result, ms } = timed(() => fault(config()));
 
       expect(result).toBe(kind);
@@ -74,7 +74,7 @@ describe('a large machine config', () => {
           `  files:\n${Array.from({ length: 110_000 }, (_, n) => `    - "key${n}": 'value ${n}' # it's\n`).join('')}  end: 1`,
       ],
       ['4 MB of base64 in one line', () => `  files: ${'QUJD'.repeat(1_000_000)}`],
-    ])('when it is rendered and has %s', (_name, lines) => {
+    ])('when a CA rotation is rendered into several megabytes of YAML: %s', (_name, lines) => {
       const config = worker([lines()]);
       expect(config.length).toBeGreaterThan(3_500_000);
 

@@ -36,8 +36,8 @@ function wrapped(text: string, indent: number): string {
   return lines.map((line) => `${' '.repeat(indent)}${line}\n`).join('');
 }
 
-describe('a CA field in a machine config', () => {
-  it('keeps the formatting of an unrelated accepted CA through every stage', () => {
+describe('the CA fields of a machine config', () => {
+  it('keep the line wrapping of an unrelated accepted CA through every stage of a Talos CA rotation', () => {
     const entry = `        - crt: |\n${wrapped(other.talos.certificate.pem, 14)}`;
     const config = plain().replace('    # not ours', `    acceptedCAs:\n${entry}    # not ours`);
     expect(readMachineConfig(config).talos.accepted.map(({ pem }) => pem)).toEqual([other.talos.certificate.pem]);
@@ -48,7 +48,7 @@ describe('a CA field in a machine config', () => {
   });
 
   it.each(['talos', 'kubernetes', 'etcd', 'aggregator'] as const)(
-    'keeps its formatting in the Dropping stage when the new %s CA already signs',
+    'are not reformatted by the Dropping stage if they already hold only the new %s CA',
     (name) => {
       const { certificate, key } = after[name];
       const [crtLines, keyLines] = [wrapped(certificate.pem, 20), wrapped(key.expose(), 20)];
@@ -62,7 +62,7 @@ describe('a CA field in a machine config', () => {
     },
   );
 
-  it('keeps the formatting of the etcd CA key while that CA still signs', () => {
+  it('keep the line wrapping of the old etcd CA private key when the Accepting stage adds the new CA', () => {
     const lines = wrapped(before.etcd.key.expose(), 20);
     const config = plain().replace(`key: ${base64(before.etcd.key.expose())}\n`, `key: |\n${lines}`);
 
@@ -70,7 +70,7 @@ describe('a CA field in a machine config', () => {
   });
 
   it.each(['talos', 'kubernetes', 'etcd'] as const)(
-    'has a missing final newline added to its PEM, even if the %s CA does not change',
+    'gain a missing final PEM newline in the Dropping stage, even if they already hold the new %s CA',
     (target) => {
       const { pem } = after[target].certificate;
       const config = aMachineConfig({ material: after }).replace(base64(pem), base64(pem.trimEnd()));
@@ -80,7 +80,7 @@ describe('a CA field in a machine config', () => {
     },
   );
 
-  it('has a missing final newline added to its PEM, even if the legacy aggregator CA does not change', () => {
+  it('gain a missing final PEM newline in the Dropping stage, even if cluster.aggregatorCA already holds the new CA', () => {
     const { pem } = after.aggregator.certificate;
     const config = aMachineConfig({ material: after }).replace(base64(pem), base64(pem.trimEnd()));
     const rendered = renderStage(config, change('kubernetes-aggregator'), 'Dropping', TALOS);
@@ -88,7 +88,7 @@ describe('a CA field in a machine config', () => {
     expect(legacyOf(rendered).cluster.aggregatorCA.crt).toBe(base64(pem));
   });
 
-  it('loses only the old CA when one accepted entry holds two certificates', () => {
+  it('lose only the old CA in the Dropping stage when it shares an acceptedCAs entry with an unrelated CA', () => {
     const [stays, goes] = [other.talos.certificate.pem, before.talos.certificate.pem];
     const config = aMachineConfig({ material: after }).replace(
       '    # not ours',
@@ -104,7 +104,7 @@ describe('a CA field in a machine config', () => {
   it.each([
     ['talos', 'Issuing'],
     ['kubernetes', 'Issuing'],
-  ] as const)('lists only the old %s CA as accepted in stage %s, even if both CAs were listed', (target, stage) => {
+  ] as const)('drop the new %s CA from acceptedCAs once it is the issuing CA (stage %s)', (target, stage) => {
     const pems = [before, after].map((each) => each[target].certificate.pem);
     const list = pems.map((pem) => `        - crt: ${base64(pem)}\n`).join('');
     const config = aMachineConfig({ material: after }).replace(
@@ -120,14 +120,14 @@ describe('a CA field in a machine config', () => {
     ['no crt', '- key: x', 'cp-1, line 0, machine.acceptedCAs[0]: an accepted CA without crt'],
     ['a non-string crt', '- crt: []', 'cp-1, line 0, machine.acceptedCAs[0].crt: expected a single value'],
     ['invalid base64', '- crt: "!"', 'cp-1, line 0, machine.acceptedCAs[0].crt: '],
-  ])('is refused with its line and field when an accepted CA has %s', (_what, item, message) => {
+  ])('are refused with the line and field name if an acceptedCAs entry is invalid: %s', (_what, item, message) => {
     const config = plain().replace('    # not ours', `    acceptedCAs:\n        ${item}\n    # not ours`);
     const line = config.split('\n').findIndex((each) => each.includes(item)) + 1;
 
     expect(() => readMachineConfig(config, 'cp-1')).toThrow(message.replace('line 0', `line ${line}`));
   });
 
-  it('is read as having no CA when it is null or an empty mapping', () => {
+  it('are read as having no CA when they are null or an empty mapping', () => {
     const crt = `            crt: ${base64(before.talos.certificate.pem)}\n`;
     const key = `            key: ${base64(before.talos.key.expose())}\n`;
     const without = { issuing: undefined, besideIssuing: [], hasKey: false, keyFingerprint: undefined };
@@ -138,7 +138,7 @@ describe('a CA field in a machine config', () => {
     expect(readMachineConfig(written).talos).toEqual(nothing);
   });
 
-  it('is refused with a key and no certificate field', () => {
+  it('are refused if machine.ca has a private key but no certificate', () => {
     const config = plain().replace(`        crt: ${base64(before.talos.certificate.pem)}\n`, '');
 
     expect(() => readMachineConfig(config, 'cp-1')).toThrow(
@@ -176,7 +176,7 @@ describe('a CA field in a machine config', () => {
         ),
       'KubeAPIServerCAConfig.issuingCA.cert: expected a single value',
     ],
-  ])('is refused with the field name when %s has the wrong type', (_field, config, message) => {
+  ])('are refused with the field name if a value has the wrong type: %s', (_field, config, message) => {
     expect(() => readMachineConfig(config(), 'cp-1')).toThrow(message);
   });
 });

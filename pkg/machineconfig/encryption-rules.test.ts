@@ -22,8 +22,8 @@ function refusal(config: string): string | undefined {
   return undefined;
 }
 
-describe('encryption rules', () => {
-  it('accept a rule that lists no resources or providers', () => {
+describe('reading the rules of a KubeEtcdEncryptionConfig document', () => {
+  it('accepts a rule that lists no resources or providers', () => {
     const config = withEncryptionRules(aMachineConfig({ material: material, shape: 'typed' }), [{}]);
 
     expect(readMachineConfig(config).encryption).toEqual({
@@ -65,14 +65,14 @@ describe('encryption rules', () => {
       'resources[0].providers[0].aescbc.keys[0]: an encryption key without name',
     ],
     ['text for the rules', 'x', 'resources: expected a list'],
-  ])('are refused with their line and field: %s', (_what, rules, message) => {
+  ])('refuses a malformed rule, and names the line and field: %s', (_what, rules, message) => {
     const config = withEncryptionRules(aMachineConfig({ material: material, shape: 'typed' }), rules as object[]);
     const line = config.slice(0, config.indexOf('config: {')).split('\n').length;
 
     expect(refusal(config)).toBe(`cp-1, line ${line}, KubeEtcdEncryptionConfig.config.${message}`);
   });
 
-  it('are refused with the line and field when config is not a mapping', () => {
+  it('refuses a `config` field that is not a mapping, and names the line and field', () => {
     const config = `${aMachineConfig({ material: material })}---\nkind: KubeEtcdEncryptionConfig\nconfig: x\n`;
     const line = config.split('\n').length - 1;
 

@@ -51,7 +51,7 @@ describe('rendering a machine config with unusual YAML', () => {
       ['flow collections over several lines', '  list: [a,\n    b, {c: d,\n    e: f}]'],
       ['lists at the indent of their key', '  items:\n  - machine: x\n  - cluster: y\n  more: z'],
       ['quoted and explicit keys', '  "quoted key": 1\n  ? explicit\n  : value'],
-    ])('preserves %s', (_name, lines) => {
+    ])('preserves unrelated fields through a CA change and its rollback: %s', (_name, lines) => {
       const config = worker([lines.replaceAll(/^ {2}/gm, '  ')]);
 
       const there = renderStage(config, [talos, kubernetes], 'Accepting', TALOS);
@@ -216,7 +216,7 @@ describe('rendering a machine config with unusual YAML', () => {
         (plain) => plain.replace('cluster:', 'other: "x\ncluster:'),
         { kind: 'not-yaml', line: 5 },
       ],
-    ])('refuses %s and reports the location', (_name, bend, { kind, line, field }) => {
+    ])('is refused with an error that gives the location: %s', (_name, bend, { kind, line, field }) => {
       const found = fault(bend(worker()));
 
       expect({ kind: found?.kind, line: found?.line ?? 0, field: found?.field }).toEqual({ kind, line, field });

@@ -141,17 +141,17 @@ describe('reading a control plane config fails', () => {
       () => `${plain()}x: ${'['.repeat(200)}${']'.repeat(200)}\n`,
       'nesting: cp-1: is nested more than 100 levels deep',
     ],
-  ])('%s', (_what, config, message) => {
+  ])('and explains which value is invalid: %s', (_what, config, message) => {
     expect(refusal(config())).toBe(message);
   });
 
-  it('when it exceeds the size limit', () => {
+  it('when the config exceeds the size limit', () => {
     expect(refusal(`${plain()}#${'x'.repeat(16 * 1024 * 1024)}`)).toMatch(
       /^too-large: cp-1: has 1\d{7} characters, the limit is 1\d{7}$/,
     );
   });
 
-  it('with two documents of the same kind only if they also have the same name', () => {
+  it('when two documents share a kind and a name, but not when they share only a kind', () => {
     const volume = (name: string) => `---\napiVersion: v1alpha1\nkind: UserVolumeConfig\nname: ${name}\n`;
 
     expect(refusal(plain() + volume('a') + volume('b'))).toBeUndefined();
@@ -178,7 +178,7 @@ describe('reading a control plane config succeeds', () => {
     ['with a directive before it', (config) => `%YAML 1.2\n---\n${config}`],
     ['with a redundant !!str tag', (config) => config.replace('        crt: ', '        crt: !!str ')],
     ['with an empty document beside it', (config) => `${config}---\n---\n# nothing\n`],
-  ])('%s', (_what, bend) => {
+  ])('on unusual but valid YAML: %s', (_what, bend) => {
     same(bend);
   });
 });
@@ -206,8 +206,8 @@ describe('a worker config without a cluster section', () => {
   });
 });
 
-describe('openMachineConfig', () => {
-  it('gives the same view, stage, drift and rendering as the standalone functions', () => {
+describe('openMachineConfig, which parses a config once for several queries', () => {
+  it('gives the same summary, stage, drift and rendered text as the functions that parse the config on each call', () => {
     const config = aMachineConfig({ material: before });
     const open = openMachineConfig(config, 'cp-1');
 
@@ -228,7 +228,7 @@ describe('YAML aliases in a machine config', () => {
     ['a scalar that precedes a long list', () => ['  a: &a x', `  b: [${words(1000)}]`, '  c: [*a, *a]']],
     ['an earlier mapping', () => ['  a: &a', '    b: 1', '  c: *a', '  d: *a']],
     ['an undefined anchor', () => ['  a: [*b, *b]']],
-  ])('do not hit the expansion limit when they refer to %s', (_what, lines) => {
+  ])('are not refused by the expansion limit when they expand to little: aliases of %s', (_what, lines) => {
     expect(() => renderStage(withFields(...lines()), [change(0)], 'Accepting', TALOS)).not.toThrow(/aliases/);
   });
 

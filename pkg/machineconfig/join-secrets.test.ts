@@ -21,7 +21,7 @@ describe('join secrets in a config', () => {
     ['typed with empty legacy fields', TYPED.replace('---', '  id: ""\n  secret:\n---')],
     ['CRLF', LEGACY.replaceAll('\n', '\r\n')],
     ['flow', '{machine: {type: worker, token: aaaaaa.a}, cluster: {token: bbbbbb.b, id: ID=, secret: SECRET==}}'],
-  ])('are replaced and restored byte for byte: %s', (_name, config) => {
+  ])('can be replaced, and writing the old values back restores the config byte for byte: %s', (_name, config) => {
     expect(readJoinSecrets(config)).toEqual(old);
     const rendered = renderJoinSecrets(config, next);
     expect(readJoinSecrets(rendered)).toEqual(next);
@@ -29,19 +29,19 @@ describe('join secrets in a config', () => {
     expect(renderJoinSecrets(rendered, old)).toBe(config);
   });
 
-  it('change only for the given targets', () => {
+  it('keep their values, except the Talos token, when only the Talos token is replaced', () => {
     const { talosToken } = next;
     expect(readJoinSecrets(renderJoinSecrets(LEGACY, { talosToken }))).toEqual({ ...old, talosToken });
   });
 
-  it('are not added to a config that lacks them', () => {
+  it('do not gain a cluster identity during a rotation if the config has no cluster identity', () => {
     expect(readJoinSecrets(renderJoinSecrets(BASE, next))).toEqual({ ...next, clusterIdentity: undefined });
   });
 
   it.each([
     [`${BASE}  id: ID=\n`, 'cluster.secret: the cluster identity needs both'],
     [LEGACY.replace('aaaaaa.a', '&t aaaaaa.a'), 'machine.token: the value has the YAML anchor'],
-  ])('are not edited when the identity is incomplete or a value has an anchor', (config, message) => {
+  ])('cannot be replaced if cluster.id is set without cluster.secret, or a token has an anchor', (config, message) => {
     expect(() => renderJoinSecrets(config, next)).toThrow(message);
   });
 });
@@ -60,8 +60,8 @@ describe('usesKubeSpan', () => {
   });
 });
 
-describe('otherCredentials', () => {
-  it('lists the fields with credentials that Ichor does not rotate, without quoting the config', () => {
+describe('searching a machine config for credentials that Ichor does not rotate', () => {
+  it('lists the paths of the fields that hold such credentials, but not their values', () => {
     const config = [
       withMachine('  files: []\n  env: {A: b}\n  registries: {config: {private.example: {auth: {password: p}}}}'),
       'kind: WireguardConfig\nname: wg0\nprivateKey: k\npeers: [{publicKey: p}]\n',

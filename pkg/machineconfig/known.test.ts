@@ -25,7 +25,7 @@ beforeAll(async () => {
 const nothing = (): Known => knownOf([]);
 
 describe('the cache of already parsed certificates and keys', () => {
-  it('holds the old and new material of every change, with certificates and public keys indexed by PEM', () => {
+  it('holds the old and new certificates and keys of every CA and service-account key being rotated', () => {
     const { certificates, publicKeys, keys } = knownOf(changes);
     const cas = [before, after].flatMap(({ talos, kubernetes, etcd, aggregator }) => [
       talos,
@@ -51,11 +51,11 @@ describe('the cache of already parsed certificates and keys', () => {
     }
   });
 
-  it('is empty when there are no changes', () => {
+  it('is empty when no secret is being rotated', () => {
     expect(nothing()).toEqual({ certificates: new Map(), publicKeys: new Map(), keys: [] });
   });
 
-  it('is used instead of parsing the same text again', () => {
+  it('supplies the certificates and keys of a machine config, so that their PEM text is not parsed twice', () => {
     const fingerprint = after.talos.certificate.publicKeyFingerprint;
     const text = aMachineConfig({ material: before, shape: 'typed' }).replace(
       /(kind: KubeServiceAccountConfig\n)/,
@@ -73,7 +73,7 @@ describe('the cache of already parsed certificates and keys', () => {
     expect(serviceAccountHome(access)?.accepted?.entries).toEqual([[{ id: fingerprint, pem: 'x' }]]);
   });
 
-  it('still yields both certificates of a field when only the first is cached', () => {
+  it('does not hide the second certificate of a two-certificate CA field when only the first is cached', () => {
     const two = base64(before.talos.certificate.pem + before.etcd.certificate.pem);
     const text = aMachineConfig({ material: before }).replace(base64(before.talos.certificate.pem), two);
     const access = accessOf(text, 'cp-1', {
@@ -88,7 +88,7 @@ describe('the cache of already parsed certificates and keys', () => {
   });
 });
 
-describe('access.once', () => {
+describe('access.once, which memoizes values read from a machine config', () => {
   it('computes each named value only once, even if it is undefined', () => {
     const access = accessOf(aMachineConfig({ material: before }));
     let times = 0;

@@ -158,7 +158,7 @@ describe('properties of rendering a machine config', { timeout: 60_000 }, () => 
     });
   });
 
-  it('rendering a stage gives the same secrets whichever stage it starts from', () => {
+  it('rendering a stage gives the same secrets, whichever stage the input config is at', () => {
     check((config, { options, changes, stage }) => {
       const staying = changes.filter(({ target }) => options.shape === 'typed' || !MOVING.has(target));
       const direct = renderStage(config, staying, stage, TALOS);

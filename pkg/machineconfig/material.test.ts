@@ -36,12 +36,12 @@ function refusal(config: string): string | undefined {
   return undefined;
 }
 
-describe('a certificate field', () => {
+describe('reading a certificate field of a machine config', () => {
   const withCertificate = (written: string) =>
     aMachineConfig({ material }).replace(base64(material.talos.certificate.pem), written);
 
   it.each(['LS0', 'LS0tL', 'LS0t!A==', '=LS0', 'LS0t LS0', 'A===', '-LS0'])(
-    'refuses "%s" as invalid base64',
+    'refuses invalid base64: "%s"',
     (written) => {
       expect(refusal(withCertificate(JSON.stringify(written)))).toBe(
         'bad-value: cp-1, machine.ca.crt: expected base64 of PEM text',
@@ -67,7 +67,7 @@ describe('a certificate field', () => {
   });
 });
 
-describe('a list of public keys', () => {
+describe('reading the accepted service-account public keys of a machine config', () => {
   it('reports both the line in the file and the line in the PEM text for an invalid key', () => {
     const key = '-----BEGIN PUBLIC KEY-----\nAAAA\n-----END PUBLIC KEY-----\n';
     const config = aMachineConfig({ material, shape: 'typed' }).replace(
@@ -81,7 +81,7 @@ describe('a list of public keys', () => {
     );
   });
 
-  it('refuses a certificate', () => {
+  it('refuses a certificate in place of a public key', () => {
     const config = aMachineConfig({ material, shape: 'typed' }).replace(
       /(kind: KubeServiceAccountConfig\n)/,
       `$1accepted: {publicKeys: [${JSON.stringify(material.talos.certificate.pem)}]}\n`,
@@ -103,7 +103,7 @@ describe('a machine config error', () => {
     ['explainStage', (text) => explainStage(text, change(), 'cp-1')],
     ['drift', (text) => drift(text, changes, 'Issuing', 'cp-1')],
     ['renderStage', (text) => renderStage(text, changes, 'Issuing', { talosVersion: 'v1.14.1', where: 'cp-1' })],
-  ])('names the node when it is thrown by %s', (_name, call) => {
+  ])('names the node, whichever function throws the error: %s', (_name, call) => {
     expect(() => call('kind: HostnameConfig\n')).toThrow(
       new MachineConfigError(
         'not-a-machine-configuration',

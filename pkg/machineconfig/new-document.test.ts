@@ -27,8 +27,8 @@ const kinds = (config: string) =>
 const MOVING = ['etcd-encryption', 'service-account'] as const;
 const IN_ORDER = ['old', 'HostnameConfig', 'KubeEtcdEncryptionConfig', 'KubeServiceAccountConfig'];
 
-describe('a typed document that replaces legacy fields', () => {
-  it('is placed in the order that Talos uses, whichever target is migrated first', () => {
+describe('moving a key from a legacy v1alpha1 field into its own config document during a rotation', () => {
+  it('orders the new documents as Talos does, whether the encryption key or the service-account key moves first', () => {
     const config = aMachineConfig({ material: before });
     const atOnce = renderStage(config, changes, 'Accepting', TALOS);
     const rest = changes.filter(({ target }) => !MOVING.some((each) => each === target));
@@ -39,7 +39,7 @@ describe('a typed document that replaces legacy fields', () => {
     expect(MOVING.reduce(accepting, renderStage(config, rest, 'Accepting', TALOS))).toBe(atOnce);
   });
 
-  it('is removed again when the old service-account key is dropped', () => {
+  it('is undone in the Dropping stage, which removes the added KubeServiceAccountConfig', () => {
     const target = 'service-account';
     const config = aMachineConfig({ material: before });
     const moved = accepting(config, target);
@@ -54,7 +54,7 @@ describe('a typed document that replaces legacy fields', () => {
     );
   });
 
-  it('stays if the user has changed the token issuer in it', () => {
+  it('is not undone in the Dropping stage if the user has changed issuerURL in the added KubeServiceAccountConfig', () => {
     const moved = accepting(aMachineConfig({ material: before }), 'service-account');
 
     const dropped = renderStage(
@@ -67,7 +67,7 @@ describe('a typed document that replaces legacy fields', () => {
     expect(dropped).toContain('issuerURL: https://oidc.test');
   });
 
-  it('starts on its own line and uses the line endings of the config', () => {
+  it('starts the new document on its own line, with the line endings of the config', () => {
     for (const eol of ['\n', '\r\n'] as const) {
       const config = aMachineConfig({ material: before, style: { eol, hasLastNewline: false } });
       const rendered = accepting(config, 'service-account');
@@ -80,7 +80,7 @@ describe('a typed document that replaces legacy fields', () => {
     }
   });
 
-  it('does not add a final newline to the config when inserted before another document', () => {
+  it('leaves a missing newline at the end of the file missing if the new document is not the last one', () => {
     const moved = accepting(aMachineConfig({ material: before }), 'service-account').split(/^---\n/m);
     const turned = [moved.pop() ?? '', ...moved.slice(1), moved[0] ?? '']
       .map((each) => `---\n${each}`)
@@ -99,7 +99,7 @@ describe('a typed document that replaces legacy fields', () => {
     expect(rendered).not.toMatch(/\n$/);
   });
 
-  it('can be inserted before a first document that has no --- marker', () => {
+  it('can insert the new document at the top of a config that does not start with ---', () => {
     const moved = accepting(aMachineConfig({ material: before }), 'service-account').split(/^---\n/m);
     const last = moved.pop() ?? '';
     const turned = [last, ...moved].join('---\n');
@@ -116,10 +116,10 @@ describe('a typed document that replaces legacy fields', () => {
   });
 });
 
-describe('a config without a final newline', () => {
+describe('rendering a rotation stage into a config that has no final newline', () => {
   const bare = (config: string) => config.replace(/\n$/, '');
 
-  it('gains one when its last document is typed and is edited', () => {
+  it('adds the final newline if the edit is in a typed document at the end of the config', () => {
     const config = aMachineConfig({ material: before, shape: 'typed' }).split(/^---\n/m);
     const account = config.findIndex((document) => document.includes('kind: KubeServiceAccountConfig'));
     const last = [...config.toSpliced(account, 1), config[account] ?? ''].join('---\n');
@@ -127,13 +127,13 @@ describe('a config without a final newline', () => {
     expect(accepting(bare(last), 'service-account')).toBe(accepting(last, 'service-account'));
   });
 
-  it('is unchanged when there is nothing to edit', () => {
+  it('returns the config unchanged if it is already at that stage', () => {
     const config = bare(accepting(aMachineConfig({ material: before }), 'talos'));
 
     expect(accepting(config, 'talos')).toBe(config);
   });
 
-  it('does not gain one when the v1alpha1 document is last', () => {
+  it('does not add the final newline if the edit is in a v1alpha1 document at the end of the config', () => {
     const config = aPlainWorker(before).split('cluster:\n').toReversed().join('cluster:\n');
     const turned = bare(`cluster:\n${config.replace('cluster:\n', '')}`);
     expect(turned.indexOf('machine:')).toBeGreaterThan(turned.indexOf('cluster:'));

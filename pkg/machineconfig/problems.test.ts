@@ -44,7 +44,7 @@ describe('validating a control plane config', () => {
     ['aggregatorCA', 'KubeAggregatorCAConfig', 'aggregatorCA:'],
     ['serviceAccount', 'KubeServiceAccountConfig', 'serviceAccount:'],
     ['secretboxEncryptionSecret', 'KubeEtcdEncryptionConfig', ''],
-  ])('reports cluster.%s when a %s document is also present', (field, kind, line) => {
+  ])('reports a conflict between a legacy field (cluster.%s) and its typed document (%s)', (field, kind, line) => {
     const [first] = problems(plain() + documentIn(typed(), kind));
 
     expect(first).toBe(
@@ -70,7 +70,7 @@ describe('validating a control plane config', () => {
   const crashes =
     'half-migrated, cluster.serviceAccount, "serviceAccount:": the old service-account key without cluster.controlPlane.endpoint beside it crashes machined of Talos 1.14.0; move the key to a KubeServiceAccountConfig document as well';
 
-  it('reports a legacy service-account key when the legacy endpoint is missing or KubeClusterConfig exists', () => {
+  it('reports cluster.serviceAccount as a problem if cluster.controlPlane.endpoint is missing or KubeClusterConfig exists', () => {
     expect(problems(plain().replace(/ {4}controlPlane:\n.*\n/, ''))).toEqual([crashes]);
     expect(problems(plain().replace(/endpoint: .*/, 'x: y'))).toEqual([crashes]);
     expect(problems(plain() + documentIn(typed(), 'KubeClusterConfig'))).toEqual([crashes]);
@@ -108,7 +108,7 @@ describe('validating a control plane config', () => {
     expect(problems(without + documentIn(list, 'KubeAPIServerCAConfig'))).toEqual([cannot]);
   });
 
-  it('refuses a Kubernetes CA without etcd encryption from Talos 1.14 on', () => {
+  it('refuses a config that has a Kubernetes CA but no etcd encryption, from Talos 1.14 on', () => {
     const none = (config: string) => config.replace(/ {4}secretboxEncryptionSecret: .*\n/, '');
     const refused =
       'half-migrated, KubeEtcdEncryptionConfig, "version: v1alpha1": Talos refuses a control plane with a Kubernetes CA and no encryption of etcd';
@@ -130,7 +130,7 @@ describe('validating a control plane config', () => {
     expect(problems(none(plain()) + documentIn(typed(), 'KubeEtcdEncryptionConfig'))).toEqual([]);
   });
 
-  it('refuses Talos 1.14 document kinds, and no others, on an older Talos', () => {
+  it('refuses, on Talos 1.13, only the document kinds that Talos 1.14 introduced', () => {
     const kinds = [
       'KubeAPIServerCAConfig',
       'KubeAggregatorCAConfig',
@@ -156,7 +156,7 @@ describe('validating a control plane config', () => {
 });
 
 describe('validating a worker config', () => {
-  it('finds no problem in a legacy or typed config, even if it has only accepted Talos CAs', () => {
+  it('finds no problem in a valid config, even if the Talos CA is in machine.acceptedCAs instead of machine.ca', () => {
     const crt = base64(material.talos.certificate.pem);
 
     expect(problems(worker())).toEqual([]);
@@ -174,7 +174,7 @@ describe('validating a worker config', () => {
   );
 
   it.each(['etcd', 'aggregatorCA', 'serviceAccount', 'secretboxEncryptionSecret', 'aescbcEncryptionSecret'])(
-    'reports cluster.%s unless it is empty',
+    'reports a non-empty field that only control planes may have: cluster.%s',
     (field) => {
       expect(problems(worker().replace('cluster:\n', `cluster:\n  ${field}: x\n`))).toEqual([
         `worker-holds-key, cluster.${field}, "${field}: x": belongs on control planes only; remove it from this worker`,
@@ -187,7 +187,7 @@ describe('validating a worker config', () => {
   it.each([
     ['machine.ca', 'talos'],
     ['cluster.ca', 'kubernetes'],
-  ] as const)('reports a CA private key in %s', (field, name) => {
+  ] as const)('reports a CA private key, which a worker must not have: %s', (field, name) => {
     const crt = `crt: ${base64(material[name].certificate.pem)}`;
     const config = aMachineConfig({ material, role: 'worker' }).replace(
       `${crt}\n        key: ""`,

@@ -90,7 +90,7 @@ describe('rendering an unsafe machine config', () => {
       ['aggregatorCA', 'KubeAggregatorCAConfig'],
       ['serviceAccount', 'KubeServiceAccountConfig'],
       ['secretboxEncryptionSecret', 'KubeEtcdEncryptionConfig'],
-    ])('refuses cluster.%s together with a %s document', (field, kind) => {
+    ])('refuses a secret that is set in both a legacy field (cluster.%s) and a typed document (%s)', (field, kind) => {
       const old = aMachineConfig({ material: before });
       const typed = aMachineConfig({ material: before, shape: 'typed' });
       const document = typed.split(/^---\n/m).find((each) => each.includes(`kind: ${kind}`)) ?? '';
@@ -112,7 +112,7 @@ describe('rendering an unsafe machine config', () => {
       });
     });
 
-    it('refuses a worker that has a typed issuing CA', () => {
+    it('refuses a worker that has an issuingCA in KubeAPIServerCAConfig', () => {
       const typed = aMachineConfig({ material: before, shape: 'typed' });
       const document = typed.split(/^---\n/m).find((each) => each.includes('kind: KubeAPIServerCAConfig')) ?? '';
       const config = aMachineConfig({ material: before, shape: 'typed', role: 'worker' }).replace(
@@ -160,13 +160,13 @@ describe('rendering an unsafe machine config', () => {
     });
 
     it.each(['v1.14.0', '1.14.1', 'v1.14', 'v1.15.0-alpha.1', 'v1.14.1+x', 'v2.0.0', 'v10.0.0'])(
-      'accepts typed documents on Talos %s',
+      'accepts typed documents from Talos 1.14 on: %s',
       (version) => {
         expect(refusal(aMachineConfig({ material: before, shape: 'typed' }), talos(), version)).toBeUndefined();
       },
     );
 
-    it.each(['v1.13.9', '0.99', 'v1.9', 'v1.1.14'])('refuses typed documents on Talos %s', (version) => {
+    it.each(['v1.13.9', '0.99', 'v1.9', 'v1.1.14'])('refuses typed documents before Talos 1.14: %s', (version) => {
       expect(refusal(aMachineConfig({ material: before, shape: 'typed' }), talos(), version)?.kind).toBe(
         'needs-newer-talos',
       );
@@ -207,7 +207,7 @@ describe('rendering an unsafe machine config', () => {
   });
 
   describe('changes made outside the rotation', () => {
-    it('reports a secret that is neither old nor new as Foreign (no stage), with the found and expected values', () => {
+    it('reports that no stage matches (Foreign) if a secret is neither the old nor the new secret of the rotation', () => {
       const foreign = aMachineConfig({ material: other, shape: 'typed' });
       const id = (fingerprint: string | undefined) => `sha256:${fingerprint?.slice(0, 16)}`;
 
@@ -240,7 +240,7 @@ describe('rendering an unsafe machine config', () => {
       );
     });
 
-    it('refuses two changes for the same target', () => {
+    it('refuses a request that lists the same rotation target twice', () => {
       expect(refusal(aMachineConfig({ material: before }), [...talos(), ...talos()])).toEqual({
         kind: 'bad-change',
         field: undefined,
@@ -250,7 +250,7 @@ describe('rendering an unsafe machine config', () => {
   });
 
   describe('drift', () => {
-    it('names every field that differs, with fingerprints and without key bytes', () => {
+    it('names every field that differs from the expected stage, with fingerprints instead of key bytes', () => {
       const config = aMachineConfig({ material: before, shape: 'typed' });
 
       const items = drift(config, changes, 'Issuing');
@@ -325,7 +325,7 @@ describe('rendering an unsafe machine config', () => {
     });
   });
 
-  it('includes no key in the serialized view of a config', () => {
+  it('leaves private keys and encryption keys out of the JSON summary of a config', () => {
     const config = aMachineConfig({ material: before });
     const view = JSON.stringify(readMachineConfig(config));
 

@@ -36,7 +36,7 @@ describe('writing an encryption layout (rules, providers and keys) into a machin
       }),
     ],
     ['flow style', withEncryptionRules(typed, [{ resources, providers: [{ identity: {} }] }])],
-  ])('applies a series of encryption layouts to a config with %s', (_style, first) => {
+  ])('gives a config from which the same layout is read back: %s', (_style, first) => {
     let config = first;
     for (const layout of LAYOUTS) {
       config = renderLayout(config, layout, 'cp1');
@@ -45,12 +45,12 @@ describe('writing an encryption layout (rules, providers and keys) into a machin
     }
   });
 
-  it('leaves the other documents as they are', () => {
+  it('changes no document except KubeEtcdEncryptionConfig', () => {
     for (const layout of LAYOUTS) expect(withoutRules(renderLayout(typed, layout, 'cp1'))).toEqual(withoutRules(typed));
   });
 
   it.each(['\n', '\r\n'] as const)(
-    'moves keys back to the legacy fields when they can express the layout again (%j)',
+    'moves keys from KubeEtcdEncryptionConfig back to the legacy fields once the layout fits those fields (%j)',
     (eol) => {
       const single = aMachineConfig({ material, style: { ...PLAIN_STYLE, eol } });
       const [key2, key1] = [
@@ -92,7 +92,7 @@ describe('writing an encryption layout (rules, providers and keys) into a machin
     }
   });
 
-  it('refuses to change the resources of a rule', () => {
+  it('refuses to change which Kubernetes resources a rule encrypts', () => {
     expect(() => renderLayout(typed, [{ resources: ['configmaps'], ciphers: [box] }], 'cp1')).toThrow(
       'not those of this rotation',
     );

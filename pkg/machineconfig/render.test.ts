@@ -185,7 +185,7 @@ describe('rendering each rotation stage', () => {
       ['Accepting', ['old', 'new']],
       ['Issuing', ['new', 'old']],
       ['Dropping', ['new']],
-    ] as const)('writes the CAs of stage %s to the legacy field, with the key of the first CA', (stage, order) => {
+    ] as const)('writes the CAs of stage %s to cluster.aggregatorCA, with the issuing CA key', (stage, order) => {
       const cas = order.map((which) => (which === 'old' ? before : after).aggregator);
       const at = rendered('kubernetes-aggregator', stage, {});
 
@@ -207,7 +207,7 @@ describe('rendering each rotation stage', () => {
         ),
       );
 
-    it('puts the new key second, then first, then alone in a typed config', () => {
+    it('lists the new key after the old key in Accepting, before it in Issuing, and alone in Dropping', () => {
       const at = (stage: RenderStage) => keysAt(rendered('etcd-encryption', stage, { shape: 'typed' }));
 
       expect(at('Accepting')).toEqual([['secretbox key2', 'secretbox key3', 'identity']]);
@@ -238,7 +238,7 @@ describe('rendering each rotation stage', () => {
       secretbox: { keys: keys.map(({ name, secret }) => ({ name, secret: secret.expose() })) },
     });
 
-    it('updates every rule that has the old key, and keeps the order of its other providers', () => {
+    it('replaces the old key in every encryption rule that has it, without reordering the kms and identity providers', () => {
       const kms = { kms: { apiVersion: 'v2', name: 'vault', endpoint: 'unix:///kms.sock', timeout: '3s' } };
       const config = withRules([
         { resources: ['secrets', 'configmaps'], providers: [secretbox(before.encryption), kms, { identity: {} }] },
@@ -262,7 +262,7 @@ describe('rendering each rotation stage', () => {
       expect(documentsOf(at('Dropping')).KubeEtcdEncryptionConfig.config.resources[0].providers[1]).toEqual(kms);
     });
 
-    it('adds a separate provider entry when the new key uses another provider', () => {
+    it('adds a separate provider entry when the old key is aescbc and the new key is secretbox', () => {
       const aescbc = createEncryptionKey('aescbc', 'key1');
       const config = withRules([
         {
@@ -285,7 +285,7 @@ describe('rendering each rotation stage', () => {
       expect(passed).toBe(stages[2]);
     });
 
-    it('refuses a new key with the name of the old key, and an old key that is not the write key', () => {
+    it('refuses to reuse the name of the old key, or to rotate a key that only decrypts', () => {
       const twin = createEncryptionKey('secretbox', 'key2');
       const reading = createEncryptionKey('aescbc', 'key1');
       const config = withRules([
@@ -374,7 +374,7 @@ describe('rendering each rotation stage', () => {
     expect(text).toBe(lines.join('\n'));
   });
 
-  it('the order of the changes makes no difference', () => {
+  it('gives the same config in whatever order the rotation targets are listed', () => {
     const config = aMachineConfig({ material: before });
     const turned = changes.toReversed();
 
@@ -384,7 +384,7 @@ describe('rendering each rotation stage', () => {
     expect(drift(config, turned, 'Dropping')).toEqual(drift(config, changes, 'Dropping'));
   });
 
-  it('stageOf reads back each stage that was rendered', () => {
+  it('gives a config that is then detected as being at the rendered stage', () => {
     const config = aMachineConfig({ material: before, shape: 'typed' });
 
     for (const one of changes) {

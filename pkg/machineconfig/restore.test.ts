@@ -19,15 +19,15 @@ function restore(config: string, keep: 'old' | 'new', drop: 'old' | 'new'): stri
   );
 }
 
-describe.each(['controlplane', 'worker'] as const)('replacing revoked CAs in the config of a %s', (role) => {
-  it.each(['legacy', 'typed'] as const)('gives a %s config that missed a rotation the new CAs', (shape) => {
+describe.each(['controlplane', 'worker'] as const)('replacing revoked CAs in a machine config (%s)', (role) => {
+  it.each(['legacy', 'typed'] as const)('writes the new CAs into a %s config that missed a rotation', (shape) => {
     const stale = aMachineConfig({ material, role, shape });
 
     expect(restore(stale, 'new', 'old')).toBe(renderStage(stale, changes, 'Dropping', options));
     expect(restore(stale, 'old', 'new')).toBe(stale);
   });
 
-  it.each(['Accepting', 'Issuing'] as const)('reverts a rotation that was abandoned in stage %s', (stage) => {
+  it.each(['Accepting', 'Issuing'] as const)('restores the old CAs after a rotation was abandoned (in %s)', (stage) => {
     const original = aMachineConfig({ material, role, shape: 'typed' });
 
     const restored = restore(renderStage(original, changes, stage, options), 'old', 'new');

@@ -10,13 +10,13 @@ beforeAll(async () => {
 
 const plain = () => aMachineConfig({ material });
 
-describe('the role in a machine config', () => {
+describe('reading the node role from a machine config', () => {
   it.each([
     ['controlplane', 'controlplane'],
     ['init', 'controlplane'],
     ['worker', 'worker'],
     ['join', 'worker'],
-  ] as const)('is read from machine.type %s as %s', (type, role) => {
+  ] as const)('maps machine.type to controlplane or worker: %s gives %s', (type, role) => {
     const config = aMachineConfig({ material, role }).replace(`type: ${role}`, `type: ${type}`);
 
     expect(readMachineConfig(config).role).toBe(role);
@@ -43,7 +43,7 @@ describe('the role in a machine config', () => {
       '    controlPlane: hello\n',
       'cluster.controlPlane: expected fields',
     ],
-  ])('is not read from a config with %s, and the error names the field', (_what, from, to, message) => {
+  ])('fails on a malformed config, and names the field: %s', (_what, from, to, message) => {
     const config = plain().replace(from, to);
     expect(config).not.toBe(plain());
 

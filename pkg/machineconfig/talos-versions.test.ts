@@ -2,7 +2,7 @@ import { globSync, readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { TALOS_FEATURES, talosHas, talosLacks } from './talos-versions.ts';
 
-it('lists every call and resource type of the Talos client in the feature table', () => {
+it('the table of features by Talos version lists every API call and resource type that the Talos client uses', () => {
   const source = globSync(`${import.meta.dirname}/../talos/**/*.ts`)
     .filter((path) => !path.endsWith('.test.ts'))
     .map((path) => readFileSync(path, 'utf8'))

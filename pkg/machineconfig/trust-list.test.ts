@@ -19,7 +19,7 @@ describe('replacing an old PEM block with a new one in a list of accepted CAs', 
     ['removes a duplicate of the new block', [[newer], [newer, other]], [['new'], ['other']], []],
     ['replaces two old blocks with one new block', [[older], [older]], [['new'], []], []],
     ['replaces a block inside a multi-block entry', [[other, older, another]], [['other', 'new', 'another']], []],
-  ])('%s', (_what, entries, expected, added) => {
+  ])('lists the new block exactly once: %s', (_what, entries, expected, added) => {
     expect(ids(withBlock(entries, newer, older))).toEqual({ entries: expected, added });
   });
 
@@ -32,7 +32,7 @@ describe('replacing an old PEM block with a new one in a list of accepted CAs', 
 });
 
 describe('removing PEM blocks from a list of accepted CAs', () => {
-  it('keeps the other blocks, and leaves emptied entries for the caller to remove', () => {
+  it('removes only the given blocks, and leaves emptied list entries in place', () => {
     expect(ids(withoutBlocks([[older], [other, newer], [another]], [older, newer]))).toEqual({
       entries: [[], ['other'], ['another']],
       added: [],
@@ -47,11 +47,11 @@ describe('ordering the PEM blocks of a list of accepted CAs so that the issuing 
     ['keeps blocks that are already in order', [[newer], [older]], [['new'], ['old']], []],
     ['removes a duplicate block', [[older], [newer], [older]], [['new'], ['old'], []], []],
     ['adds both blocks if neither is listed', [[other]], [['other']], ['new', 'old']],
-  ])('%s', (_what, entries, expected, added) => {
+  ])('lists the new CA before the old CA, once each: %s', (_what, entries, expected, added) => {
     expect(ids(inOrder(entries, newer, older))).toEqual({ entries: expected, added });
   });
 
-  it('puts the new block in the position of the removed one', () => {
+  it('puts the new CA in the position of the old CA when the old CA is dropped', () => {
     expect(ids(inOrder([[older], [other], [newer]], newer, undefined, older))).toEqual({
       entries: [['new'], ['other'], []],
       added: [],

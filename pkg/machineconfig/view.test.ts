@@ -85,7 +85,7 @@ describe('the parsed summary of a control plane config', () => {
     expect(readMachineConfig(config).role).toBe('controlplane');
   });
 
-  it('has the shape mixed if one secret is in a legacy field and another is in a typed document', () => {
+  it('reports the config format as "mixed" if one secret is in a legacy field and another is in a typed document', () => {
     const typed = aMachineConfig({ material, shape: 'typed' });
     const fields = /^---\nkind: KubeAggregatorCAConfig\n[\s\S]*?(?=^---\n)/m;
     const list = `acceptedCAs: [{crt: ${base64(owners.certificate.pem)}}]`;
@@ -193,7 +193,7 @@ describe('the parsed summary of a control plane config', () => {
     expect(shown(readMachineConfig(config).kubernetes)).toMatchObject({ hasKey: false, keyFingerprint: undefined });
   });
 
-  it('prefers the legacy cluster ID, but the name and endpoint from KubeClusterConfig', () => {
+  it('takes the cluster ID from v1alpha1, but the name and endpoint from KubeClusterConfig, when each is set twice', () => {
     const config = `${aMachineConfig({ material, shape: 'mixed' })}---
 apiVersion: v1alpha1
 kind: KubeClusterConfig

@@ -65,7 +65,7 @@ function staying({ shape }: Writing): Change[] {
 }
 
 describe.each(WRITINGS)('a machine config (%s)', (_how, writing) => {
-  it('reaches each rendered stage without drift, and rendering it again changes nothing', () => {
+  it('has no drift after each rotation stage is rendered, and is unchanged by rendering the same stage twice', () => {
     let text = written(writing, before);
     for (const stage of STAGES) {
       text = renderStage(text, changes, stage, TALOS);
@@ -80,7 +80,7 @@ describe.each(WRITINGS)('a machine config (%s)', (_how, writing) => {
     }
   });
 
-  it('ends up byte for byte as if it had been generated from the new secrets', () => {
+  it('is byte for byte the same after a rotation as a config generated from the new secrets', () => {
     const wanted = staying(writing).filter(({ target }) => target !== 'etcd-encryption');
     const { encryption } = before;
     const kept =
@@ -93,7 +93,7 @@ describe.each(WRITINGS)('a machine config (%s)', (_how, writing) => {
     expect(passed === expected || writing.style?.hasLastNewline === false).toBe(true);
   });
 
-  it('is restored byte for byte when a change is rolled back', () => {
+  it('is restored byte for byte when a rotation is rolled back', () => {
     const wanted = staying(writing);
     const undo = wanted.map((change) => ({ ...change, old: change.new, new: change.old }) as Change);
     const config = written(writing, before);
@@ -105,7 +105,7 @@ describe.each(WRITINGS)('a machine config (%s)', (_how, writing) => {
     }
   });
 
-  it('keeps its unrelated lines in every stage', () => {
+  it('keeps its unrelated lines in every stage of a rotation', () => {
     const theirs = (text: string) =>
       text.split(/\r?\n/).filter((line) => /kept|certSANs|token|kubelet|hostname/.test(line));
     const config = written(writing, before);

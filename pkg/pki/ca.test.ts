@@ -20,7 +20,7 @@ const TALOS: readonly (readonly [CaTarget, subject: string, algorithm: string, l
 
 describe('creating a CA', () => {
   for (const [target, subject, algorithm, label] of TALOS) {
-    it(`for ${target} follows the profile of Talos, as @peculiar/x509 reads it`, async () => {
+    it(`gives a ${target} CA the subject, validity and extensions that Talos would give it`, async () => {
       const { certificate, key } = await aCa(target);
 
       const second = new x509.X509Certificate(certificate.pem);
@@ -51,7 +51,7 @@ describe('creating a CA', () => {
     });
   }
 
-  it('draws 16 bytes for the serial number and 20 for the key identifier, unrelated to the key', async () => {
+  it('uses 16 random bytes as the serial number and 20 random bytes as the subject key identifier', async () => {
     const asked: number[] = [];
     const random = (count: number) => {
       asked.push(count);
@@ -105,7 +105,7 @@ describe('creating a CA', () => {
     ['ecdsa-p521', { name: 'ECDSA', hash: { name: 'SHA-512' } }],
     ['rsa-2048', { name: 'RSASSA-PKCS1-v1_5', hash: { name: 'SHA-512' } }],
   ] as const) {
-    it(`uses ${algorithm} when requested`, async () => {
+    it(`uses the requested key algorithm (${algorithm})`, async () => {
       const { certificate, key } = await aCa('kubernetes', { algorithm });
 
       expect(certificate.algorithm).toBe(algorithm);
@@ -134,7 +134,7 @@ describe('the key algorithm for a replacement CA', () => {
     expect(successorAlgorithm({ algorithm })).toBe(expected);
   });
 
-  it.each(['ml-dsa-65', 'rsa-8192', 'ed448'])('is refused for a key of the type %s', (name) => {
+  it.each(['ml-dsa-65', 'rsa-8192', 'ed448'])('cannot be chosen if the current key type is unsupported: %s', (name) => {
     expect(() => successorAlgorithm({ algorithm: `other:${name}` })).toThrow(`a key of the type ${name},`);
   });
 });

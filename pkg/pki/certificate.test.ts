@@ -63,7 +63,7 @@ describe('reading a certificate that Talos made', () => {
     });
   });
 
-  it('keeps the text as it was written', () => {
+  it('keeps the original PEM text', () => {
     const [begin, ...rest] = os.trimEnd().split('\n');
     const end = rest.pop();
     const unusual = `${begin}\n${rest.join('')}\n${end}`;
@@ -146,13 +146,13 @@ describe('the algorithm of a key', () => {
     ['other:secp256k1', generateKeyPairSync('ec', { namedCurve: 'secp256k1' }).publicKey],
     ['ed25519', generateKeyPairSync('ed25519').publicKey],
     ['other:ed448', generateKeyPairSync('ed448').publicKey],
-  ])('is detected as %s', (name, key) => {
+  ])('is detected from the public key, with its size or curve: %s', (name, key) => {
     expect(algorithmOf(key)).toBe(name);
   });
 });
 
 describe('reading a PEM certificate bundle', () => {
-  it('gives every certificate in order and writes the same bytes', () => {
+  it('returns the certificates in order, so that writing them back gives the original text', () => {
     const text = os + aggregator + etcd + kubernetes;
 
     const read = parseCertificates(text);
@@ -161,7 +161,7 @@ describe('reading a PEM certificate bundle', () => {
     expect(writeCertificates(read)).toBe(text);
   });
 
-  it('writes a newline after every block, also where the last one was missing', () => {
+  it('ends every block with a newline when the bundle is written back, even if the input had no final newline', () => {
     const read = [...parseCertificates(os.trimEnd()), ...parseCertificates(etcd.trimEnd())];
 
     expect(writeCertificates(read)).toBe(os + etcd);
@@ -209,7 +209,7 @@ describe('reading a PEM certificate bundle', () => {
     ],
   };
   for (const [what, [text, message, kind]] of Object.entries(refused)) {
-    it(`refuses ${what}`, () => {
+    it(`refuses an invalid bundle and explains why: ${what}`, () => {
       expect(() => parseCertificates(text, 'ca.crt')).toThrow(
         expect.objectContaining({ name: 'PkiError', kind, message }),
       );
@@ -233,14 +233,14 @@ describe('reading a PEM certificate bundle', () => {
   });
 });
 
-describe('comparing bundles', () => {
+describe('comparing a list of certificates with the expected list', () => {
   const [a, b, c] = [os, kubernetes, etcd].map((text) => parseCertificate(text)) as [
     ReturnType<typeof parseCertificate>,
     ReturnType<typeof parseCertificate>,
     ReturnType<typeof parseCertificate>,
   ];
 
-  it('names what is missing, unexpected and repeated', () => {
+  it('reports the missing, unexpected and repeated certificates', () => {
     expect(compareBundles([a, b], [c, b, c])).toEqual({
       missing: [a],
       unexpected: [c, c],
@@ -249,18 +249,18 @@ describe('comparing bundles', () => {
     });
   });
 
-  it('reports a duplicate only as repeated', () => {
+  it('reports a second copy of an expected certificate as repeated, not as unexpected', () => {
     expect(compareBundles([a], [a, a])).toEqual({ missing: [], unexpected: [], repeated: [a], reordered: false });
   });
 
-  it('detects reordering among the certificates that both bundles have', () => {
+  it('detects reordering among the certificates that are in both lists', () => {
     expect(compareBundles([a, b], [b, a]).reordered).toBe(true);
     expect(compareBundles([a, b], [b, c, a]).reordered).toBe(true);
     expect(compareBundles([a, b, c], [b, a, c]).reordered).toBe(true);
     expect(compareBundles([a, b, c], [a, c]).reordered).toBe(false);
   });
 
-  it('treats bundles as equal only if they have the same certificates in the same order', () => {
+  it('treats the lists as equal only if they have the same certificates in the same order', () => {
     expect(sameBundle([a, b], [parseCertificate(os.trimEnd()), b])).toBe(true);
     expect(sameBundle([a, b], [b, a])).toBe(false);
     expect(sameBundle([a, b], [a, c])).toBe(false);
@@ -268,7 +268,7 @@ describe('comparing bundles', () => {
     expect(sameBundle([a, a], [a])).toBe(false);
   });
 
-  it('detects a subset in any order', () => {
+  it('detects that one list is a subset of the other, in any order', () => {
     expect(isSubset([c, a], [a, b, c])).toBe(true);
     expect(isSubset([], [a])).toBe(true);
     expect(isSubset([a, b], [a])).toBe(false);

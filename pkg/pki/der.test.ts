@@ -19,7 +19,7 @@ describe('reading DER', () => {
     expect(readDer(longer)[0]?.content).toHaveLength(256);
   });
 
-  it('reads the values inside a constructed one', () => {
+  it('reads the child values of a constructed value', () => {
     expect(childrenOf(readDer(bytes('3006020101020102'))[0]).map(({ content }) => content[0])).toEqual([1, 2]);
   });
 
@@ -41,7 +41,7 @@ describe('reading DER', () => {
     ['a tag of several octets', '05001f8101', 'a multi-octet DER tag at offset 2'],
   ];
   for (const [what, hex, message] of refused) {
-    it(`refuses ${what} and reports the offset`, () => {
+    it(`refuses malformed input and reports the offset: ${what}`, () => {
       expect(() => readDer(bytes(hex))).toThrow(new RangeError(message));
     });
   }
@@ -52,7 +52,7 @@ describe('reading DER', () => {
     expect(readDer(long)[0]?.content).toHaveLength(2 ** 24);
   });
 
-  it('refuses a missing value', () => {
+  it('throws when asked for the children of a missing value', () => {
     expect(() => childrenOf(undefined)).toThrow('a DER value is missing');
   });
 });

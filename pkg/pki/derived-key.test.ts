@@ -7,7 +7,7 @@ const page = readFileSync(new URL('../../docs/reference/key-derivation.md', impo
 const [root = '', seed = ''] = page.match(/[0-9a-f]{64}/g) ?? [];
 const rootOf = (hex: string): Secret => Secret.of('derivation-root', Buffer.from(hex, 'hex').toString('base64'));
 
-it('derives the documented test vectors', () => {
+it('derives encryption keys from a root secret and seed that match the test vectors in the docs', () => {
   const rows = page.match(/^\| group-.*/gm) ?? [];
 
   expect(rows).toHaveLength(5);

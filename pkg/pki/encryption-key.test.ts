@@ -15,7 +15,7 @@ describe('an encryption key', () => {
     });
   }
 
-  it('takes its bytes from the given generator', () => {
+  it('is created from the bytes of the random number generator that the caller passes', () => {
     const key = createEncryptionKey('secretbox', 'key2', (count) => new Uint8Array(count).fill(7));
 
     expect(key.secret.expose()).toBe('BwcHBwcHBwcHBwcHBwcHBwcHBwcHBwcHBwcHBwcHBwc=');
@@ -36,7 +36,7 @@ describe('an encryption key', () => {
     ['aesgcm', 0, false],
   ];
   for (const [provider, count, accepted] of lengths) {
-    it(`for ${provider} ${accepted ? 'may' : 'must not'} have ${count} bytes`, () => {
+    it(`is checked for length: a ${provider} key ${accepted ? 'may' : 'must not'} have ${count} bytes`, () => {
       const parse = () => parseEncryptionKey(provider, 'key1', bytes(count));
 
       if (accepted) expect(parse().secret.expose()).toBe(bytes(count));
@@ -44,7 +44,7 @@ describe('an encryption key', () => {
     });
   }
 
-  it('can be parsed from a Secret, and stays redacted', () => {
+  it('can be parsed from a value in the redacting Secret wrapper, and still prints as redacted', () => {
     const secret = Secret.of('encryption-key', bytes(32));
 
     expect(parseEncryptionKey('secretbox', 'key1', secret).secret.equals(secret)).toBe(true);

@@ -59,7 +59,7 @@ describe('importing a CA as PEM', () => {
     });
   });
 
-  it('refuses a leaf, two certificates or a missing key, and says which', async () => {
+  it('refuses a leaf certificate, two certificates or a missing key, each with its own error message', async () => {
     const ca = await aCa('etcd');
     const leaf = await aLeaf(ca);
     const { pem } = ca.certificate;
@@ -96,7 +96,7 @@ describe('importing a CA as PKCS#12', () => {
     expect(imported.certificate).toEqual(ca.certificate);
   });
 
-  it('refuses a wrong passphrase, damage and another kind of file', async () => {
+  it('refuses a wrong passphrase, a damaged file and a file that is not PKCS#12', async () => {
     const ca = await aCa('kubernetes', { algorithm: 'rsa-2048' });
     const bytes = pkcs12(ca);
     const wrong = Secret.of('passphrase', 'open barley');

@@ -20,7 +20,7 @@ const KEY_ENCIPHERMENT = 4;
 const CLIENT = '1.3.6.1.5.5.7.3.2';
 const SERVER = '1.3.6.1.5.5.7.3.1';
 
-describe('issuing a leaf', () => {
+describe('issuing a leaf certificate', () => {
   it('sets the authority key identifier from the CA, but no subject key identifier or constraints', async () => {
     const ca = await aCa('etcd');
 
@@ -38,7 +38,7 @@ describe('issuing a leaf', () => {
     expect(keyFits(certificate, key)).toBe(true);
   });
 
-  it('leaves the authority key identifier out where the CA has none', async () => {
+  it('omits the authority key identifier if the CA has no subject key identifier', async () => {
     const ca = await anOddCertificate({ subjectKeyId: false });
 
     const { certificate } = await aLeaf(ca);
@@ -46,7 +46,7 @@ describe('issuing a leaf', () => {
     expect(readX509(certificate.der).authorityKeyId).toBeUndefined();
   });
 
-  it("repeats the CA's name byte by byte, whatever its encoding", async () => {
+  it("copies the CA's subject into the issuer field byte for byte, whatever its encoding", async () => {
     const name = new x509.Name([{ O: [{ utf8String: 'etcd' }] }, { CN: ['Müller, "the" CA'] }]);
     const ca = await anOddCertificate({ subject: name as unknown as string });
 
@@ -103,14 +103,14 @@ describe('issuing a leaf', () => {
     expect((await aLeaf(ca, { backdateMs: 10_000 })).certificate.notBefore).toBe(MADE_AT - 10_000);
   });
 
-  it('lasts 24 hours unless asked otherwise, and never longer than its CA', async () => {
+  it('sets a lifetime of 24 hours by default, and never beyond the expiry of the CA', async () => {
     const ca = await aCa('talos', { validityMs: 48 * HOUR });
 
     expect((await aLeaf(ca)).certificate.notAfter).toBe(MADE_AT + 24 * HOUR);
     expect((await aLeaf(ca, { validityMs: 8_760 * HOUR })).certificate.notAfter).toBe(MADE_AT + 48 * HOUR);
   });
 
-  it('signs with an expired CA if anySigner is set, and caps the validity at that of the CA', async () => {
+  it('signs with an expired CA if the anySigner option is set, and gives the leaf the expiry time of that CA', async () => {
     const expired = await aCa('talos', { now: MADE_AT - 20 * 365 * 86_400_000 });
 
     const { certificate } = await aLeaf(expired, { anySigner: true });
@@ -196,7 +196,7 @@ const PROFILES: readonly (readonly [string, LeafProfile, string, number, string[
 
 describe('leaf certificate profiles', () => {
   for (const [who, profile, subject, keyUsages, extended, hours] of PROFILES) {
-    it(`gives ${who} the subject ${subject} and the expected usages and lifetime`, async () => {
+    it(`set the subject, key usages and lifetime for each kind of certificate: ${who} (${subject})`, async () => {
       const { certificate } = await issueLeaf(await aCa('etcd'), profile);
 
       const second = new x509.X509Certificate(certificate.pem);
@@ -208,7 +208,7 @@ describe('leaf certificate profiles', () => {
     });
   }
 
-  it('puts several admin roles in one set, in DER order, as Go does', async () => {
+  it('put the roles of a Talos admin certificate in one DER-sorted set of subject organizations, as Go does', async () => {
     const profile = talosAdminProfile({ now: MADE_AT, roles: ['os:reader', 'os:operator', 'os:admin', 'os:backup'] });
 
     const { certificate } = await issueLeaf(await aCa('talos'), profile);
@@ -218,7 +218,7 @@ describe('leaf certificate profiles', () => {
     ]);
   });
 
-  it('sorts a UTF8String role before a PrintableString role of the same length', async () => {
+  it('sort a UTF8String role before a PrintableString role of the same length in the subject', async () => {
     const { certificate } = await issueLeaf(
       await aCa('talos'),
       talosAdminProfile({ now: MADE_AT, roles: ['b-', 'z_'] }),

@@ -64,7 +64,7 @@ describe('linting a CA rotation', () => {
     ]);
   });
 
-  it('refuses the old CA as the new one', async () => {
+  it('refuses a new CA that is identical to the old CA', async () => {
     const ca = await aCa('kubernetes');
     const { fingerprint } = ca.certificate;
 
@@ -76,7 +76,7 @@ describe('linting a CA rotation', () => {
     ]);
   });
 
-  it('refuses a new certificate for the old key', async () => {
+  it('refuses a new CA that reuses the private key of the old CA', async () => {
     const keys = await oddKeys();
     const old = await anOddCertificate({ keys, subjectKeyId: '11'.repeat(20) });
     const fresh = await anOddCertificate({ keys, subjectKeyId: '22'.repeat(20) });
@@ -90,7 +90,7 @@ describe('linting a CA rotation', () => {
     ]);
   });
 
-  it('refuses the same serial number', async () => {
+  it('refuses a new CA that has the serial number of the old CA', async () => {
     const old = await anOddCertificate({ serial: '2a2a2a2a2a2a2a2a', subjectKeyId: '11'.repeat(20) });
     const fresh = await anOddCertificate({ serial: '2a2a2a2a2a2a2a2a', subjectKeyId: '22'.repeat(20) });
 
@@ -101,7 +101,7 @@ describe('linting a CA rotation', () => {
     ]);
   });
 
-  it('refuses one new CA for two targets, whichever comes first', async () => {
+  it('refuses the same new CA for both etcd and Kubernetes, in whichever order they are listed', async () => {
     const shared = await anOddCertificate({ subject: 'O=shared' });
     const changes = [
       { target: 'etcd', old: await aCa('etcd'), new: shared },
@@ -148,7 +148,7 @@ describe('linting a CA rotation', () => {
     expect(lintRotation([{ target: 'etcd', old, new: await aCa('etcd') }], { ...AT, others })).toEqual([]);
   });
 
-  it('requires subject key identifiers if the subjects are equal, so that OpenSSL can tell the CAs apart', async () => {
+  it('requires subject key identifiers if the old and new CA share a subject, so that OpenSSL can tell them apart', async () => {
     const old = await aCa('etcd');
     const without = await anOddCertificate({ subjectKeyId: false });
     const elsewhere = await anOddCertificate({ subjectKeyId: false, subject: 'O=etcd-2' });

@@ -24,7 +24,7 @@ async function problemsOf(odd: OddOptions, overrides: Partial<LintCaOptions> = {
 }
 
 describe('linting a CA', () => {
-  it('accepts a CA with the Talos profile', async () => {
+  it('accepts a CA with the same certificate settings that Talos uses', async () => {
     for (const target of ['talos', 'kubernetes', 'etcd', 'kubernetes-aggregator'] as const) {
       expect(lintCa(await aCa(target), options())).toEqual([]);
     }
@@ -118,7 +118,7 @@ describe('linting a CA', () => {
     ],
   ];
   for (const [what, odd, expected] of refused) {
-    it(`refuses ${what}`, async () => {
+    it(`reports exactly the rule that an unsuitable certificate breaks: ${what}`, async () => {
       expect(await problemsOf(odd)).toEqual([expected]);
     });
   }
@@ -193,7 +193,7 @@ describe('linting a CA', () => {
     expect(problems[1]?.message).toMatch(/ has a negative serial number, which Go refuses$/);
   });
 
-  it('reports everything at once', async () => {
+  it('reports all problems of a certificate, not only the first', async () => {
     const problems = await problemsOf({ isCa: false, notAfter: MADE_AT - HOUR, keyUsages: 1, extendedKeyUsages: [] });
 
     expect(problems.map((text) => text.split(':')[0])).toEqual([

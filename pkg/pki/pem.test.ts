@@ -35,7 +35,7 @@ describe('reading PEM', () => {
     'empty lines around': `\n\n${block()}\n\n`,
   };
   for (const [what, text] of Object.entries(tolerated)) {
-    it(`tolerates ${what}, and writes it back in the common form`, () => {
+    it(`accepts and normalizes nonstandard formatting: ${what}`, () => {
       expect(parsePem(text).map((read) => read.text)).toEqual([
         '-----BEGIN CERTIFICATE-----\naGVsbG8gd29ybGQ=\n-----END CERTIFICATE-----\n',
       ]);
@@ -106,7 +106,7 @@ describe('reading PEM', () => {
     ],
   };
   for (const [what, [text, message]] of Object.entries(refused)) {
-    it(`refuses ${what}, naming the line`, () => {
+    it(`refuses malformed text and names the line: ${what}`, () => {
       expect(() => parsePem(text, 'ca.pem')).toThrow(
         expect.objectContaining({ name: 'PkiError', kind: 'invalid-pem', message }),
       );
@@ -140,7 +140,7 @@ describe('reading PEM', () => {
     expect(blocks.map(({ line }) => line)).toEqual([8]);
   });
 
-  it('never quotes a body, which may be a key', () => {
+  it('never quotes the content of a block in an error, because the content may be a private key', () => {
     const body = 'c2VjcmV0IGtleSBieXRlcw';
 
     const { problems } = scanPem(block('EC PRIVATE KEY', `${body}\n!${body}`) + block('EC PRIVATE KEY', body));

@@ -27,7 +27,7 @@ describe('a private key', () => {
     ['rsa-2048', 'RSA PRIVATE KEY'],
   ] as const;
   for (const [algorithm, label] of labels) {
-    it(`of ${algorithm} is written as ${label}, read back and usable`, async () => {
+    it(`is written with the PEM label for its algorithm, and can sign after it is read back (${algorithm}: ${label})`, async () => {
       const key = writePrivateKey(await generatePrivateKey(algorithm));
 
       expect(parsePem(key.expose()).map((block) => block.label)).toEqual([label]);
@@ -39,7 +39,7 @@ describe('a private key', () => {
       expect(verify(digest, Buffer.from('x'), createPublicKey(keyObjectOf(key)), signature)).toBe(true);
     });
 
-    it(`of ${algorithm} converts to PKCS#8, which Node accepts`, async () => {
+    it(`converts to PKCS#8, which Node.js accepts (${algorithm})`, async () => {
       const key = writePrivateKey(await generatePrivateKey(algorithm));
 
       const pkcs8 = toPkcs8(key);
@@ -51,7 +51,7 @@ describe('a private key', () => {
     });
   }
 
-  it('of an algorithm for which Talos has no label is written as PKCS#8', () => {
+  it('is written as PKCS#8 if Talos has no PEM label for its algorithm', () => {
     const text = writePrivateKey(generateKeyPairSync('ed448').privateKey).expose();
 
     expect(text).toMatch(/^-----BEGIN PRIVATE KEY-----\n/);
@@ -73,7 +73,7 @@ describe('a private key', () => {
     );
   });
 
-  it('has a SHA-256 fingerprint and keeps its public key when written', () => {
+  it('has a SHA-256 fingerprint and the same public key after it is encoded as PEM', () => {
     const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
     const certificateLike = publicKey.export({ type: 'spki', format: 'der' });
 
@@ -92,7 +92,7 @@ describe('a private key', () => {
   });
 });
 
-describe('reading a private key refuses', () => {
+describe('reading a private key', () => {
   const sec1 = generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey.export({ type: 'sec1', format: 'der' });
   const rsaPkcs8 = generateKeyPairSync('rsa', { modulusLength: 2048 }).privateKey.export({
     type: 'pkcs8',
@@ -135,7 +135,7 @@ describe('reading a private key refuses', () => {
     ],
   };
   for (const [what, [text, message]] of Object.entries(refused)) {
-    it(`${what}, without quoting it`, () => {
+    it(`refuses invalid input without quoting the input in the error: ${what}`, () => {
       let error: unknown;
       try {
         parsePrivateKey(Secret.of('private-key', text), 's.yaml');

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { parseCertificates, scanCertificates } from './index.ts';
 import { remembered } from './remember.ts';
 
-describe('the parse cache', () => {
+describe('the cache of parsed PEM text', () => {
   function counted(limit: number) {
     const reads: string[] = [];
     const read = remembered((text) => {

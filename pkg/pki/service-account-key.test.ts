@@ -8,7 +8,7 @@ import { createServiceAccountKey, parsePublicKeys, parseServiceAccountKey } from
 const invalid = (message: string) => expect.objectContaining({ name: 'PkiError', kind: 'invalid-key', message });
 
 describe('a service-account key', () => {
-  it('is RSA with 4096 bits, as PKCS#1 and under Talos labels, and node-forge reads the same key', async () => {
+  it('is created as a 4096-bit RSA key in PKCS#1 PEM, which node-forge can read and sign with', async () => {
     const key = await createServiceAccountKey();
 
     expect(parsePem(key.privateKey.expose()).map((block) => block.label)).toEqual(['RSA PRIVATE KEY']);

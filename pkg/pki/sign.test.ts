@@ -6,7 +6,7 @@ describe('signing a certificate', () => {
   it.each([
     ['other:secp256k1', generateKeyPairSync('ec', { namedCurve: 'secp256k1' }).privateKey],
     ['other:ed448', generateKeyPairSync('ed448').privateKey],
-  ])('is refused with a key of %s', async (algorithm, issuer) => {
+  ])('is refused if the CA key has an unsupported algorithm: %s', async (algorithm, issuer) => {
     const template = {
       subject: { cn: 'x' },
       issuer: { cn: 'x' },

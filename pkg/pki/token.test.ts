@@ -6,7 +6,7 @@ import { createServiceAccountKey } from './service-account-key.ts';
 import { claimsOf, isTokenOf, jwkFingerprint, signToken } from './token.ts';
 
 it.each(['rsa-2048', 'ecdsa-p256', 'ecdsa-p384'] as const)(
-  'recognizes only the tokens that a given %s key signed',
+  'matches a service-account token only to the %s key that signed it',
   async (algorithm) => {
     const key = await createServiceAccountKey({ algorithm });
     const other = await createServiceAccountKey({ algorithm: 'ecdsa-p256' });

@@ -6,7 +6,7 @@ import { verifyChain } from './verify.ts';
 const HOUR = 3_600_000;
 const AT = { now: MADE_AT + HOUR, usage: 'client' } as const;
 
-describe('verifying a leaf', () => {
+describe('verifying a leaf certificate', () => {
   for (const target of ['talos', 'kubernetes', 'etcd', 'kubernetes-aggregator'] as const) {
     it(`finds its issuer among two ${target} CAs of the same name, in either CA order`, async () => {
       const [old, fresh] = [await aCa(target), await aCa(target)];
@@ -18,7 +18,7 @@ describe('verifying a leaf', () => {
       }
     });
 
-    it(`refuses a leaf of the new ${target} CA where only the old one is trusted, and the other way round`, async () => {
+    it(`refuses a leaf from an untrusted ${target} CA that has the same name as the trusted CA`, async () => {
       const [old, fresh] = [await aCa(target), await aCa(target)];
 
       expect(verifyChain((await aLeaf(fresh)).certificate, [old.certificate], AT)).toMatchObject({
@@ -39,7 +39,7 @@ describe('verifying a leaf', () => {
     ['the right identifier in the leaf', '11'.repeat(20), '22'.repeat(20), '22'.repeat(20)],
   ] as const;
   for (const [what, oldId, freshId, authorityKeyId] of identifiers) {
-    it(`finds its issuer among two CAs, given ${what}, in either CA order`, async () => {
+    it(`finds the issuer among two trusted CAs in either order, whatever their key identifiers: ${what}`, async () => {
       const { old, fresh, leaf } = await oddPair(oldId, freshId, authorityKeyId);
 
       for (const roots of bothOrders(old, fresh)) {
@@ -52,7 +52,7 @@ describe('verifying a leaf', () => {
     ['is that of the other CA', '11'.repeat(20)],
     ['was computed from the key', '33'.repeat(20)],
   ] as const) {
-    it(`trusts a leaf whose authority key identifier ${what}, with a caution, in either CA order`, async () => {
+    it(`accepts a mismatched authority key identifier (one that ${what}), but warns that OpenSSL refuses the leaf`, async () => {
       const { old, fresh, leaf } = await oddPair('11'.repeat(20), '22'.repeat(20), authorityKeyId);
 
       for (const roots of bothOrders(old, fresh)) {
@@ -78,7 +78,7 @@ describe('verifying a leaf', () => {
     });
   });
 
-  it('trusts nothing without a CA', async () => {
+  it('refuses the leaf if the list of trusted CAs is empty', async () => {
     const leaf = (await aLeaf(await aCa('etcd'))).certificate;
 
     expect(verifyChain(leaf, [], AT)).toEqual({
@@ -232,7 +232,7 @@ describe('verifying a leaf', () => {
     expect(verifyChain(leaf, [lapsed], AT)).toMatchObject({ reason: 'expired' });
   });
 
-  it('prefers the certificate of a renewed CA whose key identifier matches the leaf, in either CA order', async () => {
+  it('picks the CA certificate whose key identifier the leaf names when two trusted CA certificates share a key', async () => {
     const keys = await oddKeys();
     const one = (await anOddCertificate({ keys, subjectKeyId: '11'.repeat(20) })).certificate;
     const two = (await anOddCertificate({ keys, subjectKeyId: '22'.repeat(20) })).certificate;

@@ -30,7 +30,7 @@ describe('parseYaml', () => {
     ['a code fence', () => '```yaml\na: 1\n```', 'starts with a Markdown code fence'],
     ['a non-breaking space', () => 'a:\u00A01\nb: 2', 'has a non-breaking space after a colon at line 1'],
     ['a bad merge key', () => '<<: 1', 'a merge key does not refer to a mapping'],
-  ])('refuses %s', (_name, text, message) => {
+  ])('refuses oversized or malformed YAML and explains why: %s', (_name, text, message) => {
     expect(() => parseYaml(text())).toThrow(message);
   });
 
@@ -45,23 +45,23 @@ describe('parseYaml', () => {
   });
 });
 
-describe('decodeText', () => {
+describe('converting between file bytes and text', () => {
   it.each([
     ['utf-8', 'efbbbfc3a9'],
     ['utf-16le', 'fffee900'],
     ['utf-16be', 'feff00e9'],
-  ] as const)('reads and writes %s', (encoding, hex) => {
+  ] as const)('decodes and encodes text that has a byte order mark: %s', (encoding, hex) => {
     expect(decodeText(Buffer.from(hex, 'hex'))).toBe('\uFEFFé');
     expect(Buffer.from(encodeText('\uFEFFé', encoding)).toString('hex')).toBe(hex);
   });
 
-  it.each(['61e962', '61006200'])('refuses the bytes %s, as talosctl does', (hex) => {
+  it.each(['61e962', '61006200'])('refuses Latin-1, and UTF-16 without a BOM, as talosctl does: %s', (hex) => {
     expect(() => decodeText(Buffer.from(hex, 'hex'))).toThrow('Save it as UTF-8');
   });
 });
 
-describe('editYaml', () => {
-  it.each(['true', '1.10', 'x: y # z', 'two\nlines', ''])('keeps the value %j as a string', (value) => {
+describe('setting a value in YAML text', () => {
+  it.each(['true', '1.10', 'x: y # z', 'two\nlines', ''])('writes strings that read back unchanged: %j', (value) => {
     expect(parseYaml(editYaml('a: old\n', [{ path: ['a'], value }]))).toEqual({ a: value });
   });
 
@@ -71,7 +71,7 @@ describe('editYaml', () => {
     );
   });
 
-  it('does not change an alias of the edited mapping', () => {
+  it('keeps the old value at an alias when the anchored mapping is edited', () => {
     const edited = editYaml('a: &shared {key: old}\nb: *shared\n', [{ path: ['a', 'key'], value: 'new' }]);
 
     expect(parseYaml(edited)).toEqual({ a: { key: 'new' }, b: { key: 'old' } });

@@ -8,14 +8,14 @@ const conditions = Object.entries({ Ready: 'True', Healthy: 'True', Drifted: 'Fa
   ([type, status]) => ({ type, status, reason: '', message: '', lastTransitionTime: observedAt }),
 );
 
-it('trusts a TalosCluster status until its staleAt time', () => {
+it('treats a TalosCluster status as current until its staleAt time, and as stale afterwards', () => {
   const status = { observedAt, staleAt: new Date(after(120)).toISOString(), conditions, findings: [] };
 
   expect(believedStatus({ metadata, status }, after(120))).toEqual({ conditions, findings: [] });
   expect(believedStatus({ metadata, status }, after(121)).stale).toBeDefined();
 });
 
-it('keeps only the faults of a stale status, and reports its age as a finding', () => {
+it('sets the healthy conditions of a stale TalosCluster status to Unknown, and adds a finding about its age', () => {
   const drift = { kind: 'Drift', message: 'w1 differs' };
   const believed = believedStatus({ metadata, status: { observedAt, conditions, findings: [drift] } }, after(13));
 
@@ -23,7 +23,7 @@ it('keeps only the faults of a stale status, and reports its age as a finding', 
   expect(believed.findings).toEqual([{ kind: 'Unreadable', message: expect.stringContaining(observedAt) }, drift]);
 });
 
-it('reports a cluster that no controller has read since its registration', () => {
+it('reports a finding for a TalosCluster that still has no status some time after it was created', () => {
   expect(believedStatus({ metadata }, after(1)).findings).toBeUndefined();
   expect(believedStatus({ metadata }, after(13)).findings).toHaveLength(1);
 });

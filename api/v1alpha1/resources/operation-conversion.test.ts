@@ -10,7 +10,7 @@ const accepting: OperationStatus = {
   caRotation: { ...pendingStatus().caRotation, applied },
 };
 
-it('shows apiServerInstances and appliedAt for the current stage only', () => {
+it('leaves apiServerInstances and appliedAt out of a TalosOperation status once the rotation moves to the next stage', () => {
   expect(statusForResource(accepting, appliedAt).caRotation).toMatchObject({
     apiServerInstances: { cp1: 'c1' },
     appliedAt,
@@ -22,7 +22,7 @@ it.each([
   ['ca-rotation', 'CARotation'],
   ['CARotation', 'CARotation'],
   ['key-rotation', 'KeyRotation'],
-])('converts a TalosOperation of type %s to the type %s, and keeps its stored status', (type, expected) => {
+])('normalizes spec.type (%s to %s) and keeps the status when it reads a TalosOperation', (type, expected) => {
   const { spec, status } = operationFromResource({
     apiVersion: API_VERSION,
     kind: 'TalosOperation',

@@ -43,7 +43,7 @@ describe('rotating the etcd encryption key in a config', () => {
   const render = (config: string, stage: RenderStage, changes = [change()]) =>
     renderStage(config, changes, stage, TALOS);
 
-  it('reports the stage that all rules share, or no stage (Foreign) if they differ', () => {
+  it('reports the stage that all encryption rules are at, or no stage (Foreign) if they are at different stages', () => {
     const [old, fresh] = [before.encryption, after.encryption];
 
     expect(stageOf(withRules([entry(old)], [entry(old)]), change())).toBe('Before');
@@ -57,7 +57,7 @@ describe('rotating the etcd encryption key in a config', () => {
     });
   });
 
-  it.each(['old', 'new'] as const)('matches no stage if a different secret has the name of the %s key', (which) => {
+  it.each(['old', 'new'] as const)('finds no matching stage if an unknown key is named like the %s key', (which) => {
     const { name } = which === 'old' ? before.encryption : after.encryption;
     const twin = createEncryptionKey('secretbox', name);
 
@@ -67,7 +67,7 @@ describe('rotating the etcd encryption key in a config', () => {
     });
   });
 
-  it('ignores a key with the same name under another provider', () => {
+  it('does not mistake an aescbc key for the new secretbox key of the same name', () => {
     const twin = createEncryptionKey('aescbc', after.encryption.name);
 
     expect(stageOf(withRules([entry(before.encryption), entry(twin)]), change())).toBe('Before');
@@ -104,7 +104,7 @@ describe('rotating the etcd encryption key in a config', () => {
     );
   });
 
-  it('switches providers and rolls back, keeping the other keys of the old provider', () => {
+  it('keeps an unrelated aescbc key when it switches from aescbc to secretbox, and when it rolls back', () => {
     const older = createEncryptionKey('aescbc', 'key1');
     const reading = createEncryptionKey('aescbc', 'key0');
     const switching: Change[] = [{ target: 'etcd-encryption', old: older, new: after.encryption }];
@@ -138,7 +138,7 @@ describe('rotating the etcd encryption key in a config', () => {
     expect(named(render(dropped, 'Accepting', switching))[0]).toEqual(['aescbc key1', 'secretbox key3', 'identity']);
   });
 
-  it('migrates the legacy fields to a document, whether or not the provider changes', () => {
+  it('moves the key from the legacy field to a KubeEtcdEncryptionConfig document, whether or not the provider changes', () => {
     const [accepting, issuing, dropping] = STAGES.map(
       (stage) => named(render(aMachineConfig({ material: before }), stage))[0],
     );

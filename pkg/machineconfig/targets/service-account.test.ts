@@ -43,7 +43,7 @@ describe('rotating the service-account key in a config', () => {
     ['an issuer without a key', () => typed().replace(/ {4}privateKey: .*\n(?: {8}.*\n)+/, '')],
     ['a document without an issuer', () => typed().replace(/issuer:\n(?: .*\n)+/, '')],
     ['no serviceAccount field', () => aMachineConfig({ material: before }).replace(/ {4}serviceAccount:\n.*\n/, '')],
-  ])('reports no matching stage (Foreign) and drift for a config with %s', (_what, bend) => {
+  ])('reports no matching stage (Foreign) and drift if the config has no signing key: %s', (_what, bend) => {
     const config = bend();
 
     expect(explainStage(config, change())).toEqual({
@@ -74,7 +74,7 @@ describe('rotating the service-account key in a config', () => {
     expect(drift(worker, [change()], 'Issuing')).toEqual([]);
   });
 
-  it('keeps the legacy field when rendering Dropping directly, which needs only one key', () => {
+  it('writes the new key to the legacy cluster.serviceAccount field when it skips straight to the Dropping stage', () => {
     const dropped = documentsOf(render(aMachineConfig({ material: before }), 'Dropping'));
 
     expect(dropped.old.cluster.serviceAccount).toEqual({ key: base64(after.serviceAccount.privateKey.expose()) });
@@ -91,7 +91,7 @@ describe('rotating the service-account key in a config', () => {
     expect(render(config, 'Dropping')).toBe(config);
   });
 
-  it('inserts the accepted field directly after the issuer field', () => {
+  it('inserts `accepted` directly after `issuer` in KubeServiceAccountConfig', () => {
     const document = /^(apiVersion: v1alpha1\nkind: KubeServiceAccountConfig\n)(issuer:\n(?: .*\n)+)/m;
     const config = typed().replace(document, '$2$1');
     expect(config).not.toBe(typed());
@@ -117,7 +117,7 @@ describe('rotating the service-account key in a config', () => {
     });
   });
 
-  it('keeps the formatting of the private key while it still signs', () => {
+  it('keeps the YAML formatting of the old private key in the Accepting stage', () => {
     const config = typed().replace(/privateKey: \|.*\n/, 'privateKey: |-\n');
 
     expect(render(config, 'Accepting')).toContain('privateKey: |-\n');
@@ -171,7 +171,7 @@ describe('rotating the service-account key in a config', () => {
     );
   });
 
-  it('migrates the legacy field to a document in Accepting, with the old key still signing', () => {
+  it('moves the old key from the legacy field to KubeServiceAccountConfig in Accepting, where it stays the signing key', () => {
     expect(
       documentsOf(render(aMachineConfig({ material: before }), 'Accepting')).KubeServiceAccountConfig,
     ).toMatchObject({
@@ -202,7 +202,7 @@ describe('rotating the service-account key in a config', () => {
     ['accepted:\n    publicKeys:', ''],
     ['accepted:\n    later: x', 'accepted:\n    later: x'],
     ['accepted:\n    publicKeys:\n    later: x', 'accepted:\n    later: x'],
-  ])('reads "%s" as having no accepted keys, and leaves "%s" when the rotation ends', (written, left) => {
+  ])('fills an empty accepted key list ("%s"), and empties the list in the Dropping stage ("%s")', (written, left) => {
     const configWith = (text: string, material: ClusterMaterial) =>
       aMachineConfig({ material: { ...before, serviceAccount: material.serviceAccount }, shape: 'typed' }).replace(
         /(kind: KubeServiceAccountConfig\n)/,
@@ -219,7 +219,7 @@ describe('rotating the service-account key in a config', () => {
     expect(passed).toBe(configWith(left, after));
   });
 
-  it('leaves no accepted field in a flow-style document after Dropping', () => {
+  it('removes the `accepted` field from a flow-style KubeServiceAccountConfig in the Dropping stage', () => {
     const pem = (material: ClusterMaterial) => JSON.stringify(material.serviceAccount.privateKey.expose());
     const inBrackets = (material: ClusterMaterial) =>
       typed().replace(
@@ -234,7 +234,7 @@ describe('rotating the service-account key in a config', () => {
     expect(render(render(accepting, 'Issuing'), 'Dropping')).toBe(inBrackets(after));
   });
 
-  it('gives the same config when moving between Accepting and Issuing as when rendering directly', () => {
+  it('renders the same Accepting or Issuing config, whichever stage the input config is at', () => {
     const [accepting, issuing] = [render(typed(), 'Accepting'), render(typed(), 'Issuing')];
 
     expect(render(accepting, 'Issuing')).toBe(issuing);

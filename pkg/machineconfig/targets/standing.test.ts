@@ -58,7 +58,7 @@ function withEtcd(certificates: readonly CertificateAndKey[], key: CertificateAn
 const etcdOf = (config: string): any => parse(config.split('\n---\n')[0] ?? '', { intAsBigInt: true }).cluster.etcd.ca;
 
 describe('detecting the rotation stage of the etcd CA', () => {
-  it('uses the order of the certificates and the private key', () => {
+  it('derives the stage from the order of the old and new certificates, and from which private key is set', () => {
     const { etcd: older } = before;
     const { etcd: newer } = after;
     const stage = (certificates: readonly CertificateAndKey[], key: CertificateAndKey) =>
@@ -101,7 +101,7 @@ describe('detecting the rotation stage of the etcd CA', () => {
 });
 
 describe('rendering the etcd CA', () => {
-  it('keeps an unrelated trusted CA after the old and new ones', () => {
+  it('keeps an unrelated trusted CA through every stage, listed behind the old and new CAs', () => {
     const config = withEtcd([before.etcd, other.etcd], before.etcd);
     const field = (stage: (typeof STAGES)[number]) => etcdOf(renderStage(config, [change('etcd')], stage, TALOS)).crt;
     const all = (...cas: CertificateAndKey[]) => base64(cas.map(({ certificate }) => certificate.pem).join(''));
@@ -120,7 +120,7 @@ describe('rendering the etcd CA', () => {
     );
   });
 
-  it('returns the same text if the config is already at that stage', () => {
+  it('returns the config unchanged if it is already at the requested stage', () => {
     const config = withEtcd([after.etcd, before.etcd], after.etcd);
 
     expect(renderStage(config, [change('etcd')], 'Issuing', TALOS)).toBe(config);
@@ -138,11 +138,11 @@ describe('rendering the etcd CA', () => {
   });
 });
 
-describe('drift of the etcd CA', () => {
+describe('checking the etcd CA in a machine config for drift', () => {
   const items = (config: string, stage: (typeof STAGES)[number]) =>
     drift(config, [change('etcd')], stage).map(({ field, expected, found }) => `${field}: ${found}; ${expected}`);
 
-  it('names both CAs in their order, and the key', () => {
+  it('reports the found and expected certificates and key when the config is not at the expected stage', () => {
     expect(items(withEtcd([before.etcd], before.etcd), 'Issuing')).toEqual([
       `cluster.etcd.ca.crt: old CA ${print(before.etcd)}; new CA ${print(after.etcd)}, then old CA ${print(before.etcd)}`,
       `cluster.etcd.ca.key: key ${keyPrint(before.etcd)}; key ${keyPrint(after.etcd)}`,
@@ -236,7 +236,7 @@ describe('rotating a CA that has an acceptedCAs list', () => {
     );
   });
 
-  it('detects and renders the stage when one list entry holds several certificates', () => {
+  it('replaces only the old CA when it shares an acceptedCAs entry with an unrelated CA', () => {
     const entry = (...cas: CertificateAndKey[]) =>
       JSON.stringify(cas.map(({ certificate }) => certificate.pem).join(''));
     const worker = (...cas: CertificateAndKey[]) =>
@@ -267,7 +267,7 @@ describe('rotating a CA that has an acceptedCAs list', () => {
     );
   });
 
-  it('ignores unrelated accepted CAs', () => {
+  it('ignores unrelated accepted CAs when it detects the stage of a config', () => {
     const list = (...cas: CertificateAndKey[]) =>
       plain().replace(
         '    certSANs',

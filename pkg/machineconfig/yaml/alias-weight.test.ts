@@ -38,11 +38,11 @@ describe('counting the tokens that YAML aliases expand to', () => {
     ['an alias inside its own anchor', 'a: &a [x, *a]\n', 4],
     ['an inner anchor that shadows an outer one, as an upper bound', 'a: &a [&a x, *a]\nb: *a\n', 16],
     ['an anchor that shadows a smaller one, as an upper bound', '- &a x\n- b: &a [x, y]\n  c: *a\n', 8],
-  ])('gives the expected count for %s', (_what, text, words) => {
+  ])('adds up the size of the anchored value for each alias: %s', (_what, text, words) => {
     expect(weightOf(text)).toBe(words);
   });
 
-  it('gives the expected count for 20,000 anchors on one node', () => {
+  it('still counts correctly when one YAML node has 20,000 anchors', () => {
     expect(weightOf(`a: ${'&a '.repeat(20_000)}[${'x, *b, '.repeat(5_000)}x]\nb: *a\n`)).toBe(40_002);
   });
 });

@@ -95,7 +95,7 @@ describe('adding a YAML field', () => {
     ['as an empty mapping', '  ca: a\n', {}, '  ca: a\n  new: {}\n'],
     ['in quotes if it starts with a space', '  ca: a\n', ' x\ny\n', '  ca: a\n  new: " x\\ny\\n"\n'],
     ['as a list of mappings', '  ca: a\n', [{ crt: 'x', key: 'k' }], '  ca: a\n  new:\n    - crt: x\n      key: k\n'],
-  ])('writes the new field %s', (_where, lines, value, expected) => {
+  ])('places and formats the new field without changing existing lines: %s', (_where, lines, value, expected) => {
     expect(add(lines, value)).toBe(expected);
   });
 
@@ -108,7 +108,7 @@ describe('adding a YAML field', () => {
     expect(addWhole('ca: a\nz: {y: 1}\n')).toBe('ca: a\nnew:\n    l:\n        - x\nz: {y: 1}\n');
   });
 
-  it('inserts into a flow mapping after the sibling, at the end, or as the only field', () => {
+  it('inserts into a flow mapping after the requested sibling field, or last if that sibling is missing', () => {
     const inBrackets = (lines: string) =>
       changed(lines, (changes, machine) => changes.addField(node(machine, 'm') as YAMLMap, 'ca', 'new', ['x']));
 
@@ -149,7 +149,7 @@ describe('removing a YAML field', () => {
     expect(removeWhole('ca:\n- x\n- y\nz: 1')).toBe('z: 1');
   });
 
-  it('removes one comma with a field of a flow mapping', () => {
+  it('also removes the separating comma if the field is in a flow mapping', () => {
     const inBrackets = (lines: string) =>
       changed(lines, (changes, machine) => changes.removeField(node(machine, 'm') as YAMLMap, 'ca'));
 
@@ -237,7 +237,7 @@ describe('YAML list items', () => {
   });
 });
 
-describe('applyEdits', () => {
+describe('applying a list of text edits to a YAML file', () => {
   it('throws if two edits overlap', () => {
     const edits = [
       { start: 0, end: 4, text: '' },

@@ -49,7 +49,7 @@ describe('writing a YAML string', () => {
       '10.0.0.1',
     ],
     ...['https://', 'https://host:', 'https://h?x', '://host', 'https:host', 'a\nb'],
-  ])('quotes "%s"', (text) => {
+  ])('quotes a string that a parser might misread if it were unquoted: "%s"', (text) => {
     expect(isSafePlain(text)).toBe(false);
     expect(plainOrQuoted(text)).toBe(JSON.stringify(text));
   });

@@ -46,7 +46,7 @@ describe('masking (blanking) the parts of a large YAML file that need no parsing
       'machine: # c\r\n    ca: 1\n    files:\n#…\nmachine:\n  files:\n#…\n',
     ],
     ['a key named constructor', 'constructor:\n  a: 1\nkind: z\n', 'constructor:\n#…\nkind: z\n'],
-  ])('blanks the content under %s', (_what, text, expected) => {
+  ])('blanks content that Ichor does not read: under %s', (_what, text, expected) => {
     expect(masked(text)).toBe(expected);
   });
 
@@ -67,7 +67,7 @@ describe('masking (blanking) the parts of a large YAML file that need no parsing
     ['in brackets after a tab', 'machine: \t{a: x,\n  files:\n    b,\n    c: d\n}\n'],
     ['in a quote', 'machine:\n  env: "foo\ncluster:\n  bar"\n  x:\n    y: 1\n'],
     ['in a single quote', "machine:\n  env: 'foo\ncluster:\n  bar'\n  x:\n    y: 1\n"],
-  ])('does not blank content %s', (_where, text) => {
+  ])('keeps content that Ichor may need to read: %s', (_where, text) => {
     expect(masked(text)).toBe(text);
   });
 
@@ -79,7 +79,7 @@ describe('masking (blanking) the parts of a large YAML file that need no parsing
     ...['"ab": c', "'ab': c", "a: 'bc'", 'a\uFEFFb'],
     ...['a: [b, c]', 'a: {b: c}', '[a]', '{a: b}', 'a: [b] # "c', 'a:  "b" \t', 'a: "b"\r', 'a\r', 'a: {b: c}\r', '\r'],
     ...['- a', '- - "a"', '-  a: [b]', '- # "a', '# "a', '# a: "b', 'a: # "b', '- |', 'a: >-', '|x', '> "a'],
-  ])('continues masking after the line %j', (line) => {
+  ])('continues past a line that leaves no quote or bracket open: %j', (line) => {
     expect(afterLine(line)).toBe(`machine:\n  ca:\n    ${line}\n  files:\n#…\n`);
   });
 
@@ -117,7 +117,7 @@ describe('masking (blanking) the parts of a large YAML file that need no parsing
     expect(afterLine(line)).toBe(`machine:\n  ca:\n    ${line}\n  files:\n    b: 1\n    c: 2\n`);
   });
 
-  it('masks nothing if the first line is ambiguous', () => {
+  it('masks nothing if the first line opens a multi-line flow mapping', () => {
     const text = `{a: x,\nother:\n  b,\n  c: d\n}\n${BULK}`;
 
     expect(mask(text, INTEREST)).toBe(text);

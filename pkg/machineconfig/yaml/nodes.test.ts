@@ -12,10 +12,13 @@ function fieldsOf(text: string): YAMLMap {
 const node = (text: string, key = 'a') => pairOf(fieldsOf(text), key)?.value ?? null;
 
 describe('a YAML field', () => {
-  it.each(['a:', 'a: ~', 'a: null', 'a: Null', 'a: NULL', 'a: # nothing'])('is null when written as "%s"', (text) => {
-    expect(isNull(node(text))).toBe(true);
-    expect(scalarOf(fieldsOf(text), 'a')).toBeUndefined();
-  });
+  it.each(['a:', 'a: ~', 'a: null', 'a: Null', 'a: NULL', 'a: # nothing'])(
+    'can be null in any spelling: %s',
+    (text) => {
+      expect(isNull(node(text))).toBe(true);
+      expect(scalarOf(fieldsOf(text), 'a')).toBeUndefined();
+    },
+  );
 
   it.each([
     ['a: nULL', 'nULL'],
@@ -26,7 +29,7 @@ describe('a YAML field', () => {
     ['a: ""', ''],
     ['a: |\n  null\n', 'null\n'],
     ['a: 0x10', '0x10'],
-  ])('is a string when written as %j', (text, expected) => {
+  ])('is read as a string if it is quoted, or is not an exact spelling of null: %j', (text, expected) => {
     expect(isNull(node(text))).toBe(false);
     expect(scalarOf(fieldsOf(text), 'a')).toBe(expected);
   });
@@ -45,7 +48,7 @@ describe('a YAML field', () => {
   });
 });
 
-describe('reading a field', () => {
+describe('reading a YAML field as a mapping, list or scalar', () => {
   const read = (text: string, how: 'map' | 'list' | 'scalar') => {
     const reader = createFieldReader({ text, where: 'cp-1', eol: '\n' });
     try {
@@ -66,11 +69,11 @@ describe('reading a field', () => {
     ['scalar', 'a: !!str b'],
     ['map', 'a: !!map {}'],
     ['list', 'a: !!seq []'],
-  ] as const)('accepts a %s: %j', (how, text) => {
+  ] as const)('accepts a value of the requested type (%s): %j', (how, text) => {
     expect(read(text, how)).toBe('read');
   });
 
-  it.each(['map', 'list', 'scalar'] as const)('returns undefined for a missing or null %s', (how) => {
+  it.each(['map', 'list', 'scalar'] as const)('returns undefined for a missing or null %s field', (how) => {
     expect(read('b: c', how)).toBe('nothing');
     expect(read('a:', how)).toBe('nothing');
     expect(read('a: ~', how)).toBe('nothing');
@@ -99,12 +102,12 @@ describe('reading a field', () => {
       'b: 1\n<<: {}',
       'indirect-value: cp-1, line 2, x.a: a merge key (<<) may bring in this field; write the fields out',
     ],
-  ] as const)('refuses a %s with a wrong type, duplicate, alias, tag or merge key: %j', (how, text, message) => {
+  ] as const)('refuses a %s field with a wrong type, duplicate, alias, tag or merge key: %j', (how, text, message) => {
     expect(read(text, how)).toBe(message);
   });
 });
 
-describe('reading a YAML node directly', () => {
+describe('reading a YAML node as a mapping or scalar', () => {
   const fault = (text: string, how: 'asMap' | 'asScalar') => {
     try {
       createFieldReader({ text, where: 'cp-1', eol: '\n' })[how](node(text), 'x[0]');
@@ -126,12 +129,12 @@ describe('reading a YAML node directly', () => {
       'b: &b c\na: *b',
       'cp-1, line 2, x[0]: the value is a YAML alias, so an edit would change other fields; replace it with its value',
     ],
-  ] as const)('checks its type and refuses anchors and aliases (%s on %j)', (how, text, message) => {
+  ] as const)('refuses only a wrong type, an anchor or an alias (%s on %j)', (how, text, message) => {
     expect(fault(text, how)).toBe(message);
   });
 });
 
-describe('contentEnd', () => {
+describe('finding where a YAML value ends in the source text', () => {
   const content = (text: string) => {
     const value = node(text) as ParsedNode;
     return text.slice(value.range[0], contentEnd(text, value));
@@ -160,7 +163,7 @@ describe('contentEnd', () => {
     ['a: |\n  b |+\n\n\nz: 1\n', '|\n  b |+'],
     ['a: |+\n  b', '|+\n  b'],
     ['a: "b |+\n\n  c"\nz: 1\n', '"b |+\n\n  c"'],
-  ])('finds the end of the first value in %j', (text, expected) => {
+  ])('excludes the comments and blank lines that follow the value: %j', (text, expected) => {
     expect(content(text)).toBe(expected);
   });
 });

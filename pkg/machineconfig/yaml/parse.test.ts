@@ -14,7 +14,7 @@ function fault(text: string): string | undefined {
   return undefined;
 }
 
-describe('the documents of a configuration', () => {
+describe('the YAML documents of a machine config', () => {
   it('are found by kind, with their start offsets', () => {
     const config = parseMachineConfig(
       `# head\nkind: A\n---\n${MACHINE}other:\n  x: y\n---\n# c\nkind: B\nname: b\n`,
@@ -62,7 +62,7 @@ describe('the documents of a configuration', () => {
   });
 });
 
-describe('keys of a configuration', () => {
+describe('the YAML mapping keys of a machine config', () => {
   it.each([
     [`${MACHINE}x: 1\nmachine: {}\n`, 'duplicate-key: w, line 4, machine: duplicate key'],
     [`${MACHINE}x: 1\nx: 2\n`, 'duplicate-key: w, line 4, x: duplicate key'],
@@ -83,7 +83,7 @@ describe('keys of a configuration', () => {
     `${MACHINE}---\nkind: A\nx: 1\n---\nkind: B\nx: 1\n`,
     `${MACHINE}  x: 1\ncluster:\n  x: 1\n`,
     `${MACHINE}other:\n  a: 1\n  a: 2\n  <<: {}\n`,
-  ])('may repeat across mappings or inside a section that is not read: %j', (text) => {
+  ])('may repeat in different mappings, or inside a section that Ichor does not read: %j', (text) => {
     expect(fault(text)).toBeUndefined();
   });
 });
@@ -98,7 +98,7 @@ describe('a config that is not valid YAML', () => {
   });
 });
 
-describe('aliases of a document', () => {
+describe('the YAML aliases of a machine config document', () => {
   it('may expand to at most 200000 tokens, even in sections that are not read', () => {
     // A list of 312 items is 625 tokens with its commas and brackets.
     const bomb = (aliases: number) =>
@@ -115,7 +115,7 @@ describe('a config section that the parser skips', () => {
   const skipped = (written: string) => fault(`${MACHINE}other: ${written}\ncluster: {}\n`);
 
   it.each(["''", "'a'", "'it''s'", "''''", "'it'''", '""', '"a"', '"\\""', '"a\\\\"', '"\\\\\\""', '"a\\\\b"'])(
-    'may contain the quoted string %s',
+    'may contain a correctly closed quoted string: %s',
     (word) => {
       expect(skipped(word)).toBeUndefined();
     },
@@ -132,7 +132,7 @@ describe('a config section that the parser skips', () => {
     },
   );
 
-  it('does not shift the line numbers in later errors', () => {
+  it('does not shift the line numbers of errors further down the file', () => {
     const left = '  files:\n    - a\n\n    # b\n    - c\n';
 
     expect(fault(`${MACHINE}${left}  ca: {\ncluster: {}\n`)).toMatch(/^not-yaml: w, line (?:8|9): /);
@@ -151,7 +151,7 @@ describe('a config section that the parser skips', () => {
     expect(fault(`${MACHINE}config: ${brackets(110)}\n`)).toBe(tooDeep);
   });
 
-  it('has the same limit as a parsed section, where block mappings over 100 levels deep are refused', () => {
+  it('shares its nesting limit with parsed sections: a parsed block mapping over 100 levels deep is refused', () => {
     const levels = (depth: number) =>
       Array.from({ length: depth }, (_, level) => `${' '.repeat(level + 1)}a:\n`).join('');
 

@@ -35,7 +35,7 @@ function skimmed(text: string) {
 }
 
 describe('skimming a YAML document so that only the requested keys are parsed', () => {
-  it('passes on the requested keys and subkeys, and skips the rest', () => {
+  it('passes the requested keys and subkeys to the parser, and skips the rest', () => {
     expect(
       skimmed('kind: x\nmachine:\n  ca:\n    crt: y\n  files:\n    - a\n  end: 1\nother:\n  ca: z\nlist:\n- a\n- b\n'),
     ).toEqual({
@@ -52,7 +52,7 @@ describe('skimming a YAML document so that only the requested keys are parsed', 
     expect(skimmed('machine:\n  files:\n  - ca: 1\n  ca: 2\n').read).toBe('machine:\n…  ca: 2\n');
   });
 
-  it('does not report keys below the second level', () => {
+  it('lists only the keys of the top two nesting levels as found', () => {
     expect(skimmed('machine:\n  ca:\n    files: 1\n    ca: 2\n').keys).toEqual(['---', 'machine', 'machine.ca']);
     expect(skimmed('machine:\n    files:\n      ca: 1\n    ca: 2\n')).toEqual({
       read: 'machine:\n…    ca: 2\n',
@@ -60,7 +60,7 @@ describe('skimming a YAML document so that only the requested keys are parsed', 
     });
   });
 
-  it('resets its state at each document', () => {
+  it('finds the requested keys in every document of a file, even if the documents are indented differently', () => {
     expect(skimmed('machine:\n  ca: 1\n---\nother: 1\n---\nmachine:\n    ca: 2\n---\nkind: x\n')).toEqual({
       read: 'machine:\n  ca: 1\n---\n…---\nmachine:\n    ca: 2\n---\nkind: x\n',
       keys: ['---', 'machine', 'machine.ca', '---', 'other', '---', 'machine', 'machine.ca', '---', 'kind'],
@@ -89,7 +89,7 @@ describe('skimming a YAML document so that only the requested keys are parsed', 
     ['machine:\n     !!map\n  ca:\n     crt: 1\n     key: 2\n  files: 3\n', ['---', 'machine']],
     ['{a: 1,\nother: 2,\nmachine: {files: 3}}\n', ['---']],
     ['  machine:\n    files: 1\n  other: 2\n', ['---']],
-  ])('skips nothing when it cannot identify the key: %j', (text, keys) => {
+  ])('skips nothing if escapes, tags, braces or indentation keep it from identifying a key: %j', (text, keys) => {
     expect(skimmed(text)).toEqual({ read: text, keys });
   });
 
@@ -101,7 +101,7 @@ describe('skimming a YAML document so that only the requested keys are parsed', 
     expect(skimmed('other: | constructor\n  a\nkind: x\n').keys).toEqual(['---', 'other', 'kind']);
   });
 
-  it('resets its state after document markers and directives', () => {
+  it('does not treat lines after a document marker or directive as part of the preceding key', () => {
     expect(skimmed('machine:\n  ca: 1\n---\n  ca: 2\n  other: 3\n').keys).toEqual([
       ...['---', 'machine', 'machine.ca'],
       '---',
@@ -112,12 +112,12 @@ describe('skimming a YAML document so that only the requested keys are parsed', 
     });
   });
 
-  it('stops skipping at the next key after an unclosed bracket, and at an outdented list item', () => {
+  it('ends a skipped section at the next key even if a bracket is unclosed, or at an outdented list item', () => {
     expect(skimmed('other: [a,\nkind: x\nother: y\nkind: z\n').read).toBe('…kind: x\n…kind: z\n');
     expect(skimmed('machine:\n  files: 1\n- a\nkind: x\n').read).toBe('machine:\n…- a\nkind: x\n');
   });
 
-  it('passes on trailing spaces and comments', () => {
+  it('passes spaces and comments at the end of the file to the parser', () => {
     expect(skimmed('kind: x\n  ').read).toBe('kind: x\n  ');
     expect(skimmed('kind: x\n  # c').read).toBe('kind: x\n  # c');
   });
@@ -130,7 +130,7 @@ describe('skimming a YAML document so that only the requested keys are parsed', 
   });
 });
 
-describe('the tokens that skim reports', () => {
+describe('the tokens that are reported while a YAML document is skimmed for keys', () => {
   function wordsOf(yaml: string): string[] {
     const words: string[] = [];
     skim(yaml, INTEREST, {

@@ -11,14 +11,14 @@ const fault = (read: () => unknown) => {
   return undefined;
 };
 
-describe('the text of a configuration', () => {
+describe('the text of a machine config', () => {
   it.each([
     ['a: 1\nb: 2\r\n', '\n'],
     ['a: 1\r\nb: 2\n', '\r\n'],
     ['\na: 1\r\n', '\n'],
     ['a: 1', '\n'],
     ['', '\n'],
-  ])('takes its line ending from the first line of %j', (text, eol) => {
+  ])('has its line ending (LF or CRLF) detected from the first line: %j', (text, eol) => {
     expect(sourceText(text, 'cp-1')).toEqual({ text, where: 'cp-1', eol });
   });
 
