@@ -57,7 +57,7 @@ it('gives a Lease to only one of two replicas until the holder releases it', asy
   expect([a.held(), (await b.tryAcquire(NAME))?.isHeld()]).toEqual([0, true]);
 });
 
-it('stops a partitioned Lease holder before another replica takes over, and ignores its late release', async () => {
+it("a replica that is cut off from the API server stops before its Lease is taken over, and cannot release the new holder's Lease", async () => {
   const { a, b, clock, network } = setUp();
   const old = await a.tryAcquire(NAME);
   await b.tryAcquire(NAME);

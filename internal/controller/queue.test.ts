@@ -34,21 +34,21 @@ it('reconciles an object only once more when it changes several times during a r
   expect(starts).toEqual(['a@0', 'a@5000']);
 });
 
-it('gives the slot of a stuck reconcile to the next object', async () => {
+it('starts reconciling the next queued object when a reconcile has been stuck for two seconds', async () => {
   const { add, clock, starts } = setUp((name, sleep) => sleep(name === 'stuck' ? 1e9 : 100).then(() => undefined));
   await add('stuck', 'b', 'c');
   await clock.advance(60_000);
   expect(starts).toEqual(['stuck@0', 'b@2000', 'c@2100']);
 });
 
-it('lets a slow reconcile keep its queue slot while the process is short of CPU', async () => {
+it('does not treat a slow reconcile as stuck while the process is short of CPU, so the next object waits', async () => {
   const { add, clock, starts } = setUp((_, sleep) => sleep(9_000).then(() => undefined), true);
   await add('a', 'b');
   await clock.advance(60_000);
   expect(starts).toEqual(['a@0', 'b@9000']);
 });
 
-it('backs off after failures, and starts nothing after shutdown', async () => {
+it('retries a failing reconcile with exponential backoff, and starts no reconcile after shutdown', async () => {
   const { add, clock, starts, stop } = setUp(() => Promise.reject(new Error('down')));
   await add('a');
   await clock.advance(4_000);

@@ -33,7 +33,7 @@ describe('an HTTPS probe', () => {
     ['unknown CA', 48],
     ['bad certificate', 42],
     ['certificate unknown', 46],
-  ])('reports an untrusted client on the TLS alert %s', async (_name, alert) => {
+  ])('reports that the server distrusts the client certificate on the TLS alert %s', async (_name, alert) => {
     expect(await probeWith(alert)).toMatchObject({ kind: 'untrusted-client' });
   });
 

@@ -8,7 +8,7 @@ const tries = (count) =>
     { reason: 'NotQuiescent', message: 'the reply was lost' },
   ]).flat();
 
-it('the failure count of a step includes every failure since the last progress, whatever the cause', () => {
+it('the failure count of a step includes every failed call since the operation last made progress, whatever the cause', () => {
   const progress = { reason: 'StageProved', message: 'entering Issuing' };
 
   expect(storedFailures({ history: tries(5) }, 'VerifyingKeys')).toBe(5);

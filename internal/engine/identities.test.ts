@@ -37,13 +37,13 @@ describe("Ichor's Talos client certificate", () => {
     ]);
   });
 
-  it('is issued by each CA while both can sign', async () => {
+  it('is issued twice during a rotation, once by the old CA and once by the new CA', async () => {
     const [old, next] = await Promise.all([aCa('talos'), aCa('talos')]);
 
     expect(await issuers(old, next)).toHaveLength(2);
   });
 
-  it('is issued again if the clock was set back, because nodes would reject it as not yet valid', async () => {
+  it('is reissued if the clock was set back, because nodes would reject the existing certificate as not yet valid', async () => {
     const { bundle } = await aBundleDocument();
     const state = { bundle: { ...bundle, talos: await aCa('talos') }, previous: undefined, record: undefined };
     let now = MADE_AT + 7_200_000;
@@ -63,7 +63,7 @@ describe("Ichor's Talos client certificate", () => {
     expect(await leafAt(MADE_AT + 12 * 3_600_000)).not.toBe(corrected);
   });
 
-  it('is refused with an explanation if the only CA has expired', async () => {
+  it('cannot be issued if the only Talos CA has expired, and the error says so', async () => {
     const expired = await aCa('talos', { now: MADE_AT - 20 * 365 * DAY_MS });
 
     await expect(issuers(expired)).rejects.toThrow(/the Talos CA expired at .*Ichor cannot replace it/);

@@ -12,7 +12,7 @@ function list(node: object, discovered: readonly string[] = [], nodeAddresses = 
 }
 
 describe('the address of a node', () => {
-  it('is its first InternalIP, with the others as alternatives', async () => {
+  it('is the first InternalIP of its Node, with the remaining IPs as fallbacks', async () => {
     const { machines } = await list({ internalIps: ['2001:db8::1', '192.0.2.1'], externalIps: ['203.0.113.1'] });
 
     expect(machines).toMatchObject([{ address: '2001:db8::1', otherAddresses: ['192.0.2.1', '203.0.113.1'] }]);
@@ -22,7 +22,7 @@ describe('the address of a node', () => {
     ['its ExternalIP', () => list({ externalIps: ['203.0.113.1'] })],
     ['taken from Talos discovery', () => list({}, ['203.0.113.1'])],
     ['the one that the user configured', () => list({}, [], { w1: '203.0.113.1:50443' })],
-  ])('is %s if the Node has no InternalIP, and is marked as possibly shared', async (_what, run) => {
+  ])('falls back without an InternalIP to an address that nodes may share (%s)', async (_what, run) => {
     expect(await run()).toMatchObject({
       machines: [{ address: '203.0.113.1', mayBeShared: true }],
       incomplete: undefined,

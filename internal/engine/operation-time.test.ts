@@ -35,8 +35,8 @@ function anOperation(status: Partial<TalosOperation['status']> = {}): TalosOpera
   };
 }
 
-describe('the clock of an operation', () => {
-  it('remembers when the operation was first observed', () => {
+describe('the clock that times the waits of an operation', () => {
+  it('keeps the time at which the operation was first observed, even after the wall clock jumps', () => {
     const clock = aClock();
     const time = createOperationTime(clock);
     time.now(anOperation());
@@ -65,7 +65,7 @@ describe('the clock of an operation', () => {
     expect(time.now(anOperation())).toBe(NOON + 2_000);
   });
 
-  it('never starts before a time that another process stored, because that would prolong waits', () => {
+  it("starts no earlier than the timestamps in the operation's conditions, even if the wall clock is behind them", () => {
     const condition = {
       type: 'AggregatorAccepted' as const,
       status: 'True' as const,
@@ -79,7 +79,7 @@ describe('the clock of an operation', () => {
     expect(time.now(anOperation({ conditions: [condition] }))).toBe(Date.UTC(2026, 10, 5, 13));
   });
 
-  it('starts no earlier than a stored evacuation hook result, if the clock was set back since', () => {
+  it('starts no earlier than the time of the last evacuation hook result, even if the wall clock was set back since', () => {
     const status = pendingStatus();
     const answer = { outcome: 'Done' as const, found: 'exit code 0', at: '2026-11-05T13:00:00.000Z' };
     const evacuation = { machine: 'cp1', call: 'evacuate' as const, since: '2026-11-05T12:59:00.000Z', answer };
@@ -89,7 +89,7 @@ describe('the clock of an operation', () => {
     expect(time.now(anOperation({ caRotation: { ...status.caRotation, evacuation } }))).toBe(Date.UTC(2026, 10, 5, 13));
   });
 
-  it('is not advanced by a stored deadline in the future', () => {
+  it("does not jump ahead to a future deadline that is stored in the operation's status", () => {
     const status = pendingStatus();
     const inFlight = [{ machine: 'cp1', call: 'apply' as const, bootID: 'b', deadline: '2026-11-05T12:00:30.000Z' }];
 
@@ -99,17 +99,17 @@ describe('the clock of an operation', () => {
   });
 });
 
-describe("the estimated error of this host's clock", () => {
+describe("the estimated clock error of Ichor's host", () => {
   const jumped = (clockJumpMs) => anOperation({ caRotation: { ...pendingStatus().caRotation, clockJumpMs } });
   const nodes = (...ahead) =>
     ahead.map((clockAheadMs) => ({ node: { known: true, value: { ready: true, clockAheadMs } } }));
 
-  it('is stored when the clock jumps forward, and only then', () => {
+  it("is written to the operation's status only when the clock jumps forward", () => {
     expect(clockJump(anOperation(), 3_600_000)).toEqual({ clockJumpMs: 3_600_000 });
     expect([clockJump(anOperation(), 4_000), clockJump(jumped(3_600_000), 0)]).toEqual([undefined, undefined]);
   });
 
-  it('is the stored clock jump, or the amount by which this host is ahead of every node', () => {
+  it("equals the clock jump recorded in the operation's status, or the host's lead over the clocks of all nodes", () => {
     expect(clockErrorMs(jumped(3_600_000), nodes(0, 0))).toBe(3_600_000);
     expect(clockErrorMs(anOperation(), nodes(-600_000, -590_000))).toBe(590_000);
     expect(clockErrorMs(anOperation(), nodes(-600_000, -9_000))).toBe(0);

@@ -61,7 +61,7 @@ function aSession(answers: Record<string, KubeError | undefined>) {
 }
 
 describe('an API server that responds with Retry-After', () => {
-  it('gets no request until that time, while other servers do', async () => {
+  it('gets no request until the delay has passed, while the remaining API servers still get requests', async () => {
     const answers: Record<string, KubeError | undefined> = { cp1: asksForPatience(5_000) };
     const { clock, asked, ask } = aSession(answers);
     await ask(CP1);
@@ -101,7 +101,7 @@ describe('an API server that responds with Retry-After', () => {
     expect(asked.cp1).toBe(2);
   });
 
-  it('is left alone for the requested delay even if a parallel request failed first', async () => {
+  it('gets no request during the delay, even if the caller saw only the error of a parallel request', async () => {
     const { asked, ask, session } = aSession({ cp1: asksForPatience(5_000) });
     const both = session.kube(CP1, (client) => Promise.all([Promise.reject(new Error('first')), client.request(ANY)]));
     await expect(both).rejects.toThrow('first');
@@ -121,7 +121,7 @@ describe('an API server that responds with Retry-After', () => {
     expect(asked.cp1).toBe(2);
   });
 
-  it('is asked again without delay if the response specifies no time', async () => {
+  it('is retried at once if the response specifies no delay', async () => {
     const { asked, ask } = aSession({ cp1: asksForPatience(undefined) });
 
     await ask(CP1);
@@ -151,7 +151,7 @@ describe('the port of an API server', () => {
     ]);
   });
 
-  it('causes an error, and no connection, if the config has an invalid value', async () => {
+  it('causes an error before any connection is opened if its value in the machine config is invalid', async () => {
     const { ask, configs, seen } = aSession({});
     configs.cp1 = onPort('https');
 
@@ -161,7 +161,7 @@ describe('the port of an API server', () => {
     expect(seen).toEqual(['read the active configuration of cp1']);
   });
 
-  it('is not read from the config if the session already knows it', async () => {
+  it('is not read from the machine config if Ichor has already observed the port', async () => {
     const { ask, session, seen } = aSession({});
     session.listensOn(CP1, 7443);
 
@@ -170,7 +170,7 @@ describe('the port of an API server', () => {
     expect(seen).toEqual(['open https://10.0.0.1:7443']);
   });
 
-  it('causes a reconnect only when it changes', async () => {
+  it('makes Ichor reconnect when the port changes, but not when the same port is observed twice', async () => {
     const { ask, session, seen } = aSession({});
     session.listensOn(CP1, 6443);
     await ask(CP1);

@@ -59,8 +59,8 @@ async function lookAgain(
   return { still, message: still?.decision.message, asked };
 }
 
-describe('a wait for one node', () => {
-  it('reads only that node while it is not ready, and reuses the observation of the others', async () => {
+describe('an operation that is waiting for one node', () => {
+  it('polls only that node while the node is not ready, and reuses the last readings of the remaining nodes', async () => {
     const now = restarting({ except: { cp2: { instance: undefined }, cp1: { unknown: 'unreachable' } } });
     const { still, message, asked } = await lookAgain(now);
     const before = restarting();
@@ -71,11 +71,11 @@ describe('a wait for one node', () => {
     expect(still?.observation).toEqual({ ...before, now: NOW + 4_999, operation: now.operation, machines });
   });
 
-  it('triggers a full observation when an action is due', async () => {
+  it('rereads every node once the awaited node is ready, before taking the next action', async () => {
     expect((await lookAgain(restarting({ except: {} }))).still).toBeUndefined();
   });
 
-  it('triggers a full observation when the operation starts to wait for another node', async () => {
+  it('rereads every node before it starts to wait for a different node', async () => {
     const before = restarting({ except: { cp2: { instance: 'old' }, cp3: { apiServer: 'failing: etcd' } } });
 
     expect((await lookAgain(restarting({ except: {} }), { before })).still).toBeUndefined();
@@ -85,11 +85,11 @@ describe('a wait for one node', () => {
     ['five seconds', { passed: 5_000 }],
     ['five seconds of wall clock time, as when the host slept', { passed: 1_000, wall: 5_000 }],
     ['five seconds of monotonic time, if the wall clock was set back', { passed: 5_000, wall: -60_000 }],
-  ])('triggers a full observation after %s, without reading that node first', async (_what, again) => {
+  ])('goes straight to rereading every node once its readings have aged by %s', async (_what, again) => {
     expect(await lookAgain(restarting(), again)).toMatchObject({ still: undefined, asked: [] });
   });
 
-  it('triggers a full observation if the last one turns five seconds old while the node is being read', async () => {
+  it('rereads every node if the last reading of the whole cluster turns five seconds old during a poll of the awaited node', async () => {
     expect((await lookAgain(restarting(), { passed: 1_000, answersAfter: 3_999 })).message).toBeDefined();
     expect(await lookAgain(restarting(), { passed: 1_000, answersAfter: 4_000 })).toMatchObject({
       still: undefined,
@@ -97,7 +97,7 @@ describe('a wait for one node', () => {
     });
   });
 
-  it('does not carry over to another operation', async () => {
+  it('does not share its cached node readings with a different operation', async () => {
     const now = restarting();
     const { operation } = now;
     const other = { ...operation, metadata: { ...operation.metadata, uid: 'another' } };
@@ -105,17 +105,17 @@ describe('a wait for one node', () => {
     expect(await lookAgain({ ...now, operation: other })).toMatchObject({ still: undefined, asked: [] });
   });
 
-  it('triggers a full observation if that node is no longer listed', async () => {
+  it('rereads every node if the awaited node disappears from the node list', async () => {
     const machines = restarting().machines.filter(({ name }) => name !== 'cp2');
 
     expect(await lookAgain({ ...restarting(), machines })).toMatchObject({ still: undefined, asked: ['cp2'] });
   });
 
-  it('ends when the operation is paused', async () => {
+  it('stops polling only that node when the user pauses the operation', async () => {
     expect((await lookAgain(restarting({ paused: true }))).still).toBeUndefined();
   });
 
-  it('triggers a full observation before the operation is reported as blocked', async () => {
+  it('rereads every node when the wait times out, before it reports being blocked', async () => {
     const toldBefore = (seconds: number) => {
       const status = { applied: applied.map((each) => ({ ...each, appliedAt: ago(seconds) })) };
       return lookAgain(restarting({ status }), { before: restarting({ status }), passed: 4_000 });
@@ -126,8 +126,8 @@ describe('a wait for one node', () => {
   });
 });
 
-describe('a wait for several nodes that were updated at once', () => {
-  it('reads all of them, and continues while one is not ready', async () => {
+describe('an operation that is waiting for a batch of updated workers', () => {
+  it('polls every worker of the batch, and keeps waiting while any of them is not ready', async () => {
     const workers = ['w2', 'w3'];
     const told = [wasTold('cp1', 'Accepting'), wasTold('w1', 'Accepting')];
     const at = (state: object, names: string[]) =>
@@ -149,8 +149,8 @@ describe('a wait for several nodes that were updated at once', () => {
   });
 });
 
-describe('a wait for the user to act', () => {
-  it('continues without reading any node', async () => {
+describe('an operation that is waiting for the user', () => {
+  it('keeps waiting at the hand-off without polling any node', async () => {
     const annotations = { 'ichor.maesh.dev/credentials-handoff': '' };
     const now = anObservation({ stage: 'AwaitingCredentials', annotations });
 
@@ -168,7 +168,7 @@ describe('a wait for the user to act', () => {
   it.each([
     ['AwaitingCredentials', {}],
     ['PausedByUser', { paused: true }],
-  ])('reads no node for 90 seconds while the reason is %s', async (reason, options) => {
+  ])('reuses its node readings for 90 seconds (status reason %s)', async (reason, options) => {
     const now = waitingFor(reason, options);
     const machines = watchedFor(decide(now));
 
@@ -176,7 +176,7 @@ describe('a wait for the user to act', () => {
     expect((await lookAgain(now, { machines, before: now, passed: 90_000 })).still).toBeUndefined();
   });
 
-  it('reads every node as soon as the user has acted', async () => {
+  it('rereads every node as soon as the user acknowledges the hand-off or resumes the operation', async () => {
     const before = waitingFor('AwaitingCredentials');
     const annotations = { [HANDOFF_ANNOTATION]: handoffToken(before.operation.status.caRotation) };
     const acknowledged = waitingFor('AwaitingCredentials', { annotations });
@@ -187,11 +187,11 @@ describe('a wait for the user to act', () => {
   });
 });
 
-describe('the set of nodes to observe after a decision', () => {
+describe('the next reconcile of an operation', () => {
   const about = (effect: Effect) => watchedFor({ kind: 'act', effect, reason: 'ApplyingConfiguration', message: '' });
   const wait = { kind: 'wait', reason: 'ProvingMachine', message: '', recheckAfterMs: 500 } as const;
 
-  it('is the nodes that a wait names, or every node if it names none', () => {
+  it('reads only the awaited nodes during a wait, or every node if the wait is not for specific nodes', () => {
     expect(watchedFor({ ...wait, watch: ['w1'] })).toEqual(['w1']);
     expect(watchedFor(wait)).toBeUndefined();
   });
@@ -200,7 +200,7 @@ describe('the set of nodes to observe after a decision', () => {
     { kind: 'apply-config', machine: 'cp1', stage: 'Issuing' },
     { kind: 'revert-config', machine: 'cp1', to: 'Before' },
     { kind: 'apply-configs', machines: ['cp1'], stage: 'Issuing' },
-  ])('is only the updated node after the effect $kind', (effect) => {
+  ])('reads only the updated node after a config change ($kind)', (effect) => {
     expect(about(effect)).toEqual(['cp1']);
   });
 
@@ -210,11 +210,11 @@ describe('the set of nodes to observe after a decision', () => {
     { kind: 'reboot', machine: 'cp1' },
     { kind: 'update-status' },
     { kind: 'enter-stage', stage: 'Issuing' },
-  ])('is every node after the effect $kind', (effect) => {
+  ])('reads every node after a step that is not a config change ($kind)', (effect) => {
     expect(about(effect)).toBeUndefined();
   });
 
-  it('is every node if the operation is blocked or done', () => {
+  it('reads every node if the operation is blocked or done', () => {
     expect(watchedFor({ ...wait, kind: 'blocked' })).toBeUndefined();
     expect(watchedFor({ kind: 'done', reason: 'Completed', message: '' })).toBeUndefined();
   });
@@ -224,8 +224,11 @@ it.each([
   [50, {}, 1_500],
   [500, {}, 15_000],
   [500, { watch: ['w1'] }, 1_500],
-])('polls %i nodes during the wait %j every %i ms', (nodes, watch, expected) => {
-  const wait = { kind: 'wait', reason: 'RestartingWorkloads', message: '', recheckAfterMs: 1_500, ...watch } as const;
+])(
+  'polls a large cluster less often, unless waiting for specific nodes (%i nodes, %j: %i ms)',
+  (nodes, watch, expected) => {
+    const wait = { kind: 'wait', reason: 'RestartingWorkloads', message: '', recheckAfterMs: 1_500, ...watch } as const;
 
-  expect(pacedRecheck(wait, { machines: Array(nodes) })).toBe(expected);
-});
+    expect(pacedRecheck(wait, { machines: Array(nodes) })).toBe(expected);
+  },
+);

@@ -11,7 +11,7 @@ function adopted(...parameters: ConstructorParameters<typeof PolicyWorld>): Poli
 }
 
 describe('a scheduled RotationPolicy', () => {
-  it('adopts a cluster without a rotation, and rotates it after 168 hours', () => {
+  it('does not rotate a newly adopted cluster until the default interval of 168 hours has passed', () => {
     const world = adopted();
 
     expect(world.status()).toMatchObject({ state: 'UpToDate', revision: 0, nextRun: '2026-03-09T00:00:00.000Z' });
@@ -33,11 +33,11 @@ describe('a scheduled RotationPolicy', () => {
     expect(world.step()).toEqual(['create a']);
   });
 
-  it('restarts system workloads by default, as an operation does', () => {
+  it('defaults restartWorkloads to System, as a TalosOperation does', () => {
     expect(adopted().policy.spec.restartWorkloads).toBe('System');
   });
 
-  it('runs once to make up for many missed runs', () => {
+  it('starts only one rotation after many scheduled rotations were missed', () => {
     const world = adopted();
 
     expect(world.step(10 * WEEK)).toEqual(['create a']);
@@ -82,7 +82,7 @@ describe('a scheduled RotationPolicy', () => {
     expect(world.status()?.nextRun).toBe('2026-03-15T00:00:00.000Z');
   });
 
-  it('creates an operation only once after a crash, and finds it again if the policy status is lost', () => {
+  it("creates no duplicate operation after a controller crash or the loss of the policy's status", () => {
     const world = adopted();
     world.step(WEEK, { crash: true });
     world.step();
@@ -93,7 +93,7 @@ describe('a scheduled RotationPolicy', () => {
     expect(world.status()?.current).toMatchObject({ operation: 'a-etcd-t-1', revision: 1 });
   });
 
-  it('reports a run whose operation cannot be created, and keeps trying', () => {
+  it('reports Blocked and keeps retrying if the TalosOperation for a due rotation cannot be created', () => {
     const world = adopted();
     world.step(WEEK, { crash: true });
     world.failure = 'exceeded quota';
@@ -122,14 +122,14 @@ describe('a scheduled RotationPolicy', () => {
     ['Suspended', (world) => world.edit({ suspend: true })],
     ['ClusterNotReady', (world) => world.setReady('a', 'False')],
     ['PolicyConflict', (world) => Object.assign(world.cluster(), { rival: 'older' })],
-  ])('does not start a due rotation while the cluster is held back with the reason %s', (reason, arrange) => {
+  ])('starts no due rotation if suspended, in conflict, or the cluster is not Ready (%s)', (reason, arrange) => {
     const world = adopted();
     arrange(world);
 
     expect([world.step(WEEK), world.status()?.reason]).toEqual([[], reason]);
   });
 
-  it('applies the history limit separately to each kind of rotation', () => {
+  it('prunes completed operations down to historyLimit separately for each kind of rotation', () => {
     const world = adopted({ historyLimit: 2, serviceAccount: { interval: '1d' } });
     for (let run = 0; run < 4; run += 1) {
       world.step(WEEK);
@@ -148,7 +148,7 @@ describe('a scheduled RotationPolicy', () => {
   it.each([
     [{ maxAge: '30d' }, 30],
     [{ renewBefore: '65d' }, 300],
-  ])('rotates CAs with %o on day %i, once, and waits for the hand-off', (certificateAuthorities, day) => {
+  ])('starts one CA rotation when CA age or expiry makes it due (%o: day %i)', (certificateAuthorities, day) => {
     const world = new PolicyWorld({ etcdEncryption: undefined, certificateAuthorities });
     world.cluster().status.certificates = [
       { name: 'talos', fingerprint: 'f', notBefore: START, notAfter: '2027-03-02T00:00:00Z' },
@@ -165,7 +165,7 @@ describe('a scheduled RotationPolicy', () => {
     ['Accepting', { reason: 'OperationAborted', revision: 0 }, ['create a']],
     ['Rewriting', { reason: 'Scheduled', revision: 1 }, []],
   ] as const)(
-    'retries a rotation whose operation was deleted only if it could still be aborted (stage %s)',
+    'retries a rotation whose operation was deleted before the point of no return, but not after (stage %s)',
     (stage, status, anHourLater) => {
       const world = adopted();
       world.step(WEEK);
@@ -185,7 +185,7 @@ describe('a change to the encryption settings of a policy', () => {
     ['Accepting', ['retarget a'], []],
     ['Issuing', [], ['create a']],
   ] as const)(
-    'during the stage %s of a rotation leads to the actions %j at once, and %j after that rotation completes',
+    'joins a running rotation in the Accepting stage, but from Issuing on waits for it to end (%s: %j now, %j then)',
     (stage, atOnce, afterwards) => {
       const world = adopted();
       world.step(WEEK);
@@ -198,7 +198,7 @@ describe('a change to the encryption settings of a policy', () => {
     },
   );
 
-  it('is the only thing that rotates a key that the user supplies in a Secret', () => {
+  it('starts a rotation of a user-supplied key (keySecretRef), which the schedule alone never rotates', () => {
     const world = adopted({ etcdEncryption: { keySecretRef: { name: 'mine' } } });
 
     expect(world.step(10 * WEEK)).toEqual([]);
@@ -206,7 +206,7 @@ describe('a change to the encryption settings of a policy', () => {
     expect(world.step()).toEqual(['create a']);
   });
 
-  it('is required to rotate again after a manual rotation replaced a supplied key', () => {
+  it('is needed before the policy rotates a cluster whose user-supplied key was replaced by a manual rotation', () => {
     const world = new PolicyWorld({ etcdEncryption: { keySecretRef: { name: 'mine' } } });
     world.rotateManually();
     expect([world.step(), world.step(), world.status()?.state]).toEqual([[], [], 'UpToDate']);
@@ -231,7 +231,7 @@ describe('a policy for several clusters', () => {
   const names = ['a', 'b', 'c', 'canary'];
   const rollout = { canary: 'canary', soak: '2h', maxParallel: 2 };
 
-  it('rotates the canary, waits until it is Ready for the soak time, then rotates maxParallel at a time', () => {
+  it('rotates the canary cluster first, and the rest maxParallel at a time once the canary has been Ready for the soak time', () => {
     const world = adopted({ rollout }, names);
 
     expect(world.step(WEEK)).toEqual(['create canary']);
@@ -247,7 +247,7 @@ describe('a policy for several clusters', () => {
   it.each([
     ['is blocked', 'Paused', 0],
     ['misses its progress deadline', 'InProgress', HOUR],
-  ] as const)('starts no further rotation while one cluster %s, and continues afterwards', (_name, phase, afterMs) => {
+  ] as const)('postpones the remaining clusters for as long as one rotation %s', (_name, phase, afterMs) => {
     const world = adopted({ rollout: { maxParallel: 2 } }, ['a', 'b', 'c']);
     world.step(WEEK);
     world.report('a', { phase, reason: 'MachineUnknown' });
@@ -262,7 +262,7 @@ describe('a policy for several clusters', () => {
     ['InProgress', ['create canary']],
     ['Paused', ['retarget a']],
   ] as const)(
-    'gives new settings to the canary first, unless another cluster has a blocked operation (phase %s)',
+    'applies edited settings to the canary first, unless a non-canary cluster has a blocked operation (phase %s)',
     (phase, actions) => {
       const world = adopted({ rollout }, ['a', 'canary']);
       world.step(WEEK);
@@ -275,7 +275,7 @@ describe('a policy for several clusters', () => {
     },
   );
 
-  it('rotates the canary early when only another cluster is due', () => {
+  it('rotates the canary first, ahead of its schedule, when only a non-canary cluster is due', () => {
     const world = new PolicyWorld({ rollout, certificateAuthorities: {} }, names);
     world.cluster('b').status.certificates = [
       { name: 'talos', fingerprint: 'f', notBefore: START, notAfter: '2026-04-01T00:00:00Z' },
@@ -286,7 +286,7 @@ describe('a policy for several clusters', () => {
     expect(world.step(2 * HOUR)).toEqual(['create b']);
   });
 
-  it('never exceeds maxParallel, rotates a cluster before the canary or starves a cluster, even with crashes', () => {
+  it('respects maxParallel, keeps the canary first and eventually rotates every cluster, even if the controller crashes', () => {
     const steps = fc.array(fc.record({ crash: fc.boolean(), finishes: fc.subarray(names) }), {
       minLength: 120,
       maxLength: 120,

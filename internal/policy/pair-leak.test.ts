@@ -106,7 +106,7 @@ describe('the Active side of a pair', () => {
     expect(world.step()).toEqual(['approve a']);
   });
 
-  it('derives no key from a root secret that leaked with the cluster', () => {
+  it("issues no key revision after the pair's root secret has leaked, until that secret is replaced", () => {
     const world = atRevisionOne('Active');
     world.cluster().leaked = [leak(1, { withRoot: true })];
 
@@ -115,14 +115,14 @@ describe('the Active side of a pair', () => {
     expect(world.step()).toEqual(['create-seed a']);
   });
 
-  it('drops the old keys in the next revision after the root secret is replaced', () => {
+  it("drops the old encryption keys in the first key revision after the pair's root secret is replaced", () => {
     const world = atRevisionOne('Active');
     world.seeds = [aSeed(1, 'ffffffffffffffff'), aSeed(2)];
 
     expect([world.step(), world.targets.at(-1).dropsOldKeys]).toEqual([['create a'], true]);
   });
 
-  it('starts a key revision that a user requested only once, and keeps the old keys', () => {
+  it('issues exactly one key revision when a user requests it by annotation, and keeps the old encryption keys', () => {
     const world = atRevisionOne('Active');
     world.policy.metadata.annotations = { [REQUEST_ANNOTATION]: '2' };
 
@@ -139,7 +139,7 @@ describe('the Active side of a pair', () => {
     [keys(4, 3), { revision: 5, follows: 4 }],
     [keys(4, 5), { revision: 6, follows: 4 }],
   ])(
-    'continues the revision numbers from the keys on its nodes after the management cluster is rebuilt',
+    'numbers its next key revision after the highest one on its nodes when the management cluster has been rebuilt',
     (held, issued) => {
       const world = member('Active');
       world.cluster().keys = held;
@@ -151,7 +151,7 @@ describe('the Active side of a pair', () => {
 });
 
 describe('the Standby side of a pair', () => {
-  it('does not reload a leaked key after a manual rotation, and loads the next key revision once it is issued', () => {
+  it('waits for the next key revision instead of restoring a leaked shared key that a manual rotation replaced', () => {
     const world = atRevisionOne('Standby');
     world.rotateManually();
     world.cluster().leaked = [leak(1)];
@@ -162,7 +162,7 @@ describe('the Standby side of a pair', () => {
     expect(world.targets.at(-1)).toMatchObject({ run: { revision: 2 }, dropsOldKeys: true });
   });
 
-  it('keeps a leaked pending key until the Active skips that revision, and never encrypts with the key', () => {
+  it('does not activate a pending key that has leaked, and withdraws it once the Active skips that key revision', () => {
     const world = withPendingRevision('Standby');
     world.cluster().leaked = [leak(1), leak(2)];
     expect(world.step()).toEqual([]);
@@ -211,13 +211,16 @@ describe('a pair is Ready only if the Standby can read what the Active writes', 
     ['Active', keys(1), { activeRevision: 0, phase: 'Prepared' }, 'Scheduled'],
     ['Standby', keys(1), { keys: manual }, 'StandbyCannotRead'],
     ['Standby', manual, { keys: keys(1) }, 'StandbyCannotRead'],
-  ])('the %s compares its keys %j with the peer report %j to set its Ready reason', (role, own, report, reason) => {
-    const world = atRevisionOne(role);
-    world.cluster().keys = own;
-    peerSays(world, report);
+  ])(
+    "each side sets Ready by comparing its keys with its peer's (%s, keys %j, peer %j)",
+    (role, own, report, reason) => {
+      const world = atRevisionOne(role);
+      world.cluster().keys = own;
+      peerSays(world, report);
 
-    world.step();
+      world.step();
 
-    expect(ready(world)).toBe(reason);
-  });
+      expect(ready(world)).toBe(reason);
+    },
+  );
 });

@@ -73,7 +73,7 @@ describe('the Active side of a pair', () => {
     ['is still preparing', peer({ phase: 'Preparing' }), []],
     ['has not seen the revision', peer({ revision: 0, phase: 'Active' }), []],
   ])(
-    'approves its key after the 30-minute timer only if the Standby is prepared or never reported (the Standby %s)',
+    'approves a pending key after 30 minutes only if the Standby is prepared or never reported (the Standby %s)',
     (_name, reports, actions) => {
       const world = loaded('Active', 'timed-approval');
       world.reports = reports;
@@ -97,15 +97,18 @@ describe('the Active side of a pair', () => {
       peer(),
       { 'ichor.maesh.dev/approve': 'an earlier revision', 'ichor.maesh.dev/approved-by': 'ada' },
     ],
-  ])('records who approved its key: "%s"', (text, isUnconfirmed, reports, annotations) => {
-    const world = loaded('Active', 'timed-approval');
-    world.reports = reports;
-    world.policy.metadata.annotations = annotations;
+  ])(
+    'records who approved a key and if the Standby was prepared: "%s"',
+    (text, isUnconfirmed, reports, annotations) => {
+      const world = loaded('Active', 'timed-approval');
+      world.reports = reports;
+      world.policy.metadata.annotations = annotations;
 
-    world.step(HOUR);
+      world.step(HOUR);
 
-    expect(world.approvals).toEqual([{ text, isUnconfirmed }]);
-  });
+      expect(world.approvals).toEqual([{ text, isUnconfirmed }]);
+    },
+  );
 
   it('delays timed approval until the Standby reports, if requireStandbyReport is set', () => {
     const world = loaded('Active', 'timed-approval');
@@ -117,7 +120,7 @@ describe('the Active side of a pair', () => {
     expect(world.step()).toEqual(['approve a']);
   });
 
-  it('stops the approval timer on a switch to manual approval, and restarts it only for the next revision', () => {
+  it('does not resume the approval timer until the next key revision if approval is switched to manual and back', () => {
     const world = loaded('Active', 'timed-approval');
     world.edit(spec('manual'));
     world.step();
@@ -133,14 +136,14 @@ describe('the Active side of a pair', () => {
   it.each([
     ['KeyCheckMismatch', peer({ phase: 'Failed', checkValue: 'ffffffffffffffff' })],
     ['RoleConflict', peer({ role: 'Active' })],
-  ])('ignores even a manual approval while it is blocked with the reason %s', (reason, reports) => {
+  ])("ignores manual approval while its key or role conflicts with its peer's (%s)", (reason, reports) => {
     const world = loaded('Active');
     world.reports = reports;
 
     expect([approve(world), world.status()?.reason]).toEqual([[], reason]);
   });
 
-  it('does not reissue a key revision that the other side has already completed', () => {
+  it('waits for the seed bundle of a key revision that the Standby has already completed, instead of reissuing that revision', () => {
     const world = side('Active');
     world.reports = peer({ activeRevision: 4, revision: 4, phase: 'Active' });
 
@@ -155,7 +158,7 @@ describe('the Standby side of a pair', () => {
     expect([world.step(), world.step(1_000 * HOUR)]).toEqual([[], []]);
   });
 
-  it('ignores a local approval and stays Prepared until the Active has completed the key revision', () => {
+  it('ignores an approval on its own RotationPolicy, and stays Prepared until the Active has completed the key revision', () => {
     const world = loaded('Standby', 'timed-approval');
     world.reports = peer({ role: 'Active', phase: 'Activating' });
 
@@ -188,7 +191,7 @@ describe('the Standby side of a pair', () => {
     expect([world.step(), world.step(), world.status()?.pair?.phase]).toEqual([['retarget a'], [], 'Preparing']);
   });
 
-  it('starts with the key revision that the Active encrypts with, without waiting for a maintenance window', () => {
+  it('first loads the key revision that the Active encrypts with, without waiting for a maintenance window', () => {
     const world = side('Standby');
     world.edit({ windows: [{ schedule: '0 4 * * SUN', duration: '1h' }] });
     world.seeds = [1, 2, 3, 4].map((revision) => aSeed(revision));
@@ -209,7 +212,7 @@ describe('the Standby side of a pair', () => {
     expect([world.step(), world.status()?.current?.revision]).toEqual([['create a'], 1]);
   });
 
-  it('can approve its prepared revision after a failover', () => {
+  it('accepts approval of its prepared key revision once a failover has made it the Active', () => {
     const world = loaded('Standby');
     world.cluster().side = { role: 'Active', member: 'a-1' };
 
@@ -220,7 +223,7 @@ describe('the Standby side of a pair', () => {
 it.each([
   ['Active', 'both a and b-1 are Active'],
   ['Standby', 'neither a nor b-1 is Active'],
-] as const)('a pair starts no rotation if both sides have the role %s', (role, message) => {
+] as const)('a pair starts no rotation if both sides have the same role (%s)', (role, message) => {
   const world = side(role);
   world.reports = peer({ role });
   world.seeds = [aSeed(1)];

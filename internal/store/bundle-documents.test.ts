@@ -51,8 +51,8 @@ async function aDirectory(bundle) {
   };
 }
 
-describe('an export that is used as the bundle file', () => {
-  it('is read with both of its attachment blocks, without any write', async () => {
+describe('an export that is used as the secrets.yaml of a cluster directory', () => {
+  it('supplies the retired keys from each of two attachment blocks, without anything being written to the directory', async () => {
     const text = attach(attach(BUNDLE, await documentsWith('first')), await documentsWith('second'));
     const { store, read, path } = await aDirectory(text);
 
@@ -61,7 +61,7 @@ describe('an export that is used as the bundle file', () => {
     expect([read('secrets.yaml'), existsSync(join(path, 'documents'))]).toEqual([text, false]);
   });
 
-  it('is not modified when a key is added to the store', async () => {
+  it('is not modified when a retired key is added to the store', async () => {
     const text = attach(BUNDLE, await documentsWith('attached'));
     const { store, read } = await aDirectory(text);
 
@@ -79,7 +79,7 @@ describe('an export that is used as the bundle file', () => {
         store.replaceBundle(bundleFingerprint((await store.readBundle()).bundle), { etcd: await aNewCa('etcd') }),
       { backups: 1, hasPatch: true },
     ],
-  ])('moves its attached documents into the store when %s', async (_situation, change, expected) => {
+  ])('has its attached files moved out into the directory when %s', async (_situation, change, expected) => {
     const { store, read } = await aDirectory(attach(BUNDLE, (await documentsWith('attached')).set(PATCH, aPatch('a'))));
     await store.acquireLock({ purpose: 'a test' });
 
@@ -91,7 +91,7 @@ describe('an export that is used as the bundle file', () => {
     expect(read('secrets.yaml')).not.toContain('ICHOR');
   });
 
-  it('is refused if an attached rotation record has keys that the bundle lacks, and not otherwise', async () => {
+  it('is refused if it carries the rotation record of an unfinished rotation whose new keys are not in the bundle', async () => {
     const document = await aBundleDocument();
     const record = createRotationRecord(document.bundle, { etcd: await aNewCa('etcd') });
     const attachments = new Map([['rotation.yaml', writeRotationRecord(record)]]);
@@ -103,15 +103,15 @@ describe('an export that is used as the bundle file', () => {
     expect(await store.readState()).toMatchObject({ record: undefined });
   });
 
-  it('is read without a rotation record that only an older block of its attachments holds', async () => {
+  it('has an attached rotation record ignored if the newest attachment block no longer includes that record', async () => {
     const text = attach(attach(BUNDLE, new Map([['rotation.yaml', 'version: 1']])), await documentsWith('later'));
     const { rotation, documents } = await readExport(await openBundle(Buffer.from(text), { path: 'export' }));
     expect([rotation.size, documents.size]).toEqual([0, 2]);
   });
 });
 
-describe('the encryption patch of another cluster', () => {
-  it('is ignored until the bundle of that cluster is back', async () => {
+describe('a stored encryption config patch, after secrets.yaml is swapped for the bundle of a different cluster,', () => {
+  it('is ignored until the original bundle is put back', async () => {
     const { store, put } = await aDirectory(BUNDLE);
     const patch = aPatch('a');
     await store.writeDocument(PATCH, patch);
@@ -124,7 +124,7 @@ describe('the encryption patch of another cluster', () => {
     expect(await store.readDocument(PATCH)).toBe(patch);
   });
 
-  it("has its key saved as a retired key when the current cluster's patch overwrites it", async () => {
+  it('has its key saved as a retired key when a patch for the second cluster overwrites the file', async () => {
     const { store, put } = await aDirectory(BUNDLE);
     await store.writeDocument(PATCH, aPatch('earlier'));
     put(OTHER_CLUSTER);
@@ -136,7 +136,7 @@ describe('the encryption patch of another cluster', () => {
   });
 });
 
-describe('a directory whose owner changes the encryption of the bundle', async () => {
+describe('a cluster directory whose owner changes the age encryption of secrets.yaml', async () => {
   const [first, second] = [await aSopsUser(), await aSopsUser()];
   const recipientsOf = (users) => users.map(({ recipient }) => recipient);
   const as = (...users) => ({
@@ -153,7 +153,7 @@ describe('a directory whose owner changes the encryption of the bundle', async (
     ['replaces the recipient', [first], [second]],
     ['decrypts the bundle', [first], []],
   ])(
-    'stays readable, and has its documents encrypted to match when next locked, if the owner %s',
+    'stays readable, and has its documents re-encrypted to match when Ichor next takes the lock (the owner %s)',
     async (_how, before, after) => {
       const { open, put, read } = await aDirectory(await sealedFor(before));
       await retire(await open(as(first)), 'kept');
@@ -169,7 +169,7 @@ describe('a directory whose owner changes the encryption of the bundle', async (
     },
   );
 
-  it('shows a new recipient who cannot decrypt the documents the command that re-encrypts them', async () => {
+  it('tells a new age recipient who cannot decrypt the retired keys to run `ichor config apply`', async () => {
     const { open, put, path } = await aDirectory(await sealedFor([first]));
     await retire(await open(as(first)), 'kept');
     put(await sealedFor([first, second]));

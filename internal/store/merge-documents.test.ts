@@ -20,7 +20,7 @@ async function documentsOf(name: string, now: number) {
   return texts;
 }
 
-it('merging an export into a store keeps the keys and backups of both, in order and without duplicates', async () => {
+it('merging an export into a store combines their retired keys and backup lists, in order and without duplicates', async () => {
   const store = documentsIn(await documentsOf('earlier', 1_000));
   const incoming = await documentsOf('later', 2_000);
 
@@ -31,7 +31,7 @@ it('merging an export into a store keeps the keys and backups of both, in order 
   expect((await readBackups(store)).map(({ name }) => name)).toEqual(['earlier', 'later']);
 });
 
-it('merging an export into a store keeps the backup encryption keys of both', async () => {
+it("merging an export into a store keeps the store's backup encryption keys and adds those of the export", async () => {
   const identity = (clusterId: string) => ({ clusterId, clusterSecret: Secret.of('cluster-secret', 'AAAA') });
   const [stored, incoming] = [new Map(), new Map()];
   await retireBackupKey(documentsIn(stored), identity('a'));
@@ -43,13 +43,13 @@ it('merging an export into a store keeps the backup encryption keys of both', as
   expect(keys.map((key) => key.expose())).toEqual(['c', 'b', 'a'].map((id) => backupKey(identity(id)).expose()));
 });
 
-it('an export includes every file that a finalizer protects', () => {
+it('an export covers every key file and rotation record that the controller protects from deletion with a finalizer', () => {
   const records = ['rotation.yaml', ...RECORD_DOCUMENTS];
   expect(EXPORTED_DOCUMENTS.filter(isKeyDocument)).toHaveLength(3);
   expect(records.filter(isRecordFile).filter(isRotationFile)).toEqual(records);
 });
 
-describe('merging two encryption patches', () => {
+describe('merging an export into a store that has a different encryption config patch', () => {
   const keys = {
     own: { ...bundleEncryptionKeys(bundle)[0], provider: 'aesgcm' },
     a: createEncryptionKey('aesgcm', 'a'),
@@ -70,7 +70,7 @@ describe('merging two encryption patches', () => {
     ['the bundle was set back to the replaced key', ['b', 'own'], ['own'], 'b'],
     ['only the stored one has the key of the bundle', ['own'], ['a'], 'own'],
     ['nothing shows their order', ['a'], ['b'], 'b'],
-  ])('keeps the current patch and every key if %s', async (_situation, stored, exported, expected) => {
+  ])('keeps the newer patch and loses no key if %s', async (_situation, stored, exported, expected) => {
     const [texts, incoming] = [await side(stored), await side(exported)];
 
     await mergeDocuments(documentsIn(texts), incoming, bundle);
@@ -84,7 +84,7 @@ describe('merging two encryption patches', () => {
     expect(texts).toEqual(once);
   });
 
-  it('does not record the key of the discarded patch as replaced', async () => {
+  it('does not mark the key of the discarded patch as one that a rotation replaced', async () => {
     const store = documentsIn(await side(['a']));
     await mergeDocuments(store, await side(['b']), bundle);
     expect(await readReplacedKeys(store)).toEqual([]);

@@ -15,7 +15,7 @@ async function storeWith(count: number) {
   return { store, kept: async () => (await readRetiredKeys(store)).map(({ operation }) => Number(operation)) };
 }
 
-it('retiring a key keeps all earlier retired keys, however many there are', async () => {
+it('retiring an encryption key never drops previously retired keys, however many there are', async () => {
   const { store, kept } = await storeWith(40);
   await retireKeys(store, [key(40)], { now: 0, operation: '40' });
 
@@ -23,7 +23,7 @@ it('retiring a key keeps all earlier retired keys, however many there are', asyn
   expect((await readRetiredKeys(store)).at(-1)?.secret.expose()).toBe(key(1).secret.expose());
 });
 
-it('pruning keeps the retired keys that a backup needs, and reports the pruned keys again after a resume', async () => {
+it('pruning old retired keys keeps a key for as long as a listed backup needs it', async () => {
   const { store, kept } = await storeWith(5);
   const keys = [{ provider: 'secretbox', name: 'key2', fingerprint: cipherFingerprint(key(2)), objects: 1 }];
   await addBackups(store, [{ name: 'b', path: '', takenAt: '', node: '', bytes: 0, sha256: '', rules: [], keys }]);
@@ -39,7 +39,7 @@ it('pruning keeps the retired keys that a backup needs, and reports the pruned k
   expect(await kept()).toEqual([5, 4]);
 });
 
-it.each(['retired-keys.yaml', 'backups.yaml'])('pruning neither changes nor prints a damaged %s', async (name) => {
+it.each(['retired-keys.yaml', 'backups.yaml'])('pruning keys neither changes nor prints a damaged %s', async (name) => {
   const texts = new Map([[name, 'keys: [{secret: c2VjcmV0']]);
 
   const error = await pruneRetiredKeys(documentsIn(texts), { keep: 1, operation: 'a' }).catch(String);

@@ -27,18 +27,18 @@ it.each([
   ['Unreachable', 'Unknown', 'a', { layouts: [layout(a), undefined] }],
   ['Unreachable', 'Unknown', undefined, { layouts: [] }],
 ])(
-  'EtcdDataEncryptionUpToDate has the reason %s and the status %s, with the active key %s',
+  "a cluster's keys set the EtcdDataEncryptionUpToDate condition (reason %s, status %s) and the active key (%s)",
   (reason, status, name, facts) => {
     const state = encryptionState({ running: undefined, history: [], isInterrupted: false, drift: [], ...facts });
     expect([state.upToDate.reason, state.upToDate.status, state.activeKey?.name]).toEqual([reason, status, name]);
   },
 );
 
-it('keeps the finished entry when several operations report the same key change', () => {
+it('the encryption key history keeps only the completed entry if one key change is reported as both started and completed', () => {
   expect(mergeKeyChanges([started, completed, started])).toEqual([completed]);
 });
 
-it('marks the key change of a deleted operation as Interrupted unless the store recorded its completion', async () => {
+it('marks an encryption key change as Interrupted if its operation was deleted and the store has no record of completion', async () => {
   const store = documentsIn(new Map());
   expect(await trackKeyChanges(store, [started], [], 0)).toMatchObject([{ state: 'Interrupted' }]);
   await writeEvidence(store, {

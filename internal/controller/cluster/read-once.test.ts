@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { readingOnce } from './read-once.ts';
 
-it('caches a Kubernetes read until the next write, but not if it failed or while an operation runs', async () => {
+it('caches a successful Kubernetes read until the next write, and caches nothing while an operation runs', async () => {
   let [calls, isIdle] = [0, true];
   const request = async () => (++calls === 1 ? Promise.reject(new Error('timeout')) : { version: calls });
   const { client } = readingOnce({ client: { request }, management: {} }, () => isIdle);

@@ -8,7 +8,7 @@ it.each([
   [91, 'False', 'Valid'],
   [90, 'True', 'ExpiresSoon'],
   [0, 'True', 'Expired'],
-])('%i days before expiry, CertificatesExpiring is %s (%s)', async (days, status, reason) => {
+])('%i days before a CA expires, CertificatesExpiring is %s (%s)', async (days, status, reason) => {
   const { bundle } = await aBundleDocument();
   const now = bundle.etcd.certificate.notAfter - days * 86_400_000;
   expect(expiryVerdict(certificatesOf(bundle), now)).toMatchObject({ status, reason });
@@ -23,7 +23,7 @@ it.each([
   [{ standing: { talos: foreign } }, undefined, 'ConfigurationDrift'],
   [{ unknown: 'unreachable' }, undefined, 'Unreachable'],
 ] as const)(
-  'a node with the state %j, where the boot ID %s is marked as needing a reboot, has the Ready reason %s',
+  "a node's Ready reason reports drift, an outage or a due reboot (state %j, boot ID that needs a reboot %s: %s)",
   (options, staleBoot, reason) => {
     expect(machineReadiness(aMachine(options), staleBoot ? [staleBoot] : []).reason).toBe(reason);
   },
@@ -37,7 +37,7 @@ it.each([
   [['Drift', 'Unreadable'], 'NeedsAttention', 'True', 'False'],
   [['Unreadable'], 'NeedsAttention', 'Unknown', 'False'],
 ])(
-  'a cluster with ready nodes and the findings %j has the Ready reason %s, Drifted=%s and SecretsExposed=%s',
+  'findings set the conditions of a cluster whose nodes are ready (%j: Ready reason %s, Drifted=%s, SecretsExposed=%s)',
   (kinds, ...expected) => {
     const nodes = {
       machines: [],

@@ -14,7 +14,7 @@ function gapsAfter(change) {
   return crdGaps({ components: { schemas } });
 }
 
-it('accepts CRDs with more fields and values than this release has', () => {
+it('accepts installed CRDs that have more fields and enum values than this Ichor release needs', () => {
   const gaps = gapsAfter(({ properties }) => {
     properties.later = { type: 'string' };
     properties.findings.items.properties.kind.enum.push('Later');
@@ -29,7 +29,7 @@ it.each([
   ['lacks a value', '.findings.kind', ({ properties }) => properties.findings.items.properties.kind.enum.pop()],
   ['has a lower limit', '.findings', ({ properties }) => Object.assign(properties.findings, { maxItems: 1 })],
   ['requires an optional field', '', ({ required }) => required.push('next')],
-])('reports the field path when an installed CRD %s', (_, path, change) => {
+])('names the incompatible field when an installed CRD %s', (_, path, change) => {
   expect(gapsAfter(change).fields).toEqual([`TalosCluster.status${path}`]);
 });
 

@@ -61,7 +61,7 @@ it.each([
   [['aside', 'aside', 'aside'], { last: 'b' }, 'c'],
   [['aside', 'aside', 'aside'], { last: 'c' }, 'a'],
 ] as const)(
-  'of operations a, b, … in the states %j, with the scheduler state %j, runs %s next',
+  "picks the next operation to run from a cluster's queue (states of a, b, …: %j, scheduler state: %j, next: %s)",
   (states, turns, expected) => {
     const next = nextOperation(states.map(anOperation), { metadata: {} } as TalosCluster, [], turns);
 

@@ -20,7 +20,7 @@ function aResource(type: string, status?: object, uid = 'u'): OperationResource 
   };
 }
 
-it('marks an operation restored from a backup as completed only if a run with its targets was recorded', () => {
+it('marks a TalosOperation restored from a backup as Completed only if the store shows that it already rotated the same targets', () => {
   const statusWith = (...targets: string[]) =>
     restoredStatus(aResource('key-rotation'), { operation: 'a', completedAt, targets });
   expect(statusWith('etcd-encryption')).toMatchObject({ phase: 'Completed', completedAt, observedGeneration: 2 });
@@ -30,14 +30,14 @@ it('marks an operation restored from a backup as completed only if a run with it
   ]);
 });
 
-it('finds orphaned rotation records, and blocks every operation that would not resume them', () => {
+it('a rotation record whose operation is gone blocks operations for a different kind of rotation', () => {
   const [cas, keys] = [aResource('ca-rotation'), aResource('key-rotation')];
   const files = ['secrets.yaml', 'rotation.yaml', 'keyrotation.yaml', 'joinrotation.yaml'];
   expect(strandedRecords(files, [keys])).toEqual(['joinrotation.yaml', 'rotation.yaml']);
   expect([cas, keys].map((each) => ignoresRecords(each, ['rotation.yaml']))).toEqual([false, true]);
 });
 
-it('counts each failure and duration once in the metrics, and skips operations first seen as completed', async () => {
+it('the metrics count each failure and duration of an operation once, and skip operations that were already complete when first seen', async () => {
   const registry = new Registry();
   let current: OperationResource | undefined;
   const listeners: ((operation: OperationResource) => void)[] = [];

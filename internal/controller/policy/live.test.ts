@@ -23,13 +23,13 @@ it.each<[string, boolean, Partial<EncryptionPolicy>, PolicyKeys]>([
   ['a wildcard', false, { resources: ['*.*'] }, {}],
   ['another key', false, {}, { key: other.secret }],
   ['a backup key', false, {}, { key: current.secret, backupKey: other }],
-])('the default Talos encryption config matches a policy with %s: %s', (_name, expected, spec, material) => {
+])("checks whether Talos's default encryption satisfies a policy with %s: %s", (_name, expected, spec, material) => {
   expect(matchesSettings([{ resources: ['secrets'], ciphers: [current] }], { ...DEFAULTS, ...spec }, material)).toBe(
     expected,
   );
 });
 
-it('does not count a new interval or a reordering of resources as a change of settings', () => {
+it("editing a policy's interval or reordering its resources does not count as a change of encryption settings", () => {
   const digest = (spec: Partial<EncryptionPolicy>): string => settingsDigest({ ...DEFAULTS, ...spec }, {});
 
   expect(digest({ resources: ['pods', 'secrets', 'configmaps'], interval: '1h' })).toBe(
@@ -38,7 +38,7 @@ it('does not count a new interval or a reordering of resources as a change of se
   expect(digest({ retainKeys: 4 })).not.toBe(digest({}));
 });
 
-it('detects a KMS key change from the latest key ID that the same provider reported', () => {
+it("detects a KMS key change from the newest key ID that kube-apiserver's metrics show for the configured provider", () => {
   const sample = (provider: string, id: string, time: string): string =>
     `apiserver_envelope_encryption_key_id_hash_status_last_timestamp_seconds{apiserver_id_hash="sha256:0",key_id_hash="sha256:${hash('sha256', id)}",provider_name="${provider}"} ${time}\n`;
   const metrics =

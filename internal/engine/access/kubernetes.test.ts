@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { aCa, aLeaf } from '../../../test/builders/certificates.ts';
 import { issuedCertificates } from './kubernetes.ts';
 
-it("the access list includes a certificate in a Node's name, unless that node requested or uses it", async () => {
+it('the list of who has cluster access includes a kubelet client certificate unless the node it names requested or uses it', async () => {
   const [ca, retired] = [await aCa('kubernetes'), await aCa('kubernetes')];
   const request = async (name, username, issuer = ca) => {
     const { certificate } = await aLeaf(issuer, { subject: { o: ['system:nodes'], cn: 'system:node:w1' } });

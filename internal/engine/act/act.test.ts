@@ -72,7 +72,7 @@ describe('applying a config to several workers at once', () => {
     ['one refused it', { w1: 'ok', w2: 'refused' }, 'refused'],
     ['one refused it and the reply of a later one was lost', { w1: 'refused', w2: 'lost' }, 'unknown'],
     ['the reply of one was lost and a later one refused it', { w1: 'lost', w2: 'refused' }, 'unknown'],
-  ])('reports the combined outcome when %s', async (_what, answers, outcome) => {
+  ])('reports one outcome for the whole batch when %s', async (_what, answers, outcome) => {
     expect(await told(answers)).toBe(outcome);
   });
 
@@ -86,7 +86,7 @@ describe('applying a config to several workers at once', () => {
     ).rejects.toThrow('nothing was sent: the configuration of w1, line 3: no');
   });
 
-  it('continues with the remaining workers after one refuses', async () => {
+  it('continues with the remaining workers after one worker rejects its config', async () => {
     const took: string[] = [];
     const actor = anActor({ w1: 'refused', w2: 'ok', w3: 'ok' }, 0, took);
     const effect = { kind: 'apply-configs', machines: ['w1', 'w2', 'w3'], stage: 'Accepting' } as const;
@@ -128,7 +128,7 @@ describe('the last step of an abort', () => {
     expect(removed).toEqual(['record']);
   });
 
-  it('keeps a rotation record that belongs to another operation', async () => {
+  it('keeps a rotation record that does not belong to the aborted operation', async () => {
     const { actor, removed } = without();
 
     await act(actor, { kind: 'abandon', uncordon: [], keepsRecord: true });
@@ -136,7 +136,7 @@ describe('the last step of an abort', () => {
     expect(removed).toEqual([]);
   });
 
-  it('fails and keeps the rotation record if a node to uncordon could not be listed', async () => {
+  it('fails and keeps the rotation record if a node needs an uncordon but no API server lists the Nodes', async () => {
     const { actor, removed } = without('no API server listed the Nodes');
 
     await expect(act(actor, effect)).rejects.toThrow(
@@ -177,7 +177,7 @@ describe('the storage evacuation step around a reboot', () => {
     };
   }
 
-  it.each(['evacuate', 'readmit'] as const)('calls the hook once with %s, and returns its result', async (kind) => {
+  it.each(['evacuate', 'readmit'] as const)('returns the result of one evacuation hook call (%s)', async (kind) => {
     const { actor, asked } = evacuating({ evacuationHook: '/opt/hook' });
 
     const result = await act(actor, { kind, machine: 'cp1' }, evacuationMarked);
@@ -199,7 +199,7 @@ describe('the storage evacuation step around a reboot', () => {
     });
   });
 
-  it("timestamps the hook's result so that it cannot be mistaken for one from an earlier process", async () => {
+  it("dates the evacuation hook's result after the start of this process, so that it is not mistaken for a previous process's result", async () => {
     const { actor } = evacuating({ evacuationHook: '/opt/hook' }, true, Date.UTC(2026, 10, 5, 12));
 
     const { patch } = await act(actor, { kind: 'evacuate', machine: 'cp1' }, evacuationMarked);
@@ -210,7 +210,7 @@ describe('the storage evacuation step around a reboot', () => {
   it.each([
     ['the operation no longer has a hook', {}, true],
     ['this process cannot run hooks', { evacuationHook: '/opt/hook' }, false],
-  ])('is reported as refused if %s', async (_what, spec, hasHook) => {
+  ])('fails with the outcome "refused" if %s', async (_what, spec, hasHook) => {
     const { actor } = evacuating(spec, hasHook);
 
     const outcome = await act(actor, { kind: 'evacuate', machine: 'cp1' }).catch(outcomeOf);
@@ -218,7 +218,7 @@ describe('the storage evacuation step around a reboot', () => {
     expect(outcome).toBe('refused');
   });
 
-  it('is not triggered by a cordon or an uncordon', async () => {
+  it('does not call the evacuation hook as part of a cordon or an uncordon', async () => {
     const { actor, asked } = evacuating({ evacuationHook: '/opt/hook' });
     const kube = async () => undefined;
     const session = { anyKube: kube } as unknown as Actor['session'];
@@ -272,7 +272,7 @@ describe('a drain or a cordon', () => {
     ['cordon', 10_000, ['cp2', 'cp1']],
     ['cordon', 600_000, ['cp2']],
   ] as const)(
-    'tries another API server only before its deadline (a %s whose requests fail after %i ms)',
+    'fails over to a second API server only if its deadline has not passed (a %s whose requests fail after %i ms)',
     async (kind, tookMs, expected) => {
       const { asked, actor } = slowly(tookMs);
 
@@ -340,7 +340,7 @@ describe('a node with a staged or trial config', () => {
     expect(took).toEqual(['w1']);
   });
 
-  it('is rolled back if its saved config differs only because the last apply is not yet on disk', async () => {
+  it("can still be rolled back if its saved and running configs differ only because Ichor's last apply is not yet on disk", async () => {
     const { actor, took } = keeping('older', true);
 
     await act(actor, { kind: 'revert-config', machine: 'w1', to: 'Before' });
@@ -350,7 +350,7 @@ describe('a node with a staged or trial config', () => {
   });
 });
 
-describe('the age of the observation before an apply', () => {
+describe('applying a config some time after the health check of the node', () => {
   const effect = { kind: 'apply-config', machine: 'w1', stage: 'Accepting' } as const;
 
   /** Builds an observation that began `agoMs` milliseconds ago. */
@@ -364,7 +364,7 @@ describe('the age of the observation before an apply', () => {
     };
   }
 
-  it('prevents the apply if the observation is more than a minute old', async () => {
+  it('fails and sends nothing if the health check is more than a minute old', async () => {
     const { actor, took } = seen(60_001);
 
     await expect(act(actor, effect)).rejects.toThrow(
@@ -373,7 +373,7 @@ describe('the age of the observation before an apply', () => {
     expect(took).toEqual([]);
   });
 
-  it('allows the apply if the observation is at most a minute old', async () => {
+  it('goes ahead if the health check is at most a minute old', async () => {
     const { actor, took } = seen(60_000);
 
     await act(actor, effect);
@@ -382,7 +382,7 @@ describe('the age of the observation before an apply', () => {
   });
 });
 
-describe("a jump of this host's clock between the observation and the apply", () => {
+describe("a clock jump on Ichor's host between a node's health check and a config apply", () => {
   const effect = { kind: 'apply-config', machine: 'w1', stage: 'Accepting' } as const;
 
   it('prevents the apply if the jump suggests that the host was suspended', async () => {

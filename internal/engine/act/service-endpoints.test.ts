@@ -47,7 +47,7 @@ async function restart({ held = ['vip'], isPinned = false, listed = ALL, flag = 
   return { ...seen, tookMs: now };
 }
 
-describe('a restart of the kubelet', () => {
+describe('a kubelet restart on a control plane', () => {
   it.each([
     ['first removes the node that holds the virtual IP from the kubernetes Service', {}, REST],
     [
@@ -73,11 +73,11 @@ describe('a restart of the kubelet', () => {
     expect((await restart(cluster)).atRestart).toEqual(listed);
   });
 
-  it('keeps the node out of the kubernetes Service only until its virtual IP has moved', async () => {
+  it('keeps the node out of the kubernetes Service only until the virtual IP has moved off that node', async () => {
     expect(await restart({ restoredAt: [700, 1_500] })).toEqual({ atRestart: REST, atMove: REST, tookMs: 2_200 });
   });
 
-  it('stops waiting after five seconds if the virtual IP does not move', async () => {
+  it('waits at most five seconds for the virtual IP to move off the node', async () => {
     expect((await restart({ movesAfterMs: 60_000 })).tookMs).toBe(5_200);
   });
 });

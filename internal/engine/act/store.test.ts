@@ -3,7 +3,7 @@ import { lintRotation } from '../../../pkg/pki/index.ts';
 import { aCa, anOddCertificate, MADE_AT } from '../../../test/builders/certificates.ts';
 import { newCa } from './store.ts';
 
-it('a new CA gets a different subject only if the old CA has no key identifier', async () => {
+it('a new CA reuses the subject of the old CA, unless the old CA has no subject key identifier', async () => {
   const old = await anOddCertificate({ subject: 'O=etcd', subjectKeyId: false });
 
   const next = await newCa('etcd', MADE_AT, old.certificate);

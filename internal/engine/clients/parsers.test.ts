@@ -12,7 +12,7 @@ async function linesOf(text: string, bytes: number) {
   return lines;
 }
 
-describe('forEachLine', () => {
+describe('splitting a log stream into lines', () => {
   it('yields the same lines however the stream is chunked, and holds back an unfinished last line', async () => {
     const line = fc.string({ unit: 'grapheme' }).map((text) => text.replaceAll('\n', ''));
     const property = fc.asyncProperty(fc.array(line), fc.integer({ min: 1, max: 20 }), async (lines, bytes) => {
@@ -32,8 +32,8 @@ describe('forEachLine', () => {
   });
 });
 
-describe('parseAuditEvent', () => {
-  it('takes the address of the connection, not the one in a forwarding header', () => {
+describe('parsing a Kubernetes audit log event', () => {
+  it('takes the client address from the connection, not from a forwarding header', () => {
     expect(parseAuditEvent(anAuditLine({ addresses: ['10.0.0.1', '192.0.2.9'] }))).toMatchObject({
       ...{ user: 'admin', credential: 'certificate', credentialId: 'X509SHA256=aa' },
       ...{ address: '192.0.2.9', time: T0, isOwn: false, isCounted: true },
@@ -59,7 +59,7 @@ describe('parseAuditEvent', () => {
     [{ user: '' }, 'rejected', false],
     [{ user: '', uri: '/readyz' }, 'rejected', true],
   ])(
-    'determines the credential type of the request %j, and whether it comes from Ichor or a component',
+    'determines the credential type of a request, and whether Ichor or a cluster component sent the request (%j)',
     (line, credential, isOwn) => {
       expect(parseAuditEvent(anAuditLine(line))).toMatchObject({ credential, isOwn });
     },
@@ -86,8 +86,8 @@ describe('parseAuditEvent', () => {
   });
 });
 
-describe('parseApidLine', () => {
-  it("splits a certificate's organizations into Talos roles and the ichor:ca: ID that Ichor adds", () => {
+describe('parsing a line of the Talos apid log', () => {
+  it('reads the Talos roles and Ichor\'s "ichor:ca:" credential ID from the organizations of the client certificate', () => {
     const line = anApidLine({ organizations: 'os:reader ichor:ca:ab12 os:etcd:backup', peer: '[2001:db8::1]:4000' });
     expect(parseApidLine(line)?.request).toMatchObject({
       ...{ user: 'os:etcd:backup+os:reader', credentialId: 'ichor:ca:ab12', address: '2001:db8::1' },
@@ -109,11 +109,11 @@ describe('parseApidLine', () => {
     [{ forwarded: true }, false],
     [{ peer: '127.0.0.1:4000', authority: '127.0.0.1:50000' }, true],
     [{ authority: '127.0.0.1:50000' }, false],
-  ])('detects whether the call %j comes from Ichor or a node', (call, isOwn) => {
+  ])('distinguishes calls by Ichor or a node from calls by outside clients (%j)', (call, isOwn) => {
     expect(parseApidLine(anApidLine(call))?.request?.isOwn).toBe(isOwn);
   });
 
-  it('distinguishes other log messages from malformed lines', () => {
+  it('accepts a log message that is not an API call, but rejects a truncated line', () => {
     expect(parseApidLine('2026/03/01 12:00:00.000000 main.go:90: started')).toEqual({ time: T0 });
     expect(parseApidLine(anApidLine().slice(0, 100))).toBeUndefined();
     expect(parseApidLine(anApidLine().slice(5))).toBeUndefined();
@@ -126,6 +126,6 @@ it.each([
   ['rules: [{level: None, users: [ci]}, {level: Metadata}]', true],
   ['rules: [{level: Metadata, verbs: [delete]}]', true],
   ['rules: [', true],
-])('detects whether the audit policy %s omits requests', (policy, isFiltering) => {
+])('detects whether an audit policy leaves some requests out of the audit log (%s)', (policy, isFiltering) => {
   expect(isFilteringPolicy(policy)).toBe(isFiltering);
 });

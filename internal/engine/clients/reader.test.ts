@@ -48,7 +48,7 @@ describe('the audit log reader', () => {
     ['removed', '198.51.100.7', 'kubelet/v1', false],
     ['removed', '198.51.100.7', 'kubectl/v1', true],
   ])(
-    'decides whether a request that authenticates as node %s from %s with user agent %s is an impostor: %s',
+    "lists a client with a node's identity only if it seems not to be that node (node %s, address %s, agent %s: %s)",
     async (name, address, agent, isListed) => {
       const { node, read } = setUp('kubernetes');
       node.audit.set(CURRENT, anAuditLine({ user: `system:node:${name}`, addresses: [address], agent }));
@@ -57,7 +57,7 @@ describe('the audit log reader', () => {
     },
   );
 
-  it('resumes in the middle of a line and across a log rotation', async () => {
+  it('counts each request once if one read ends in the middle of a line and the log is rotated before the next read', async () => {
     const { node, read } = setUp('kubernetes');
     const [first = '', second = '', third = ''] = [1, 2, 3].map((step) => anAuditLine({ time: T0 + step }));
     node.audit.set(CURRENT, first + second.slice(0, 50));
@@ -70,7 +70,7 @@ describe('the audit log reader', () => {
     expect(node.asked).toEqual([CURRENT]);
   });
 
-  it('does not fetch files from before the requested time', async () => {
+  it('does not fetch rotated log files that were last written before the requested start time', async () => {
     const { node, read } = setUp('kubernetes', T0 - 5_000);
     node.audit.set(CURRENT, anAuditLine({ time: T0 - 6_000, user: 'early' }) + anAuditLine());
     node.audit.set(rotated(1), anAuditLine());
@@ -102,7 +102,7 @@ describe('the audit log reader', () => {
     ['missing', undefined, 'no such file or directory'],
     ['in the legacy format', 'AUDIT: id="1"\n', 'no audit events in JSON format'],
     ['no longer written', anAuditLine({ time: T0 - 3_600_000 }), 'no events after 2026-03-01T11:00'],
-  ])('reports that it covers no time span if the log is %s', async (_, content, problem) => {
+  ])('reports a read problem and no covered time span if the log is %s', async (_, content, problem) => {
     const { node, read } = setUp('kubernetes');
     if (content !== undefined) node.audit.set(CURRENT, content);
 
@@ -112,7 +112,7 @@ describe('the audit log reader', () => {
     expect(limitsOf(activity)[0]).toMatch(new RegExp(`of cp1 could not be read in full.*${problem}`));
   });
 
-  it('reports a custom audit policy, an old Kubernetes version and an interrupted read as limitations', async () => {
+  it('warns that its results are incomplete with a custom audit policy, Kubernetes before 1.32 or an interrupted read', async () => {
     const { node, read } = setUp('kubernetes');
     node.policy = 'rules: [{level: None}]';
     node.audit.set(CURRENT, anAuditLine({ id: '' }));
@@ -126,7 +126,7 @@ describe('the apid log reader', () => {
   const calls = (from: number, count: number) =>
     Array.from({ length: count }, (_, index) => anApidLine({ time: T0 + from + index })).join('');
 
-  it('resumes from the tail of the log, and falls back to reading the whole log', async () => {
+  it('fetches only the last 500 lines after its first read, and the whole log if more lines than that are new', async () => {
     const { node, read } = setUp('talos');
     for (const count of [10, 20, 900]) {
       node.apid = `half a line)\n${calls(0, count)}`;

@@ -21,7 +21,7 @@ it('publishing an outdated rotation history keeps the newer entries and outcomes
   expect(parsePublished(withPublished(JSON.stringify(theirs), historyOf('a>b:begun')))).toEqual(theirs);
 });
 
-it("keeps a store's own changes when the published history is flooded with newer ones", () => {
+it("publishing the rotation history keeps this store's entries even if the cluster's copy is flooded with newer entries", () => {
   const flood = historyOf('x>y '.repeat(1_000)).slice(1);
   const published = parsePublished(withPublished(JSON.stringify(flood), [change]));
   expect(published).toContainEqual(change);

@@ -15,6 +15,6 @@ const session = {
 it.each([
   ['unix:///@vault', ['connected', 'other']],
   ['unix:///var/run/vault.sock', []],
-])('for the KMS endpoint %s, reports a missing plugin on the nodes %j', async (endpoint, expected) => {
+])('finds nodes with no KMS plugin listening, for abstract sockets only (%s: %j)', async (endpoint, expected) => {
   expect(await nodesWithoutPlugin(session, nodes, endpoint)).toEqual(expected);
 });

@@ -5,7 +5,7 @@ import { startKubeServer } from '../../../test/builders/kube-server.ts';
 import { anObservation } from '../../../test/builders/rotation.ts';
 import { readOldTokens } from './observe-tokens.ts';
 
-it('counts the pods that have not been ready since before the operation', async () => {
+it('the scan for pods with old service account tokens counts those that were already unready before the operation began', async () => {
   const { operation } = anObservation({});
   const startedAt = Date.parse(operation.metadata.creationTimestamp);
   const volumes = [{ name: 'token', projected: { sources: [{ serviceAccountToken: { expirationSeconds: 3_607 } }] } }];
@@ -29,7 +29,7 @@ it('counts the pods that have not been ready since before the operation', async 
   expect(holders.map(({ unready }) => unready)).toEqual([undefined, { pods: 1, since: startedAt - 1_000 }, undefined]);
 });
 
-it("recognizes Ichor's controller by its label, whatever the release is called", async () => {
+it("the scan for pods with old service account tokens recognizes Ichor's controller by its label, not by its name", async () => {
   const spec = { volumes: [{ name: 'token', projected: { sources: [{ serviceAccountToken: {} }] } }] };
   const pods = [
     aPod('ichor-dashboard', { spec }),

@@ -16,7 +16,7 @@ describe.each([
   ['is current', 'containerd://abcdef'],
   ['is absent', undefined],
   ['is no longer updated', 'containerd://000000'],
-])("an API server without a direct route, whose pod's status in Talos %s", (_state, containerId) => {
+])('an API server that Ichor cannot reach directly (its pod status in Talos %s)', (_state, containerId) => {
   function read(overrides: Partial<typeof HEALTHY>) {
     const { mayBeFirewalled, running, serving, ready, startedAt } = { ...HEALTHY, ...overrides };
     const state = { running: { startedAt: new Date(startedAt).toISOString() } };
@@ -36,7 +36,7 @@ describe.each([
     return readApiServer({ session, machine: CP1, running, now: 60_000 });
   }
 
-  it('is ready if its pod is ready and it serves the kubernetes Service', async () => {
+  it('counts as ready if its pod is ready and its address is an endpoint of the kubernetes Service', async () => {
     expect(await read({})).toEqual({ ready: true, message: 'ok', indirect: true });
   });
 

@@ -22,14 +22,17 @@ it.each([
   ["the service's field holds something else", CURRENT, 'registry.k8s.io/etcd', '2', 60, false],
   ["the files' field has just been found absent", undefined, EARLIER, '2', 1, true],
   ["the files' field holds something else", 'other', CURRENT, '2', 60, false],
-])('decides whether an etcd restart is due if %s', async (_name, written, started, version, ageSeconds, isDue) => {
-  const resources = new Map([
-    [PKI_STATUS, { metadata: { updated: 0 }, spec: { etcdCas: written, version } }],
-    [ETCD_SERVICE_SPEC, { spec: { etcdCas: started } }],
-    [ETCD_ROOT, { spec: { accepted: CAS.map((fingerprint) => ({ fingerprint })) } }],
-    [ETCD_CERTIFICATES, { metadata: { version: 2n } }],
-  ]);
-  const client = { get: async (kind) => resources.get(kind), time: async () => ({ remote: ageSeconds * 1_000 }) };
+])(
+  'decides whether Talos has yet to restart etcd for the configured CAs (%s)',
+  async (_name, written, started, version, ageSeconds, isDue) => {
+    const resources = new Map([
+      [PKI_STATUS, { metadata: { updated: 0 }, spec: { etcdCas: written, version } }],
+      [ETCD_SERVICE_SPEC, { spec: { etcdCas: started } }],
+      [ETCD_ROOT, { spec: { accepted: CAS.map((fingerprint) => ({ fingerprint })) } }],
+      [ETCD_CERTIFICATES, { metadata: { version: 2n } }],
+    ]);
+    const client = { get: async (kind) => resources.get(kind), time: async () => ({ remote: ageSeconds * 1_000 }) };
 
-  expect(await readEtcdRestart(client, CAS)).toMatchObject({ isDue });
-});
+    expect(await readEtcdRestart(client, CAS)).toMatchObject({ isDue });
+  },
+);

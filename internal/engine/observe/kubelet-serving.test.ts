@@ -4,8 +4,8 @@ import { aCa, MADE_AT } from '../../../test/builders/certificates.ts';
 import type { Connections } from '../ports.ts';
 import { kubeletsSignedBy } from './kubelet-serving.ts';
 
-describe('kubelets that serve a certificate of the Kubernetes CA', () => {
-  it('are distinguished from self-signed and unreachable kubelets', async () => {
+describe('the search for kubelets whose serving certificate the Kubernetes CA signed', () => {
+  it('leaves out kubelets that have a different issuer or are unreachable', async () => {
     const [ca, other] = [await aCa('kubernetes'), await aCa('kubernetes')];
     const leafBy = async (issuer: typeof ca) =>
       (await issueLeaf(issuer, { subject: { cn: 'system:node:w' }, usages: ['server'], now: MADE_AT })).certificate;

@@ -35,16 +35,16 @@ async function staleWith(restartedAt: string | undefined, updatedReplicas = 3, m
 
 const STALE = { owner: 'default/StatefulSet/db', pods: 1, restartable: true };
 
-describe('a workload with pods that seem to be older than the new root CA', () => {
+describe('a workload whose pods seem to predate the publication of the new Kubernetes CA', () => {
   it.each([undefined, '2026-11-05T11:59:49Z', 'yesterday'])(
-    'needs a restart if its restartedAt annotation is %s',
+    'needs a restart if its restartedAt annotation is missing, invalid or older than that publication (%s)',
     async (at) => {
       expect(await staleWith(at)).toEqual([STALE]);
     },
   );
 
   it.each(['2026-11-05T11:59:50Z', '2026-11-05T12:03:00Z'])(
-    'needs no further restart once the one requested at %s has finished, regardless of pod timestamps',
+    'needs no second restart after a restart requested since that publication (at %s) has finished',
     async (at) => {
       expect(await staleWith(at)).toEqual([]);
     },
@@ -53,7 +53,7 @@ describe('a workload with pods that seem to be older than the new root CA', () =
   it.each([
     ['2026-11-05T12:01:49Z', [STALE]],
     ['2026-11-05T12:01:50Z', []],
-  ])('is judged with two minutes of allowed clock skew, for pods created at %s', async (at, found) => {
+  ])('needs a restart unless its pods are at least two minutes newer than that publication (%s)', async (at, found) => {
     expect(await staleWith(undefined, 3, at)).toEqual(found);
   });
 
@@ -68,7 +68,7 @@ describe('the pods that a drain must still evict', () => {
   it.each([
     ["this host's clock", '11:59:00', '11:00:00'],
     ["the cluster's clock, if this host's was behind", '10:59:00', '11:59:30'],
-  ])('exclude replacements that tolerate the cordon, judged by %s', async (_name, started, cutoff) => {
+  ])('exclude cordon-tolerating pods created since the drain began, by %s', async (_name, started, cutoff) => {
     const pod = (name: string, creationTimestamp: string) =>
       aPod(name, { metadata: { creationTimestamp }, spec: { tolerations: [{ operator: 'Exists' }] } });
     // The wall clock is 30 s ahead of the operation's time.
@@ -102,7 +102,7 @@ describe('the pods that a drain must still evict', () => {
 });
 
 describe('control plane pods', () => {
-  it('are listed by label, not with every other pod in kube-system', async () => {
+  it('are fetched with a label selector for the readiness check, not by listing all of kube-system', async () => {
     const asked: unknown[] = [];
     const pod = (app: string, status: 'True' | 'False', nodeName = 'cp1') =>
       aPod(`${app}-cp1`, {

@@ -17,8 +17,8 @@ function aContainer(pod: string, name: string, overrides: Partial<ContainerStatu
   return { id, podId: pod, name, image: name, pid: 7, status: 'CONTAINER_RUNNING', sandbox: false, ...overrides };
 }
 
-describe('the kube-apiservers that run on a control plane', () => {
-  it('include only the static pod, not those of a hosted cluster', async () => {
+describe('the list of running kube-apiserver containers on a control plane', () => {
+  it("includes only the node's static pod, not the API server pods of a hosted tenant cluster", async () => {
     const containers = async () => [
       aContainer('tenant-a/tenant-a-7c9d', 'kube-apiserver', {
         id: 'tenant-a/tenant-a-7c9d:kube-apiserver:eeeeeeeeeeee',
@@ -118,7 +118,7 @@ describe('observing a control plane', () => {
     expect(seen.node).toMatchObject({ known: true, value: { ready: true, readyMessage: 'Ready' } });
   });
 
-  it('checks kube-apiserver readiness only after listing its containers, so that both readings agree', async () => {
+  it("checks kube-apiserver readiness after listing containers, so that a new container is not credited with the old one's readiness", async () => {
     const { seen } = await lookAt('answers');
 
     expect(seen.talos.known && seen.talos.value.apiServers).toEqual(['0123456789ab']);
@@ -153,7 +153,7 @@ describe('observing a control plane', () => {
   });
 });
 
-describe('the saved config of a node', () => {
+describe('reading the machine config that a node has saved to disk', () => {
   const failing = (kind: 'refused' | 'not-found' | 'unreachable') => async () => {
     throw new TalosError({ kind, machine: 'cp1', call: 'a call', outcome: 'not-done', detail: 'no such file' });
   };
@@ -171,13 +171,13 @@ describe('the saved config of a node', () => {
     return seen.talos.known ? seen.talos.value.keptDigest : seen.talos.message;
   }
 
-  it('is read from the persistent resource if the file is not available', async () => {
+  it('falls back to Talos\'s "persistent" MachineConfig resource if the config file is not available', async () => {
     const staged = await keptWithout(async () => ({ config: Secret.of('machine-config', 'staged'), version: 2n }));
 
     expect(staged).toBe(createHash('sha256').update('staged').digest('hex'));
   });
 
-  it('is read with a deadline of ten seconds, not the two minutes allowed for other files', async () => {
+  it('times out after ten seconds, not the usual two minutes for reading a file', async () => {
     const asked: unknown[] = [];
     const readFile = async (_path: string, options: unknown) => {
       asked.push(options);
@@ -189,16 +189,16 @@ describe('the saved config of a node', () => {
     expect(asked).toEqual([{ deadlineMs: 10_000 }]);
   });
 
-  it('is unknown if nothing was saved in this boot', async () => {
+  it('finds no config if the config file is not available and the node has saved no config since it booted', async () => {
     expect(await keptWithout(failing('not-found'))).toBeUndefined();
   });
 
-  it('leaves the state of the node unknown if reading the config fails because the node is unreachable', async () => {
+  it('marks the whole state of the node as unknown if the node is unreachable during the read', async () => {
     expect(await keptWithout(failing('unreachable'))).toBe('unreachable: a call on cp1: no such file');
   });
 });
 
-describe('the start time of a service', () => {
+describe('the start time of a Talos service', () => {
   const event = (state: string, at: number) => ({ state, at, message: '' });
   const startOf = async (events: object[]) => {
     const services = async () => [{ id: 'kubelet', state: 'Running', healthy: true, events }];
@@ -206,7 +206,7 @@ describe('the start time of a service', () => {
     return seen.talos.known ? seen.talos.value.kubelet.startedAt : undefined;
   };
 
-  it('is the first Running event after another state, ignoring later health events', async () => {
+  it('is the time of its latest transition to Running, not of the health events that follow', async () => {
     const restarted = [event('Running', 1), event('Stopping', 2), event('Running', 3), event('Running', 4)];
 
     expect(await startOf(restarted)).toBe(3);

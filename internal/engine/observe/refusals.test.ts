@@ -46,7 +46,7 @@ describe('the check that old credentials are refused', () => {
   it.each<[string, () => Promise<CertificateAndKey>]>([
     ['has expired', () => aCa('talos', { now: MADE_AT - 20 * 365 * 86_400_000 })],
     ['is no root', () => anOddCertificate({ issuer: 'CN=somebody else', isCa: true })],
-  ])('also works with an old CA that %s', async (_what, make) => {
+  ])('still runs with an unusual old CA, such as one that %s', async (_what, make) => {
     const old = await make();
 
     expect(await said({}, old, issueLeaf)).toEqual([
@@ -57,7 +57,7 @@ describe('the check that old credentials are refused', () => {
 });
 
 describe('the result of probing with an old Talos credential', () => {
-  it('is "refused" if neither side trusts the old CA', async () => {
+  it('is "refused" if apid rejects the old client certificate and trustd serves no certificate from the old CA', async () => {
     expect(await said({})).toEqual(['refused: tlsv1 alert unknown ca', 'refused: UNABLE_TO_GET_ISSUER_CERT_LOCALLY']);
   });
 
@@ -83,7 +83,7 @@ describe('the result of probing with an old Talos credential', () => {
     ]);
   });
 
-  it('is "accepted" if trustd still serves a certificate from the old CA, even for another name', async () => {
+  it('is "accepted" if trustd still serves a certificate from the old CA, even if the host name does not match', async () => {
     const [, trustd] = await said({ trustd: { reason: 'wrong-name', detail: 'ERR_TLS_CERT_ALTNAME_INVALID' } });
 
     expect(trustd).toBe('accepted: it serves a certificate of the old CA (ERR_TLS_CERT_ALTNAME_INVALID)');
@@ -117,7 +117,7 @@ describe('the result of probing a kubelet with an old credential', () => {
     [429, 'unknown'],
     [500, 'unknown'],
     [503, 'unknown'],
-  ])('maps HTTP status %i to the outcome %s', async (status, outcome) => {
+  ])('follows from the HTTP status, and only 401 counts as refused (%i: %s)', async (status, outcome) => {
     expect(await kubeletSaid({ kind: 'answered', status })).toEqual({
       target: 'kubernetes',
       what: 'old client certificate at kubelet of w1 (10.0.0.9:10250)',
@@ -126,7 +126,7 @@ describe('the result of probing a kubelet with an old credential', () => {
     });
   });
 
-  it('is unknown if the handshake fails for an unrelated reason', async () => {
+  it('is unknown if the TLS handshake fails with an internal error instead of a certificate rejection', async () => {
     expect(await kubeletSaid({ kind: 'failed', message: 'tlsv1 alert internal error' })).toMatchObject({
       outcome: 'unknown',
       message: 'tlsv1 alert internal error',
@@ -178,7 +178,7 @@ describe('probing kube-apiserver with an old credential', () => {
   });
 });
 
-describe('etcd on its own subnet', () => {
+describe("an etcd member on a separate subnet from the node's address", () => {
   it('is probed at the address that it advertises', async () => {
     const machines = [locate(aMachine({ etcd: { addresses: ['2001:db8::1'] } }))];
     const probeTls = async ({ host }: { host: string }) => ({ verdict: 'unreachable', detail: host, chain: [] });
@@ -196,9 +196,12 @@ describe('etcd on its own subnet', () => {
     ['Dropping', true, true],
     ['Issuing', true, false],
     ['Dropping', false, false],
-  ] as const)('in stage %s with healthy=%s counts as trusting only the new CA: %s', (stands, healthy, expected) => {
-    const machine = aMachine({ targets: ['etcd'], stands, talos: { etcdService: { running: true, healthy } } });
+  ] as const)(
+    'counts as trusting only the new CA once healthy in the Dropping stage (stage %s, healthy %s: %s)',
+    (stands, healthy, expected) => {
+      const machine = aMachine({ targets: ['etcd'], stands, talos: { etcdService: { running: true, healthy } } });
 
-    expect(reportsOnlyNew(REPORTS.etcd, machine, { old: OLD.etcd, new: NEW.etcd })).toBe(expected);
-  });
+      expect(reportsOnlyNew(REPORTS.etcd, machine, { old: OLD.etcd, new: NEW.etcd })).toBe(expected);
+    },
+  );
 });

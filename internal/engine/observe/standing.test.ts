@@ -60,9 +60,9 @@ async function workerWithList(target: 'talos' | 'kubernetes', accepts: 'both' | 
   };
 }
 
-describe('a machine config outside a rotation', () => {
+describe('checking a machine config against the bundle while no rotation runs', () => {
   it.each(['typed', 'legacy'] as const)(
-    'is classified as Foreign if a control plane accepts a CA that an earlier rotation replaced (%s config)',
+    'reports drift (Foreign) if a control plane still accepts a CA that a past rotation replaced (%s config)',
     async (shape) => {
       const { config, state, before, replaced } = await issuing('controlplane', shape);
       const why = (print: Fingerprint) =>
@@ -80,7 +80,7 @@ describe('a machine config outside a rotation', () => {
     },
   );
 
-  it('may accept a CA that the user added and no operation replaced', async () => {
+  it('allows an extra accepted CA that the user added, as long as no rotation has replaced that CA', async () => {
     const { config, state } = await issuing('controlplane', 'typed');
 
     const { talos, kubernetes } = configStandings(config, { state, replaced: NOTHING });
@@ -88,7 +88,7 @@ describe('a machine config outside a rotation', () => {
     expect([talos.stage, kubernetes.stage]).toEqual(['Before', 'Before']);
   });
 
-  it('may hold a replaced CA that is in the bundle again', async () => {
+  it('allows a CA that a past rotation replaced if that CA has been restored to the bundle', async () => {
     const { state, after } = await issuing('worker', 'typed');
     const worker = openMachineConfig(aMachineConfig({ material: after, role: 'worker', shape: 'typed' }), 'w1');
     const replaced: ReplacedCas = new Map([[after.talos.certificate.fingerprint, 'rotate-1']]);
@@ -97,7 +97,7 @@ describe('a machine config outside a rotation', () => {
   });
 
   it.each(['talos', 'kubernetes'] as const)(
-    'may accept other CAs beside the %s CA on a worker that has only a list of accepted CAs',
+    "allows extra CAs beside the bundle's %s CA on a worker whose config has only a list of accepted CAs",
     async (target) => {
       const { config, state } = await workerWithList(target, 'both');
 
@@ -106,7 +106,7 @@ describe('a machine config outside a rotation', () => {
   );
 
   it.each(['talos', 'kubernetes'] as const)(
-    'is classified as Foreign if its list of accepted CAs lacks the %s CA',
+    "reports drift (Foreign) if a worker's list of accepted CAs lacks the bundle's %s CA",
     async (target) => {
       const { config, state, other, ours } = await workerWithList(target, 'other');
 
@@ -118,7 +118,7 @@ describe('a machine config outside a rotation', () => {
   );
 
   it.each(['controlplane', 'worker'] as const)(
-    'is classified as Foreign if the issuing CA field holds two certificates, which would block a rotation (%s)',
+    'reports drift (Foreign) if the issuing CA field holds two certificates, which would block a rotation (%s)',
     async (role) => {
       const [ours, theirs] = await Promise.all([someMaterial('key1'), someMaterial('key2')]);
       const one = ours.talos.certificate;
@@ -140,7 +140,7 @@ describe('a machine config outside a rotation', () => {
     },
   );
 
-  it('is reported with the line and field if it cannot be rotated', async () => {
+  it('names the line and the field that would prevent a rotation', async () => {
     const { text, state } = await issuing('controlplane', 'typed');
     const read = (config: string) => createConfigReader().read(config, { state, replaced: NOTHING }, 'cp1').unfit;
     const lines = text.split('\n').length;
@@ -151,7 +151,7 @@ describe('a machine config outside a rotation', () => {
     );
   });
 
-  it('yields a kube-apiserver port only if it belongs to a control plane', async () => {
+  it('returns a kube-apiserver port for a control plane, but not for a worker', async () => {
     const reader = createConfigReader();
     const read = async (role: 'controlplane' | 'worker') => {
       const { text, state } = await issuing(role, 'typed');
@@ -162,7 +162,7 @@ describe('a machine config outside a rotation', () => {
     expect(await read('worker')).toBeUndefined();
   });
 
-  it('is evaluated again when the set of replaced CAs changes', async () => {
+  it('does not reuse a cached result after the set of CAs replaced by past rotations changes', async () => {
     const { text, state, replaced } = await issuing('controlplane', 'typed');
     const reader = createConfigReader();
 
@@ -174,8 +174,8 @@ describe('a machine config outside a rotation', () => {
   });
 });
 
-describe('replacedBy', () => {
-  it('returns only the CAs that completed operations have replaced', () => {
+describe('the list of CAs that past rotations replaced', () => {
+  it('includes the old CAs of completed operations, but not those of a running operation', () => {
     const done = anOperation({ stage: 'Done', targets: ['talos', 'etcd'] });
     const running = anOperation({ stage: 'Dropping', targets: ['kubernetes'] });
     const old = done.status.caRotation.certificates.map((each) => each.old);

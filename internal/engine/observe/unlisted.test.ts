@@ -37,7 +37,7 @@ function aLook(members: Readonly<Record<string, readonly string[]>>, answers: Re
   return { look, asked, clock };
 }
 
-describe('machines without a Node', () => {
+describe('Talos machines without a Kubernetes Node', () => {
   it('are found in discovery and reported with the address at which they respond', async () => {
     const { look, asked } = aLook({ ...NAMED, w9: ['10.9.0.9', '10.0.0.9'] }, { '10.0.0.9': 'boot-9' });
 
@@ -45,7 +45,7 @@ describe('machines without a Node', () => {
     expect(asked).toEqual(['10.9.0.9', '10.0.0.9']);
   });
 
-  it('are not reported if every member has a Node', async () => {
+  it('are not reported if every member in Talos discovery has a Node', async () => {
     expect(await aLook(NAMED).look()).toEqual({ known: true, value: [] });
   });
 
@@ -56,13 +56,13 @@ describe('machines without a Node', () => {
     expect(asked).toEqual([]);
   });
 
-  it('do not include a known Node at another address, which is recognized by its boot ID', async () => {
+  it('do not include a discovery entry with an unfamiliar address but the boot ID of a known Node', async () => {
     const { look } = aLook({ ...NAMED, other: ['192.168.7.1'] }, { '192.168.7.1': 'boot-1' });
 
     expect(await look()).toEqual({ known: true, value: [] });
   });
 
-  it('count as reachable if they reject the client but serve a certificate of this cluster', async () => {
+  it("count as reachable if they reject Ichor's client certificate but serve a certificate of this cluster", async () => {
     const { look } = aLook({ ...NAMED, w9: ['10.0.0.9'] }, { '10.0.0.9': 'refuses' });
 
     expect(await look()).toEqual({ known: true, value: [{ name: 'w9', address: '10.0.0.9', answers: true }] });

@@ -37,7 +37,7 @@ describe('workloads whose pods may lack the new CA', () => {
     expect(paths).toHaveLength(21);
   });
 
-  it('are listed again only in a namespace that got the root CA bundle later', async () => {
+  it('are cached, and pods are relisted only in a namespace that got the root CA bundle after the first listing', async () => {
     const { client, paths } = serving([]);
     const memory = {};
 

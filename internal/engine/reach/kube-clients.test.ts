@@ -11,7 +11,7 @@ const CP1 = { name: 'cp1', address: 'cp1.internal', role: 'controlplane' } as co
 const VIP = 'https://vip.internal:6443';
 const PUBLIC = 'https://public.example:6443';
 
-it("skips the kubeconfig's server after it times out, as long as another endpoint answers", async () => {
+it('stops trying the API server address from the kubeconfig after a timeout, as long as an alternative endpoint answers', async () => {
   const dialled: string[] = [];
   const kube = ({ server }: { readonly server: string }) => ({
     async request(): Promise<string> {

@@ -45,14 +45,14 @@ function aSession(reachable: readonly string[], workers: readonly NetworkNode[] 
 }
 
 describe("the route to a node's Talos API", () => {
-  it("prefers the node's other address to proxying through a control plane, and verifies the node's name", async () => {
+  it("uses the node's public address, rather than a control plane as a proxy, if the internal address is unreachable", async () => {
     const { read, session } = aSession(['w1.public', 'cp1.internal']);
 
     expect(await read()).toMatchObject({ address: 'w1.public', servername: 'w1.internal', verifyName: true });
     expect(session.via(W1)).toBeUndefined();
   });
 
-  it('switches to another control plane while the one that proxies it reboots', async () => {
+  it('switches to a second control plane as its proxy when the first becomes unreachable', async () => {
     const { read, open, begin, session } = aSession(['cp1.internal', 'cp2.internal']);
     expect(await read()).toMatchObject({ address: 'cp1.internal', node: 'w1.internal', verifyName: true });
 
@@ -63,7 +63,7 @@ describe("the route to a node's Talos API", () => {
     expect(session.via(W1)).toBe('cp2');
   });
 
-  it('does not change between an observation and the change that follows it', async () => {
+  it('does not fail over between reading the node and rebooting it, so the reboot fails if the route breaks', async () => {
     const { read, open, session, reboots } = aSession(['w1.internal', 'cp1.internal']);
     await read();
 
@@ -73,7 +73,7 @@ describe("the route to a node's Talos API", () => {
     expect(reboots).toEqual([]);
   });
 
-  it('is not retried for work that has already sent a change', async () => {
+  it('does not fail over after a reboot request was sent, so the node is not rebooted twice', async () => {
     const { open, session, reboots } = aSession(['w1.internal', 'cp1.internal']);
 
     const work = session.talos(W1, async (client) => {
@@ -86,7 +86,7 @@ describe("the route to a node's Talos API", () => {
     expect(reboots).toEqual(['w1.internal']);
   });
 
-  it('becomes direct again after an outage', async () => {
+  it("switches back from a proxy to a direct connection after the node's address becomes reachable again", async () => {
     const { read, open, begin, clock } = aSession(['w1.internal', 'cp1.internal']);
     await read();
     open.delete('w1.internal');
@@ -100,7 +100,7 @@ describe("the route to a node's Talos API", () => {
     expect(await read()).toMatchObject({ address: 'w1.internal' });
   });
 
-  it('fails with an error that lists every route tried if none works', async () => {
+  it('is reported as unavailable, with every address and proxy that was tried, if all of them fail', async () => {
     await expect(aSession([]).read()).rejects.toThrow(
       'no route to host; also tried at w1.public, through cp1, through cp2',
     );

@@ -79,8 +79,8 @@ const blocked = (message: string): Decision => ({
   ...{ kind: 'blocked', reason: 'EtcdNotWhole', message, recheckAfterMs: 30_000 },
 });
 
-describe('createAnnouncer', () => {
-  it('records an event on the affected Node, through another control plane', async () => {
+describe('publishing the progress of an operation as Kubernetes Events', () => {
+  it('records an Event on the Node being changed, through the API server of a different control plane', async () => {
     const { announcer, sent } = await setUp();
 
     announcer.look(aLook(cordoning));
@@ -106,7 +106,7 @@ describe('createAnnouncer', () => {
     ]);
   });
 
-  it('tries the next API server if one rejects the event, and the affected node last', async () => {
+  it('falls back to the API server of the node being changed if all other API servers reject the Event', async () => {
     const { announcer, sent, servers } = await setUp();
     const refuse = async () => {
       throw new Error('refused');
@@ -119,7 +119,7 @@ describe('createAnnouncer', () => {
     expect(sent.map(({ server }) => server)).toEqual(['cp1']);
   });
 
-  it('reports an event that no API server accepted', async () => {
+  it('reports an Event as lost if no API server accepts it', async () => {
     const { announcer, sent, lost, servers } = await setUp();
     const refuse = async () => {
       throw new Error('forbidden');
@@ -133,7 +133,7 @@ describe('createAnnouncer', () => {
     expect(lost).toEqual(['the event "Cordon: cp1: cordoning it before its reboot" is lost: forbidden']);
   });
 
-  it('skips a repeat of the last event, even if its countdown differs', async () => {
+  it('skips an Event that differs from the previous one only in a number of seconds', async () => {
     const { announcer, sent } = await setUp();
 
     for (const text of ['cp2 is down for 5 s', 'cp2 is down for 35 s', 'cp3 is down for 35 s', 'cp2 is down for 65 s'])
@@ -147,7 +147,7 @@ describe('createAnnouncer', () => {
     ]);
   });
 
-  it('drops events when too many are queued, and closes after three seconds if no API server responds', async () => {
+  it('gives up on the queued Events three seconds into shutdown if no API server responds', async () => {
     const { announcer, clock, sent, servers } = await setUp();
     let asked = 0;
     const hang = () => {
@@ -166,7 +166,7 @@ describe('createAnnouncer', () => {
     expect(sent).toEqual([]);
   });
 
-  it('does not throw if the store fails', async () => {
+  it('does not throw if the store cannot be read', async () => {
     const { clock } = await setUp();
     const store = {
       endpoints: async () => [],

@@ -3,7 +3,7 @@ import { type OperationStatus, pendingStatus } from '../../../api/v1alpha1/index
 import { anObservation } from '../../../test/builders/rotation.ts';
 import { isNews, statusOf } from './report.ts';
 
-describe('the status during a retry of a drain', () => {
+describe('the status of an operation while a drain is retried', () => {
   const reason = 'DrainingControlPlane';
   const remedies = [{ description: 'Relax the budget.' }];
   function statusAfter(phase, decision) {
@@ -17,7 +17,7 @@ describe('the status during a retry of a drain', () => {
     });
   }
 
-  it('stays blocked and keeps its remedies, even if the message has changed', () => {
+  it('stays blocked and keeps its remedies if the drain had already blocked the operation, even with a new message', () => {
     expect(statusAfter('Paused', { isRetry: true })).toMatchObject({ phase: 'Paused', remedies });
   });
 
@@ -25,14 +25,14 @@ describe('the status during a retry of a drain', () => {
     ['the drain is not late', 'Paused', {}],
     ['the operation was not blocked before', 'InProgress', { isRetry: true }],
     ['the operation was blocked for another reason', 'Paused', { isRetry: true, reason: 'EvacuationHookRefused' }],
-  ])('has the phase InProgress if %s', (_when, phase, decision) => {
+  ])('has the phase InProgress and no remedies if %s', (_when, phase, decision) => {
     const status = statusAfter(phase, decision);
 
     expect([status.phase, status.remedies]).toEqual(['InProgress', undefined]);
   });
 });
 
-describe('isNews, which decides whether to write the status,', () => {
+describe("comparing an operation's new status with the stored status", () => {
   const status: OperationStatus = {
     ...pendingStatus(),
     message: 'waiting for 12 s',
@@ -49,17 +49,17 @@ describe('isNews, which decides whether to write the status,', () => {
   const [condition] = status.conditions as [OperationStatus['conditions'][number]];
   const reread = (value: OperationStatus): OperationStatus => JSON.parse(JSON.stringify(value));
 
-  it('is false for an identical status that was read again', () => {
+  it('requires no write if the two are equal copies', () => {
     expect(isNews(reread(status), status)).toBe(false);
   });
 
-  it('is false if only a countdown changed', () => {
+  it('requires no write if only a number of seconds in a message changed', () => {
     const later = { ...status, message: 'waiting for 9 s', conditions: [{ ...condition, message: 'for 9 s' }] };
 
     expect(isNews(status, later)).toBe(false);
   });
 
-  it('is false if the only difference is an undefined field, on either side', () => {
+  it('requires no write if a field is undefined in one status and absent from the other', () => {
     const named = { ...status, completedAt: undefined } as unknown as OperationStatus;
 
     expect(isNews(status, named)).toBe(false);
@@ -74,7 +74,7 @@ describe('isNews, which decides whether to write the status,', () => {
     ['another condition', { conditions: [{ ...condition, status: 'True' }] }],
     ['a new field', { completedAt: '2026-11-05T12:00:00Z' }],
     ['a changed nested field', { caRotation: { ...status.caRotation, etcdDraining: 'cp1' } }],
-  ])('is true for %s, in both directions', (_what, change) => {
+  ])('requires a write for a real difference, such as %s', (_what, change) => {
     expect(isNews(status, { ...status, ...change })).toBe(true);
     expect(isNews({ ...status, ...change }, status)).toBe(true);
   });

@@ -84,7 +84,7 @@ describe('a healthy workload that needs a restart', () => {
       'a host port, as a DaemonSet that surges',
       { kind: 'DaemonSet', pod: PORT, spec: { updateStrategy: { rollingUpdate: { maxSurge: '10%' } } } },
     ],
-  ])('is restarted by eviction if it has %s', async (_what, options) => {
+  ])('has its pod evicted if a surge pod could not start, as with %s', async (_what, options) => {
     expect(await read(['ready'], options)).toBe('evict ready-0');
   });
 
@@ -96,11 +96,11 @@ describe('a healthy workload that needs a restart', () => {
     ['no surge', { pod: PORT, spec: { strategy: { rollingUpdate: { maxSurge: 0, maxUnavailable: '10%' } } } }],
     ['a host port, as a DaemonSet', { kind: 'DaemonSet', pod: PORT }],
     ['a volume, as a StatefulSet', { kind: 'StatefulSet', pod: claim('once') }],
-  ])('gets a rollout if it has %s', async (_what, options) => {
+  ])('gets a normal rolling restart instead of evictions if it has %s', async (_what, options) => {
     expect(await read(['ready'], options)).toBe('rollout');
   });
 
-  it('does not have its only pod evicted if the node is cordoned', async () => {
+  it("does not have its only pod evicted if that pod's node is cordoned", async () => {
     const taints = [{ key: 'node.kubernetes.io/unschedulable', effect: 'NoSchedule' }];
 
     expect(await read(['ready'], { pod: PORT, taints })).toMatch(/^held: its only ready pod is on w1/);
@@ -155,7 +155,7 @@ describe('a workload that was partly unready before its restart', () => {
   });
 });
 
-describe('a restart by evictions', () => {
+describe('restarting a workload by evicting its pods', () => {
   const midway = (states, seconds, more = {}) =>
     read(states, { seconds, request: { at: NOW, pods: new Set(['ready-0']), ready: 2 }, ...more });
 
@@ -173,12 +173,12 @@ describe('a restart by evictions', () => {
     expect(await midway(states, seconds)).toBe(expected);
   });
 
-  it('annotates replacement pods created within the allowed clock skew, so they do not count as stale', async () => {
+  it('annotates replacement pods created within the allowed clock skew, so that they are not mistaken for old pods', async () => {
     expect(await midway(['pending 200', 'ready 5', 'ready 130'], 200, { skewMs: 120_000 })).toBe('mark ready-1');
   });
 });
 
-describe('a rollout that Ichor requested', () => {
+describe('a rolling restart that Ichor requested', () => {
   const surging = { restartedAt: time(0), spec: { replicas: 1 }, status: { updatedReplicas: 1 } };
   const quota = { type: 'ReplicaFailure', status: 'True', message: 'exceeded quota' };
 
@@ -189,7 +189,7 @@ describe('a rollout that Ichor requested', () => {
     [['ready', 'starting 0'], 590, {}, 'wait'],
     [['ready'], 30, { updatedReplicas: 0, conditions: [quota] }, 'held: it cannot create a pod: exceeded quota'],
   ])(
-    'is awaited unless it is stuck: pods %j after %i s with status %j give "%s"',
+    'is awaited, or reported as stuck if a new pod cannot be created or run (pods %j after %i s, status %j: "%s")',
     async (states, seconds, status, expected) => {
       expect(await read(states, { ...surging, seconds, status: { ...surging.status, ...status } })).toBe(expected);
     },

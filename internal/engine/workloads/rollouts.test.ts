@@ -28,7 +28,7 @@ function cluster() {
   };
 }
 
-describe('a workload restart whose annotation something else removed', () => {
+describe("restarting a workload after another tool removed Ichor's restartedAt annotation", () => {
   const old = pod('db-1', 'old-1');
   const replaced = [pod('db-0', 'new-0'), pod('db-1', 'new-1')];
 
@@ -43,7 +43,7 @@ describe('a workload restart whose annotation something else removed', () => {
     ['is terminating', [pod('db-0', 'old-0', { deletionTimestamp: '2026-11-05T12:00:00Z' }), old]],
     ['has no successor yet', [old]],
     ['has only a pod of another workload in its place', [pod('other-0', 'other', {}, 'other'), old]],
-  ])('evicts nothing while the last evicted pod %s', async (_what, pods) => {
+  ])('evicts no further pod until the last evicted pod is replaced (that pod %s)', async (_what, pods) => {
     const workload = await cluster()(pods);
     expect(workload?.evict).toBeUndefined();
     expect(workload?.restart?.message).toBe('1 of 2 pods are ready');
@@ -54,7 +54,7 @@ describe('a workload restart whose annotation something else removed', () => {
     expect(workload?.heldBy).toContain('PodDisruptionBudget all');
   });
 
-  it('ends when the PodDisruptionBudget counts the new pods, or after 30 seconds', async () => {
+  it('waits up to 30 seconds after the last pod is replaced for the PodDisruptionBudget to allow disruptions', async () => {
     const read = cluster();
     expect(await read(replaced, { disruptionsAllowed: 0 })).toHaveProperty('restart');
     expect(await read(replaced, { disruptionsAllowed: 0, seconds: 30 })).toBeUndefined();
@@ -62,7 +62,7 @@ describe('a workload restart whose annotation something else removed', () => {
   });
 });
 
-describe('a workload with a dead pod on an excluded node', () => {
+describe('a workload that needs a restart and has an unready pod on a node excluded from the rotation', () => {
   async function read(kind, uids, isRequested = true) {
     const owner = { apiVersion: 'apps/v1', kind: kind === 'Deployment' ? 'ReplicaSet' : kind, name: 'db' };
     const status = { conditions: [{ type: 'Ready', status: 'True' }] };
@@ -82,7 +82,7 @@ describe('a workload with a dead pod on an excluded node', () => {
     return (await readRollouts(client, query, [{ namespace: 'default', workload }]))[0];
   }
 
-  it('is restarted at once if it is a Deployment, and loses no pod to an eviction', async () => {
+  it('gets a rolling restart at once, without evictions, if it is a Deployment', async () => {
     expect(await read('Deployment', ['old'], false)).toEqual({
       owner: 'default/Deployment/db',
       pods: 1,
@@ -93,7 +93,7 @@ describe('a workload with a dead pod on an excluded node', () => {
     expect(await read('Deployment', ['new'])).toBeUndefined();
   });
 
-  it('is reported at once if it is a StatefulSet', async () => {
+  it('is reported at once as blocked by that pod if the workload is a StatefulSet', async () => {
     expect((await read('StatefulSet', ['old'], false))?.heldBy).toBe(
       'its pod dead is not ready on the excluded node w1',
     );

@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { createDisk, createMemoryFiles } from '../../../test/builders/memory-files.ts';
 import { replaceFile } from './atomic-file.ts';
 
-describe('replaceFile', () => {
-  it('reads the file back, and fails if the content differs', async () => {
+describe('replacing a file atomically', () => {
+  it('fails if the file reads back differently from what was written', async () => {
     const files = createMemoryFiles(createDisk('/cluster'));
     const lying = { ...files, read: async () => new Uint8Array(Buffer.from('something else')) };
     const write = (means: typeof files) =>

@@ -177,8 +177,8 @@ async function stepsOfRotation(): Promise<{ step: number; what: string }[]> {
   return files.steps.map((what, index) => ({ step: index + 1, what })).filter(({ what }) => !what.includes('/lock/'));
 }
 
-describe('a store whose process dies', () => {
-  it('completes a rotation and leaves no stray files in the control run without a crash', async () => {
+describe('a store during a rotation', () => {
+  it('finishes the rotation and leaves no stray files if the process does not crash', async () => {
     const disk = newDisk();
 
     await rotate(await openStore(createMemoryFiles(disk), 100), nothingPromised());
@@ -212,7 +212,7 @@ describe('a store whose file system fails', () => {
     ['persistently with EROFS', 'EROFS', true, ['read-only']],
     ['persistently with ENOSPC', 'ENOSPC', true, ['disk-full']],
   ] as const)(
-    '%s at any step reports the error, loses nothing, and continues in the same process',
+    'reports the error, loses nothing and recovers without a restart, whichever step fails (%s)',
     async (_what, kind, lasts, kinds) => {
       for (const { step } of await stepsOfRotation()) {
         const promised = nothingPromised();
@@ -239,7 +239,7 @@ describe('a store whose file system fails', () => {
     120_000,
   );
 
-  it('says in the error what happened and what to do', async () => {
+  it('names the file and tells the user to free some space if the disk is full', async () => {
     const step = await stepMatching(/write half of \/cluster\/\.rotation\.yaml/);
     const { error } = await attempt(newDisk(), { step, kind: 'ENOSPC' }, nothingPromised());
 
@@ -251,7 +251,7 @@ describe('a store whose file system fails', () => {
     });
   });
 
-  it('reports an unknown outcome if the directory could not be synced', async () => {
+  it('reports that a write may not be durable if syncing the directory fails after the rename', async () => {
     const renamed = await stepMatching(/rename .* to \/cluster\/rotation\.yaml$/);
     const { error } = await attempt(newDisk(), { step: renamed + 1, kind: 'EIO' }, nothingPromised());
 

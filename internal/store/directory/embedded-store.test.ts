@@ -56,7 +56,7 @@ async function openLocked(options: Partial<EmbeddedStoreOptions> = {}): Promise<
   return store;
 }
 
-describe("the bundle that topf.yaml's secretsPath names", () => {
+describe('the bundle file that secretsPath in topf.yaml points to', () => {
   function name(path: string, text = `secretsPath: ${path}\n`): void {
     mkdirSync(at('private'), { recursive: true });
     writeFileSync(at('private/home.yaml'), bundleFixture('secrets-v1.9.txt'), { mode: 0o600 });
@@ -74,14 +74,14 @@ describe("the bundle that topf.yaml's secretsPath names", () => {
     expect(await used()).toBe(at('private/home.yaml'));
   });
 
-  it('is ignored if another bundle was imported into the directory', async () => {
+  it('is ignored in favor of a secrets.yaml that was imported into the cluster directory', async () => {
     name('private/home.yaml');
     writeFileSync(at('imported-from.json'), '{}');
 
     expect(await used()).toBe(at('secrets.yaml'));
   });
 
-  it('is named in the error if there is no bundle', async () => {
+  it('is named in the error if neither that file nor secrets.yaml exists', async () => {
     name('private/gone.yaml');
     rmSync(at('secrets.yaml'));
 
@@ -114,7 +114,7 @@ describe('a bundle in a store', () => {
     }
   });
 
-  it('is replaced atomically, and the previous one is archived under the backup key', async () => {
+  it('is replaced atomically, and the previous bundle is archived, encrypted with the backup key', async () => {
     const store = await openLocked();
     const { bundle } = await store.readBundle();
     const record = createRotationRecord(bundle, { etcd: await aNewCa('etcd') }, { operation: 'uid-1' });
@@ -138,7 +138,7 @@ describe('a bundle in a store', () => {
     );
   });
 
-  it('is unchanged if a replacement is repeated, or expects a different current bundle', async () => {
+  it('is not rewritten by a repeat of the same replacement, or by a replacement based on an outdated bundle', async () => {
     const store = await openLocked();
     const { bundle } = await store.readBundle();
     const talos = await aNewCa('talos');
@@ -154,7 +154,7 @@ describe('a bundle in a store', () => {
     expect(readFileSync(at('secrets.yaml')).equals(written)).toBe(true);
   });
 
-  it('leaves no copy behind after it is replaced, if previousBundle is Remove', async () => {
+  it('is deleted instead of archived after it is replaced, if previousBundle is Remove', async () => {
     const store = await openLocked();
     const { bundle } = await store.readBundle();
     await store.replaceBundle(bundleFingerprint(bundle), { etcd: await aNewCa('etcd') });
@@ -164,7 +164,7 @@ describe('a bundle in a store', () => {
     expect(readdirSync(directory).sort()).toEqual(['lock', 'secrets.yaml']);
   });
 
-  it('stays encrypted, as do the rotation record, the previous bundle and the archive', async () => {
+  it('stays age-encrypted through a rotation, and the rotation record and the previous bundle are encrypted too', async () => {
     const passphrase = Secret.of('passphrase', 'a b c d');
     const credentials: AgeCredentials = { passphrase, scryptWorkFactor: 6 };
     const sealed = await createEnvelope(credentials, { armored: true }).seal(
@@ -217,7 +217,7 @@ describe('a rotation record in a store', () => {
     expect((await store.readState()).record).toBeUndefined();
   });
 
-  it('cannot be changed without the lock, or after the lock is lost', async () => {
+  it("cannot be changed by a process that never took the store's lock or has lost it", async () => {
     const store = await open();
     await expect(store.removeRecord()).rejects.toMatchObject({ kind: 'not-locked' });
 
@@ -252,7 +252,7 @@ describe('the lock of a store', () => {
     await expect(first.removeRecord()).rejects.toMatchObject({ kind: 'lock-lost' });
   });
 
-  it('suggests --take-over if its owner is on another host', async () => {
+  it('is refused with a hint to use --take-over if its owner is on a different host', async () => {
     const first = await open();
     await first.acquireLock({ purpose: 'a test' });
     const here = createProcesses();
@@ -267,7 +267,7 @@ describe('the lock of a store', () => {
 });
 
 describe('operations in a store', () => {
-  it('are created once, updated only at the current version, and kept until their last finalizer goes', async () => {
+  it('reject duplicate names and stale updates, and outlive deletion until their last finalizer is removed', async () => {
     const store = await open();
     const made = await store.createOperation({ name: 'rotate-1', spec, finalizers: ['f'] });
     await expect(store.createOperation({ name: 'rotate-1', spec })).rejects.toMatchObject({ kind: 'exists' });
@@ -295,7 +295,7 @@ describe('operations in a store', () => {
     expect(await store.deleteOperation('rotate-1')).toBeUndefined();
   });
 
-  it('reject a stale update after being recreated under the same name', async () => {
+  it('reject an update that was meant for a deleted operation of the same name', async () => {
     const store = await open();
     const seen = await store.createOperation({ name: 'rotate-1', spec });
     await store.deleteOperation('rotate-1');
@@ -318,7 +318,7 @@ describe('operations in a store', () => {
     expect(await mine.readOperation('rotate-1')).toBeUndefined();
   });
 
-  it('lose no update when twenty writers in two stores change one concurrently', async () => {
+  it('lose no update when twenty writers in two store instances annotate the same operation concurrently', async () => {
     const stores = [await openLocked(), await open()];
     await stores[0]?.createOperation({ name: 'rotate-1', spec });
     const add = async (store: EmbeddedStore, key: string): Promise<void> => {
@@ -341,7 +341,7 @@ describe('operations in a store', () => {
     expect(Object.keys((await stores[1]?.readOperation('rotate-1'))?.metadata.annotations ?? {}).length).toBe(20);
   });
 
-  it('cause an error that names the file and the field if their name is invalid or their file is damaged', async () => {
+  it('cause an error that points to the problem if an operation name is invalid or an operation file is damaged', async () => {
     const store = await open();
     await store.createOperation({ name: 'rotate-1', spec });
     writeFileSync(
@@ -369,7 +369,7 @@ describe('the audit trail', () => {
     expect(torn).toBe(1);
   });
 
-  it('records every node of a batch', async () => {
+  it('names every node in the entry for a config apply to several nodes at once', async () => {
     const store = await open();
     const batch = { ...entry, effect: 'apply-configs', machines: ['w2', 'w3'] };
 
@@ -379,8 +379,8 @@ describe('the audit trail', () => {
   });
 });
 
-describe('credentials in a store', () => {
-  it('supply the endpoints from the current context of the talosconfig', async () => {
+describe('the Talos endpoints of a store', () => {
+  it("are the endpoints and nodes in the current context of the store's talosconfig", async () => {
     const store = await open();
     await expect(store.endpoints()).rejects.toThrow('talosconfig: not found');
     writeFileSync(
@@ -394,7 +394,7 @@ describe('credentials in a store', () => {
     expect(await store.readCredential('kubeconfig.new')).toBe('x');
   });
 
-  it('supply endpoints without the default Talos API port or IPv6 brackets', async () => {
+  it('are returned without the default Talos API port or IPv6 brackets', async () => {
     const store = await open();
     const endpoints =
       '["10.0.0.1:50000", "[fd00::1]:50000", "fd00::2", "[fd00::3]", "cp.example:50000", "lb.example:443"]';
@@ -415,7 +415,7 @@ describe('credentials in a store', () => {
 describe('the directory of a store', () => {
   const mode = (name: string) => statSync(at(name)).mode & 0o777;
 
-  it('keeps the modes of the user’s files, and warns about readable keys', async () => {
+  it("keeps the permissions of the user's files when opened, with a warning if other users can read secrets.yaml", async () => {
     chmodSync(directory, 0o755);
     chmodSync(at('secrets.yaml'), 0o644);
     mkdirSync(at('operations'), { mode: 0o755 });
@@ -431,7 +431,7 @@ describe('the directory of a store', () => {
     ]);
   });
 
-  it('is left unchanged if it holds no bundle', async () => {
+  it('fails to open, with no file permissions changed, if it holds no bundle', async () => {
     rmSync(at('secrets.yaml'));
     chmodSync(directory, 0o755);
     mkdirSync(at('lock'), { mode: 0o755 });
@@ -442,7 +442,7 @@ describe('the directory of a store', () => {
     expect([mode('.'), mode('lock'), mode('kubeconfig')]).toEqual([0o755, 0o755, 0o644]);
   });
 
-  it('may hold unrelated files and symlinks whose names resemble those of Ichor', async () => {
+  it("opens without touching unrelated files and symlinks whose names resemble Ichor's file names", async () => {
     for (const name of ['archive.tar', 'secrets.md', 'audit-2025.log']) {
       writeFileSync(at(name), 'mine', { mode: 0o644 });
     }
@@ -455,7 +455,7 @@ describe('the directory of a store', () => {
   });
 
   it.each(['talosconfig.new', 'kubeconfig.old', 'rotation.yaml', 'secrets.previous-0123456789ab.yaml', 'audit.jsonl'])(
-    'has the mode of %s restricted to 0600',
+    "has the permissions of Ichor's own files tightened to 0600 when opened (%s)",
     async (name) => {
       writeFileSync(at(name), '', { mode: 0o644 });
 
@@ -465,7 +465,7 @@ describe('the directory of a store', () => {
     },
   );
 
-  it('receives only files that no other user can read when Ichor writes to it', async () => {
+  it('gets owner-only permissions on every file that Ichor writes there', async () => {
     const store = await openLocked();
     const { bundle } = await store.readBundle();
     await store.createOperation({ name: 'rotate-1', spec });
@@ -501,7 +501,7 @@ describe('the directory of a store', () => {
     );
   });
 
-  it('is cleared of the temporary files of a killed process, and of nothing else', async () => {
+  it("is cleared of a killed Ichor process's temporary files when locked, but keeps the user's temporary files", async () => {
     writeFileSync(at('.secrets.yaml.0123456789abcdef.tmp'), 'half', { mode: 0o600 });
     writeFileSync(at('.mine.tmp'), 'mine', { mode: 0o600 });
 

@@ -73,7 +73,7 @@ describe('the directory lock', () => {
     expect(await second.isHeld()).toBe(true);
   });
 
-  it('is not released by an owner that has lost it', async () => {
+  it('stays with its new owner if the previous owner releases it after a takeover', async () => {
     const first = await take(1);
     dead.add(1);
     const second = await take(2);
@@ -83,7 +83,7 @@ describe('the directory lock', () => {
     expect(await second.isHeld()).toBe(true);
   });
 
-  it('is taken from an owner on another host only on request, and never from a live local one', async () => {
+  it('is taken from an owner on a different host only with --take-over, and never from a running process on this host', async () => {
     await take(1, 'elsewhere');
 
     expect(isHeldLock(await tryLock(means(2), FOLDER, { purpose: 'p' }))).toBe(false);
@@ -142,7 +142,7 @@ describe('the directory lock', () => {
     expect(await lockOwner(files, FOLDER)).toBeUndefined();
   });
 
-  it('fails with advice if its file is corrupt', async () => {
+  it('cannot be acquired if the lock file is corrupt, and the error says what to remove', async () => {
     const files = createMemoryFiles(disk);
     await files.makeDirectory(FOLDER);
     await files.create(`${FOLDER}/1`, Buffer.from('{"pid'));

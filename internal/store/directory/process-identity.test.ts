@@ -3,15 +3,15 @@ import { once } from 'node:events';
 import { describe, expect, it } from 'vitest';
 import { createProcesses } from './process-identity.ts';
 
-describe('process liveness', () => {
+describe('checking whether the process that owns a lock still runs', () => {
   const processes = createProcesses();
   const self = processes.self();
 
-  it.runIf(process.platform === 'linux')('is alive for the current process', () => {
+  it.runIf(process.platform === 'linux')('reports "alive" for the current process', () => {
     expect(processes.liveness(self)).toBe('alive');
   });
 
-  it('is dead for a process that has exited', async () => {
+  it('reports "dead" for a process that has exited', async () => {
     const child = spawn(process.execPath, ['--version'], { stdio: 'ignore' });
     const pid = child.pid ?? 0;
     await once(child, 'close');
@@ -20,7 +20,7 @@ describe('process liveness', () => {
   });
 
   it.runIf(process.platform === 'linux')(
-    'is dead for a process of an earlier boot, or one whose PID was reused',
+    'reports "dead" for a process from before the last reboot, or one whose PID was reused',
     () => {
       expect(self.bootId).toMatch(/^[0-9a-f-]{36}$/);
       expect(processes.liveness({ ...self, bootId: 'another boot' })).toBe('dead');
@@ -28,14 +28,14 @@ describe('process liveness', () => {
     },
   );
 
-  it('is unknown for another host, another container or an unknown boot', () => {
+  it('reports "unknown" for a process on a different host, in a different container or without a boot ID', () => {
     expect(processes.liveness({ ...self, host: 'elsewhere' })).toBe('unknown');
     expect(processes.liveness({ ...self, pidNamespace: 'pid:[1]' })).toBe('unknown');
     expect(processes.liveness({ ...self, bootId: '' })).toBe('unknown');
     expect(processes.liveness({ ...self, startedAt: '' })).toBe('unknown');
   });
 
-  it('is dead for an unused PID and unknown for a PID in use, on a system without /proc', async () => {
+  it('reports "dead" for an unused PID and "unknown" for a PID in use, on a system without /proc', async () => {
     const elsewhere = createProcesses('/no such folder');
     const child = spawn(process.execPath, ['--version'], { stdio: 'ignore' });
     const pid = child.pid ?? 0;

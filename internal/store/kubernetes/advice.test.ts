@@ -6,7 +6,7 @@ import { nextStepCommands, statusAdvice } from './advice.ts';
 const adviceOf = (status) =>
   statusAdvice({ namespace: 'ichor', name: 'prod' }, 'rotate', { ...pendingStatus(), ...status })?.split('\n');
 
-it('status.advice gives the reason first, then each remedy as commands that name the cluster', () => {
+it('status.advice of a blocked operation gives the reason, then each remedy with its `ichor` and `kubectl` commands', () => {
   const args = ['operation', 'resume', '--exclude-node', "w'1"];
   const remedies = [
     { action: 'power-on', description: 'Power it on.' },
@@ -27,7 +27,7 @@ it('status.advice gives the reason first, then each remedy as commands that name
   ]);
 });
 
-it('status.advice at a hand-off includes the annotation to set, with its token', () => {
+it('status.advice at a hand-off includes the complete `kubectl annotate` command that acknowledges the new credentials', () => {
   const caRotation = { certificates: [{ name: 'talos', old: 'a'.repeat(64), new: 'b'.repeat(64) }] };
 
   expect(adviceOf({ reason: 'AwaitingCredentials', remedies: [], caRotation }).at(-1)).toBe(
@@ -61,16 +61,19 @@ it.each([
     { args: ['config', 'apply', '--approve-node', 'w1,w2', '--exclude-node', 'w3'] },
     { type: 'repair', repair: { nodes: [{ name: 'w1' }, { name: 'w2' }] }, excludeNodes: ['w3'] },
   ],
-])('the manifest for a recommended next operation keeps the options of that operation: %j', (step, expected) => {
-  const [ichor, kubectl] = nextStepCommands({ namespace: 'ichor', name: 'prod' }, step);
-  const { spec } = JSON.parse(kubectl.match(/^echo '(.*)' \| kubectl -n ichor create -f -$/)[1]);
+])(
+  'a suggested TalosOperation manifest has the same options as the suggested `ichor` command: %j',
+  (step, expected) => {
+    const [ichor, kubectl] = nextStepCommands({ namespace: 'ichor', name: 'prod' }, step);
+    const { spec } = JSON.parse(kubectl.match(/^echo '(.*)' \| kubectl -n ichor create -f -$/)[1]);
 
-  expect(ichor).toBe(`ichor ${step.args.join(' ')} -n ichor --cluster prod`);
-  expect(spec).toEqual({ clusterRef: { name: 'prod' }, ...expected });
-  expect(OperationResourceSpec.safeParse(spec).error).toBeUndefined();
-});
+    expect(ichor).toBe(`ichor ${step.args.join(' ')} -n ichor --cluster prod`);
+    expect(spec).toEqual({ clusterRef: { name: 'prod' }, ...expected });
+    expect(OperationResourceSpec.safeParse(spec).error).toBeUndefined();
+  },
+);
 
-it('offers no manifest for a repair that trusts a retired CA', () => {
+it('suggests `ichor config apply --trust-retired-ca` only as a command, without an equivalent TalosOperation manifest', () => {
   const step = { args: ['config', 'apply', '--trust-retired-ca'] };
 
   expect(nextStepCommands({ namespace: 'ichor', name: 'prod' }, step)).toEqual([

@@ -13,7 +13,7 @@ it.each([
   ['Paused', 'MachineUnknown', ['Stalled=True']],
   ['Completed', 'Completed', []],
 ])(
-  'an operation in phase %s with the reason %s has the conditions %j, regardless of its earlier conditions',
+  "an operation's Reconciling and Stalled conditions depend only on its current phase and reason (%s, %s: %j)",
   (phase, reason, expected) => {
     const status = { ...pendingStatus(), observedGeneration: 1, phase, reason };
 

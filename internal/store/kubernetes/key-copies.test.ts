@@ -32,7 +32,7 @@ it.each([
   ],
   ['an unknown bundle after an export', unknown, { isExported: true }, 'newer', unknown],
 ])(
-  'chooses between the keys in the bundle Secret and in the recovery Secret when the bundle Secret holds %s',
+  "uses the recovery Secret's copy of the keys unless the bundle Secret is newer (the bundle Secret holds %s)",
   async (_, own, state: { isExported?: boolean; record?: string }, standing, chosen) => {
     const kept = { 'secrets.yaml': current, ...(state.record && { [state.record]: btoa('new keys') }) };
     const { annotations } = holdFor(undefined, kept, state.isExported ? receiptsOf(kept) : []);

@@ -30,7 +30,7 @@ for (const [name, cluster] of Object.entries({
 }
 const source = { workingDirectory, env: { KUBECONFIG: 'missing:a:b' } };
 
-it('merges the files in KUBECONFIG, the first one winning', async () => {
+it('merges the files listed in KUBECONFIG, and prefers the first file where they conflict', async () => {
   expect(await loadKubeconfig(source)).toMatchObject({
     context: 'a',
     namespace: 'ns-a',
@@ -39,13 +39,13 @@ it('merges the files in KUBECONFIG, the first one winning', async () => {
   });
 });
 
-it('supports a gateway with a path and a public certificate', async () => {
+it('loads a kubeconfig whose server URL has a path prefix, and trusts the public CAs if the kubeconfig names no CA', async () => {
   const { prefix, options } = await loadKubeconfig({ ...source, context: 'b' });
   expect(prefix).toBe('/k8s/clusters/b');
   expect(options.trust.length).toBeGreaterThan(50);
 });
 
-it('reads a tokenFile beside the kubeconfig, without its newline', async () => {
+it('resolves tokenFile relative to the kubeconfig, and strips the trailing newline from the token', async () => {
   const text = readFileSync(join(workingDirectory, 'a'), 'utf8').replace(
     '"token":"a"',
     '"token":"a","tokenFile":"token"',
@@ -68,6 +68,6 @@ it.each([
   [{ kubeconfig: 'broken' }, /broken: not a valid kubeconfig$/],
   [{ kubeconfig: 'insecure' }, /insecure-skip-tls-verify/],
   [{ env: { HOME: workingDirectory } }, /none found/],
-])('explains the error in an unusable kubeconfig (case %#)', async (given, message) => {
+])('rejects an unusable kubeconfig with an error that says why (case %#)', async (given, message) => {
   await expect(loadKubeconfig({ ...source, ...given })).rejects.toThrow(message);
 });

@@ -14,7 +14,7 @@ async function failWith(kind: KubeErrorKind): Promise<{ calls: number; minutes: 
 }
 
 it.each(['unreachable', 'webhook', 'discovery'] as const)(
-  'retries a Kubernetes call that fails with the error kind %s until the retry window ends',
+  'retries a Kubernetes call for ten minutes if the error is transient (%s)',
   async (kind) => {
     expect((await failWith(kind)).minutes).toBe(10);
   },
@@ -27,7 +27,7 @@ it.each([
   ['conflict', 1],
   ['unauthorized', 2],
 ] as const)(
-  'gives up on a Kubernetes call that fails with the error kind %s after %i attempts',
+  'gives up on a Kubernetes call without waiting if the error is permanent (%s, attempts: %i)',
   async (kind, calls) => {
     expect(await failWith(kind)).toEqual({ calls, minutes: 0 });
   },

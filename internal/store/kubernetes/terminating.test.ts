@@ -22,13 +22,13 @@ async function patchesWith(namespace) {
   return patches;
 }
 
-it("removes the controller's finalizers, and no others, in a namespace that is being deleted", async () => {
+it("removes only Ichor's finalizers from a TalosCluster and its operations when their namespace is being deleted", async () => {
   expect(await patchesWith({ deletionTimestamp })).toEqual([
     ['rotate', ['example.com/other']],
     ['prod', []],
   ]);
 });
 
-it('keeps the finalizers if only the TalosCluster is being deleted', async () => {
+it("keeps Ichor's finalizers if a TalosCluster is being deleted but its namespace is not", async () => {
   expect(await patchesWith({})).toEqual([]);
 });
