@@ -21,7 +21,7 @@ it.each([
     'enter-stage',
   ],
   ['follows the nodes if the status is outdated', { stands: 'Dropping' }, 'enter-stage'],
-])('aborting a CA rotation %s', (_name, options, expected) => {
+])('aborting a CA rotation takes the expected next step: %s', (_name, options, expected) => {
   const { kind, effect, reason } = decide(anObservation({ deleted: true, ...options }));
 
   expect((kind === 'act' ? [effect.kind, ...machinesOf(effect)] : [kind, reason]).join(' ')).toBe(expected);

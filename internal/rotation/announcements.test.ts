@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { announcementsOf } from './announcements.ts';
 import type { Decision } from './decision.ts';
 
-describe('announcementsOf', () => {
+describe('announcementsOf, which turns the decisions of a rotation into Kubernetes events,', () => {
   it('records an action on a node as an event on its Node', () => {
     const decision: Decision = {
       kind: 'act',
@@ -22,7 +22,7 @@ describe('announcementsOf', () => {
     ]);
   });
 
-  it('records an event for every worker in a batch', () => {
+  it('records an event for every worker when a config is applied to a batch of workers', () => {
     const decision: Decision = {
       kind: 'act',
       effect: { kind: 'apply-configs', machines: ['w2', 'w3'], stage: 'Issuing' },

@@ -19,7 +19,7 @@ function noted(fields, { targets = ['kubernetes'], compromised = false } = {}) {
     .join();
 }
 
-it('the plan has a note that the virtual IP stays only when kubelets use serverTLSBootstrap and the Kubernetes CA is rotated', () => {
+it('the plan warns that the virtual IP cannot move, but only for a Kubernetes CA rotation with serverTLSBootstrap', () => {
   const signed = { virtualIp: {}, usesServerTlsBootstrap: true };
 
   expect(noted(signed)).toContain('The address stays');

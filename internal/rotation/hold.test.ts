@@ -33,7 +33,7 @@ describe('hold, which decides whether a fault causes a wait or a block,', () => 
     'ProvingRefusal',
   ];
 
-  it.each(passing)('counts the wait for %s from the last change if an earlier release wrote the status', (reason) => {
+  it.each(passing)('times the wait for %s from the last node change if no wait deadline is stored', (reason) => {
     const blocker = { reason, message: 'found something' };
 
     expect(hold(changed({ etcdRestartedAt: ago(179) }), blocker)).toMatchObject({
@@ -52,14 +52,14 @@ describe('hold, which decides whether a fault causes a wait or a block,', () => 
   });
 
   it.each(['MachineInMaintenance', 'ForeignConfiguration', 'EtcdAlarm', 'ClusterTransitioning', 'RecordLost'] as const)(
-    'blocks at once for %s, which no restart can cause',
+    'blocks at once for a fault that a restarting node cannot cause: %s',
     (reason) => {
       expect(hold(changed({ etcdRestartedAt: ago(0) }), { reason, message: 'found something' }).kind).toBe('blocked');
     },
   );
 });
 
-describe('a wait for a fault', () => {
+describe('the three-minute wait for a fault, such as an unreachable node, to clear', () => {
   const off = (name) => ({ reason: 'MachineUnknown', message: `${name} is off`, machines: [name] });
 
   /**
@@ -77,11 +77,11 @@ describe('a wait for a fault', () => {
     });
   }
 
-  it('becomes a block three minutes after that fault began', () => {
+  it('ends by blocking the operation if the fault persists', () => {
     expect(kindsOf([0, off('cp1')], [179, off('cp1')], [180, off('cp1')])).toEqual(['wait', 'wait', 'blocked']);
   });
 
-  it('does not include the time spent waiting for another node', () => {
+  it('is counted separately for each node', () => {
     expect(kindsOf([0, off('w1')], [200, off('w1')], [206, off('cp1')])).toEqual(['wait', 'blocked', 'wait']);
   });
 
@@ -104,18 +104,18 @@ describe('a wait for a fault', () => {
     ['ends with progress', { reason: 'ApplyingConfiguration' }, 0],
     ['continues when its own step is repeated', { reason: 'PublishingRootCABundle' }, 1],
     ['continues during a retry that looks for its cause', { reason: 'VerifyingKeys', isRetry: true }, 1],
-  ])('%s', (_name, act, left) => {
+  ])('is kept or cleared when Ichor acts: it %s', (_name, act, left) => {
     const waits = [{ cause: 'PublishingRootCABundle', until: ago(-60) }];
 
     expect(waitsAfter(waits, { kind: 'act', ...act }, 0)).toHaveLength(left);
   });
 
-  it('becomes a block if faults on two nodes alternate', () => {
+  it('still ends by blocking the operation if faults on two nodes alternate', () => {
     expect(kindsOf([0, off('cp1')], [100, off('w1')], [180, off('cp1')]).at(-1)).toBe('blocked');
   });
 });
 
-describe('the time since the last change', () => {
+describe('the time since a rotation last changed the cluster', () => {
   it('counts from the latest apply, reboot or stage start', () => {
     const told = [
       wasTold('cp1', 'Accepting', { appliedAt: ago(20) }),
@@ -132,7 +132,7 @@ describe('the time since the last change', () => {
   });
 });
 
-describe('a block while a control plane is two stages behind', () => {
+describe('the message of a blocked rotation, while a control plane is two stages behind,', () => {
   const except = { cp2: { stands: 'Before' } } as const;
   const context = contextOf(
     anObservation({ stage: 'Issuing', except, status: { applied: [], stageStartedAt: ago(600) } }),
@@ -148,7 +148,7 @@ describe('a block while a control plane is two stages behind', () => {
     },
   );
 
-  it('advises no reboot while another node is unreachable', () => {
+  it('does not advise rebooting that control plane while another node is unreachable', () => {
     expect(hold(context, { reason: 'MachineUnknown', message: 'cp1 is away' }).message).toBe('cp1 is away');
   });
 });

@@ -12,12 +12,12 @@ describe('leakedTargets', () => {
     [JOIN_TARGETS, JOIN_TARGETS],
     [['etcd-encryption'], TARGETS],
     [['talos', 'talos-token'], TARGETS],
-  ])('infers which secrets leaked when %j are replaced', (replaced, leaked) => {
+  ])('infers which secrets leaked from the targets of a leak response (%j)', (replaced, leaked) => {
     expect(leakedTargets(replaced)).toEqual(leaked);
   });
 });
 
-describe('a later rotation after a leak', () => {
+describe('a rotation that is requested after a leak', () => {
   const DAY_MS = 86_400_000;
   const OTHERS = TARGETS.filter((target) => !JOIN_TARGETS.includes(target));
   const stateOf = (listed, replaced, now = 0) => ({
@@ -48,7 +48,7 @@ describe('a later rotation after a leak', () => {
     ['replaces new join secrets', stateOf(JOIN_TARGETS, JOIN_TARGETS), TARGETS, undefined],
     ['replaces a new CA', stateOf(TARGETS, ['talos']), TARGETS, undefined],
     ['follows a complete response', stateOf(TARGETS, TARGETS), ['talos'], undefined],
-  ])('is classified as continuing the leak response or not when it %s', (_what, state, targets, added) => {
+  ])('is classified as a continued or a new leak response when it %s', (_what, state, targets, added) => {
     expect(continuedLeak(state, targets)).toEqual(added);
   });
 
@@ -56,19 +56,19 @@ describe('a later rotation after a leak', () => {
     ['skips secrets that the leak response already replaced', stateOf(JOIN_TARGETS, JOIN_TARGETS), OTHERS, OTHERS],
     ['still targets a leaked secret that the source also has', stateOf(TARGETS, []), OTHERS, TARGETS],
     ['targets every secret again after a new leak', stateOf(TARGETS, TARGETS), JOIN_TARGETS, TARGETS],
-  ])('that uses a source bundle %s', (_what, state, differing, targets) => {
+  ])('chooses which secrets to take from a supplied bundle: it %s', (_what, state, differing, targets) => {
     expect(targetsAfterLeak(state, TARGETS, differing)).toEqual(targets);
   });
 });
 
-it('mergeLeaks keeps the first entry for each secret, and never undoes a revocation', () => {
+it('merging two lists of leaked secrets keeps the first entry for each secret, and never undoes a revocation', () => {
   const known = [entry('a', { revoked: true }), entry('b')];
   const added = [entry('a'), entry('b', { operation: 'later', revoked: true }), entry('c')];
 
   expect(mergeLeaks(known, added)).toEqual([entry('a', { revoked: true }), entry('b', { revoked: true }), entry('c')]);
 });
 
-describe('revivedBy', () => {
+describe('revivedBy, which guards against reinstalling leaked secrets,', () => {
   const leaked = [entry('old', { revoked: true }), entry('in-use')];
 
   it.each([

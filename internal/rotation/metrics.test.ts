@@ -10,7 +10,7 @@ function metrics(observation: ReturnType<typeof anObservation>): string[] {
 }
 
 describe('the metrics of an operation', () => {
-  it('report the current action, and that no user is needed', () => {
+  it('report the current action, and that no user action is needed, while a config is applied', () => {
     const except = { cp1: { stands: 'Before' } } as const;
 
     expect(metrics(anObservation({ workers: 1, except, status: { stageStartedAt: ago(60) } }))).toEqual([
@@ -25,7 +25,7 @@ describe('the metrics of an operation', () => {
     ]);
   });
 
-  it('report that a user is needed, and how many nodes are unreachable', () => {
+  it('report that user action is needed, and count the unreachable nodes, while a worker is down', () => {
     const told = metrics(anObservation({ workers: 1, except: { w1: { unknown: 'unreachable' } } }));
 
     expect(told).toContain('ichor_operation_needs_somebody{operation="rotate-1"} 1');

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { configStageOf } from './observation.ts';
 
-describe('configStageOf', () => {
+describe('configStageOf, which tells which machine config nodes need in each stage,', () => {
   it.each([
     ['Pending', 'Before'],
     ['Accepting', 'Accepting'],

@@ -14,14 +14,14 @@ describe('the config rollout', () => {
       { except: { w1: { standing: { etcd: { stage: 'Foreign', why: 'another CA' } } } } },
       'ForeignConfiguration',
     ],
-  ])('records nothing, not even a boot ID, while %s', (_what, options, reason) => {
+  ])('blocks before recording any boot ID in the status if %s', (_what, options, reason) => {
     const status = { applied: [] };
 
     expect(decide(anObservation({ targets: ['etcd'], status }))).toMatchObject({ effect: { kind: 'update-status' } });
     expect(decide(anObservation({ targets: ['etcd'], status, ...options }))).toMatchObject({ kind: 'blocked', reason });
   });
 
-  it('ignores an unhealthy worker until the control planes are updated, unless workers go first', () => {
+  it("continues to update control planes in Accepting although a worker's kubelet is unhealthy", () => {
     const except = { cp3: { stands: 'Before' }, w1: { talos: sick } } as const;
 
     expect(decide(anObservation({ targets: ['kubernetes'], except }))).toMatchObject({
@@ -29,7 +29,7 @@ describe('the config rollout', () => {
     });
   });
 
-  it('records no kube-apiserver container for a worker, or for a control plane that runs none', () => {
+  it('records a kube-apiserver container ID in the status only for nodes that run a kube-apiserver', () => {
     const context = contextOf(anObservation({ stands: 'Before', except: { cp1: { instance: undefined } } }));
     const impact = { restartsApiServer: true, restartsKubelet: true, changesCas: true, isCutOff: false };
     const entries = context.observation.machines.flatMap((machine) =>

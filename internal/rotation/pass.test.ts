@@ -64,7 +64,7 @@ describe('the config rollout', () => {
       expect(marked({})).toMatchObject({ machine: 'w1', kubeletStartedAt: '2026-11-05T11:00:00.000Z' });
     });
 
-    it('is not recorded if the kubelet has already restarted, or the target does not restart it', () => {
+    it('is not recorded if the kubelet has already restarted, or no rotated CA requires a kubelet restart', () => {
       const told = { standing: { kubernetes: { stage: 'Dropping' } }, pki: DROPPED } as const;
       const planes = done('Dropping', 'cp1', 'cp2', 'cp3');
 
@@ -74,17 +74,17 @@ describe('the config rollout', () => {
     });
   });
 
-  describe('the rollout in Dropping, before API servers reject kubelets that are not updated,', () => {
+  describe('in the Dropping stage', () => {
     const ahead = { standing: { kubernetes: { stage: 'Dropping' } }, pki: DROPPED } as const;
 
-    it('removes only the old Kubernetes CA from the canary before any control plane is updated', () => {
+    it('removes only the old Kubernetes CA from the canary worker before any control plane is updated', () => {
       expect(decide(atStart('Dropping', { workers: 3 }))).toMatchObject({
         effect: { kind: 'apply-config', machine: 'w1', stage: 'Dropping', targets: ['kubernetes'] },
         message: 'w1: applying the Dropping config for the Kubernetes API CA only',
       });
     });
 
-    it('waits until the Node of the canary is Ready again', () => {
+    it('waits until the updated canary worker is Ready', () => {
       const w1 = { ...ahead, node: { ready: false } };
 
       expect(decide(atStart('Dropping', { workers: 3, except: { w1 } }))).toMatchObject({ reason: 'NodeNotReady' });
@@ -105,7 +105,7 @@ describe('the config rollout', () => {
       });
     });
 
-    it('updates the control planes next, and applies the remaining targets to the workers last', () => {
+    it('updates control planes once workers have dropped the old Kubernetes CA, then removes the old Talos CA from workers', () => {
       const workers = { w1: ahead, w2: ahead };
 
       expect(decide(atStart('Dropping', { workers: 2, except: workers }))).toMatchObject({
@@ -127,7 +127,7 @@ describe('the config rollout', () => {
       expect(at('cp2', 'cp3')).toMatchObject({ effect: { machine: 'cp1' } });
     });
 
-    it('updates control planes in name order if the leader is unknown', () => {
+    it('updates control planes in name order if the kube-controller-manager leader is unknown', () => {
       const unknown = { known: false, why: 'failed', message: 'timeout' } as const;
       for (const controllerManager of [unknown, { known: true, value: undefined } as const]) {
         const observation = atStart('Dropping', { workers: 0, kubernetes: { controllerManager } });
@@ -135,7 +135,7 @@ describe('the config rollout', () => {
       }
     });
 
-    it('updates workers in one step if the Kubernetes CA is their only target', () => {
+    it('updates workers in one step if the Kubernetes CA is the only rotated CA that workers hold', () => {
       const decision = decide(atStart('Dropping', { targets: ['kubernetes', 'etcd'] }));
 
       expect(decision).toMatchObject({ message: 'w1: applying the Dropping config' });
@@ -146,7 +146,7 @@ describe('the config rollout', () => {
       expect(decide(atStart('Dropping', { targets: ['talos'] }))).toMatchObject({ effect: { machine: 'cp1' } });
     });
 
-    it('updates a worker that came back with an old disk on its own, before the others', () => {
+    it('updates a worker that was restored from an old disk alone, before the remaining workers', () => {
       const w2 = { stands: 'Accepting', node: { ready: false } } as const;
       const planes = done('Dropping', 'cp1', 'cp2', 'cp3');
 
@@ -156,7 +156,7 @@ describe('the config rollout', () => {
     });
   });
 
-  it("replaces an updated node's previous apply in the status, and no longer lists the node as rebooted", () => {
+  it("resets a node's apply and reboot entries in the status when the node gets the config of the next stage", () => {
     const status = {
       applied: [wasTold('cp1', 'Accepting'), wasTold('cp2', 'Accepting')],
       etcdRestarted: ['cp1', 'cp2'],
@@ -173,7 +173,7 @@ describe('the config rollout', () => {
     });
   });
 
-  it('expects a new kube-apiserver container only if an outdated target restarts it', () => {
+  it('expects kube-apiserver to restart if an apply changes the Kubernetes CA, but not if it changes only the Talos CA', () => {
     const behindIn = (target: CaTarget) =>
       decide(
         anObservation({
@@ -203,7 +203,7 @@ describe('the config rollout', () => {
     });
   });
 
-  it('verifies an updated node before it updates an earlier one that has reverted', () => {
+  it('finishes verifying an updated control plane before it returns to one that reverted to its old config', () => {
     const except = { ...done('Accepting', 'cp3'), cp2: { stands: 'Accepting', runs: 'Before' } } as const;
 
     expect(decide(atStart('Accepting', { except }))).toMatchObject({ reason: 'ProvingMachine' });
@@ -231,7 +231,7 @@ describe('the config rollout', () => {
     });
   });
 
-  it('updates five workers at a time after the canary, and records each', () => {
+  it('updates five workers at a time after the canary, and records each apply in the status', () => {
     const except = done('Accepting', 'cp1', 'cp2', 'cp3', 'w1');
     const decision = decide(atStart('Accepting', { workers: 8, except }));
 
@@ -335,11 +335,11 @@ describe('the gates of the config rollout', () => {
     ],
   ];
 
-  it.each(inTheWay)('%s blocks the rollout', (_what, options, reason, message) => {
+  it.each(inTheWay)('block the rollout given %s', (_what, options, reason, message) => {
     expect(decide(atStart('Accepting', options))).toEqual({ kind: 'blocked', reason, message, recheckAfterMs: 30_000 });
   });
 
-  it('an etcd member that is not healthy blocks the workers as well', () => {
+  it('block the update of workers while an etcd member is unhealthy', () => {
     const sick = { talos: { etcdService: { running: true, healthy: false } } };
     const except = { ...done('Accepting', 'cp1', 'cp2'), cp3: { stands: 'Accepting', ...sick } as const };
 
@@ -387,7 +387,7 @@ describe('the check for exactly one kube-apiserver before an apply', () => {
     });
   });
 
-  it('still refuses two kube-apiservers on a node that is two stages behind', () => {
+  it('withholds the config while two kube-apiservers run, even on a node that is two stages behind', () => {
     const except = { ...done('Issuing', 'cp1', 'cp3'), cp2: { stands: 'Before', instance: ['a', 'b'] } } as const;
 
     expect(decide(atStart('Issuing', { stands: 'Issuing', except }))).toMatchObject({
@@ -397,7 +397,7 @@ describe('the check for exactly one kube-apiserver before an apply', () => {
   });
 });
 
-describe('a node that is two stages behind, as after a disk restore,', () => {
+describe('a node whose config is two stages behind the rotation, as after a disk restore,', () => {
   const notReady = { node: { ready: false, readyMessage: 'kubelet stopped posting' } };
 
   it('is updated although its Node is not Ready, because it needs the config to become Ready', () => {
@@ -422,7 +422,7 @@ describe('a node that is two stages behind, as after a disk restore,', () => {
     expect(decide(atStart('Dropping', { controlPlanes: 1, except }))).toMatchObject({ reason: 'NodeNotReady' });
   });
 
-  it('is updated although its etcd and kube-apiserver are unhealthy, if the others are healthy', () => {
+  it('is updated although its etcd and kube-apiserver are unhealthy, if the other control planes are healthy', () => {
     const sick = { talos: { etcdService: { running: true, healthy: false } }, apiServer: 'failing: etcd', ...notReady };
     const except = { cp3: { stands: 'Accepting', ...sick } as const };
 
@@ -431,7 +431,7 @@ describe('a node that is two stages behind, as after a disk restore,', () => {
     });
   });
 
-  it('is recorded as leftBehind, because its etcd started with certificates that the others reject', () => {
+  it('is marked leftBehind in the status, because its etcd started with certificates that the other members reject', () => {
     const applied = (cp3: MachineOptions) => {
       const decision = decide(anObservation({ stage: 'Issuing', targets: ['etcd'], except: { cp3 } }));
       return decision.kind === 'act' ? decision.mark?.applied?.find(({ machine }) => machine === 'cp3') : undefined;
@@ -441,7 +441,7 @@ describe('a node that is two stages behind, as after a disk restore,', () => {
     expect(applied({ stands: 'Accepting' })).not.toHaveProperty('leftBehind');
   });
 
-  it('is updated before the other control planes, which its poor health would block', () => {
+  it('is updated before the other control planes, whose updates would be blocked by its unhealthy etcd', () => {
     const etcdService = { running: true, healthy: false };
     const cp3 = { stands: 'Before', talos: { etcdService }, apiServer: 'failing: etcd' } as const;
 
@@ -450,7 +450,7 @@ describe('a node that is two stages behind, as after a disk restore,', () => {
     });
   });
 
-  it('is updated on its own, before the other workers', () => {
+  it('is updated alone and before the other workers, if it is a worker', () => {
     const except = { w1: { stands: 'Accepting' }, w2: { stands: 'Before', ...notReady } } as const;
 
     expect(decide(anObservation({ stage: 'Issuing', workers: 3, except }))).toMatchObject({
@@ -475,7 +475,7 @@ describe('a node that is two stages behind, as after a disk restore,', () => {
     });
   });
 
-  it('is the only kind updated while not Ready: a NotReady node that is one stage behind blocks the rotation', () => {
+  it('differs from a node that is one stage behind, which blocks the rotation if it is NotReady', () => {
     const except = { w1: { stands: 'Accepting', ...notReady } as const };
 
     expect(decide(anObservation({ stage: 'Issuing', except }))).toMatchObject({
@@ -485,7 +485,7 @@ describe('a node that is two stages behind, as after a disk restore,', () => {
   });
 });
 
-describe('isBehind', () => {
+describe('isBehind, which tells whether a node still needs the config of the current stage,', () => {
   function behind(stage: 'Accepting' | 'Issuing' | 'Dropping', targets: readonly CaTarget[], options: MachineOptions) {
     const context = contextOf(
       anObservation({ stage, targets, controlPlanes: 1, workers: 0, except: { cp1: options } }),
@@ -506,7 +506,7 @@ describe('isBehind', () => {
     ).toEqual(expected);
   });
 
-  it('is true if any target is behind', () => {
+  it('is true if any one of the rotated CAs is at an earlier stage on the node', () => {
     expect(behind('Issuing', ['talos', 'etcd'], { standing: { etcd: { stage: 'Accepting' } } })).toBe(true);
   });
 
@@ -515,7 +515,7 @@ describe('isBehind', () => {
   });
 });
 
-describe('a node that has the config of the stage', () => {
+describe('a node that has the config of the current stage', () => {
   it('does not get that config a second time', () => {
     const except = { cp1: { stands: 'Accepting', instance: 'container-2' } } as const;
     const status = { applied: [wasTold('cp1', 'Accepting', { bootID: 'boot-1', apiServerInstance: 'container-1' })] };

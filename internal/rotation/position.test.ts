@@ -5,18 +5,18 @@ import { decide } from './decide.ts';
 const decided = (options) =>
   decide(anObservation({ targets: ['talos', 'etcd'], controlPlanes: 3, workers: 1, ...options }));
 
-describe('a stored status whose stage is behind the nodes', () => {
+describe('a rotation whose stored status shows an earlier stage than the node configs', () => {
   it.each([
     ['Issuing', { stands: 'Issuing' }],
     ['Dropping', { stands: 'Dropping' }],
     ['Issuing', { stands: 'Issuing', except: { cp1: { stands: 'Dropping' } } }],
     ['Dropping', { stands: 'Dropping', except: { cp3: { stands: 'Before' }, w1: { stands: 'Before' } } }],
-  ])('moves to %s, which most control planes have reached: %j', (stage, options) => {
+  ])('skips to the stage that most control planes have reached (%s, nodes %j)', (stage, options) => {
     for (const deleted of [false, true])
       expect(decided({ stage: 'Accepting', deleted, ...options }).effect).toEqual({ kind: 'enter-stage', stage });
   });
 
-  it('does not advance if only a worker and one of three control planes are ahead', () => {
+  it('does not correct its stage if only a worker and one of three control planes are ahead', () => {
     const except = { cp1: { stands: 'Dropping' }, w1: { stands: 'Dropping' } };
 
     expect(decided({ stage: 'Issuing', stands: 'Issuing', except }).message).not.toContain('the stored status says');
@@ -35,7 +35,7 @@ describe('a stored status whose stage is behind the nodes', () => {
   );
 });
 
-describe('a deleted operation whose record is lost, past its point of no return', () => {
+describe('an operation that is deleted past its point of no return, and whose rotation record is lost,', () => {
   const { material } = anObservation({ targets: ['talos', 'etcd'] }).store;
   const lost = (certificates) =>
     decided({
@@ -52,7 +52,7 @@ describe('a deleted operation whose record is lost, past its point of no return'
     expect(lost([{ name: 'talos', old: old.fingerprint, new: next.fingerprint }]).reason).toBe('PastPointOfNoReturn');
   });
 
-  it('loses its finalizer once the nodes match a later bundle', () => {
+  it('loses its finalizer once the nodes match a bundle that holds neither its old nor its new CA', () => {
     expect(lost([{ name: 'talos', old: 'a'.repeat(64), new: 'b'.repeat(64) }]).effect).toEqual({
       kind: 'abandon',
       uncordon: [],

@@ -21,7 +21,7 @@ function ask(name: string, options: ObservationOptions) {
 
 const BEFORE: Readonly<Record<Stage, Stands>> = { Accepting: 'Before', Issuing: 'Accepting', Dropping: 'Issuing' };
 
-describe('verifying a node that still runs the previous stage', () => {
+describe('verifying a node that still uses the CAs of the previous stage', () => {
   const found: [CaTarget, Stage, 'cp1' | 'w1', string][] = [
     ['talos', 'Accepting', 'cp1', 'apid accepts a01da01da01da01d; expected a01da01da01da01d and afafafafafafafaf'],
     ['talos', 'Accepting', 'w1', 'apid accepts a01da01da01da01d; expected a01da01da01da01d and afafafafafafafaf'],
@@ -92,7 +92,7 @@ describe('verifying a node that still runs the previous stage', () => {
     ],
   ];
 
-  it.each(found)('reports what was found and what was expected for %s in %s on %s', (target, stage, name, message) => {
+  it.each(found)('reports the found and expected CAs (%s CA, stage %s, node %s)', (target, stage, name, message) => {
     const except: Record<string, MachineOptions> = { [name]: { runs: BEFORE[stage] } };
 
     expect(ask(name, { stage, targets: [target], except })).toEqual({
@@ -103,11 +103,11 @@ describe('verifying a node that still runs the previous stage', () => {
   });
 });
 
-describe('a node that runs the config of the stage', () => {
+describe('a node that runs the config of the current stage', () => {
   const all = ['talos', 'kubernetes', 'etcd', 'kubernetes-aggregator'] as const;
 
   it.each(['Accepting', 'AwaitingCredentials', 'Issuing', 'Dropping', 'Finalizing'] as const)(
-    'is verified in %s',
+    'passes verification in stage %s',
     (stage) => {
       expect(ask('cp1', { stage, targets: all })).toBeUndefined();
       expect(ask('w1', { stage, targets: all })).toBeUndefined();
@@ -119,7 +119,7 @@ describe('a node that runs the config of the stage', () => {
     ['Issuing', [print('a01d')], 'a01da01da01da01d; expected a01da01da01da01d and afafafafafafafaf'],
     ['Dropping', [print('a01d'), print('afaf')], 'a01da01da01da01d, afafafafafafafaf; expected only afafafafafafafaf'],
   ] as const)(
-    'is not verified in %s if only its apid has the expected CAs, copied from a trustd that is ahead',
+    'fails verification in %s if apid got the expected CAs from trustd, but the node has not loaded them itself',
     (stage, talosRootAccepted, found) => {
       const except = { w1: { pki: { talosRootAccepted } } };
 
@@ -129,7 +129,7 @@ describe('a node that runs the config of the stage', () => {
     },
   );
 
-  it('is verified if it also trusts a CA that the user added', () => {
+  it('passes verification if it also trusts a CA that the user added', () => {
     const accepted = [print('a01d'), print('eeee'), print('afaf')];
     const pki = { talosAccepted: accepted, talosRootAccepted: accepted };
 
@@ -140,7 +140,7 @@ describe('a node that runs the config of the stage', () => {
     ['Accepting', 'Issuing'],
     ['Accepting', 'Dropping'],
     ['Issuing', 'Dropping'],
-  ] as const)('is also verified in %s if it already has the later config of %s', (stage, stands) => {
+  ] as const)('passes verification in %s even with the config of a later stage (%s)', (stage, stands) => {
     expect(ask('cp1', { stage, targets: all, except: { cp1: { stands } } })).toBeUndefined();
     expect(ask('w1', { stage, targets: all, except: { w1: { stands } } })).toBeUndefined();
   });
@@ -159,7 +159,7 @@ describe('a kubelet that is not healthy yet', () => {
   });
 });
 
-describe('the kubelet of a node that was updated in this boot', () => {
+describe('when a node is verified after a config apply, its kubelet', () => {
   const before = { bootID: 'boot-1', kubeletStartedAt: '2026-11-05T11:00:00.000Z' };
   const startedAt = (at: number | undefined) => ({
     except: {
@@ -185,7 +185,7 @@ describe('the kubelet of a node that was updated in this boot', () => {
     expect(ask('w1', { ...startedAt(elevenOClock), status })).toBeUndefined();
   });
 
-  it('is not checked if no restart is expected, or its start time is unknown', () => {
+  it('needs no new start time if no restart is expected, or if the start time is unknown', () => {
     const status = { applied: [wasTold('w1', 'Accepting', { bootID: 'boot-1' })] };
 
     expect(ask('w1', { ...startedAt(elevenOClock), status })).toBeUndefined();
@@ -195,10 +195,10 @@ describe('the kubelet of a node that was updated in this boot', () => {
   });
 });
 
-describe('the kube-apiserver of a control plane that was updated in this boot', () => {
+describe('when a control plane is verified after a config apply, its kube-apiserver', () => {
   const inThisBoot = wasTold('cp1', 'Accepting', { bootID: 'boot-1', apiServerInstance: 'container-1-of-before' });
 
-  it('must be a new container if Talos restarts it for this change', () => {
+  it('must be a new container if the Kubernetes CA changed', () => {
     const except = { cp1: { instance: 'container-1-of-before' } };
 
     expect(ask('cp1', { targets: ['kubernetes'], except, status: { applied: [inThisBoot] } })).toEqual({
@@ -208,7 +208,7 @@ describe('the kube-apiserver of a control plane that was updated in this boot', 
     });
   });
 
-  it('must be the only one, because the old one answers on the port until it exits', () => {
+  it('must not run beside the old container, which answers on the port until it exits', () => {
     const expected = {
       reason: 'ProvingMachine',
       message: 'cp1: its previous kube-apiserver (container container-1-) is still running beside the new one',
@@ -243,35 +243,35 @@ describe('the kube-apiserver of a control plane that was updated in this boot', 
     });
   });
 
-  it('is verified when it is a new container and ready', () => {
+  it('passes when it is a new container and ready', () => {
     expect(ask('cp1', { targets: ['kubernetes'], status: { applied: [inThisBoot] } })).toBeUndefined();
   });
 
-  it('may be the same container if Talos does not restart it for this change', () => {
+  it('may be the same container as before the apply if only the Talos and etcd CAs changed', () => {
     const except = { cp1: { instance: 'container-1-of-before' } };
 
     expect(ask('cp1', { targets: ['talos', 'etcd'], except, status: { applied: [inThisBoot] } })).toBeUndefined();
   });
 
-  it('may have the same container ID after a reboot', () => {
+  it('may have the same container ID as before the apply if the node has rebooted', () => {
     const applied = [wasTold('cp1', 'Accepting', { bootID: 'boot-0', apiServerInstance: 'container-1' })];
 
     expect(ask('cp1', { targets: ['kubernetes'], status: { applied } })).toBeUndefined();
   });
 
-  it('is only checked for readiness if no container was recorded', () => {
+  it('is only checked for readiness if no container ID was recorded before the apply', () => {
     const { apiServerInstance: _none, ...without } = inThisBoot;
 
     expect(ask('cp1', { targets: ['kubernetes'], status: { applied: [without] } })).toBeUndefined();
   });
 
-  it('is not compared with a container recorded in an earlier stage', () => {
+  it('may have the container ID that was recorded before the apply of an earlier stage', () => {
     const applied = [wasTold('cp1', 'Accepting', { bootID: 'boot-1', apiServerInstance: 'container-1' })];
 
     expect(ask('cp1', { stage: 'Issuing', targets: ['kubernetes'], status: { applied } })).toBeUndefined();
   });
 
-  it('is compared in Finalizing with the container recorded in Dropping', () => {
+  it('must differ in Finalizing from the container that ran before the Dropping config was applied', () => {
     const applied = [wasTold('cp1', 'Dropping', { bootID: 'boot-1', apiServerInstance: 'container-1' })];
 
     expect(ask('cp1', { stage: 'Finalizing', targets: ['kubernetes'], status: { applied } })?.message).toBe(
@@ -286,11 +286,11 @@ describe('a kube-apiserver whose readiness is unknown', () => {
   const { apiServer: _reading, ...notAsked } = { ...cp1, talos: cp1.talos };
   const context = contextOf(anObservation({ targets: ['kubernetes'] }));
 
-  it('is not verified if it was not checked', () => {
+  it('fails verification if /readyz was not queried', () => {
     expect(unproved(context, notAsked)?.message).toBe('cp1: its kube-apiserver does not answer /readyz: not asked');
   });
 
-  it('is not verified if it is unreachable', () => {
+  it('fails verification if it is unreachable', () => {
     const apiServer = { known: false, why: 'unreachable', message: 'connection refused' } as const;
 
     expect(unproved(context, { ...notAsked, apiServer })?.message).toBe(
@@ -300,7 +300,7 @@ describe('a kube-apiserver whose readiness is unknown', () => {
 });
 
 describe('a control plane whose containers were not read', () => {
-  it('is not verified if a new kube-apiserver is expected', () => {
+  it('fails verification if its kube-apiserver was expected to restart', () => {
     const applied = [wasTold('cp1', 'Accepting', { bootID: 'boot-1' })];
     const observation = anObservation({ targets: ['kubernetes'], status: { applied } });
     const [cp1] = observation.machines;
@@ -313,7 +313,7 @@ describe('a control plane whose containers were not read', () => {
   });
 });
 
-describe('foundInstead', () => {
+describe("foundInstead, which describes how a node's CAs differ from those of the current stage,", () => {
   const found = (stage: 'Pending' | 'Issuing', options: ObservationOptions) => {
     const store = { material: material(['talos']) };
     const context = contextOf(anObservation({ stage, targets: ['talos'], store, ...options }));
@@ -328,7 +328,7 @@ describe('foundInstead', () => {
     );
   });
 
-  it('reports no mismatch in Pending', () => {
+  it('reports no mismatch in the Pending stage', () => {
     expect(found('Pending', {})).toBeUndefined();
   });
 });
@@ -339,7 +339,7 @@ describe('a node that keeps failing verification', () => {
     wasTold('cp2', 'Accepting', { bootID: 'boot-1', apiServerInstance: 'container-0', appliedAt: ago(seconds) }),
   ];
 
-  it('causes a wait for three minutes after the last change', () => {
+  it('makes the rotation wait for three minutes after the config was applied', () => {
     expect(decide(anObservation({ except, status: { applied: told(179) } }))).toMatchObject({
       kind: 'wait',
       reason: 'ProvingMachine',
@@ -360,7 +360,7 @@ describe('a node that keeps failing verification', () => {
 });
 
 describe('a node whose saved config differs from the running one', () => {
-  it('is not verified, because a reboot would revert it', () => {
+  it('fails verification, because a reboot would revert the running config', () => {
     const talos = { configDigest: 'runs', keptDigest: 'keeps' };
 
     expect(ask('cp1', { targets: ['etcd'], except: { cp1: { talos } } })).toEqual({
@@ -370,7 +370,7 @@ describe('a node whose saved config differs from the running one', () => {
     });
   });
 
-  it('is verified once the two configs match', () => {
+  it('passes verification once the two configs match', () => {
     const talos = { configDigest: 'same', keptDigest: 'same' };
 
     expect(ask('cp1', { targets: ['etcd'], except: { cp1: { talos } } })).toBeUndefined();

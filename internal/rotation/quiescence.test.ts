@@ -19,8 +19,8 @@ function decideAfter(calls: Call[], cp2: MachineOptions = {}, options: Observati
   return decide(anObservation({ ...options, except, status: { inFlight: calls, ...options.status } }));
 }
 
-describe('after a call whose reply was lost', () => {
-  it.each([-30, 0, 9])("nothing is sent until ten seconds after the call's deadline (%i s after it)", (seconds) => {
+describe('after the reply to an apply or reboot call to a node is lost', () => {
+  it.each([-30, 0, 9])("nothing is sent until ten seconds past the call's deadline (%i s past)", (seconds) => {
     expect(decideAfter([lost(seconds)])).toEqual({
       kind: 'wait',
       reason: 'NotQuiescent',
@@ -30,7 +30,7 @@ describe('after a call whose reply was lost', () => {
     });
   });
 
-  it('the call is forgotten ten seconds after its deadline if the node is reachable', () => {
+  it('the call is cleared from the status ten seconds after its deadline if the node is reachable', () => {
     expect(decideAfter([lost(10)])).toEqual({
       kind: 'act',
       effect: { kind: 'update-status' },
@@ -40,18 +40,18 @@ describe('after a call whose reply was lost', () => {
     });
   });
 
-  it('a new process waits the full time from its first observation, whatever the stored deadline', () => {
+  it("a newly started Ichor process waits 40 seconds, even if the call's stored deadline passed long ago", () => {
     const hourAgo = lost(3_600);
 
     expect(decideAfter([hourAgo], {}, { watchedMs: 39_999 })).toMatchObject({ kind: 'wait', reason: 'NotQuiescent' });
     expect(decideAfter([hourAgo], {}, { watchedMs: 40_000 })).toMatchObject({ mark: { inFlight: [] } });
   });
 
-  it('the call is forgotten at once if the node has rebooted', () => {
+  it('the call is cleared from the status at once if the node has rebooted', () => {
     expect(decideAfter([lost(-30)], { boot: 'boot-2' })).toMatchObject({ mark: { inFlight: [] } });
   });
 
-  it.each(['boot-1', 'boot-2'])('a proxied call adds a minute to the wait, even after a reboot (%s)', (boot) => {
+  it.each(['boot-1', 'boot-2'])('Ichor waits a minute longer for a proxied call, even after a reboot (%s)', (boot) => {
     expect(decideAfter([lost(69, { via: 'cp1' })], { boot })).toMatchObject({ kind: 'wait', reason: 'NotQuiescent' });
     expect(decideAfter([lost(70, { via: 'cp1' })], { boot })).toMatchObject({ mark: { inFlight: [] } });
   });
@@ -74,7 +74,7 @@ describe('after a call whose reply was lost', () => {
     });
   });
 
-  it('a node that Ichor is rebooting is expected to be unreachable', () => {
+  it('an unreachable node causes a wait, not a block, if Ichor is rebooting that node', () => {
     const status = {
       etcdRebooting: 'cp2',
       etcdRebootBootID: 'boot-1',
@@ -90,7 +90,7 @@ describe('after a call whose reply was lost', () => {
     });
   });
 
-  it('a lost call to another node still causes a wait during a reboot', () => {
+  it('Ichor waits for the call to expire even while a different node is rebooting', () => {
     const status = { etcdRebooting: 'cp2', etcdRebootBootID: 'boot-1', etcdRestartedAt: ago(60) };
     const calls = [lost(30, { call: 'reboot' }), lost(-5, { machine: 'cp3' })];
 
@@ -101,7 +101,7 @@ describe('after a call whose reply was lost', () => {
     });
   });
 
-  it('a lost reboot call causes a wait until it can no longer take effect', () => {
+  it('Ichor waits until a reboot call can no longer take effect, even if the node is already unreachable', () => {
     const status = {
       etcdRebooting: 'cp2',
       etcdRebootBootID: 'boot-1',
@@ -117,7 +117,7 @@ describe('after a call whose reply was lost', () => {
     });
   });
 
-  it('the call is forgotten if the node has left the cluster', () => {
+  it('the call is cleared from the status if the node has left the cluster', () => {
     const observation = anObservation({ status: { inFlight: [lost(10, { machine: 'cp9' })] } });
 
     expect(decide(observation)).toMatchObject({
@@ -126,7 +126,7 @@ describe('after a call whose reply was lost', () => {
     });
   });
 
-  it('the call is kept if the node is missing from an incomplete node list', () => {
+  it('the call still blocks the rotation if the node is missing from an incomplete node list', () => {
     const inFlight = [lost(10, { machine: 'cp9' })];
 
     expect(
@@ -147,7 +147,7 @@ describe('after a call whose reply was lost', () => {
     });
   });
 
-  it('the wait also applies to a paused operation', () => {
+  it('even a paused operation reports that it is waiting for the call to expire', () => {
     expect(decideAfter([lost(5)], {}, { paused: true })).toMatchObject({ reason: 'NotQuiescent' });
   });
 

@@ -19,8 +19,8 @@ function decideWith(fields, more = {}) {
 
 const POD = { apiServers: ['c1'], apiServerPods: ['p1'] };
 
-describe('stopping kube-apiserver before an apply', () => {
-  it('targets the running container and records its pod', () => {
+describe('stopping kube-apiserver before a config apply that restarts it', () => {
+  it('stops the running container, and records the container and its pod in the status', () => {
     expect(decideWith(POD)).toMatchObject({
       effect: { kind: 'apply-config', machine: 'cp1' },
       stop: { machine: 'cp1', container: 'c1', delayMs: 0 },
@@ -28,17 +28,17 @@ describe('stopping kube-apiserver before an apply', () => {
     });
   });
 
-  it('is skipped if Talos does not report the pod', () => {
+  it('is skipped if Talos does not report the kube-apiserver pod', () => {
     const decision = decideWith({});
 
     expect([decision.effect.kind, decision.stop]).toEqual(['apply-config', undefined]);
   });
 
-  it("waits for the user's shutdown delay", () => {
+  it('honours the shutdown delay that the user configured for kube-apiserver', () => {
     expect(decideWith({ ...POD, shutdownDelayMs: 5_000 }).stop.delayMs).toBe(5_000);
   });
 
-  it("is left to the kubelet if a stop by Ichor would cut the user's shutdown delay short", () => {
+  it('is left to the kubelet if the configured shutdown delay is longer than Ichor can wait', () => {
     const decision = decideWith({ ...POD, shutdownDelayMs: 20_000 });
 
     expect([decision.effect.kind, decision.stop]).toEqual(['apply-config', undefined]);
@@ -53,7 +53,7 @@ describe('after a control plane has given up the virtual IP', () => {
     virtualIp: { configured, held, isPinned: true, usesCloudApi: true },
   });
 
-  it('no API server stops while the address has no holder, and the operation blocks if that lasts', () => {
+  it('Ichor stops no API server until a node takes over the virtual IP, and blocks if no node does', () => {
     const waits = [{ cause: 'VirtualIpLost', until: new Date(NOW).toISOString() }];
     const lost = withAddresses([ADDRESS], []);
 
@@ -68,7 +68,7 @@ describe('after a control plane has given up the virtual IP', () => {
     ['has a holder', withAddresses([ADDRESS], [ADDRESS])],
     ['has a holder, and another one never had any', withAddresses([ADDRESS, '192.0.2.11'], [ADDRESS])],
     ['was removed from the configs', POD],
-  ])('the rollout continues if the address %s', (_what, fields) => {
+  ])('the config rollout continues if the virtual IP %s', (_what, fields) => {
     expect(decideWith(fields, { virtualIpMove })).toMatchObject({ effect: { kind: 'apply-config' } });
   });
 });

@@ -6,7 +6,7 @@ import { unknownTrust } from './trust.ts';
 
 const at = (name: string, last: number) => ({ name, addresses: [`192.0.2.${last}`] });
 
-describe('disagreements', () => {
+describe('disagreements, which compares the lists of cluster members,', () => {
   const agreed: Membership = {
     nodes: [
       { ...at('cp1', 2), isControlPlane: true },
@@ -42,7 +42,7 @@ describe('disagreements', () => {
   });
 });
 
-it('lists each unknown trusted key or CA once, including a CA that the bundle holds for another purpose', () => {
+it('unknownTrust lists each unexpected key or CA that nodes trust once, even a Talos CA that is trusted for Kubernetes', () => {
   const ca = (...prints: string[]) => ({
     besideIssuing: [],
     accepted: prints.map((fingerprint) => ({ fingerprint, subject: '' })),
@@ -62,7 +62,7 @@ it('lists each unknown trusted key or CA once, including a CA that the bundle ho
   ]);
 });
 
-it('does not report a role binding as removed if bindings could not be read at the end of the rotation', () => {
+it('accessChanges does not report a role binding as removed if bindings could not be read at the end of the rotation', () => {
   const [token, binding, added] = [
     { kind: 'bootstrap-token', name: 'a', detail: '' },
     { kind: 'cluster-admin', name: 'b', detail: '' },

@@ -9,8 +9,8 @@ function deleted(options: ObservationOptions = {}) {
 
 const UNCORDON_NOBODY = { kind: 'abandon', uncordon: [] };
 
-describe('rolling back the new CAs on a node', () => {
-  it('records the boot ID and kube-apiserver container under the stage that the node returns to', () => {
+describe('rolling back node configs after a CA rotation is aborted', () => {
+  it("records the node's boot ID and kube-apiserver container in the status, under the stage that the node returns to", () => {
     const decision = deleted({ controlPlanes: 1, workers: 0, except: { cp1: { boot: 'boot-7', instance: 'now' } } });
 
     expect(decision).toMatchObject({
@@ -29,7 +29,7 @@ describe('rolling back the new CAs on a node', () => {
     });
   });
 
-  it('goes back only to the Accepting config if the node already issues with any new CA', () => {
+  it('first returns a node that already issues with a new CA to the Accepting config', () => {
     const standing = { talos: { stage: 'Issuing' as const } };
 
     expect(deleted({ targets: ['talos', 'kubernetes'], except: { w1: { standing } } })).toMatchObject({
@@ -52,10 +52,10 @@ describe('rolling back the new CAs on a node', () => {
   });
 });
 
-describe('an abort, after the configs are rolled back', () => {
+describe('aborting a CA rotation, after the node configs are rolled back,', () => {
   const back = { stands: 'Before' } as const;
 
-  it('keeps the new keys while a node trusts their CA, and reports what the node trusts', () => {
+  it('keeps the new CA keys while a node still trusts a new CA, and reports what that node trusts', () => {
     const except = { cp2: { stands: 'Before', runs: 'Accepting' } } as const;
 
     expect(deleted({ targets: ['etcd'], ...back, except })).toMatchObject({
@@ -117,7 +117,7 @@ describe('an abort, after the configs are rolled back', () => {
     expect(deleted({ ...back, except, ...options })).toMatchObject({ effect: UNCORDON_NOBODY });
   });
 
-  it('applies the config again to a node that rejected it, without waiting for a kube-apiserver restart', () => {
+  it('resends the rollback config to a node that rejected it, without waiting for a kube-apiserver restart', () => {
     const except = { cp1: { stands: 'Accepting', instance: 'before' } } as const;
 
     expect(deleted({ ...back, except, status: { applied: [told()] } })).toMatchObject({
@@ -125,7 +125,7 @@ describe('an abort, after the configs are rolled back', () => {
     });
   });
 
-  it('waits for the kube-apiserver only on the node that got the config', () => {
+  it('waits for a kube-apiserver restart only on the control plane that was sent a rollback config', () => {
     const except = { cp1: { instance: 'before' }, cp2: { instance: 'before' } };
 
     expect(deleted({ ...back, except, status: { applied: [told({}, 'cp2')] } })).toMatchObject({

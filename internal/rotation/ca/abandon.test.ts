@@ -10,7 +10,7 @@ function deleted(options: ObservationOptions = {}) {
 }
 
 describe('aborting a CA rotation', () => {
-  it('rolls back the first control plane first', () => {
+  it('starts the rollback with the first control plane', () => {
     expect(deleted({ controlPlanes: 3, workers: 1 })).toMatchObject({
       kind: 'act',
       effect: { kind: 'revert-config', machine: 'cp1', to: 'Before' },
@@ -53,7 +53,7 @@ describe('aborting a CA rotation', () => {
         status: { etcdRebooting, etcdRebootBootID: 'boot-1', etcdRestartedAt: ago(seconds) },
       });
 
-    it('waits for the reboot to start, so that no other kube-apiserver restarts meanwhile', () => {
+    it('waits for the requested reboot before any rollback, so that two kube-apiservers are never down at once', () => {
       expect(asked(0)).toEqual({
         kind: 'wait',
         reason: 'RebootingEtcd',
@@ -63,7 +63,7 @@ describe('aborting a CA rotation', () => {
       expect(asked(299).kind).toBe('wait');
     });
 
-    it('waits the full time even if the stored request time suggests that it has passed', () => {
+    it('makes a newly started process wait five minutes for the reboot, even if the reboot was requested an hour ago', () => {
       expect(asked(3_600, 'boot-1', 'cp2', 299_000)).toMatchObject({ kind: 'wait', reason: 'RebootingEtcd' });
     });
 
@@ -71,7 +71,7 @@ describe('aborting a CA rotation', () => {
       ['the node has rebooted', asked(299, 'boot-2')],
       ['the reboot has not started after five minutes', asked(300)],
       ['the node is no longer listed', asked(0, 'boot-1', 'cp9')],
-    ])('continues when %s', (_what, decision) => {
+    ])('starts the rollback when %s', (_what, decision) => {
       expect(decision).toMatchObject({ effect: { kind: 'revert-config', machine: 'cp1' } });
     });
   });
@@ -99,14 +99,14 @@ describe('aborting a CA rotation', () => {
     });
   });
 
-  it('keeps waiting while the old kube-apiserver runs beside the new one', () => {
+  it('waits while a rolled-back control plane still runs its old kube-apiserver beside the new one', () => {
     const told = wasTold('cp1', 'Pending', { bootID: 'boot-1', apiServerInstance: 'before', appliedAt: ago(5) });
     const except = { cp1: { stands: 'Before', instance: ['after', 'before'] } } as const;
 
     expect(deleted({ except, status: { applied: [told] } })).toMatchObject({ kind: 'wait', reason: 'ProvingMachine' });
   });
 
-  it('continues with the next control plane once the kube-apiserver has restarted', () => {
+  it('rolls back the next control plane once the kube-apiserver of the previous one has restarted', () => {
     const told = {
       machine: 'cp1',
       stage: 'Pending',
@@ -150,7 +150,7 @@ describe('aborting a CA rotation', () => {
     expect(at('Accepting')).toMatchObject({ effect: { kind: 'revert-config', machine: 'cp1', to: 'Before' } });
   });
 
-  it('keeps the new keys while a node still trusts their CA', () => {
+  it('keeps the new CA keys while a node still trusts a new CA', () => {
     const back = { stands: 'Before' } as const;
     const except = { cp1: back, cp2: back, cp3: back, w1: { stands: 'Before', runs: 'Accepting' } } as const;
 
@@ -160,7 +160,7 @@ describe('aborting a CA rotation', () => {
     });
   });
 
-  it('resets extension-apiserver-authentication if it trusts the new CA, and ends with advice if the CA keeps returning', () => {
+  it('resets extension-apiserver-authentication to remove the new CA, and gives up with advice if the CA keeps returning', () => {
     const except = { cp1: { stands: 'Before' } } as const;
     const options = {
       controlPlanes: 1,
@@ -221,7 +221,7 @@ describe('aborting a CA rotation with an unreachable or unhealthy node', () => {
     return decide({ ...observation, now: observation.now + 300_000 });
   }
 
-  it('waits in a newly started process, however old the deletion timestamp is', () => {
+  it('waits for an unreachable node after Ichor restarts, however long ago the abort was requested', () => {
     const except = { w1: { unknown: 'unreachable' } } as const;
 
     expect(later({ stands: 'Before', except, watchedMs: -1 })).toMatchObject({
@@ -274,7 +274,7 @@ describe('aborting a CA rotation with an unreachable or unhealthy node', () => {
       { except: { w1: { unknown: 'unreachable' }, cp1: { node: { ready: false } } } },
       'cp1 still trusts their CA',
     ],
-  ])('keeps the new keys while a reachable node trusts their CA, if a node %s', (_what, options, said) => {
+  ])('keeps the new CA keys while a reachable node trusts a new CA and a node %s', (_what, options, said) => {
     const decision = later(options);
 
     expect(decision).toMatchObject({ kind: 'blocked', recheckAfterMs: 30_000 });
@@ -287,14 +287,14 @@ describe('aborting a CA rotation with an unreachable or unhealthy node', () => {
     ['a node is unreachable', { stands: 'Before', except: { w1: { unknown: 'unreachable' } } }],
     ['a Node is not Ready', { except: { w1: { stands: 'Before', node: { ready: false } } } }],
     ['a node has not loaded its rolled-back config', { stands: 'Accepting', except: { w1: { runs: 'Issuing' } } }],
-  ])('keeps the new keys in Issuing, because a node may issue with them, if %s', (_what, options) => {
+  ])('in Issuing keeps the new CA keys, which a node may still sign with, if %s', (_what, options) => {
     const decision = later({ stage: 'Issuing', ...options });
 
     expect(decision).toMatchObject({ kind: 'blocked', recheckAfterMs: 30_000 });
     expect(decision.message).toMatch(/; the new keys are kept, because a node may still issue certificates with them$/);
   });
 
-  it('keeps the new keys if a config issues with them, whatever the recorded stage', () => {
+  it("keeps the new CA keys if a node's config issues with a new CA, even if the status still says Accepting", () => {
     const except = { cp1: { stands: 'Issuing', runs: 'Accepting' }, w1: { node: { ready: false } } } as const;
 
     expect(later({ stage: 'Accepting', except })).toMatchObject({
@@ -304,7 +304,7 @@ describe('aborting a CA rotation with an unreachable or unhealthy node', () => {
     });
   });
 
-  it('keeps the new keys if a node serves a certificate from a new CA, whatever the recorded stage', () => {
+  it('keeps the new CA keys if a node serves a certificate from a new CA, even if the status still says Accepting', () => {
     expect(later({ stage: 'Accepting', stands: 'Before', except: { cp2: { runs: 'Issuing' } } })).toMatchObject({
       kind: 'blocked',
       reason: 'Reverting',
@@ -314,7 +314,7 @@ describe('aborting a CA rotation with an unreachable or unhealthy node', () => {
     });
   });
 
-  it('says that the new keys are kept because a node trusts their CA, once no node issues with them', () => {
+  it('explains that the new CA keys are kept because a node still trusts a new CA, when no node issues with one', () => {
     const except = { w1: { node: { ready: false, readyMessage: 'no heartbeat' } } };
 
     expect(later({ stage: 'Issuing', stands: 'Accepting', except })).toMatchObject({
@@ -324,7 +324,7 @@ describe('aborting a CA rotation with an unreachable or unhealthy node', () => {
     });
   });
 
-  it('ends in Issuing once every node is rolled back, even if a kube-apiserver does not come back', () => {
+  it('completes an abort from Issuing once every node is rolled back, even if a kube-apiserver stays down', () => {
     const except = { cp1: { instance: [], apiServer: 'connection refused' } };
     const back = (seconds) => {
       const before = { bootID: 'boot-1', apiServerInstance: 'before', appliedAt: ago(seconds) };
@@ -336,7 +336,7 @@ describe('aborting a CA rotation with an unreachable or unhealthy node', () => {
     expect(deleted(back(180))).toMatchObject({ effect: { kind: 'abandon' } });
   });
 
-  it('waits for five minutes after the deletion, then ends and names every unreachable node', () => {
+  it('ends five minutes after the abort was requested, and names every unreachable node', () => {
     const observation = anObservation({
       targets: ['talos'],
       deleted: true,

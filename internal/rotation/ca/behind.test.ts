@@ -12,14 +12,14 @@ function first(options: ObservationOptions) {
   return { isBehind: isBehind(context, machine), isTwoStagesBehind: isTwoStagesBehind(context, machine) };
 }
 
-describe('isBehind and isTwoStagesBehind', () => {
+describe("isBehind and isTwoStagesBehind, which compare a node's config with the stage of the rotation,", () => {
   it.each([
     ['Issuing', 'Issuing', false, false],
     ['Issuing', 'Dropping', false, false],
     ['Issuing', 'Accepting', true, false],
     ['Issuing', 'Before', true, true],
     ['Dropping', 'Accepting', true, true],
-  ] as const)('in %s, a node at %s is behind: %s, and two stages behind: %s', (stage, stands, behind, leftBehind) => {
+  ] as const)('measure the lag (stage %s, node at %s, behind: %s, by two: %s)', (stage, stands, behind, leftBehind) => {
     expect(first({ stage, stands })).toEqual({ isBehind: behind, isTwoStagesBehind: leftBehind });
   });
 

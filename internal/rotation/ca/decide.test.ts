@@ -8,7 +8,7 @@ import { needsOf, targetsOf } from './needs.ts';
 const ALL = ['talos', 'kubernetes', 'etcd', 'kubernetes-aggregator'] as const;
 const UNDER_WAY = ['Accepting', 'AwaitingCredentials', 'Issuing', 'Dropping', 'Finalizing'] as const;
 
-describe('the order of the stages', () => {
+describe('the stage of a CA rotation', () => {
   const order: [readonly CaTarget[], string][] = [
     [['talos'], 'Pending > Accepting > AwaitingCredentials > Issuing > Dropping > Finalizing > Done'],
     [['kubernetes'], 'Pending > Accepting > AwaitingCredentials > Issuing > Dropping > Finalizing > Done'],
@@ -51,7 +51,7 @@ describe('the order of the stages', () => {
   });
 });
 
-describe('the decision of a CA rotation', () => {
+describe('the next step of a CA rotation', () => {
   type Expected = readonly [kind: string, reason: string];
   const situations: readonly [string, ObservationOptions, Readonly<Partial<Record<CaStage, Expected>>>, Expected][] = [
     ['a worker does not answer', { except: { w1: { unknown: 'unreachable' } } }, {}, ['blocked', 'MachineUnknown']],
@@ -164,7 +164,7 @@ describe('the decision of a CA rotation', () => {
     (['Pending', ...UNDER_WAY] as const).map((stage) => [stage, what, options, special[stage] ?? otherwise] as const),
   );
 
-  it.each(rows)('is the right action, wait or block in stage %s when %s', (stage, _what, options, [kind, reason]) => {
+  it.each(rows)('is to act, wait or block as expected in stage %s when %s', (stage, _what, options, [kind, reason]) => {
     const decision = decide(anObservation({ stage, ...options }));
 
     expect([decision.kind, decision.reason]).toEqual([kind, reason]);
@@ -183,7 +183,7 @@ describe('the decision of a CA rotation', () => {
 });
 
 describe('the cleanup after a CA rotation', () => {
-  it('is finished after a crash between the last status and the removal of the record', () => {
+  it('resumes after a crash between entering the Done stage and removing the rotation record', () => {
     expect(decide(anObservation({ stage: 'Done', targets: ['talos'] }))).toEqual({
       kind: 'act',
       effect: { kind: 'complete' },
@@ -192,13 +192,13 @@ describe('the cleanup after a CA rotation', () => {
     });
   });
 
-  it('is finished after a crash between the removal of the record and the release of the finalizer', () => {
+  it("resumes after a crash between removing the rotation record and releasing the operation's finalizer", () => {
     expect(decide(anObservation({ stage: 'Done', store: { material: undefined } }))).toMatchObject({
       effect: { kind: 'complete' },
     });
   });
 
-  it('removes a remaining record even if the finalizer was removed', () => {
+  it("removes a leftover rotation record even if the operation's finalizer is already gone", () => {
     const observation = anObservation({ stage: 'Done', targets: ['talos'] });
     const metadata = { ...observation.operation.metadata, finalizers: [] };
 
@@ -221,14 +221,14 @@ describe('the cleanup after a CA rotation, when an older secrets.yaml was restor
     });
   });
 
-  it('releases the finalizer if the rotation record is already gone', () => {
+  it("releases the operation's finalizer if the rotation record is already gone", () => {
     const store = { material: undefined, bundleReplaced: false };
 
     expect(decide(anObservation({ stage: 'Done', store }))).toMatchObject({ effect: { kind: 'complete' } });
   });
 });
 
-describe('deleting an operation', () => {
+describe('deleting the operation of a CA rotation', () => {
   it.each(['Pending', 'Accepting', 'AwaitingCredentials'] as const)('aborts the rotation in %s', (stage) => {
     expect(decide(anObservation({ stage, targets: ALL, deleted: true, stands: 'Before' }))).toEqual({
       kind: 'act',
@@ -277,7 +277,7 @@ describe('deleting an operation', () => {
     });
   });
 
-  it('uncordons a rebooting control plane by name, even if its Node cannot be read', () => {
+  it('uncordons the control plane that was rebooting, even if its Node cannot be read', () => {
     const status = {
       etcdRebooting: 'cp2',
       etcdRebootBootID: 'boot-1',
@@ -308,7 +308,7 @@ describe('deleting an operation', () => {
     });
   });
 
-  it('abandons a rotation that is paused, blocked or without its record', () => {
+  it('aborts the rotation even if it is paused, is blocked and has lost its rotation record', () => {
     const options = {
       deleted: true,
       paused: true,
@@ -321,7 +321,7 @@ describe('deleting an operation', () => {
   });
 });
 
-describe('a pause', () => {
+describe('a paused CA rotation', () => {
   it('reports that no node is changed, and rechecks in five seconds', () => {
     expect(decide(anObservation({ paused: true }))).toEqual({
       kind: 'wait',
@@ -346,7 +346,7 @@ describe('the targets of a CA rotation', () => {
     expect(targetsOf({ operation: { ...operation([]), spec }, store })).toEqual(['talos', 'kubernetes']);
   });
 
-  it('come from the spec, in API order, before the rotation record is written', () => {
+  it('come from the spec, deduplicated and in a fixed order, until the rotation record is written', () => {
     expect(targetsOf({ operation: operation(['etcd', 'talos', 'etcd']), store })).toEqual(['talos', 'etcd']);
   });
 
@@ -403,7 +403,7 @@ describe('needsOf, which selects what to read from the cluster,', () => {
     ]);
   });
 
-  it('requests nothing in Done', () => {
+  it('requests nothing in the Done stage', () => {
     expect(needs('Done', ['talos'], { store: { bundleReplaced: true } })).toEqual([]);
   });
 

@@ -8,8 +8,8 @@ function withStatus(operation: TalosOperation, status: Partial<OperationStatus>)
   return { ...operation, status: { ...operation.status, ...status } };
 }
 
-describe('explain', () => {
-  it('reports the blocker, when it began, the advice and the next stages', () => {
+describe('explain, which tells the user the state of a CA rotation,', () => {
+  it('reports why and since when the rotation is blocked, with advice and the remaining stages', () => {
     const observation = anObservation({
       stage: 'Dropping',
       targets: ['etcd'],
@@ -77,13 +77,13 @@ describe('explain', () => {
     ['Paused', 'EtcdAlarm', 'blocked', true],
     ['Paused', 'PausedByUser', 'waiting', true],
     ['Completed', 'Completed', 'done', false],
-  ] as const)('with only the status, reports phase %s and reason %s as %s', (phase, reason, state, needsSomebody) => {
+  ] as const)('maps the stored phase %s and reason %s to the state %s', (phase, reason, state, needsSomebody) => {
     const operation = withStatus(anOperation(), { phase, reason, message: 'as it was written' });
 
     expect(explain(operation)).toMatchObject({ state, reason, message: 'as it was written', needsSomebody });
   });
 
-  it('reports a pause that no running process has recorded yet', () => {
+  it('reports the rotation as paused as soon as the spec says so, before the status does', () => {
     const operation = withStatus(anOperation({ paused: true }), {
       phase: 'InProgress',
       reason: 'ProvingMachine',
@@ -102,7 +102,7 @@ describe('explain', () => {
   it.each([
     ['Paused', 'EtcdAlarm'],
     ['Completed', 'Completed'],
-  ] as const)('keeps reporting phase %s and reason %s when the operation is paused', (phase, reason) => {
+  ] as const)('reports a block or completion even if spec.paused is set (phase %s, reason %s)', (phase, reason) => {
     const operation = withStatus(anOperation({ paused: true }), { phase, reason, message: 'as it was written' });
 
     expect(explain(operation)).toMatchObject({ reason, message: 'as it was written' });
@@ -123,7 +123,7 @@ describe('explain', () => {
     expect(explain(observation.operation, decide(observation)).next).toEqual([]);
   });
 
-  it('reports the last change of stage or reason in the history as the start time of the current state', () => {
+  it('dates the current state from the last change of stage or reason in the status history', () => {
     const entry = (seconds: number, stage: 'Issuing' | 'Dropping', reason: 'EtcdNotWhole' | 'NodeNotReady') =>
       ({ time: ago(seconds), stage, reason, message: '' }) as const;
     const since = (...history: OperationStatus['history']) =>
@@ -134,12 +134,12 @@ describe('explain', () => {
     expect(since(entry(90, 'Dropping', 'EtcdNotWhole'), entry(60, 'Dropping', 'EtcdNotWhole'))).toBe(ago(90));
   });
 
-  it('gives no start time for a reason that is not in the history', () => {
+  it('omits when the current state began if the status history has no entry for that state', () => {
     expect(explain(anOperation())).not.toHaveProperty('since');
   });
 });
 
-describe('wordsFor', () => {
+describe('wordsFor, which tells the user what Ichor does next,', () => {
   it.each([
     [{ kind: 'write-record', targets: ['talos', 'etcd'] }, 'generate new CAs for talos, etcd and store them'],
     [{ kind: 'update-status' }, 'write the status; no node is changed'],
@@ -174,7 +174,7 @@ describe('wordsFor', () => {
       { kind: 'abandon', uncordon: ['cp2', 'cp3'] },
       'uncordon cp2, cp3, remove the rotation record and release the operation',
     ],
-  ] as const)('describes the effect %j', (effect, words) => {
+  ] as const)('puts the action %j into words', (effect, words) => {
     expect(wordsFor(effect)).toBe(words);
   });
 });

@@ -153,7 +153,7 @@ describe('the plan of a CA rotation', () => {
     });
   });
 
-  it('updates control planes one at a time, then the canary, then the other workers five at a time', () => {
+  it('updates control planes one at a time, then one canary worker, then the other workers five at a time', () => {
     const { stages } = plan(['talos'], { workers: 8 });
 
     expect(stages.find((stage) => stage.name === 'Issuing')?.told).toEqual([
@@ -166,18 +166,18 @@ describe('the plan of a CA rotation', () => {
     ]);
   });
 
-  describe('the plan for Dropping', () => {
+  describe('in the Dropping stage', () => {
     const dropping = (targets: readonly CaTarget[]) =>
       plan(targets, { workers: 2 }).stages.find(({ name }) => name === 'Dropping');
 
-    it('removes the old Kubernetes CA from workers first, and the old Talos CA from them last', () => {
+    it('removes the old Kubernetes CA from workers before control planes, and the old Talos CA in the opposite order', () => {
       expect(dropping(['talos', 'kubernetes'])).toMatchObject({
         toldFirst: { titles: ['Kubernetes API CA'], machines: [['w1'], ['w2']] },
         told: [['cp1'], ['cp2'], ['cp3'], ['w1'], ['w2']],
       });
     });
 
-    it('updates workers first if the Kubernetes CA is their only target', () => {
+    it('updates workers first if the Kubernetes CA is the only rotated CA that workers hold', () => {
       expect(dropping(['kubernetes', 'etcd'])).toMatchObject({ told: [['w1'], ['w2'], ['cp1'], ['cp2'], ['cp3']] });
       expect(dropping(['kubernetes', 'etcd'])).not.toHaveProperty('toldFirst');
     });
@@ -219,7 +219,7 @@ describe('the plan of a CA rotation', () => {
     expect(plan(targets).stages.some((stage) => stage.name === 'AwaitingCredentials')).toBe(expected);
   });
 
-  it('gives no time for a stage that depends on a person', () => {
+  it('gives no time estimate for the hand-off, which waits for the user', () => {
     const handOff = plan(['talos']).stages.find((stage) => stage.name === 'AwaitingCredentials');
 
     expect(handOff?.summary).toBe('you switch to the new talosconfig and kubeconfig');
@@ -240,7 +240,7 @@ describe('the plan of a CA rotation', () => {
     ]);
   });
 
-  it('adds up what control planes, workers, reboots and waits take', () => {
+  it('estimates the duration of each stage from its control plane updates, worker batches and waits', () => {
     const about = (targets: readonly CaTarget[]) =>
       plan(targets, { workers: 7 }).stages.map(({ name, aboutMs }) => [name, aboutMs]);
 
@@ -271,7 +271,7 @@ describe('the plan of a CA rotation', () => {
     ]);
   });
 
-  it('reports what blocks the start', () => {
+  it('reports why the rotation cannot start, such as an even number of control planes', () => {
     expect(plan(['etcd'], { controlPlanes: 2 }).blocker).toEqual({
       reason: 'ClusterTransitioning',
       message: 'there are 2 control planes; expected an odd number',
@@ -292,7 +292,7 @@ describe('the plan of a CA rotation', () => {
     expect(blocker).toBeUndefined();
   });
 
-  it('reports no start blocker once the rotation has started', () => {
+  it('does not report a failing preflight check once the rotation has started', () => {
     const except = { w1: { unknown: 'unreachable' } } as const;
 
     expect(planOf(anObservation({ stage: 'Issuing', targets: ['talos'], except }))).not.toHaveProperty('blocker');
@@ -313,7 +313,7 @@ describe('the plan of a CA rotation', () => {
   });
 });
 
-describe('the planned downtime', () => {
+describe('the downtime in the plan of a CA rotation', () => {
   it('is one kube-apiserver at a time, once per config change and once per reboot', () => {
     expect(plan(['kubernetes', 'etcd']).unavailable).toEqual([
       { what: 'one of 3 kube-apiservers, while it restarts', times: 9, aboutMsEach: 5_000 },
@@ -325,7 +325,7 @@ describe('the planned downtime', () => {
     ]);
   });
 
-  it('is the same for the aggregator CA alone as with the Kubernetes CA, because Ichor restarts the kubelet', () => {
+  it('has the same kube-apiserver restarts for the aggregator CA, with or without the Kubernetes CA', () => {
     expect(plan(['kubernetes-aggregator']).unavailable).toEqual([
       { what: 'one of 3 kube-apiservers, while it restarts', times: 9, aboutMsEach: 5_000 },
     ]);
@@ -408,7 +408,7 @@ describe('the warnings in a plan', () => {
     expect(all).toContain('The Secrets of talos.dev ServiceAccounts hold one CA');
   });
 
-  it('name additional CAs that stay trusted', () => {
+  it('name a CA that nodes trust besides the rotated CA, and that stays trusted', () => {
     const pki = { talosAccepted: [OLD.talos, print('eeee')] };
 
     expect(plan(['talos'], { pki }).warnings.at(-1)).toBe(
@@ -416,7 +416,7 @@ describe('the warnings in a plan', () => {
     );
   });
 
-  it('name every additional CA, even if a control plane is unreachable', () => {
+  it('name every CA that nodes trust besides the rotated CA, even if a control plane is unreachable', () => {
     const pki = { talosAccepted: [OLD.talos, print('eeee'), print('dddd')] };
 
     expect(plan(['talos'], { pki, except: { cp1: { unknown: 'unreachable' } } }).warnings.at(-1)).toBe(
@@ -424,7 +424,7 @@ describe('the warnings in a plan', () => {
     );
   });
 
-  it('do not list the new CA as an additional CA during the rotation', () => {
+  it('do not mistake the new CA of a running rotation for an unrelated trusted CA', () => {
     const pki = { talosAccepted: [OLD.talos, NEW.talos] };
 
     expect(planOf(anObservation({ stage: 'Accepting', targets: ['talos'], pki })).warnings.join()).not.toContain(
@@ -433,7 +433,7 @@ describe('the warnings in a plan', () => {
   });
 });
 
-describe('settleText', () => {
+describe('settleText, which describes a wait in the plan,', () => {
   it('throws for a wait that has no description', () => {
     const unnamed = () => undefined;
 

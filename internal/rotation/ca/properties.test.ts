@@ -243,8 +243,8 @@ function canLand({ operation, machines, now }: Observation): boolean {
   });
 }
 
-describe('for any observation of a CA rotation', () => {
-  it('the random sample covers every kind of decision and effect', () => {
+describe('for randomly generated cluster states during a CA rotation', () => {
+  it('the generated states lead to every kind of decision and action', () => {
     const kinds = new Set(SEEN.map(({ decision }) => (decision.kind === 'act' ? decision.effect.kind : decision.kind)));
 
     expect([...kinds].toSorted()).toEqual([
@@ -278,7 +278,7 @@ describe('for any observation of a CA rotation', () => {
     });
   });
 
-  it('deciding twice gives the same decision and does not modify the observation', () => {
+  it('deciding the next step twice gives the same result and does not modify the input', () => {
     fc.assert(
       fc.property(observation, (each) => {
         const before = JSON.stringify(each);
@@ -288,7 +288,7 @@ describe('for any observation of a CA rotation', () => {
     );
   });
 
-  it('at most one control plane is disturbed at a time, and never one together with a worker', () => {
+  it('at most one control plane is updated or rebooted at a time, and never one together with a worker', () => {
     always(({ decision }) => {
       const names = disturbed(effectOf(decision));
       expect(names.length === 1 || names.every((one) => one.startsWith('w'))).toBe(true);
@@ -325,14 +325,14 @@ describe('for any observation of a CA rotation', () => {
     });
   });
 
-  it('nothing is sent while an earlier request can still take effect', () => {
+  it('no new request is sent while an unanswered request can still take effect', () => {
     always(({ each, decision }) => {
       if (each.operation.status.stage === 'Done' || !canLand(each)) return;
       expect(['update-status', undefined]).toContain(effectOf(decision)?.kind);
     });
   });
 
-  it('nothing is sent to an unreadable node, and no stage ends while there is one', () => {
+  it('an unreadable node is never updated or rebooted, and keeps the stage from ending', () => {
     always(({ each, decision }) => {
       const effect = effectOf(decision);
       const unknown = each.machines.filter((one) => !one.talos.known).map((one) => one.name);
@@ -352,7 +352,7 @@ describe('for any observation of a CA rotation', () => {
     });
   });
 
-  it('with etcd, Accepting and Dropping end only when every control plane has rebooted with its new config', () => {
+  it('if the etcd CA is rotated, Accepting and Dropping end only when every control plane has rebooted with its new config', () => {
     always(({ decision, context }) => {
       const effect = effectOf(decision);
       const leaves = effect?.kind === 'enter-stage' && ['Accepting', 'Dropping'].includes(context.stage);
@@ -415,7 +415,7 @@ describe('for any observation of a CA rotation', () => {
     });
   });
 
-  it('a started rotation sends no request if its record is missing', () => {
+  it('a started rotation sends no request if the rotation record is missing', () => {
     always(({ each, decision }) => {
       if (each.store.material !== undefined || ['Pending', 'Done'].includes(each.operation.status.stage)) return;
       expect(['update-status', 'abandon', undefined]).toContain(effectOf(decision)?.kind);

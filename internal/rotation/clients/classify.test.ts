@@ -46,7 +46,7 @@ describe('stateOf, which tells old client credentials from new ones,', () => {
     ['a Talos certificate without a mark', { api: 'talos', credentialId: '' }, 'old'],
     ['a Talos certificate without a mark, after Issuing', { api: 'talos', credentialId: '', lastSeen: 400 }, 'unknown'],
     ['a call to Talos before 1.14', { api: 'talos', credentialId: '', user: '(unknown)' }, 'unknown'],
-  ])('classifies %s', (_, use, state) => {
+  ])('returns the expected state for %s', (_, use, state) => {
     expect(stateOf(aUse(use), CREDENTIALS, ALL)).toBe(state);
   });
 
@@ -74,7 +74,7 @@ it('timelineOf reads from an operation when Issuing began and which credentials 
   expect(timelineOf(anOperation()).issuingAt).toBeUndefined();
 });
 
-it('clientsOf treats requests with different credentials and program versions as one client', () => {
+it('clientsOf groups the requests of one user, program and address as one client, even if credential and version change', () => {
   const uses = [aUse({ credentialId: 'X509SHA256=new', agent: 'kubectl/v1.37.0', at: 170 }), aUse()];
 
   expect(clientsOf({ uses, credentials: new Map(), overflow: undefined, coverage: [] }, ALL)).toMatchObject([

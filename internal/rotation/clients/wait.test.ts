@@ -25,7 +25,7 @@ function waitBefore(next: OperationStage, clients: ClientsStatus | undefined, op
   return awaitClients({ ...anObservation({ ...options, spec: { ...WAIT, ...options.spec } }), clients }, next)?.message;
 }
 
-describe('awaitClients', () => {
+describe('awaitClients, which delays a rotation while clients use old credentials,', () => {
   it('waits until no old credential has been used for the requested time', () => {
     expect(waitBefore('Dropping', aSummary([aClient(599)]))).toBe(
       `waiting for clients that recently used an old credential: ${NAME}; at least 1 s before Dropping`,
@@ -47,11 +47,11 @@ describe('awaitClients', () => {
     ['an operation that did not ask', 'Dropping', { spec: { waitForClientsSeconds: 0 } }],
     ['a CA that no client holds', 'Dropping', { targets: ['etcd'] }],
     ['a stage that cuts nobody off', 'Finalizing', {}],
-  ])('does not wait for %s', (_, next, options) => {
+  ])('causes no delay for %s', (_, next, options) => {
     expect(waitBefore(next, aSummary([aClient(1)]), options)).toBeUndefined();
   });
 
-  it('does not treat a missing, short, stale or overflowing log as free of old clients', () => {
+  it('keeps waiting if the API access logs are missing, too short, out of date or show too many clients', () => {
     const limits = ['The apid log of w1 could not be read in full.'];
 
     expect(waitBefore('Issuing', undefined)).toContain('reading the logs');
@@ -64,7 +64,7 @@ describe('awaitClients', () => {
     expect(waitBefore('Issuing', aSummary([], { unlistedUseAt: ago(1) }))).toContain('too many clients');
   });
 
-  it('delays the next stage after all other steps of the stage are done', () => {
+  it('holds the rotation in an otherwise finished Issuing stage while a client uses an old credential', () => {
     const observation = anObservation({ stage: 'Issuing', spec: WAIT });
 
     expect(decide({ ...observation, clients: aSummary([aClient(1)]) })).toMatchObject({
@@ -75,7 +75,7 @@ describe('awaitClients', () => {
   });
 });
 
-describe('summarize', () => {
+describe('the summary of API clients in the status of an operation', () => {
   const time = (secondsAgo: number) => Date.parse(ago(secondsAgo));
   const aUse = (user: string, secondsAgo: number): Use => ({
     ...{ api: 'talos', user, credential: 'certificate', credentialId: '', agent: 'a', address: 'b', isOwn: false },
@@ -99,7 +99,7 @@ describe('summarize', () => {
     return { ...operation, status: { ...operation.status, clients } };
   };
 
-  it('keeps the clients that an earlier process saw, and the period that its logs covered unless a gap follows', () => {
+  it('keeps the clients seen before Ichor restarted, and extends the period covered by logs only if there is no gap', () => {
     const operation = withStatus(aSummary([aClient(90)], { covered: { from: ago(5_000), to: ago(80) } }));
 
     expect(summarize(anActivity([aUse('os:reader', 5)], 80), operation)).toMatchObject({
@@ -109,7 +109,7 @@ describe('summarize', () => {
     expect(summarize(anActivity([], 79), operation).covered?.from).toBe(ago(79));
   });
 
-  it('limits the stored list of clients, and puts waived clients last', () => {
+  it('is limited in length, and drops first the clients that the user chose not to wait for', () => {
     const uses = Array.from({ length: MAX_NAMED_CLIENTS + 1 }, (_, index) => aUse(`u${index}`, index));
     const stored = bounded(summarize(anActivity(uses, 99), anOperation({ spec: { waivedClients: ['u0/a'] } })));
 
@@ -117,7 +117,7 @@ describe('summarize', () => {
     expect(stored.list.map(({ name }) => name)).toEqual(uses.slice(1).map(({ user }) => `${user}/a@b`));
   });
 
-  it('reports old credentials used after the start, unfamiliar clients first, and a gap in the logs', () => {
+  it('reports the clients that used old credentials during the rotation, with previously unseen clients first', () => {
     const list = [
       aClient(10),
       aClient(20, { name: 'stranger', firstSeen: ago(20) }),
@@ -133,7 +133,7 @@ describe('summarize', () => {
   });
 });
 
-it('blocks on an unknown trusted CA unless keepTrusted lists it, and on a config that cannot be read', () => {
+it('a rotation blocks if a node trusts a CA that is in neither the bundle nor keepTrusted, or has an unreadable config', () => {
   const items = [
     { kind: 'trusted-ca', name: '0123456789abcdef', detail: 'talos CA, accepted on w1' },
     { kind: 'cluster-admin', name: 'User guest', detail: '' },

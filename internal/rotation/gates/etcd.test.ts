@@ -16,8 +16,8 @@ function whole(options: ObservationOptions = {}) {
   return etcdIsWhole(contextOf(anObservation({ targets: ['etcd'], ...options })));
 }
 
-describe('etcdIsWhole', () => {
-  it.each([1, 3, 5])('lets %i control planes pass when each member is healthy and sees the others', (controlPlanes) => {
+describe('etcdIsWhole, the gate for etcd health,', () => {
+  it.each([1, 3, 5])('passes with %i control planes if all members are healthy and see each other', (controlPlanes) => {
     expect(whole({ controlPlanes })).toBeUndefined();
   });
 
@@ -100,7 +100,7 @@ describe('etcdIsWhole', () => {
     expect(whole({ machines: instead(notAsked) })?.message).toBe('etcd on cp2 has an unknown status: not asked');
   });
 
-  it.each(sick)('fails for %s', (_what, cp2, message, machine) => {
+  it.each(sick)('fails and describes the fault for %s', (_what, cp2, message, machine) => {
     expect(whole({ except: { cp2 } })).toEqual({
       reason: 'EtcdNotWhole',
       message,
@@ -138,7 +138,7 @@ describe('etcdIsWhole', () => {
   });
 });
 
-describe('etcdIsWhole while cp3, which fell behind, is being updated', () => {
+describe('the etcd health gate, while Ichor updates a control plane (cp3) that fell behind the rotation,', () => {
   function others(options: ObservationOptions) {
     const context = contextOf(anObservation({ targets: ['etcd'], ...options }));
     return etcdIsWhole({ ...context, cutOff: new Set(['cp3']) });
@@ -156,7 +156,7 @@ describe('etcdIsWhole while cp3, which fell behind, is being updated', () => {
     expect(others({ except: { cp1: { etcd: { members } }, cp2: { etcd: { members } }, cp3: sick } })).toBeUndefined();
   });
 
-  it('fails if a second member is unhealthy', () => {
+  it('fails if a member other than cp3 is unhealthy', () => {
     expect(others({ except: { cp2: sick, cp3: sick } })?.message).toBe(
       'etcd on cp2 is not running; expected Running and healthy',
     );
@@ -170,7 +170,7 @@ describe('etcdIsWhole while cp3, which fell behind, is being updated', () => {
     );
   });
 
-  it('fails for unknown members in place of the other control planes', () => {
+  it('fails if etcd lists unknown members instead of the healthy control planes', () => {
     const five = ['cp1', 'cp2', 'cp3', 'cp4', 'cp5'].map((name) => ({ id: memberId(name), name, learner: false }));
     const strangers = ['cp8', 'cp9'].map((name) => ({ id: memberId(name), name, learner: false }));
     const members = [...five.slice(0, 2), ...strangers];
@@ -181,12 +181,12 @@ describe('etcdIsWhole while cp3, which fell behind, is being updated', () => {
   });
 });
 
-describe('etcdKeepsQuorum', () => {
-  it.each([1, 3, 5])('lets %i control planes pass', (controlPlanes) => {
+describe('etcdKeepsQuorum, the gate for the number of control planes,', () => {
+  it.each([1, 3, 5])('accepts an odd number of control planes: %i', (controlPlanes) => {
     expect(etcdKeepsQuorum(contextOf(anObservation({ controlPlanes })))).toBeUndefined();
   });
 
-  it.each([2, 4])('accepts %i control planes if none is rebooted', (controlPlanes) => {
+  it.each([2, 4])('accepts an even number of control planes (%i) if none is rebooted', (controlPlanes) => {
     expect(etcdKeepsQuorum(contextOf(anObservation({ controlPlanes })))).toBeUndefined();
   });
 
@@ -205,7 +205,7 @@ describe('etcdKeepsQuorum', () => {
   });
 });
 
-describe('etcdPkiLoaded', () => {
+describe('etcdPkiLoaded, the gate that checks that etcd has the certificates of the current stage,', () => {
   function loaded(options: ObservationOptions) {
     return etcdPkiLoaded(contextOf(anObservation({ targets: ['etcd'], ...options })));
   }
@@ -240,13 +240,13 @@ describe('etcdPkiLoaded', () => {
     });
   });
 
-  it('fails for a trust file that lost a certificate, as happens when a newline is missing', () => {
+  it("fails if etcd's file of trusted CAs holds no readable certificate, as happens when a newline is missing", () => {
     expect(loaded({ except: { cp3: { pki: { etcdTrusted: [] } } } })?.message).toBe(
       "cp3: etcd's trust file holds nothing; expected c01dc01dc01dc01d, cfcfcfcfcfcfcfcf in this order",
     );
   });
 
-  it('fails for a leaf certificate signed by another CA', () => {
+  it('fails for a leaf certificate signed by an unknown CA', () => {
     expect(loaded({ except: { cp1: { pki: { etcdLeafIssuer: print('eeee') } } } })?.message).toBe(
       "cp1: etcd's certificate is issued by eeeeeeeeeeeeeeee; expected c01dc01dc01dc01d",
     );

@@ -44,7 +44,7 @@ function firstReasons(gates: Parameters<typeof firstOf>[0], stage: 'Pending' | '
 }
 
 describe('the gates are checked in a fixed order', () => {
-  it('before anything is written', () => {
+  it('before a rotation starts', () => {
     const order = [
       'ForeignOperation',
       'MachineUnknown',

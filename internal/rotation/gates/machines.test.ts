@@ -14,8 +14,8 @@ function context(options: ObservationOptions = {}) {
   return contextOf(anObservation(options));
 }
 
-describe('everyMachineKnown', () => {
-  it('passes when every machine answers and the list is complete', () => {
+describe('everyMachineKnown, the gate that requires every node to be listed and reachable,', () => {
+  it('passes when every machine answers and the node list is complete', () => {
     expect(everyMachineKnown(context())).toBeUndefined();
   });
 
@@ -24,7 +24,7 @@ describe('everyMachineKnown', () => {
     ['failed', 'MachineUnknown', 'w1 (10.0.0.1): the call failed'],
     ['untrusted', 'MachineUntrusted', 'w1 (10.0.0.1): the certificate it shows is signed by no known CA'],
     ['maintenance', 'MachineInMaintenance', 'w1 (10.0.0.1): it waits for its first configuration'],
-  ] as const)('gives the matching reason for a node whose state is %s', (unknown, reason, message) => {
+  ] as const)('fails with a specific reason for a node whose state is %s', (unknown, reason, message) => {
     expect(everyMachineKnown(context({ except: { w1: { unknown } } }))).toEqual({ reason, message, machines: ['w1'] });
   });
 
@@ -35,7 +35,7 @@ describe('everyMachineKnown', () => {
     });
   });
 
-  it('reports differing clocks as ClocksDisagree before the start, and as MachineListIncomplete later', () => {
+  it('reports a node listing that failed from clock skew as ClocksDisagree in Pending, and as MachineListIncomplete in Issuing', () => {
     const unlisted = context({ machinesIncomplete: 'no API server listed the Nodes' });
     const dated = { ...unlisted, observation: { ...unlisted.observation, clocksDiffer: true as const } };
     const reasonIn = (stage: 'Pending' | 'Issuing') => everyMachineKnown({ ...dated, stage })?.reason;
@@ -43,14 +43,14 @@ describe('everyMachineKnown', () => {
     expect([reasonIn('Pending'), reasonIn('Issuing')]).toEqual(['ClocksDisagree', 'MachineListIncomplete']);
   });
 
-  it('reports why the node list is incomplete, instead of reporting that it has no control plane', () => {
+  it('reports why listing the nodes failed, instead of "no control plane was found"', () => {
     expect(everyMachineKnown(context({ controlPlanes: 0, machinesIncomplete: 'no API server answers' }))).toEqual({
       reason: 'MachineListIncomplete',
       message: 'no API server answers',
     });
   });
 
-  it('fails for a list without a control plane', () => {
+  it('fails for a node list without a control plane', () => {
     expect(everyMachineKnown(context({ controlPlanes: 0 }))).toEqual({
       reason: 'MachineListIncomplete',
       message: 'no control plane was found',
@@ -58,7 +58,7 @@ describe('everyMachineKnown', () => {
   });
 });
 
-describe('everyMachineListed', () => {
+describe('everyMachineListed, the gate that requires a Node for every machine in Talos discovery,', () => {
   const w9 = { name: 'w9', address: '10.0.0.9', answers: true };
 
   it('fails if machines without a Node are reachable, and names each', () => {
@@ -99,14 +99,14 @@ describe('everyMachineListed', () => {
     expect(everyMachineListed(contextOf(observation))).toBeUndefined();
   });
 
-  it('passes if the rotation affects only control planes', () => {
+  it('ignores a machine without a Node if the rotation affects only control planes', () => {
     const unlisted = { known: true, value: [w9] } as const;
 
     expect(everyMachineListed(context({ unlisted, targets: ['etcd', 'kubernetes-aggregator'] }))).toBeUndefined();
   });
 });
 
-describe('apiServersReady', () => {
+describe('the apiServersReady gate', () => {
   it('passes when kube-apiserver is ready on every control plane', () => {
     expect(apiServersReady(context())).toBeUndefined();
   });
@@ -141,7 +141,7 @@ describe('apiServersReady', () => {
   });
 });
 
-describe('nodesReady', () => {
+describe('the nodesReady gate', () => {
   const unready: [string, MachineOptions, string][] = [
     [
       'is not Ready',
@@ -184,10 +184,10 @@ describe('nodesReady', () => {
   });
 });
 
-describe('clocksAgree', () => {
+describe("clocksAgree, the gate that compares node clocks with Ichor's clock,", () => {
   const aheadBy = (clockAheadMs: number) => clocksAgree(context({ except: { w1: { node: { clockAheadMs } } } }));
 
-  it.each([0, 120_000, -120_000])('passes where a clock is %i ms ahead', (clockAheadMs) => {
+  it.each([0, 120_000, -120_000])('passes if a clock is off by at most two minutes (%i ms)', (clockAheadMs) => {
     expect(aheadBy(clockAheadMs)).toBeUndefined();
   });
 
@@ -197,7 +197,7 @@ describe('clocksAgree', () => {
     [7_140_000, 'the clock of w1 is 119 minutes ahead of that of this host; expected at most 2 minutes'],
     [7_200_000, 'the clock of w1 is 2 hours ahead of that of this host; expected at most 2 minutes'],
     [86_400_000, 'the clock of w1 is 24 hours ahead of that of this host; expected at most 2 minutes'],
-  ])('fails if a clock is %i ms ahead, because new certificates would not be valid yet', (ms, message) => {
+  ])('fails if a clock is off by more than two minutes (%i ms)', (ms, message) => {
     expect(aheadBy(ms)).toEqual({ reason: 'ClocksDisagree', message });
   });
 
@@ -206,17 +206,17 @@ describe('clocksAgree', () => {
   });
 });
 
-describe('nobodyCordoned', () => {
+describe('nobodyCordoned, the gate that prevents reboots while a control plane is cordoned,', () => {
   const rolled = (options: ObservationOptions = {}) => context({ targets: ['etcd'], ...options });
 
-  it('passes if no control plane needs a reboot, or if there is only one control plane', () => {
+  it('ignores a cordon if the rotation needs no reboots, or if there is only one control plane', () => {
     const cordoned = { cp1: { node: { cordoned: true } } };
 
     expect(nobodyCordoned(context({ except: cordoned }))).toBeUndefined();
     expect(nobodyCordoned(rolled({ controlPlanes: 1, except: cordoned }))).toBeUndefined();
   });
 
-  it('passes if no node is cordoned, or only nodes that need no reboot', () => {
+  it('passes if no node is cordoned, or only a worker is', () => {
     expect(nobodyCordoned(rolled())).toBeUndefined();
     expect(nobodyCordoned(rolled({ except: { w1: { node: { cordoned: true } } } }))).toBeUndefined();
   });
@@ -246,8 +246,8 @@ describe('nobodyCordoned', () => {
   });
 });
 
-describe('controlPlanePodsReady', () => {
-  it('passes when no pod is unready', () => {
+describe('the controlPlanePodsReady gate', () => {
+  it('passes when every control plane pod is Ready', () => {
     expect(controlPlanePodsReady(context())).toBeUndefined();
   });
 

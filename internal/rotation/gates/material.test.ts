@@ -15,7 +15,7 @@ function context(options: ObservationOptions = {}) {
   return contextOf(anObservation(options));
 }
 
-describe('nothingStaged', () => {
+describe('nothingStaged, the gate against staged machine configs,', () => {
   it('passes if the saved config matches the running one, or cannot be read', () => {
     const except = { w1: { talos: { keptDigest: 'digest-Before' } }, cp2: { unknown: 'unreachable' } } as const;
 
@@ -32,7 +32,7 @@ describe('nothingStaged', () => {
   });
 });
 
-describe('configurationsFit', () => {
+describe('configurationsFit, the gate that checks that Ichor can edit every machine config,', () => {
   it('passes if every config can be rotated, and skips unreachable nodes', () => {
     expect(configurationsFit(context())).toBeUndefined();
     expect(configurationsFit(context({ except: { w1: { unknown: 'unreachable' } } }))).toBeUndefined();
@@ -48,7 +48,7 @@ describe('configurationsFit', () => {
   });
 });
 
-describe('bundleIsThisClusters', () => {
+describe('bundleIsThisClusters, the gate that compares the nodes with the bundle before a rotation,', () => {
   it('passes if every node has the CAs of the bundle', () => {
     expect(bundleIsThisClusters(context({ stage: 'Pending' }))).toBeUndefined();
   });
@@ -73,7 +73,7 @@ describe('bundleIsThisClusters', () => {
     });
   });
 
-  it('ignores a target that is not rotated', () => {
+  it('ignores a mismatch in a CA that is not being rotated', () => {
     const standing = { etcd: { stage: 'Foreign' as const, why: 'another CA' } };
 
     expect(bundleIsThisClusters(context({ stage: 'Pending', except: { cp1: { standing } } }))).toBeUndefined();
@@ -86,7 +86,7 @@ describe('bundleIsThisClusters', () => {
   });
 });
 
-describe('certificatesPass', () => {
+describe('certificatesPass, the gate that validates the old and new CAs,', () => {
   it('reports every problem in one message', () => {
     const problems = ['talos: the key does not fit the certificate', 'etcd: it expired on 2026-01-01'];
 
@@ -97,7 +97,7 @@ describe('certificatesPass', () => {
   });
 });
 
-describe('noForeignConfiguration', () => {
+describe('noForeignConfiguration, the gate against config changes made outside Ichor,', () => {
   const standing = {
     kubernetes: { stage: 'Foreign' as const, why: 'it accepts eeeeeeeeeeeeeeee, which is neither CA' },
   };
@@ -109,7 +109,7 @@ describe('noForeignConfiguration', () => {
     });
   });
 
-  it('ignores a target that is not rotated', () => {
+  it('ignores a change to a CA that is not being rotated', () => {
     expect(noForeignConfiguration(context({ targets: ['talos'], except: { w1: { standing } } }))).toBeUndefined();
   });
 
@@ -118,7 +118,7 @@ describe('noForeignConfiguration', () => {
   });
 });
 
-describe('noOtherOperation', () => {
+describe('noOtherOperation, the gate against concurrent operations,', () => {
   it('names the other operations in progress', () => {
     expect(noOtherOperation(context({ store: { otherOperations: ['rotate-0', 'upgrade-3'] } }))).toEqual({
       reason: 'ForeignOperation',
@@ -127,9 +127,9 @@ describe('noOtherOperation', () => {
   });
 });
 
-describe('recordIsKept', () => {
+describe('recordIsKept, the gate that checks that the rotation record is intact,', () => {
   it.each(['Accepting', 'AwaitingCredentials', 'Issuing', 'Dropping', 'Finalizing'] as const)(
-    'fails in %s if the record is gone',
+    'fails in stage %s if the rotation record is missing',
     (stage) => {
       expect(recordIsKept(context({ stage, store: { material: undefined } }))).toEqual({
         reason: 'RecordLost',
@@ -138,7 +138,7 @@ describe('recordIsKept', () => {
     },
   );
 
-  it('fails if the record holds a different CA from the one that the rotation began with', () => {
+  it('fails if the rotation record holds a different CA from the one that the rotation began with', () => {
     const changed = { ...material(['talos', 'kubernetes']) };
     changed.kubernetes = { old: aCertificate(print('b01d')), new: aCertificate(print('eeee')) };
 
@@ -149,26 +149,26 @@ describe('recordIsKept', () => {
     });
   });
 
-  it('fails if the record lacks a target', () => {
+  it('fails if the rotation record lacks one of the CAs being rotated', () => {
     expect(recordIsKept(context({ store: { material: material(['kubernetes']) } }))).toEqual({
       reason: 'RecordLost',
       message: 'the rotation record holds nothing for talos; expected afafafafafafafaf, which this rotation began with',
     });
   });
 
-  it('needs no record in Pending', () => {
+  it('passes in the Pending stage, before the rotation record is written', () => {
     expect(recordIsKept(context({ stage: 'Pending' }))).toBeUndefined();
   });
 });
 
-describe('versionsSupported', () => {
+describe('versionsSupported, the gate for the Talos version of each node,', () => {
   it('accepts the aggregator CA as a target before Talos 1.14', () => {
     const except = { cp2: { talos: { version: '1.13.4' } } };
 
     expect(versionsSupported(context({ targets: ['talos', 'kubernetes-aggregator'], except }))).toBeUndefined();
   });
 
-  it('ignores an old worker, which holds no aggregator CA', () => {
+  it('ignores an unsupported version on a worker if only the aggregator CA, which workers lack, is rotated', () => {
     const except = { w1: { talos: { version: '1.8.4' } } };
 
     expect(versionsSupported(context({ targets: ['kubernetes-aggregator'], except }))).toBeUndefined();
@@ -178,7 +178,7 @@ describe('versionsSupported', () => {
     expect(versionsSupported(context({ except: { w1: { unknown: 'unreachable' } } }))).toBeUndefined();
   });
 
-  it.each(['1.8.3', '0.14.0', 'unknown', 'talos 1.14.1'])('refuses Talos %s', (version) => {
+  it.each(['1.8.3', '0.14.0', 'unknown', 'talos 1.14.1'])('refuses the old or invalid version %s', (version) => {
     expect(versionsSupported(context({ targets: ['talos'], except: { w1: { talos: { version } } } }))).toEqual({
       reason: 'VersionUnsupported',
       message: `w1 runs Talos ${version}; the Talos API CA needs 1.9 or later`,

@@ -10,24 +10,24 @@ function ready(options: ObservationOptions) {
   return nodesReady(contextOf(anObservation({ targets: ['kubernetes'], workers: 2, stage: 'Dropping', ...options })));
 }
 
-describe('nodesReady while the old Kubernetes CA is dropped', () => {
-  it('does not wait for a worker that is not updated yet, because the API servers already reject its kubelet', () => {
+describe('the nodesReady gate, when removing the old Kubernetes CA can lock kubelets out,', () => {
+  it('ignores a NotReady worker that lacks the Dropping config, because the API servers already reject its kubelet', () => {
     const w1: MachineOptions = { ...UNREADY, standing: { kubernetes: { stage: 'Issuing' } } };
 
     expect(ready({ except: { w1 } })).toBeUndefined();
   });
 
-  it('does not wait for a control plane that is not updated yet', () => {
+  it('ignores a NotReady control plane that lacks the Dropping config', () => {
     const cp3: MachineOptions = { ...UNREADY, standing: { kubernetes: { stage: 'Issuing' } } };
 
     expect(ready({ except: { cp3 } })).toBeUndefined();
   });
 
-  it('waits for a worker that is already updated', () => {
+  it('waits for a NotReady worker that already has the Dropping config', () => {
     expect(ready({ except: { w1: UNREADY } })?.reason).toBe('NodeNotReady');
   });
 
-  it('waits for a worker that no API server rejects yet', () => {
+  it('waits for a NotReady worker while every API server still trusts the old CA', () => {
     const standing = { kubernetes: { stage: 'Issuing' } } as const;
     const plane: MachineOptions = { standing };
 
@@ -46,26 +46,26 @@ describe('nodesReady while the old Kubernetes CA is dropped', () => {
     expect(ready({ except: { w1 } })?.reason).toBe('NodeNotReady');
   });
 
-  it('waits for a Node that is not Ready in every stage other than Dropping', () => {
+  it('waits for a NotReady worker in the Issuing stage, even if its config is outdated', () => {
     const w1: MachineOptions = { ...UNREADY, standing: { kubernetes: { stage: 'Accepting' } } };
 
     expect(ready({ stage: 'Issuing', except: { w1 } })?.reason).toBe('NodeNotReady');
   });
 
-  it('waits in Issuing, even if a control plane is already at Dropping', () => {
+  it('waits for a NotReady worker in the Issuing stage, even if a control plane already has the Dropping config', () => {
     const cp1: MachineOptions = { standing: { kubernetes: { stage: 'Dropping' } } };
 
     expect(ready({ stage: 'Issuing', except: { cp1, w1: UNREADY } })?.reason).toBe('NodeNotReady');
   });
 
-  it('skips the wait once one control plane has dropped the CA, even if another is unreachable', () => {
+  it('ignores a locked-out worker once a control plane has dropped the old CA, even if another control plane is unreachable', () => {
     const w1: MachineOptions = { ...UNREADY, standing: { kubernetes: { stage: 'Issuing' } } };
 
     expect(ready({ except: { cp1: { unknown: 'unreachable' }, w1 } })).toBeUndefined();
   });
 
   it.each(['talos', 'etcd', 'kubernetes-aggregator'] as const)(
-    'waits for a node that is not updated yet if the target is %s, which kubelets do not use',
+    'waits for a NotReady node that lacks the Dropping config if kubelets do not use the rotated CA (%s)',
     (target) => {
       const cp3: MachineOptions = { ...UNREADY, standing: { [target]: { stage: 'Issuing' } } };
 

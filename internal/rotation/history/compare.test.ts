@@ -56,6 +56,6 @@ it.each([
   expect(verdict(given)).toBe(expected);
 });
 
-it("verdictOf ignores the cluster's copy of the history if the store's own history explains the one node that differs", () => {
+it("the store's secret counts as current if one node has a value that the store replaced, despite unrelated history in the cluster", () => {
   expect(verdict({ own: 'a>s', copy: 'x>y', planes: 'ssa' })).toBe('current');
 });

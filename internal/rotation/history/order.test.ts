@@ -3,7 +3,7 @@ import { historyOf } from '../../../test/builders/history.ts';
 import { mergeChanges, newestChanges } from './changes.ts';
 import { abandonedValues, relation, replacementOf, rotatedAt, usedValues } from './order.ts';
 
-describe('relation', () => {
+describe("relation, which uses the rotation history to order a node's and the store's value of a secret,", () => {
   it.each([
     ['the values are equal', '', 'a', 'a', 'same'],
     ['nothing is recorded', '', 'a', 'b', 'unknown'],
@@ -24,17 +24,17 @@ describe('relation', () => {
     expect(relation(historyOf(changes), 'talos', stored, onNode)).toBe(expected);
   });
 
-  it('ignores the changes of another secret', () => {
+  it('ignores history entries that belong to a different secret', () => {
     expect(relation(historyOf('a>b'), 'etcd', 'a', 'b')).toBe('unknown');
   });
 
-  it('cannot order two values if opposite changes between them have the same date', () => {
+  it('returns "unknown" if the changes from A to B and from B to A have the same date', () => {
     const history = historyOf('a>b b>a').map((each) => ({ ...each, startedAt: '2026-01-01T00:00:00.000Z' }));
     expect(relation(history, 'talos', 'a', 'b')).toBe('unknown');
   });
 });
 
-describe('replacementOf', () => {
+describe('replacementOf, which searches the rotation history,', () => {
   it.each([
     ['a>b', true],
     ['a>b:replaced', true],
@@ -43,12 +43,12 @@ describe('replacementOf', () => {
     ['a>a', false],
     ['a>b b>a:begun', false],
     ['a>b b>a a>c', true],
-  ])('reports the secret "a" as replaced only once that is final (history %s: %s)', (changes, expected) => {
+  ])('reports a secret as replaced only past the point of no return (history %s: %s)', (changes, expected) => {
     expect(replacementOf(historyOf(changes), 'talos', 'a') !== undefined).toBe(expected);
   });
 });
 
-it('counts the new secret of an aborted rotation as used only once a later rotation has installed it', () => {
+it("the rotation history counts an aborted rotation's new secret as unused until another rotation installs that secret", () => {
   expect(usedValues(historyOf('a>b:abandoned'))).toEqual(new Set());
   expect(abandonedValues(historyOf('a>b:abandoned'))).toEqual(new Set(['b']));
   expect(usedValues(historyOf('a>b:abandoned a>b'))).toEqual(new Set(['a', 'b']));
@@ -61,15 +61,15 @@ it('rotatedAt returns when the last rotation that installed a secret completed',
   expect(rotatedAt(history, 'talos', 'c')).toBeUndefined();
 });
 
-describe('mergeChanges', () => {
-  it('merges two histories to the same result in either order, and when merged twice', () => {
+describe('mergeChanges, which merges two copies of the rotation history,', () => {
+  it('gives the same result in either order, and when the merge is repeated', () => {
     const [ours, theirs] = [historyOf('a>b b>c:begun'), historyOf('a>b:begun b>c c>d:begun')];
     const union = mergeChanges(ours, theirs);
     expect(union).toEqual(historyOf('a>b b>c c>d:begun'));
     expect(mergeChanges(theirs, ours, union)).toEqual(union);
   });
 
-  it('keeps the outcome "replaced" for a change that another copy of the store aborted', () => {
+  it('prefers the outcome "replaced" if one copy records a change as replaced and the other as aborted', () => {
     expect(mergeChanges(historyOf('a>b:replaced'), historyOf('a>b:abandoned'))).toEqual(historyOf('a>b:replaced'));
   });
 });

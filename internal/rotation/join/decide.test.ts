@@ -51,7 +51,7 @@ describe('a rotation of the join tokens', () => {
     ['blocks if its rotation record is missing', { join: { record: known(undefined) } }, 'blocked RecordLost'],
     ['waits while an old token is cached', { changed: ALL, join: probed('accepted') }, 'wait ProvingRefusal'],
     ['continues once the old tokens are refused', { changed: ALL, join: probed('refused') }, 'enter-stage'],
-  ])('%s', (_name, options, expected) => {
+  ])('takes the expected next step: it %s', (_name, options, expected) => {
     expect(decided(options)).toBe(expected);
   });
 });
@@ -62,7 +62,7 @@ describe('a new bootstrap token without a Secret', () => {
   it.each([
     ['causes a wait at first, so that Talos can create the Secret', 5, 'wait ProvingRefusal'],
     ['gets its Secret from Ichor after a minute', 61, 'create-bootstrap-secret'],
-  ])('%s', (_name, seconds, expected) => {
+  ])('is left to Talos for a minute: it %s', (_name, seconds, expected) => {
     const observed = { changed: ALL, join, rollout: { stageStartedAt: ago(seconds) } };
 
     expect(decided(observed)).toBe(expected);
@@ -94,7 +94,7 @@ describe('an old join token that becomes valid again', () => {
       { ...late, changed: ['cp1', 'cp3', 'w1'], join: { ...saved, hasOldSecret: known(false) } },
       'apply-config cp2 talos-token',
     ],
-  ])('%s', (_name, options, expected) => {
+  ])('is handled according to the state of the rotation: it %s', (_name, options, expected) => {
     expect(decided(options)).toBe(expected);
   });
 });
@@ -110,7 +110,7 @@ describe('aborting a rotation of the join tokens and a CA', () => {
     ],
     ['stores the new tokens', { changed: ALL, join: probed('refused') }, 'replace-bundle'],
     ['ends once the new tokens are stored', { changed: ALL, join: { ...probed('refused'), bundle: NEW } }, 'abandon'],
-  ])('%s', (_name, options, expected) => {
+  ])('takes the expected next step: the abort %s', (_name, options, expected) => {
     expect(decided({ ...options, targets: ['talos'], stands: 'Before', deleted: true })).toBe(expected);
   });
 });

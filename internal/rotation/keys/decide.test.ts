@@ -140,14 +140,14 @@ describe('a key rotation', () => {
     [{ startedAt: undefined }, /^wait .*cp1: .*process_start_time_seconds/],
     [{ tokenKeys: [OLD] }, /^wait .*cp1: .*service-account keys/],
     [{ version: 'v1.37.0' }, /^blocked MembershipChanged: an upgrade is in progress/],
-  ])('changes cp2 only once the API server of cp1 is verified (it reports %j)', (server, expected) => {
+  ])('updates the next control plane only once the previous API server is verified (%j)', (server, expected) => {
     expect(decided(seen('Accepting', [keysAt('Add', server), keysAt('Before')]))).toMatch(expected);
   });
 
   it.each([
     ['that went back to a config without the new key is repaired at once', 'Before', /^act ReadOnlyDeploy: .* on cp1/],
     ['that is restarting with the right config is given time', 'Add', /^wait .*cp1: .*readyz/],
-  ] as const)('an unready control plane %s', (_name, position, expected) => {
+  ] as const)('repairs or waits: an unready control plane %s', (_name, position, expected) => {
     const base = seen('Issuing', [keysAt(position), keysAt('Promote')], { step: 'Promote' });
     const [cp1, ...others] = base.machines;
     const entry = { machine: 'cp1', stage: 'Accepting', bootID: cp1.talos.value.bootId, appliedAt: ago(20) };
@@ -157,7 +157,7 @@ describe('a key rotation', () => {
     expect(decided({ ...base, machines: [{ ...cp1, apiServer }, ...others] })).toMatch(expected);
   });
 
-  it('keeps a recorded plan that renames the key, which was the default in earlier releases', () => {
+  it('follows a stored plan that renames the encryption key, as older Ichor releases did by default', () => {
     const before = [{ resources: ['secrets'], ciphers: [createEncryptionKey('secretbox', 'key1')] }];
     const renaming = planRoute(before, { keyName: 'key2' }, { secret: PLACEHOLDER, readKeys: [] });
     const keys = [keysAt('Add', {}, renaming), keysAt('Before', {}, renaming)];
@@ -194,7 +194,7 @@ describe('a key rotation', () => {
     );
   });
 
-  it('blocks if the record and the status name different new keys', () => {
+  it("blocks if the rotation record and the operation's status name different new keys", () => {
     const status = { step: 'Promote', targetKey: { ...TARGET, fingerprint: 'other' } } as const;
     expect(decided(seen('Issuing', [keysAt('Add'), keysAt('Add')], status))).toContain('blocked RecordLost');
   });
@@ -203,7 +203,7 @@ describe('a key rotation', () => {
     [{}, 'wait WaitingApproval'],
     [{ tokenOverlapSeconds: 600 }, 'wait AwaitingTokens: waiting 540 s'],
     [{ awaitApproval: false }, 'act WritePromote'],
-  ])('by default waits before signing if the token issuer is external (spec %j: %s)', (spec, expected) => {
+  ])('by default delays signing with the new key if the token issuer is external (spec %j: %s)', (spec, expected) => {
     const keys = { ...keysAt('Add'), externalIssuer: 'https://oidc.example.com' };
     expect(decided(seen('Accepting', [keys, keys], { convergedAt: ago(60) }, spec))).toContain(expected);
   });
@@ -215,7 +215,7 @@ describe('a key rotation', () => {
     [6, 300, {}, 'act AwaitingTokens'],
     [6, 100, { oldTokens: 'Invalidate' }, 'not restarted with the new service-account key: default/Pod/web'],
   ])(
-    'by default keeps the old key until the stale token count stops rising (5, then %i after %i s, spec %j: %s)',
+    'by default keeps the old service-account key while stale tokens are in use (count 5, then %i after %i s, %j: %s)',
     (staleTokens, seconds, spec, expected) => {
       const status = {
         step: 'Promote',
@@ -270,16 +270,16 @@ describe('restarting workloads to renew their service-account tokens', () => {
       [{ ...web, system: 'dns', heldBy: 'paused' }],
       /waiting 3547 s/,
     ],
-  ])('%s', (_what, holders, expected) => {
+  ])('depends on the state of each workload: Ichor %s', (_what, holders, expected) => {
     expect(decidedWith(holders)).toMatch(expected);
   });
 
-  it('waits even for the tokens of a broken workload if restartWorkloads is Never', () => {
+  it('is replaced by a wait for token expiry, even for a broken workload, if restartWorkloads is Never', () => {
     expect(decidedWith([unready(2, 300)], 'Never')).toContain('waiting 3547 s');
   });
 });
 
-describe('whyNotRetirable', () => {
+describe('whyNotRetirable, which checks that a lost control plane can be removed safely,', () => {
   const silent = { known: false, why: 'unreachable', message: 'no route' } as const;
   const lost = { talos: silent, keys: silent, node: silent };
 
@@ -289,7 +289,7 @@ describe('whyNotRetirable', () => {
     ['its Node is still Ready', { cp3: { talos: silent } }, {}],
     ['only 1 of 3 etcd members are healthy', { cp3: lost, cp2: lost }, {}],
     ['cp2 is still being removed', { cp3: lost }, { retiredNodes: ['cp2'] }],
-  ])('gives the reason why cp3 cannot be retired, if any: %s', (expected, changes, spec) => {
+  ])('returns the obstacle, if there is one: %s', (expected, changes, spec) => {
     const healthy = seen('Issuing', [keysAt('Add'), keysAt('Add')], {}, spec);
     const machines = healthy.machines.map((machine) => ({ ...machine, ...changes[machine.name] }));
     expect(whyNotRetirable(keyContextOf({ ...healthy, machines }).shared, { name: 'cp3' })).toEqual(
@@ -298,7 +298,7 @@ describe('whyNotRetirable', () => {
   });
 });
 
-describe('after a leak, the etcd scan that permits the removal of the old key', () => {
+describe('in a leak response, the etcd scan that shows that no object still uses the old encryption key', () => {
   /** The decision after a leak, when cp1 has removed the old key and the other control planes are at step `others`. */
   function removing(others, watchedMs = 60_000) {
     const status = { step: 'Remove', scannedAt: ago(10) } as const;
@@ -307,18 +307,18 @@ describe('after a leak, the etcd scan that permits the removal of the old key', 
     return decide({ ...rest, watchedSince: rest.now - watchedMs, operation: { ...operation, spec } });
   }
 
-  it('stays valid while no node has changed', () => {
+  it('is not repeated as the old key is removed from one control plane after another', () => {
     expect(removing('Promote').effect).toEqual({ kind: 'apply-keys', machine: 'cp2', position: 'Remove' });
   });
 
-  it('is discarded when a node that went back to writing with that key is repaired', () => {
+  it('is discarded if a control plane has gone back to encrypting with the old key', () => {
     const { effect, mark } = removing('Add');
 
     expect(effect).toEqual({ kind: 'apply-keys', machine: 'cp2', position: 'Promote' });
     expect(mark).toHaveProperty('scannedAt', undefined);
   });
 
-  it('is repeated when a new process takes over', () => {
+  it('is repeated when a new Ichor process takes over the rotation', () => {
     expect(removing('Promote', 5_000).effect).toEqual({ kind: 'release-keys', position: 'Remove' });
   });
 });

@@ -9,20 +9,20 @@ function stepsAfter(from: string, to: string): string {
   return generatorSteps({ needsPatch: to !== 'key2', history }).join('\n');
 }
 
-describe('advice for generated configs', () => {
-  it('tells a user whose config patch sets the key named key2 which value to update', () => {
+describe('the advice on a key rotation for users who generate their own machine configs', () => {
+  it('says which secret to update in a config patch if the encryption key keeps the name key2', () => {
     expect(stepsAfter('key2', 'key2')).toMatch(
       /keep the patch.*secret of secretbox:key2.*secretboxencryptionsecret\.$/,
     );
   });
 
-  it('gives the new key name after a rotation that renamed key1 to key2, as earlier releases did', () => {
+  it('gives the new name of the encryption key if the rotation renamed it', () => {
     expect(stepsAfter('key1', 'key2')).toMatch(
       /^The key is now secretbox:key2, not secretbox:key1\..*\n.*keep the patch/,
     );
   });
 
-  it('is ranked as a risk if the key name changes, and as a check if it does not', () => {
+  it('is shown in the plan as a risk if the key name changes, and otherwise as something to check', () => {
     const ranks = (to: string) =>
       generatorNotes({ before: layout('key1'), final: layout(to), needsPatch: to !== 'key2' }).map(({ rank }) => rank);
 

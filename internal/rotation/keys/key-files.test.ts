@@ -14,7 +14,7 @@ it.each([
   ['legacy', 'mine', 'other', false],
   ['typed', 'key2', 'mine', false],
 ])(
-  'for a %s config whose key name goes from %s to %s, warns about Talos rollbacks only if one is possible now',
+  'a key rotation warns that it prevents a Talos rollback only if a rollback was possible (%s config, key %s to %s)',
   (shape, from, to, expected) => {
     const nodes = [{ keys: { value: { serviceAccount: { shape }, layout: layoutWith(from) } } }];
 

@@ -101,7 +101,7 @@ describe('planRoute, which plans the encryption config of each step,', () => {
     },
   );
 
-  it.each(['key1', 'my key'])('returns to the key names in the store after an etcd restore (key name %s)', (name) => {
+  it.each(['key1', 'my key'])("restores the store's key names after an etcd restore (key name %s)", (name) => {
     const layout = [...secrets(key(name, 7)), { resources: ['configmaps'], ciphers: [key('maps', 7, 'aesgcm')] }];
     const current = { layout, key: key(name, 7) };
     const restored = layout.map(({ resources }) => ({ resources, ciphers: [OLD] }));
@@ -110,7 +110,7 @@ describe('planRoute, which plans the encryption config of each step,', () => {
     expect(finalLayout(planRoute(restored, spec, currentKeyMaterial(current)))).toEqual(layout);
   });
 
-  it('leaves a KMS config unchanged in the next rotation, even if Secrets are not in the first rule', () => {
+  it('plans no change for a cluster that already moved to a KMS, even if Secrets are not in the first encryption rule', () => {
     const before = [{ resources: ['configmaps'], ciphers: [OLD] }, ...secrets(OLD)];
     const moved = finalLayout(planRoute(before, { kms: KMS }, NEW));
 
@@ -162,7 +162,7 @@ describe('planRoute, which plans the encryption config of each step,', () => {
   });
 });
 
-describe('adoptLayouts', () => {
+describe('adoptLayouts, which reconciles control planes with different encryption configs,', () => {
   const adopt = (...layouts: EncryptionLayout[]): EncryptionLayout =>
     adoptLayouts(layouts.map((layout, index) => ({ name: `cp${index + 1}`, layout })));
 

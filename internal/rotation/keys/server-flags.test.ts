@@ -19,7 +19,7 @@ it.each([
     '{etcd-servers-overrides: ["/events#https://a;https://b,apps/deployments#https://a", "/secrets#https://a"]}',
     { storedElsewhere: ['events', 'deployments.apps', 'secrets'] },
   ],
-])('reads the extraArgs %s from both config shapes', (args, expected) => {
+])("reads kube-apiserver's extraArgs %s from v1alpha1 and from KubeAPIServerConfig", (args, expected) => {
   for (const config of [single(args), typed(args), single(args).replaceAll('\n', '\r\n')])
     expect(serverFlagsOf(readExtraArgs(config))).toEqual({ ...DEFAULT_FLAGS, ...expected });
 });
@@ -28,7 +28,7 @@ it.each([
   ['"8589934592"', 8 * 1024 ** 3],
   ['0', 2 * 1024 ** 3],
   ['-1', Number.POSITIVE_INFINITY],
-])('reads the etcd quota %s', (value, bytes) => {
+])('reads the etcd size limit from quota-backend-bytes: %s', (value, bytes) => {
   const config = `cluster:\n  etcd:\n    extraArgs:\n      quota-backend-bytes: ${value}\n`;
 
   expect(serverFlagsOf(readExtraArgs(config)).etcdQuotaBytes).toBe(bytes);
@@ -42,6 +42,6 @@ it.each([
   [`{service-account-issuer: ["${endpoint}", "https://old.example.com"]}`, endpoint, undefined],
   ['{service-account-issuer: "https://kubernetes.default.svc"}', 'https://oidc.example.com', undefined],
   ['{service-account-jwks-uri: "https://keys.example.com/jwks"}', endpoint, 'https://keys.example.com/jwks'],
-])('with the extraArgs %s and the issuerURL %s, the external issuer is %s', (args, issuerUrl, expected) => {
+])('detects an external service-account issuer (extraArgs %s, issuerURL %s: %s)', (args, issuerUrl, expected) => {
   expect(externalIssuerOf(readExtraArgs(single(args)).apiServer, { issuerUrl, endpoint })).toBe(expected);
 });

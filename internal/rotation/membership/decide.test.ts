@@ -10,7 +10,7 @@ function decided(options): string {
   return (kind === 'act' ? [effect.kind, ...machinesOf(effect), reason] : [kind, reason]).join(' ');
 }
 
-describe('a worker', () => {
+describe('excluding nodes from a rotation', () => {
   const spec = { excludeNodes: ['w1'] };
 
   it.each([
@@ -36,16 +36,16 @@ describe('a worker', () => {
       { spec, status: { leftOutNodes: ['w1'] } },
       'update-status NodesLeftOut',
     ],
-  ])('%s', (_name, options, expected) => {
+  ])('applies only to workers that are off: a worker %s', (_name, options, expected) => {
     expect(decided(options)).toBe(expected);
   });
 
-  it.each(['cp1', 'w9'])('is the only kind of node that can be excluded, so excluding %s is refused', (name) => {
+  it.each(['cp1', 'w9'])('is refused for a control plane or an unknown node (%s)', (name) => {
     expect(decided({ stage: 'Pending', spec: { excludeNodes: [name] } })).toBe('blocked InvalidExclusion');
   });
 });
 
-describe('a control plane that is declared lost', () => {
+describe('a control plane that the user lists in retiredNodes during a rotation', () => {
   const spec = { retiredNodes: [{ name: 'cp3' }] };
   const retired = { controlPlanes: 2, status: { retiredNodes: [{ name: 'cp3', remaining: 2, retiredAt: ago(600) }] } };
 
@@ -61,7 +61,7 @@ describe('a control plane that is declared lost', () => {
       'blocked AwaitingReplacement',
     ],
     ['is not awaited if no replacement was requested', { ...retired, spec }, 'enter-stage StageProved'],
-  ])('%s', (_name, options, expected) => {
+  ])('is removed from the cluster only if that is safe: it %s', (_name, options, expected) => {
     expect(decided(options)).toBe(expected);
   });
 });

@@ -5,11 +5,11 @@ import { newerTalosWarnings } from './warnings.ts';
 const warningsFor = (node, version, targets) =>
   newerTalosWarnings(anObservation({ targets, except: { [node]: { talos: { version } } } }));
 
-it.each(['1.9.5', '1.14.9'])('the plan has no newer-version warning for Talos %s', (version) => {
+it.each(['1.9.5', '1.14.9'])('the plan has no untested-version warning for the supported Talos %s', (version) => {
   expect(warningsFor('cp1', version, ['talos', 'etcd'])).toEqual([]);
 });
 
-it('the plan warns that Talos 1.15 is tested only in simulation, and what that version may do to etcd', () => {
+it('the plan warns that Talos 1.15 is tested only in simulation, and may restart etcd', () => {
   expect(warningsFor('cp1', '1.15.0-beta.1', ['etcd'])).toEqual([
     expect.stringMatching(/only in the simulator.*cp1 \(1\.15\.0-beta\.1\)/),
     expect.stringContaining('may restart etcd'),
@@ -17,7 +17,7 @@ it('the plan warns that Talos 1.15 is tested only in simulation, and what that v
 });
 
 it.each(['1.16.0-alpha.0', '2.0.0', 'dirty'])(
-  'the plan lists the targets whose behaviour is only assumed on Talos %s',
+  'on an unknown Talos version (%s), the plan warns which targets are rotated on untested assumptions',
   (version) => {
     const [warning, ...others] = warningsFor('w1', version, ['talos', 'etcd']);
 

@@ -39,8 +39,8 @@ function evacuating(answer: Answer, status: Partial<CaRotationStatus> = {}, opti
   return toRoll({ etcdDraining: 'cp1', evacuation: evacuation('evacuate', answer), ...status }, options);
 }
 
-describe('before a control plane is cordoned for its reboot', () => {
-  it('the evacuation is recorded and the hook is called', () => {
+describe('the evacuation hook, which moves storage off a control plane before its reboot,', () => {
+  it('is called before the node is cordoned, and the call is recorded in the status', () => {
     expect(decide(toRoll())).toEqual({
       kind: 'act',
       effect: { kind: 'evacuate', machine: 'cp1' },
@@ -50,13 +50,13 @@ describe('before a control plane is cordoned for its reboot', () => {
     });
   });
 
-  it('the node is cordoned directly if no hook is set', () => {
+  it('is skipped if none is configured, so the node is cordoned at once', () => {
     expect(decide(toRoll({}, { evacuationHook: '' }))).toMatchObject({
       effect: { kind: 'cordon', machine: 'cp1' },
     });
   });
 
-  it('the rotation waits while the hook is working, and reports its output', () => {
+  it("makes the rotation wait and show the hook's output while the evacuation is unfinished", () => {
     expect(decide(evacuating(answered('NotYet')))).toEqual({
       kind: 'wait',
       reason: 'EvacuatingStorage',
@@ -65,7 +65,7 @@ describe('before a control plane is cordoned for its reboot', () => {
     });
   });
 
-  it('the hook is called again after five seconds, keeping the time of the first call', () => {
+  it('is polled every five seconds while unfinished, without resetting the start time of the evacuation', () => {
     expect(decide(evacuating(answered('NotYet', 5)))).toMatchObject({
       kind: 'act',
       effect: { kind: 'evacuate', machine: 'cp1' },
@@ -74,7 +74,7 @@ describe('before a control plane is cordoned for its reboot', () => {
     });
   });
 
-  it('an evacuation that takes over an hour blocks, and is retried less often', () => {
+  it('blocks the rotation if unfinished after an hour, and is then polled every thirty seconds', () => {
     const late = (seconds: number, answerAge: number) =>
       evacuating(undefined, { evacuation: evacuation('evacuate', answered('NotYet', answerAge), 'cp1', seconds) });
 
@@ -89,7 +89,7 @@ describe('before a control plane is cordoned for its reboot', () => {
     expect(decide(late(3_601, 30))).toMatchObject({ kind: 'act', effect: { kind: 'evacuate' }, isRetry: true });
   });
 
-  it('a failed hook blocks with its last output, and is retried automatically', () => {
+  it('blocks the rotation with its output if it fails, and is retried after thirty seconds', () => {
     expect(decide(evacuating(answered('Refused', 29)))).toEqual({
       kind: 'blocked',
       reason: 'EvacuationHookRefused',
@@ -105,21 +105,18 @@ describe('before a control plane is cordoned for its reboot', () => {
     });
   });
 
-  it('the cordon waits until the hook is done', () => {
+  it('is followed by the cordon of the node once it succeeds', () => {
     expect(decide(evacuating(answered('Done', 600)))).toMatchObject({
       effect: { kind: 'cordon', machine: 'cp1' },
       mark: { etcdDraining: 'cp1', drainStartedAt: NOON },
     });
   });
 
-  it.each([OURS, { node: { cordoned: true } }])(
-    'the hook is also called for a node that is already cordoned: %j',
-    (cp1) => {
-      expect(decide(toRoll({}, { except: { cp1 } }))).toMatchObject({ effect: { kind: 'evacuate', machine: 'cp1' } });
-    },
-  );
+  it.each([OURS, { node: { cordoned: true } }])('is called even for a node that is already cordoned: %j', (cp1) => {
+    expect(decide(toRoll({}, { except: { cp1 } }))).toMatchObject({ effect: { kind: 'evacuate', machine: 'cp1' } });
+  });
 
-  it('the drain timer starts after the evacuation if someone else cordoned the node', () => {
+  it('does not count towards the drain timeout of a node that someone else cordoned', () => {
     const except = { cp1: { node: { cordoned: true } } } as const;
 
     expect(decide(evacuating(answered('Done'), {}, { except }))).toMatchObject({
@@ -128,13 +125,13 @@ describe('before a control plane is cordoned for its reboot', () => {
     });
   });
 
-  it('the hook is not called while a gate fails', () => {
+  it('is not called while a gate fails', () => {
     const except = { cp2: { node: { ready: false } } } as const;
 
     expect(decide(toRoll({}, { except })).kind).toBe('blocked');
   });
 
-  it('the finished hook is not called again, so the node is later drained and rebooted', () => {
+  it('is not repeated between its success and the reboot of the drained node', () => {
     const drained = { drainStartedAt: ago(10) };
 
     expect(decide(evacuating(answered('Done'), drained, { except: { cp1: OURS } }))).toMatchObject({
@@ -146,7 +143,7 @@ describe('before a control plane is cordoned for its reboot', () => {
 describe('a stored result of the evacuation hook', () => {
   const drained = { drainStartedAt: ago(10) };
 
-  it.each(['Done', 'NotYet', 'Refused'] as const)('is not trusted if another process received it: %s', (outcome) => {
+  it.each(['Done', 'NotYet', 'Refused'] as const)('is rechecked after Ichor restarts: %s', (outcome) => {
     const begun = { watchedMs: 1_000, except: { cp1: OURS } };
 
     // The result arrived when this process started, or earlier.
@@ -155,7 +152,7 @@ describe('a stored result of the evacuation hook', () => {
     });
   });
 
-  it('is trusted if this process received it', () => {
+  it('is trusted if the running Ichor process made the hook call itself', () => {
     expect(decide(evacuating(answered('Done', 1), drained, { watchedMs: 1_001, except: { cp1: OURS } }))).toMatchObject(
       {
         effect: { kind: 'reboot' },
@@ -163,7 +160,7 @@ describe('a stored result of the evacuation hook', () => {
     );
   });
 
-  it('is reported even if another process received it', () => {
+  it('appears in the status message even if it dates from before Ichor restarted', () => {
     expect(decide(evacuating(answered('NotYet', 60), {}, { watchedMs: 0 }))).toMatchObject({
       kind: 'act',
       message: 'cp1: /opt/storage evacuate is not done yet: exit code 75: 3 volumes left; expected 0',
@@ -172,7 +169,7 @@ describe('a stored result of the evacuation hook', () => {
 });
 
 describe('evacuating one node at a time', () => {
-  it('readmits the storage of one node before evacuating the next', () => {
+  it('moves storage back to one node before evacuating the next', () => {
     const evacuated = { evacuation: evacuation('evacuate', answered('Done'), 'cp2') };
 
     expect(decide(toRoll({ etcdDraining: 'cp1', ...evacuated }))).toMatchObject({
@@ -203,8 +200,8 @@ function back(evacuated: EvacuationStatus | undefined, options: ObservationOptio
   );
 }
 
-describe('after a control plane has rebooted', () => {
-  it('its storage is readmitted before it is uncordoned', () => {
+describe('after a control plane has rebooted in a rotation with an evacuation hook', () => {
+  it('the hook is called with `readmit` to move storage back before the node is uncordoned', () => {
     expect(decide(back(evacuation('evacuate', answered('Done', 100))))).toEqual({
       kind: 'act',
       effect: { kind: 'readmit', machine: 'cp1' },
@@ -214,7 +211,7 @@ describe('after a control plane has rebooted', () => {
     });
   });
 
-  it('it stays cordoned until the readmit hook is done', () => {
+  it("the node stays cordoned until the hook's `readmit` call succeeds", () => {
     expect(decide(back(evacuation('readmit', answered('NotYet'))))).toEqual({
       kind: 'wait',
       reason: 'ReadmittingStorage',
@@ -227,7 +224,7 @@ describe('after a control plane has rebooted', () => {
     });
   });
 
-  it('it is uncordoned after the readmit hook, and the evacuation is cleared from the status', () => {
+  it("the node is uncordoned once the hook's `readmit` call succeeds, and the evacuation is cleared from the status", () => {
     expect(decide(back(evacuation('readmit', answered('Done'))))).toMatchObject({
       effect: { kind: 'uncordon', machine: 'cp1' },
       after: { etcdRestarted: ['cp1'] },
@@ -237,7 +234,7 @@ describe('after a control plane has rebooted', () => {
     expect(decision.kind === 'act' && Object.hasOwn(decision.after ?? {}, 'evacuation')).toBe(true);
   });
 
-  it('the hook is not called until the cluster is healthy', () => {
+  it('storage is not moved back to the node until the cluster is healthy', () => {
     const node = { ...OURS.node, bootId: 'boot-2', ready: false };
     const except = { cp1: { boot: 'boot-2', node } };
 
@@ -247,11 +244,11 @@ describe('after a control plane has rebooted', () => {
     });
   });
 
-  it('the hook is not called if the node was not evacuated', () => {
+  it("the hook's `readmit` call is skipped if the node was not evacuated", () => {
     expect(decide(back(undefined))).toMatchObject({ effect: { kind: 'uncordon' } });
   });
 
-  it('its storage is readmitted even if it has an earlier config, or someone uncordoned it', () => {
+  it('storage is moved back even if the node booted with an outdated config or is already uncordoned', () => {
     const evacuated = evacuation('evacuate', answered('Done'));
     const behind = { except: { cp1: { boot: 'boot-2', stands: 'Before' as const, node: { bootId: 'boot-2' } } } };
     const uncordoned = { except: { cp1: { boot: 'boot-2', node: { bootId: 'boot-2' } } } };
@@ -267,7 +264,7 @@ describe('an evacuated node that no longer needs a reboot', () => {
   it.each([
     ['was being prepared', { etcdDraining: 'cp1' }],
     ['got its config again first', {}],
-  ])('has its storage readmitted without ever being cordoned, if it %s', (_what, status) => {
+  ])('gets its storage back without ever being cordoned, if it %s', (_what, status) => {
     const asked = toRoll({ ...status, evacuation: evacuation('evacuate', answered('NotYet')) }, byItself);
     const done = toRoll({ ...status, evacuation: evacuation('readmit', answered('Done')) }, byItself);
 
@@ -287,7 +284,7 @@ describe('an aborted rotation', () => {
     return toRoll({ evacuation: evacuated }, { deleted: true, stands: 'Before', ...options });
   }
 
-  it('readmits storage before it ends, however far the evacuation got', () => {
+  it('moves storage back to a node before ending, even if the evacuation of that node was unfinished', () => {
     expect(decide(deleted(evacuation('evacuate', answered('NotYet'))))).toMatchObject({
       effect: { kind: 'readmit', machine: 'cp1' },
     });

@@ -64,7 +64,7 @@ describe('the rotation, while a control plane reboots,', () => {
     });
   });
 
-  it('waits if the API server that lists the nodes went down with it', () => {
+  it('waits if the nodes cannot be listed because the API server went down in the reboot', () => {
     const gone = asked(30, {}, { machinesIncomplete: 'no API server listed the Nodes' });
 
     expect(decide({ ...gone, machines: [] })).toEqual({
@@ -75,7 +75,7 @@ describe('the rotation, while a control plane reboots,', () => {
     });
   });
 
-  it('blocks after twenty minutes', () => {
+  it('blocks if the node is still unreachable after twenty minutes', () => {
     expect(decide(asked(1200, { unknown: 'unreachable' })).kind).toBe('wait');
     expect(decide(asked(1201, { unknown: 'unreachable' }))).toEqual({
       kind: 'blocked',
@@ -85,7 +85,7 @@ describe('the rotation, while a control plane reboots,', () => {
     });
   });
 
-  it('counts the twenty-minute limit from the last reboot request if an older status lacks the time of the first', () => {
+  it('times out twenty minutes after the latest reboot request if the status lacks the time of the first request', () => {
     const status = { etcdRebootSince: undefined as unknown as string };
 
     expect(decide(asked(1199, { unknown: 'unreachable' }, { status })).kind).toBe('wait');
@@ -109,7 +109,7 @@ describe('the rotation, while a control plane reboots,', () => {
     expect(decide(asked(200, { unknown }))).toEqual({ kind: 'blocked', reason, message, recheckAfterMs: 30_000 });
   });
 
-  it('starts no other work', () => {
+  it('keeps waiting for the reboot instead of attending to an outdated, unreachable worker', () => {
     const except = { w1: { stands: 'Before', unknown: 'unreachable' } } as const;
 
     expect(decide(asked(30, { unknown: 'unreachable' }, { targets: ['talos', 'etcd'], except }))).toMatchObject({
@@ -186,7 +186,7 @@ describe('a requested reboot that has not happened', () => {
     expect(decide(asked(300, {}, options))).toEqual({ kind: 'blocked', reason, message, recheckAfterMs: 30_000 });
   });
 
-  it('is retried even if another node reverted to an earlier stage, because its update waits for this reboot', () => {
+  it('is retried even if another node reverted to an earlier stage, because updating that node waits for this reboot', () => {
     const behind = { except: { cp3: { stands: 'Before', runs: 'Before' } } } as const;
 
     expect(decide(asked(300, {}, behind))).toMatchObject({
@@ -195,14 +195,14 @@ describe('a requested reboot that has not happened', () => {
     });
   });
 
-  it('is not retried while a node that reverted is unhealthy', () => {
+  it('is not retried while etcd is down on another node that reverted to its old config', () => {
     const etcdService = { running: false, healthy: false };
     const behind = { except: { cp3: { stands: 'Before', runs: 'Before', talos: { etcdService } } } } as const;
 
     expect(decide(asked(300, {}, behind))).toMatchObject({ kind: 'blocked', reason: 'EtcdNotWhole' });
   });
 
-  it('is cancelled if an unhealthy node is two stages behind, so that this node is updated first', () => {
+  it('is cancelled so that Ichor can first update another node that is unhealthy and two stages behind', () => {
     expect(decide(asked(300, {}, leftBehind()))).toEqual({
       kind: 'act',
       effect: { kind: 'update-status' },
@@ -213,11 +213,11 @@ describe('a requested reboot that has not happened', () => {
     });
   });
 
-  it('is not cancelled before five minutes have passed', () => {
+  it('is awaited for five minutes even if another node is two stages behind and needs an update', () => {
     expect(decide(asked(299, {}, leftBehind()))).toMatchObject({ kind: 'wait', reason: 'RebootingEtcd' });
   });
 
-  it('is not cancelled if another gate also fails', () => {
+  it('is not cancelled in favour of a node that is two stages behind if a third control plane is unhealthy', () => {
     const options = leftBehind({ cp1: { apiServer: 'failing: etcd' } });
 
     expect(decide(asked(300, {}, options))).toMatchObject({ kind: 'blocked', reason: 'EtcdNotWhole' });
@@ -251,8 +251,8 @@ describe('a requested reboot that has not happened', () => {
   });
 });
 
-describe('a reboot that was recorded but never requested', () => {
-  it('is requested even if Ichor was stopped for more than twenty minutes', () => {
+describe('a reboot that Ichor recorded in the status but did not request before it stopped', () => {
+  it('is requested when Ichor resumes, even after the twenty-minute reboot timeout', () => {
     expect(decide(asked(5_000))).toMatchObject({
       kind: 'act',
       effect: { kind: 'reboot', machine: 'cp2' },
@@ -261,7 +261,7 @@ describe('a reboot that was recorded but never requested', () => {
   });
 });
 
-describe('a node that has rebooted', () => {
+describe('a control plane that is back from a reboot that Ichor requested', () => {
   it('is uncordoned and recorded as rebooted once the cluster is healthy', () => {
     expect(decide(asked(60, ANOTHER))).toStrictEqual({
       kind: 'act',
@@ -272,14 +272,14 @@ describe('a node that has rebooted', () => {
     });
   });
 
-  it('is recorded but stays cordoned if someone else cordoned it', () => {
+  it('is recorded as rebooted but stays cordoned if someone else cordoned it', () => {
     expect(decide(asked(60, { boot: 'boot-2', node: { bootId: 'boot-2', cordoned: true } }))).toMatchObject({
       effect: { kind: 'update-status' },
       after: { etcdRestarted: ['cp1', 'cp2'] },
     });
   });
 
-  it('is recorded once, however often it rebooted', () => {
+  it('is listed as rebooted only once in the status, however often it rebooted', () => {
     const status = { etcdRestarted: ['cp2', 'cp1'] };
 
     expect(decide(asked(60, ANOTHER, { status }))).toMatchObject({ after: { etcdRestarted: ['cp1', 'cp2'] } });
@@ -291,7 +291,7 @@ describe('a node that has rebooted', () => {
     });
   });
 
-  it('is uncordoned even if another control plane has left', () => {
+  it('is uncordoned even if another control plane has left the cluster', () => {
     expect(decide(asked(60, ANOTHER, { controlPlanes: 2 }))).toMatchObject({ effect: { kind: 'uncordon' } });
   });
 
@@ -336,7 +336,7 @@ describe('a node that has rebooted', () => {
     ],
   ];
 
-  it.each(notYet)('causes a wait while %s', (_what, options, message, watch) => {
+  it.each(notYet)('makes the rotation wait while %s', (_what, options, message, watch) => {
     expect(decide(asked(60, { ...ANOTHER, ...options }))).toEqual({
       kind: 'wait',
       reason: 'RebootingEtcd',
@@ -365,7 +365,7 @@ describe('a node that has rebooted', () => {
     ['wait', 500, { apiServer: 'failing: etcd' }],
     ['wait', 500, { node: { ...OURS, bootId: 'boot-1' } }],
   ])(
-    'lets a NotReady worker block after 180 s only if it is healthy itself (%s after %i s, rebooted node %j)',
+    'must be healthy before a worker that is NotReady for 180 s blocks the rotation (%s after %i s, control plane %j)',
     (kind, seconds, own) => {
       const except = { w1: { node: { ready: false, readyMessage: 'no heartbeat' } } };
       const observation = asked(600, { ...ANOTHER, ...own }, { except });
@@ -375,7 +375,7 @@ describe('a node that has rebooted', () => {
     },
   );
 
-  it('stays watched while another node is unhealthy, because it may go down again', () => {
+  it('is still polled while Ichor waits for another node, in case the rebooted node goes down again', () => {
     const except = { cp1: { talos: { etcdService: { running: true, healthy: false } } } };
 
     expect(decide(asked(60, ANOTHER, { except }))).toMatchObject({
@@ -385,13 +385,13 @@ describe('a node that has rebooted', () => {
     });
   });
 
-  it('is uncordoned even if another node reverted to an earlier stage, which the next pass corrects', () => {
+  it('is uncordoned even if another node has reverted to the config of an earlier stage', () => {
     const behind = { except: { cp1: { stands: 'Before', runs: 'Before' } } } as const;
 
     expect(decide(asked(60, ANOTHER, behind))).toMatchObject({ effect: { kind: 'uncordon', machine: 'cp2' } });
   });
 
-  it('blocks at once if another config was changed outside Ichor', () => {
+  it("leaves the rotation blocked at once if another node's config was changed outside Ichor", () => {
     const standing = { etcd: { stage: 'Foreign' as const, why: 'a third CA' } };
 
     expect(decide(asked(60, ANOTHER, { except: { cp3: { standing } } }))).toEqual({
@@ -402,7 +402,7 @@ describe('a node that has rebooted', () => {
     });
   });
 
-  it('is uncordoned for another apply and reboot if it came back with its old config', () => {
+  it('is uncordoned, to repeat the apply and the reboot, if it came back with its old config', () => {
     const onOld = { ...ANOTHER, stands: 'Before' } as const;
 
     expect(decide(asked(60, onOld))).toStrictEqual({
@@ -414,7 +414,7 @@ describe('a node that has rebooted', () => {
     });
   });
 
-  it('is updated again if it came back with its old config and has no Node to uncordon', () => {
+  it('is queued for a second apply if it came back with its old config, even without a Node to uncordon', () => {
     expect(decide(asked(60, { boot: 'boot-2', node: 'none', stands: 'Before' }))).toStrictEqual({
       kind: 'act',
       effect: { kind: 'update-status' },
@@ -424,7 +424,7 @@ describe('a node that has rebooted', () => {
     });
   });
 
-  it('has its new boot ID recorded when the config is applied again', () => {
+  it('gets the config reapplied, with its new boot ID recorded, if it came back with its old config', () => {
     const observation = asked(60, { ...ANOTHER, stands: 'Before', node: { bootId: 'boot-2' } });
     const { operation } = observation;
     const caRotation = { ...operation.status.caRotation, ...GONE } as unknown as CaRotationStatus;

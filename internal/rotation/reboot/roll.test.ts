@@ -76,13 +76,13 @@ describe('the planned reboot of a control plane', () => {
     });
   });
 
-  it('reboots a leader that did not transfer leadership', () => {
+  it('goes ahead if the node is still the etcd leader after one attempt to transfer leadership', () => {
     expect(decide(draining(10, { leader: 'cp1', status: { etcdForfeited: 'cp1' } }))).toMatchObject({
       effect: { kind: 'reboot', machine: 'cp1' },
     });
   });
 
-  it('skips the leadership transfer on a single control plane', () => {
+  it('skips the etcd leadership transfer if there is only one control plane', () => {
     expect(decide(draining(10, { controlPlanes: 1, leader: 'cp1' }))).toMatchObject({
       effect: { kind: 'reboot', machine: 'cp1' },
     });
@@ -118,7 +118,7 @@ describe('the choice of control planes to reboot', () => {
     expect(decide(toRoll({ except }))).toMatchObject({ effect: { kind: 'cordon', machine: 'cp2' } });
   });
 
-  it('excludes a node that has rebooted by itself since the apply', () => {
+  it('excludes a node that has rebooted by itself since its config was applied', () => {
     const applied = ['cp1', 'cp2', 'cp3'].map((name) => wasTold(name, 'Accepting', { bootID: 'boot-0' }));
 
     expect(decide(toRoll({ status: { applied } }))).toMatchObject({
@@ -126,7 +126,7 @@ describe('the choice of control planes to reboot', () => {
     });
   });
 
-  it('includes a node with no recorded apply, after recording its boot ID', () => {
+  it('includes a node that has the new config although the status records no apply to it', () => {
     const applied = ['cp1', 'cp3'].map((name) => wasTold(name, 'Accepting', { bootID: 'boot-0' }));
 
     expect(decide(toRoll({ status: { applied } }))).toEqual({
@@ -143,7 +143,7 @@ describe('the choice of control planes to reboot', () => {
     });
   });
 
-  it('expects no new kube-apiserver before the reboot of a node with no recorded apply', () => {
+  it('includes a node whose config apply was not recorded, without first waiting for its kube-apiserver to restart', () => {
     const applied = [
       wasTold('cp1', 'Accepting'),
       { machine: 'cp2', stage: 'Accepting' as const, bootID: 'boot-1', appliedAt: ago(0) },
@@ -224,11 +224,11 @@ describe('the gates before a control plane reboots', () => {
     ],
   ];
 
-  it.each(inTheWay)('%s blocks the reboot of a machine that is drained already', (_what, options, reason, message) => {
+  it.each(inTheWay)('block the reboot of an already drained node given %s', (_what, options, reason, message) => {
     expect(decide(draining(10, options))).toEqual({ kind: 'blocked', reason, message, recheckAfterMs: 30_000 });
   });
 
-  it.each(inTheWay)('%s blocks the cordon as well', (_what, options, reason, message) => {
+  it.each(inTheWay)('keep the node from being cordoned given %s', (_what, options, reason, message) => {
     const { cp1: _ours, ...except } = options.except ?? {};
 
     expect(decide(toRoll({ ...options, except }))).toEqual({
@@ -239,7 +239,7 @@ describe('the gates before a control plane reboots', () => {
     });
   });
 
-  it('a kube-apiserver that is not ready blocks the reboot with ProvingMachine', () => {
+  it('block the reboot if the kube-apiserver of another control plane is not ready', () => {
     expect(decide(draining(10, cp3({ apiServer: 'failing: etcd' })))).toMatchObject({
       kind: 'blocked',
       reason: 'ProvingMachine',
@@ -247,7 +247,7 @@ describe('the gates before a control plane reboots', () => {
     });
   });
 
-  it('etcd certificates of another stage block the reboot with ProvingMachine', () => {
+  it('block the reboot if another control plane still has the etcd CAs of the previous stage', () => {
     expect(decide(draining(10, cp3({ runs: 'Before' })))).toMatchObject({
       kind: 'blocked',
       reason: 'ProvingMachine',
@@ -257,10 +257,10 @@ describe('the gates before a control plane reboots', () => {
   });
 });
 
-describe('a drain', () => {
+describe('the drain of a control plane before its reboot', () => {
   const held = pods({ pod: 'default/db-0', heldBy: 'PodDisruptionBudget db' });
 
-  it('waits for the list of pods', () => {
+  it("waits until the node's pods have been listed", () => {
     const { draining: _none, ...kubernetes } = draining(10).kubernetes;
 
     expect(decide({ ...draining(10), kubernetes })).toEqual({
@@ -271,7 +271,7 @@ describe('a drain', () => {
     });
   });
 
-  it('names the first pod if no PodDisruptionBudget blocks any', () => {
+  it('names the first remaining pod in the status message if no PodDisruptionBudget blocks an eviction', () => {
     const kubernetes = pods({ pod: 'default/web-1' }, { pod: 'default/web-2' });
 
     expect(decide(draining(10, { kubernetes })).message).toBe('cp1: 2 pods to evict, including default/web-1');
@@ -289,7 +289,7 @@ describe('a drain', () => {
 
   const tried = (seconds: number) => ({ status: { drainTriedAt: ago(seconds) } });
 
-  it('waits five seconds before evicting again', () => {
+  it('waits five seconds between eviction attempts', () => {
     expect(decide(draining(300, { kubernetes: held, ...tried(4) }))).toEqual({
       kind: 'wait',
       reason: 'DrainingControlPlane',
@@ -299,7 +299,7 @@ describe('a drain', () => {
     expect(decide(draining(300, { kubernetes: held, ...tried(5) }))).toMatchObject({ effect: { kind: 'drain' } });
   });
 
-  it('blocks after five minutes, naming the pod and its budget', () => {
+  it('blocks after five minutes, naming the pod that cannot be evicted and its PodDisruptionBudget', () => {
     expect(decide(draining(301, { kubernetes: held, ...tried(29) }))).toEqual({
       kind: 'blocked',
       reason: 'DrainingControlPlane',
@@ -309,7 +309,7 @@ describe('a drain', () => {
     });
   });
 
-  it('retries every thirty seconds while blocked, because the budget may allow it later', () => {
+  it('retries evictions every thirty seconds while a PodDisruptionBudget blocks them', () => {
     expect(decide(draining(3000, { kubernetes: held, ...tried(30) }))).toEqual({
       kind: 'act',
       effect: { kind: 'drain', machine: 'cp1' },
@@ -321,7 +321,7 @@ describe('a drain', () => {
     });
   });
 
-  it('uncordons a node that rebooted by itself in the meantime', () => {
+  it('ends with an uncordon if the node reboots by itself during the drain', () => {
     const except = { cp1: { boot: 'boot-2', node: { ...OURS.node, bootId: 'boot-2' } } };
 
     // Compare strictly, because a field stays in the status unless the patch removes it explicitly.
@@ -361,7 +361,7 @@ describe('a drain', () => {
     });
   });
 
-  it('uncordons only the drained node, not another cordoned one', () => {
+  it('uncordons only the drained node when the reboot is no longer needed', () => {
     const applied = ['cp1', 'cp2', 'cp3'].map((name) => wasTold(name, 'Accepting'));
     const status = { applied, etcdDraining: 'cp2' };
 
@@ -371,7 +371,7 @@ describe('a drain', () => {
     expect(decide(toRoll({ except: { cp1: OURS }, status }))).toMatchObject({ effect: { kind: 'update-status' } });
   });
 
-  it('finishes the cordoned node before cordoning another', () => {
+  it('is followed by the reboot of that node before any other node is cordoned', () => {
     const status = { etcdDraining: 'cp2', drainStartedAt: ago(5) };
 
     expect(decide(toRoll({ except: { cp2: OURS }, status }))).toMatchObject({
@@ -380,18 +380,18 @@ describe('a drain', () => {
   });
 });
 
-describe('the control plane reboot for the etcd CA in Issuing', () => {
+describe('in the Issuing stage, the reboot that makes etcd serve a certificate from the new CA', () => {
   const nothing = { known: false, why: 'unreachable', message: 'connection refused' } as const;
   const old = { known: true, value: { client: undefined, peer: undefined } } as const;
 
-  it('is skipped where every control plane serves a leaf of the new CA on both ports', () => {
+  it('is skipped if every etcd member already serves a new certificate on its client and peer ports', () => {
     expect(decide(toRoll({}, 'Issuing'))).toMatchObject({ effect: { kind: 'enter-stage', stage: 'Dropping' } });
   });
 
   it.each([
     ['a probe that cannot connect', nothing],
     ['a leaf of another CA', old],
-  ])('waits half a minute for %s', (_what, served) => {
+  ])('is put off for 30 seconds, in case etcd reloads by itself, given %s', (_what, served) => {
     const status = { stageStartedAt: ago(29) };
 
     expect(decide(toRoll({ except: { cp2: { served } }, status }, 'Issuing'))).toEqual({
@@ -406,13 +406,13 @@ describe('the control plane reboot for the etcd CA in Issuing', () => {
   it.each([
     ['a probe that cannot connect', nothing],
     ['a leaf of another CA', old],
-  ])('happens after the wait, only for the node with %s', (_what, served) => {
+  ])('happens only on the node that, after 30 seconds, still has %s', (_what, served) => {
     expect(decide(toRoll({ except: { cp2: { served } } }, 'Issuing'))).toMatchObject({
       effect: { kind: 'cordon', machine: 'cp2' },
     });
   });
 
-  it('starts exactly when the 30-second wait for a probe ends', () => {
+  it('starts after exactly 30 seconds if the etcd ports of a node cannot be probed', () => {
     const at = (seconds: number) =>
       decide(toRoll({ except: { cp2: { served: nothing } }, status: { stageStartedAt: ago(seconds) } }, 'Issuing'));
 
@@ -420,7 +420,7 @@ describe('the control plane reboot for the etcd CA in Issuing', () => {
     expect(at(30)).toMatchObject({ effect: { kind: 'cordon', machine: 'cp2' } });
   });
 
-  it('is skipped even if no apply is recorded for a node', () => {
+  it('is skipped for a node that already serves a new certificate, even if the status records no config apply to it', () => {
     const applied = [wasTold('cp1', 'Issuing', { bootID: 'boot-1' })];
 
     expect(decide(toRoll({ status: { applied } }, 'Issuing'))).toMatchObject({
@@ -428,20 +428,20 @@ describe('the control plane reboot for the etcd CA in Issuing', () => {
     });
   });
 
-  it('is skipped without a wait if every control plane already serves the new leaf', () => {
+  it('is skipped without a wait if every control plane already serves a new certificate', () => {
     const status = { stageStartedAt: ago(1) };
 
     expect(decide(toRoll({ status }, 'Issuing'))).toMatchObject({ effect: { kind: 'enter-stage' } });
   });
 
-  it('does not wait for a probe if a node is already being drained', () => {
+  it('goes ahead without waiting for a probe of the etcd ports if the node is already being drained', () => {
     const status = { stageStartedAt: ago(1), etcdDraining: 'cp2', drainStartedAt: ago(1) };
     const except = { cp2: { ...OURS, served: nothing } };
 
     expect(decide(toRoll({ except, status }, 'Issuing'))).toMatchObject({ effect: { kind: 'reboot', machine: 'cp2' } });
   });
 
-  describe('the reboot of a node that skipped a stage, as after a disk restore,', () => {
+  describe('on a node that skipped a stage, as after a disk restore,', () => {
     /** `boot-1` is the boot in which the node got its config. */
     const told = (bootID: string): Partial<CaRotationStatus> => ({
       applied: ['cp1', 'cp2', 'cp3'].map((name) =>
@@ -449,7 +449,7 @@ describe('the control plane reboot for the etcd CA in Issuing', () => {
       ),
     });
 
-    it('happens even if the node serves the new leaf, because its etcd still trusts only the old CA', () => {
+    it('happens even if the node serves a new certificate, because its etcd still trusts only the old CA', () => {
       expect(decide(toRoll({ status: told('boot-1') }, 'Issuing'))).toMatchObject({
         effect: { kind: 'cordon', machine: 'cp3' },
       });
@@ -461,7 +461,7 @@ describe('the control plane reboot for the etcd CA in Issuing', () => {
       });
     });
 
-    it('comes before those of the other nodes, which may be unable to connect to it', () => {
+    it('comes first, because the other etcd members may be unable to connect to that node', () => {
       const except = { cp1: { served: nothing } };
 
       expect(decide(toRoll({ except, status: told('boot-1') }, 'Issuing'))).toMatchObject({
@@ -482,7 +482,7 @@ describe('the control plane reboot for the etcd CA in Issuing', () => {
     });
   });
 
-  it('is also skipped if the Talos CA is rotated together with the etcd CA', () => {
+  it('is skipped if etcd already serves new certificates, even if the Talos CA is rotated too', () => {
     expect(decide(toRoll({ targets: ['talos', 'etcd'] }, 'Issuing'))).toMatchObject({
       effect: { kind: 'enter-stage', stage: 'Dropping' },
     });
@@ -491,7 +491,7 @@ describe('the control plane reboot for the etcd CA in Issuing', () => {
   it.each([
     ['client', { client: NEW.etcd, peer: OLD.etcd }],
     ['peer', { client: OLD.etcd, peer: NEW.etcd }],
-  ])('happens if only the %s port serves the new leaf', (_which, value) => {
+  ])('happens if only one etcd port (%s) serves a new certificate', (_which, value) => {
     const served = { known: true, value } as const;
 
     expect(decide(toRoll({ except: { cp3: { served } } }, 'Issuing'))).toMatchObject({
@@ -499,13 +499,13 @@ describe('the control plane reboot for the etcd CA in Issuing', () => {
     });
   });
 
-  it('is complete for a node that rebooted, even if no probe reaches it', () => {
+  it('is not repeated for a node that has rebooted, even if its etcd ports cannot be probed', () => {
     const except = { cp2: { served: nothing, boot: 'boot-2' } };
 
     expect(decide(toRoll({ except }, 'Issuing'))).toMatchObject({ effect: { kind: 'enter-stage', stage: 'Dropping' } });
   });
 
-  it('is cancelled, with an uncordon, if the drained node starts to serve the new leaf', () => {
+  it('is cancelled, with an uncordon, if the drained node starts to serve a new certificate', () => {
     const status = { etcdDraining: 'cp1', drainStartedAt: ago(20) };
 
     expect(decide(toRoll({ except: { cp1: OURS }, status }, 'Issuing'))).toMatchObject({
@@ -523,7 +523,7 @@ describe('the control plane reboot for the etcd CA in Issuing', () => {
   });
 });
 
-describe('the reboots in Dropping', () => {
+describe('the reboots in the Dropping stage of an etcd CA rotation', () => {
   it('include every control plane, whatever certificate it serves', () => {
     expect(decide(toRoll({}, 'Dropping'))).toMatchObject({ effect: { kind: 'cordon', machine: 'cp1' } });
   });

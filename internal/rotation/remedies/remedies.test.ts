@@ -24,8 +24,8 @@ function remediesIn(observation) {
 const off = (node, stage) =>
   anObservation({ targets: ['talos', 'etcd'], workers: 1, stage, except: { [node]: { unknown: 'unreachable' } } });
 
-describe('remedies', () => {
-  it('offer to exclude a worker that is off, and to abort while that is possible', () => {
+describe('the remedies for a blocked rotation', () => {
+  it('offer to exclude an unreachable worker, or to abort before the point of no return', () => {
     expect(remediesIn(off('w1', 'Accepting'))).toEqual(
       expect.arrayContaining(['power-on w1', 'operation resume --exclude-node w1', 'operation abort rotate-1']),
     );
@@ -44,7 +44,7 @@ describe('remedies', () => {
     expect(remediesFor({ reason: 'EtcdAlarm', message: '' }, observation).at(-1).description).toMatch(/leaked.*valid/);
   });
 
-  it('keep the earlier exclusions when they exclude another node, because the option replaces the list', () => {
+  it('repeat the already excluded nodes in a suggested --exclude-node, because that option replaces the list', () => {
     const observation = withOperation(off('w1', 'Accepting'), { spec: { excludeNodes: ['w9'] } });
 
     expect(remediesIn(observation)).toContain('operation resume --exclude-node w9,w1');
@@ -64,7 +64,7 @@ describe('remedies', () => {
     ]);
   });
 
-  it('suggest no ichor operation command before the operation exists', () => {
+  it('suggest no `ichor operation` command before the operation exists', () => {
     const observation = withOperation(off('w1', 'Pending'), { metadata: { uid: DRAFT_UID } });
     const blocker = { reason: 'MachineUnknown', message: 'w1 is unreachable' };
 
@@ -74,7 +74,7 @@ describe('remedies', () => {
     expect(text).not.toContain('ichor operation');
   });
 
-  it('never advise a reboot that would cost etcd its quorum', () => {
+  it('advise rebooting only the node whose etcd is down, so that a cluster of three control planes keeps its quorum', () => {
     const except = {
       cp1: { talos: { etcdService: { running: false, healthy: false } } },
       cp2: { apiServer: { ready: false, message: 'etcd failed' } },
@@ -84,13 +84,13 @@ describe('remedies', () => {
     expect(remedies.filter((each) => each.startsWith('reboot'))).toEqual(['reboot cp1']);
   });
 
-  it('come from the blocker if it has its own, instead of from the defaults for its reason', () => {
+  it('are those that the failed check supplies, if any, instead of the defaults for its reason code', () => {
     const own = { action: 'fix', description: 'Replace the disk.' };
 
     expect(remediesFor({ reason: 'EtcdAlarm', message: '', remedies: [own] }, off('w1', 'Dropping'))).toEqual([own]);
   });
 
-  it('exist for every reason, and their commands are accepted by the parser', async () => {
+  it('contain only valid `ichor` commands and spec patches, whatever the reason for the block', async () => {
     const rotation = (targets) => ({ type: 'Rotation', rotation: { targets, compromised: true, nodes: [] } });
     const observations = ['Pending', 'Accepting', 'Dropping'].flatMap((stage) =>
       ['w1', 'cp2'].map((node) => withOperation(off(node, stage), { spec: rotation(CA_TARGETS) })),

@@ -61,7 +61,7 @@ const rebooting = { ...drained, etcdRebooting: 'cp1', etcdRebootBootID: 'cp1', e
 const cordoned: MachineOptions = { node: { cordoned: true, cordonedByUs: true } };
 
 describe('a repair', () => {
-  it('leaves an accepted CA that the user added', () => {
+  it('does not remove a trusted CA that the user added', () => {
     expect(decide({ cp1: { pki: { talosRootAccepted: [OLD.talos, print('77')] } } })).toMatchObject({
       effect: { kind: 'enter-stage', stage: 'Finalizing' },
     });
@@ -98,7 +98,7 @@ describe('a repair', () => {
       'uncordon',
       'cp1',
     ],
-  ])('chooses as its next step %s', (_name, nodes, given, kind, machine) => {
+  ])('chooses the next node and action: %s', (_name, nodes, given, kind, machine) => {
     expect(decide(nodes, given)).toMatchObject({ effect: { kind, machine } });
   });
 
@@ -115,7 +115,7 @@ describe('a repair', () => {
     ],
     ['a reboot would cost quorum', { cp1: cordoned, cp2: NO_LEADER }, { record, status: drained }, 'cp2'],
     ['a reboot may still arrive', { cp1: cordoned }, { record, status: rebooting }, 'still reports boot'],
-  ])('sends nothing while %s', (_name, nodes, given, message) => {
+  ])('changes no node while %s', (_name, nodes, given, message) => {
     expect(decide(nodes, given)).toMatchObject({
       kind: expect.stringMatching(/wait|blocked/),
       message: expect.stringContaining(message),
@@ -125,7 +125,7 @@ describe('a repair', () => {
   it.each([
     ["neither the bundle's nor a retired one", { cp1: { ...ACCEPTS, pki: { kubernetesIssuing: print('77') } } }],
     ['working quorum on a revoked CA', { cp1: STALE, cp2: STALE }],
-  ])('refuses with the message "%s"', (message, nodes) => {
+  ])('refuses drift that it cannot fix safely, with the message "%s"', (message, nodes) => {
     expect(decide(nodes)).toMatchObject({ reason: 'RepairRefused', message: expect.stringContaining(message) });
   });
 

@@ -30,29 +30,29 @@ function compare(planes: string[], stored = '', more = {}) {
   return [found.all.map(({ name }) => name).join(' '), found.lacking.join(' '), found.withOtherNames.join(' ')];
 }
 
-describe('in a repair, the names of the current encryption key', () => {
-  it('do not count as drift if the control planes agree and no patch specifies other names', () => {
+describe('a repair that compares the names that control planes give the current encryption key', () => {
+  it('finds no drift if the control planes agree and no config patch specifies a different name', () => {
     expect(compare(['key1', 'key1', '!key1'])).toEqual(['key1', '', '']);
   });
 
-  it('start with the name that the ready control planes write with, even if those are a minority', () => {
+  it('encrypts under the name that the ready control planes use, even if they are a minority', () => {
     expect(compare(['!key2', 'key1', '!key2'])).toEqual(['key1 key2', 'cp1 cp2 cp3', 'cp1 cp3']);
   });
 
-  it('gain the name from the encryption patch for reading only, if the cluster works with another name', () => {
+  it('adds the name from the stored encryption patch for decryption only, if the cluster encrypts under a different name', () => {
     expect(compare(['key2', 'key2'], 'key1')).toEqual(['key2 key1', 'cp1 cp2', 'cp1 cp2']);
     expect(compare(['key2 key1', 'key2 key1'], 'key1')).toEqual(['key2 key1', '', 'cp1 cp2']);
   });
 
-  it("are added but never removed if a key rotation would replace one of the user's own keys", () => {
+  it('does not remove a surplus name if the control planes also hold keys that the user added', () => {
     expect(compare(['key2 key1', 'key2 key1'], '', { hasOwnKeys: true })).toEqual(['key2 key1', '', '']);
   });
 
-  it('are not changed on a node before Talos 1.14, where key names are fixed', () => {
+  it('does not rename the key on a node before Talos 1.14, where key names are fixed', () => {
     expect(compare(['key2', '!key1'], '', { canRename: false })[1]).toBe('');
   });
 
-  it('replace the default name in the layout of a node that lacked the key, and leave other rules alone', () => {
+  it("replaces the default name key2 with the cluster's name, and leaves encryption rules with other keys alone", () => {
     const other = { resources: ['configmaps'], ciphers: [createEncryptionKey('aesgcm', 'maps')] };
 
     const [secrets, maps] = withKeyNames([{ resources: ['secrets'], ciphers: [KEY, IDENTITY] }, other], keys('key1'));

@@ -9,7 +9,7 @@ it.each([
   ['that key only reads', { cp1: 'new old' }, 'new old', ''],
   ['one has a stale config, which is simply restored', { cp1: 'new', cp2: 'old' }, 'new', ''],
   ['a key is unknown', { cp1: 'new old other' }, 'new', ''],
-])('names the control planes whose objects must be re-encrypted if %s', (_name, held, current, expected) => {
+])('a repair finds which control planes need a retired key rotated out if %s', (_name, held, current, expected) => {
   const nodes = new Map(Object.entries(held).map(([name, keys]) => [name, keys.split(' ')]));
 
   const found = planesWithOldKeys({ nodes, current: current.split(' '), retired: ['old'], stored: ['new'] });

@@ -10,14 +10,14 @@ const act = (kind) => ({ kind: 'act', effect: { kind, machine: 'cp1' }, reason: 
 const beside = (upgraders, options = {}) => contextOf({ ...anObservation(options), ...upgraders });
 
 it.each(['apply-config', 'apply-keys', 'revert-config', 'cordon', 'reboot'])(
-  'the effect %s is delayed while another controller upgrades the cluster',
+  'a disruptive action (%s) is delayed while another controller upgrades the cluster',
   (kind) => {
     expect(yieldToUpgrades(beside(tuppr(['Node w1'])), act(kind))).toMatchObject({ reason: 'UpgradeInProgress' });
     expect(yieldToUpgrades(beside(tuppr([])), act(kind))).toEqual(act(kind));
   },
 );
 
-it('reports an upgrade that has lasted an hour as a block, with a remedy', () => {
+it('a rotation blocks after waiting an hour for an upgrade controller, and advises suspending that controller', () => {
   const waitingFor = (seconds) => {
     const waits = [{ cause: 'UpgradeInProgress', until: ago(seconds - 3_600) }];
     return yieldToUpgrades(beside(tuppr(['Node w1']), { status: { waits } }), act('reboot'));
@@ -38,7 +38,7 @@ it.each([
   ['a leak response', { spec: { rotation: { compromised: true } } }],
   ['an abort', { deleted: true }],
   ['a drained node', { status: { etcdDraining: 'cp1' } }],
-])('%s waits for an upgrade Job that is running, but not for one that has stalled', (_name, options) => {
+])('an urgent reboot (for %s) waits for a running upgrade Job, but not for a stalled one', (_name, options) => {
   const stalled = tuppr(['TalosUpgrade cluster', 'Job upgrades/w1']);
   const running = tuppr(['Job upgrades/w1'], ['Job upgrades/w1']);
 
@@ -46,7 +46,7 @@ it.each([
   expect(yieldToUpgrades(beside(running, options), act('reboot'))).toMatchObject({ reason: 'UpgradeInProgress' });
 });
 
-it('the plan warns about an upgrade controller until it is suspended, and says how to resume it', () => {
+it('the plan warns about an active upgrade controller, with the commands to suspend and resume that controller', () => {
   expect(upgraderWarnings(tuppr([]))).toEqual([
     expect.stringMatching(/^tuppr can reboot.* --field-manager=flux-client-side-apply .*\/suspend=true .*\/suspend-$/),
   ]);

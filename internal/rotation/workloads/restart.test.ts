@@ -13,12 +13,12 @@ function progress(stale, minutes = 0) {
   return restartStale({ observation, settings: DEFAULT_SETTINGS }, round);
 }
 
-describe('workload restarts', () => {
+describe('restarting workloads during a rotation', () => {
   it.each([
     [['ceph/mon'], 'wait'],
     [['ceph/osd'], 'act'],
   ])(
-    'wait for a running rollout only if they share its disruption budget, ceph/mon (budget %s: %s)',
+    "waits for one workload's rollout only if the next workload shares its PodDisruptionBudget (%s: %s)",
     (budgets, kind) => {
       const stale = [workload('a', { restart, budgets: ['ceph/mon'] }), workload('b', { budgets })];
       expect(progress(stale).decision?.kind).toBe(kind);
@@ -33,30 +33,30 @@ describe('workload restarts', () => {
       0,
     ],
     ['networking that was stuck before', [workload('a', { system: 'network', heldBy: 'x', stalled: 'before' })], 0],
-  ])('are not held up by %s', (_what, others, minutes) => {
+  ])('moves on to the next workload despite unfinished workloads: %s', (_what, others, minutes) => {
     expect(progress([...others, workload('next')], minutes).decision?.effect.owner).toBe('ceph/Deployment/next');
   });
 
-  it('stop, and report the network workload, if the new pods of that workload fail', () => {
+  it('stops and reports the CNI workload if the restarted CNI pods fail', () => {
     const cni = workload('cni', { pods: 0, system: 'network', heldBy: 'x', stalled: 'by-restart' });
     expect(progress([cni, workload('next')])).toEqual({ held: [cni] });
   });
 
-  it('report why a workload must become ready before it is restarted', () => {
+  it('reports how many pods are ready in a workload that must become ready before its restart', () => {
     const stale = [workload('a', { restart }), workload('b', { restart: { message: '1 of 2 pods are ready' } })];
     expect(progress(stale).decision?.message).toBe(
       'restarting ceph/Deployment/a, ceph/Deployment/b (once it is ready: 1 of 2 pods are ready); 2 workloads left',
     );
   });
 
-  it('wait for new pods after the old ones are gone, but not beyond the deadline', () => {
+  it("waits up to twenty minutes for a workload's new pods after its old pods are gone", () => {
     const stale = [workload('a', { pods: 0, restart })];
     expect(progress(stale, 19).decision?.kind).toBe('wait');
     expect(progress(stale, 20)).toEqual({ held: [] });
   });
 });
 
-describe('the plan', () => {
+describe('the plan of a rotation', () => {
   it.each([
     ['Rolling', [], /matches no workload/],
     ['System', [workload('web')], /matches no CNI/],
@@ -68,7 +68,7 @@ describe('the plan', () => {
       /operator.*\/a \(ClusterServiceVersion\/x\)/,
     ],
     ['System', [workload('cni', { restartable: false, system: 'network' })], /leaves these running: .*cni/],
-  ])('warns about the restart policy %s with the workloads %j', (restartWorkloads, workloads, warning) => {
+  ])('warns about the drawbacks of the restart policy %s (workloads %j)', (restartWorkloads, workloads, warning) => {
     const found = restartNotes({ restartWorkloads }, false, workloads).filter(({ rank }) => rank !== 'interruption');
 
     expect(found.map(({ text }) => text)).toEqual([expect.stringMatching(warning)]);

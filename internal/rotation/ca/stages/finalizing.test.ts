@@ -61,7 +61,7 @@ describe('the Finalizing stage', () => {
     });
   });
 
-  it('blocks on an unreachable endpoint, unless the policy is Report and three minutes have passed', () => {
+  it('blocks if an endpoint cannot be probed with the old credentials, unless unreachableEndpoints is Report', () => {
     const refusals = [apid, { ...etcd, outcome: 'unreachable', message: 'connect ETIMEDOUT' }] as const;
     const waiting = { status: { stageStartedAt: ago(179) } };
     const settled = { status: { stageStartedAt: ago(180) } };
@@ -83,7 +83,7 @@ describe('the Finalizing stage', () => {
     });
   });
 
-  it('lists every unreachable endpoint in the completion message', () => {
+  it('lists every endpoint that could not be probed with the old credentials in the completion message', () => {
     const unreachable = { outcome: 'unreachable', message: 'connect ETIMEDOUT' } as const;
     const refusals = [
       { ...apid, ...unreachable },
@@ -98,7 +98,7 @@ describe('the Finalizing stage', () => {
     });
   });
 
-  it('blocks on an inconclusive check or an accepted old credential, even if the policy is Report', () => {
+  it('blocks if an old credential is accepted or its probe is inconclusive, even if unreachableEndpoints is Report', () => {
     const silent = { ...etcd, outcome: 'unreachable', message: 'connect ETIMEDOUT' } as const;
     const options = { status: { stageStartedAt: ago(999) }, unreachableEndpoints: 'Report' } as const;
 
@@ -135,7 +135,7 @@ describe('the Finalizing stage', () => {
     });
   });
 
-  it('applies the Dropping config to a node that joined with an older one', () => {
+  it('applies the Dropping config to a node that joined with the Issuing config', () => {
     expect(decide(finalizing({ except: { cp3: { stands: 'Issuing' } } }))).toMatchObject({
       effect: { kind: 'apply-config', machine: 'cp3', stage: 'Dropping' },
     });

@@ -45,7 +45,7 @@ describe('the Pending stage', () => {
       'Dropping',
     ],
     ['that the bundle is replaced', { stands: 'Dropping', store: { bundleReplaced: true } }, 'Finalizing'],
-  ] as const)('resumes from the record of a deleted operation when the cluster shows %s', (_what, options, stage) => {
+  ] as const)("resumes a deleted operation's rotation when the cluster shows %s", (_what, options, stage) => {
     const store = {
       material: material(['talos']),
       adoptedFrom: 'uid-of-before',
@@ -59,7 +59,7 @@ describe('the Pending stage', () => {
     });
   });
 
-  it("sends nothing with another operation's record while that operation's requests can still take effect", () => {
+  it("waits before resuming a deleted operation's rotation, until that operation's requests can no longer take effect", () => {
     const store = { material: material(['talos']), adoptedFrom: 'uid-of-before' };
     const young = (seconds: number, watchedMs = 100_000) => {
       const observation = anObservation({ stage: 'Pending', targets: ['talos'], store, watchedMs });
@@ -85,7 +85,7 @@ describe('the Pending stage', () => {
   it.each([
     ['while its operation is still running', { store: { otherOperations: ['rotate-0'] } }, 'ForeignOperation'],
     ['while the progress of a node is unknown', { except: { w1: { unknown: 'unreachable' } } }, 'MachineUnknown'],
-  ] as const)('does not resume from the rotation record of an earlier operation %s', (_what, options, reason) => {
+  ] as const)('does not take over the rotation record of another operation %s', (_what, options, reason) => {
     const store = {
       material: material(['talos']),
       adoptedFrom: 'uid-of-before',
@@ -148,7 +148,7 @@ describe('the Pending stage', () => {
     ],
   ];
 
-  it.each(refused)('refuses %s, with nothing written', (_what, options, reason, message) => {
+  it.each(refused)('refuses to start the rotation given %s', (_what, options, reason, message) => {
     expect(decide(anObservation({ stage: 'Pending', ...options }))).toEqual({
       kind: 'blocked',
       reason,
@@ -157,7 +157,7 @@ describe('the Pending stage', () => {
     });
   });
 
-  it('accepts a single control plane', () => {
+  it('starts the rotation on a cluster with a single control plane', () => {
     expect(decide(anObservation({ stage: 'Pending', controlPlanes: 1, workers: 0 }))).toMatchObject({
       effect: { kind: 'write-record' },
     });

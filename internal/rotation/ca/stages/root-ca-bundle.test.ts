@@ -38,7 +38,7 @@ describe('the root CA bundle', () => {
     });
   });
 
-  it('is published again if someone deletes part of its admission policy', () => {
+  it('is published again if someone deletes part of the admission policy that protects it', () => {
     expect(decide(observed({ policy: 'partial' }))).toMatchObject({ effect: { kind: 'publish-root-ca-bundle' } });
   });
 
@@ -46,7 +46,7 @@ describe('the root CA bundle', () => {
     expect(decide(observed(NONE, { stage: 'Issuing' }))).toMatchObject({ effect: { stage: 'Dropping' } });
   });
 
-  it('delays Issuing while kubelets update pods, without restarting the wait for every new namespace', () => {
+  it('delays Issuing while kubelets deliver it to pods, and a new namespace does not extend the delay', () => {
     const waited = (seconds: number): Observation =>
       observed(
         { since: new Map([['ci', NOW - 1_000]]) },
@@ -58,7 +58,7 @@ describe('the root CA bundle', () => {
     expect(decide(waited(86_400))).toMatchObject({ mark: { rootCaBundle: { projectingSince: ago(0) } } });
   });
 
-  it('gets its full time to reach running pods, counted from the end of a slow write', () => {
+  it('gets the full wait to reach running pods, counted from when publishing finished', () => {
     const rootCaBundle = { state: 'Published', changedAt: ago(60), projectingSince: ago(10) } as const;
 
     expect(decide(observed({}, { stage: 'AwaitingCredentials', status: { rootCaBundle } })).message).toContain(
@@ -66,7 +66,7 @@ describe('the root CA bundle', () => {
     );
   });
 
-  it('is reported with a cleanup command if the API stays down during an abort', () => {
+  it('is left in place, with a cleanup command for the user, if the Kubernetes API stays down during an abort', () => {
     const rootCaBundle = { known: false, why: 'unreachable', message: 'refused' } as const;
     const at = (now: number): Observation =>
       observed({}, { now, deleted: true, stands: 'Before', kubernetes: { rootCaBundle } });
@@ -76,7 +76,7 @@ describe('the root CA bundle', () => {
   });
 });
 
-describe('before Kubernetes 1.30', () => {
+describe('in a Kubernetes CA rotation before Kubernetes 1.30, where the root CA bundle is unsupported,', () => {
   const old = { ...NONE, policy: 'unsupported' } as const;
 
   it('the plan warns that pods lose API access', () => {
@@ -100,7 +100,7 @@ describe('during a Kubernetes CA rotation', () => {
     expect(decide(observed({}, { restartWorkloads: 'Rolling' }, [restarting, WEB]))).toMatchObject({ kind: 'wait' });
   });
 
-  it('a node that falls behind is repaired before the hand-off is acknowledged', () => {
+  it('a node that reverts to its old config during the hand-off is updated without waiting for the acknowledgement', () => {
     const annotations = { 'ichor.maesh.dev/credentials-handoff': '' };
 
     expect(
@@ -111,7 +111,7 @@ describe('during a Kubernetes CA rotation', () => {
   it.each([
     ['names its CSR', NOW, '; CSR csr-7 is pending'],
     ['does not name the CSR of its previous kubelet', NOW - 8_000, ''],
-  ])('a canary without a serving certificate blocks the rotation, and the message %s', (_what, createdAt, found) => {
+  ])('a kubelet without a serving certificate blocks progress, and the message %s', (_what, createdAt, found) => {
     const kubelet = { running: true, healthy: true, startedAt: NOW };
     const observation = anObservation({
       stage: 'Dropping',
@@ -141,7 +141,7 @@ describe('during a Kubernetes CA rotation', () => {
   });
 });
 
-describe('a process that takes over in Finalizing', () => {
+describe('an Ichor process that takes over a rotation in Finalizing', () => {
   it.each([
     [5_000, 'NotQuiescent'],
     [60_000, 'Completed'],

@@ -37,7 +37,7 @@ describe.each(['Accepting', 'AwaitingCredentials'] as const)('the wait for the n
     });
   });
 
-  it('records when the ConfigMap first holds the new CA', () => {
+  it('records when extension-apiserver-authentication first holds the new CA', () => {
     const message = 'extension-apiserver-authentication holds the new aggregator CA dfdfdfdfdfdfdfdf';
 
     expect(decide(settling({ kubernetes: both }))).toEqual({
@@ -61,13 +61,13 @@ describe.each(['Accepting', 'AwaitingCredentials'] as const)('the wait for the n
     });
   });
 
-  it('rechecks exactly when the two minutes end', () => {
+  it('schedules its next check for the exact end of the two-minute settle time', () => {
     const conditions = [aCondition('AggregatorAccepted', 'True', 117)];
 
     expect(decide(settling({ kubernetes: both, conditions }))).toMatchObject({ kind: 'wait', recheckAfterMs: 3000 });
   });
 
-  it('continues two minutes after the time in the condition, which survives a restart', () => {
+  it('ends two minutes after the time stored in the AggregatorAccepted condition', () => {
     const conditions = [aCondition('AggregatorAccepted', 'True', 120)];
 
     expect(decide(settling({ kubernetes: both, conditions }))).toMatchObject({ effect: { kind: 'enter-stage' } });
@@ -76,7 +76,7 @@ describe.each(['Accepting', 'AwaitingCredentials'] as const)('the wait for the n
   it.each([
     ['holds the old CA alone', holding([OLD[AGGREGATOR]])],
     ['is not there', reading({ present: false })],
-  ])('waits while the ConfigMap %s, and blocks if that lasts', (_what, kubernetes) => {
+  ])('lasts, and later blocks, while extension-apiserver-authentication %s', (_what, kubernetes) => {
     const expected = {
       reason: 'SettlingAggregator',
       message: 'extension-apiserver-authentication does not hold the new aggregator CA dfdfdfdfdfdfdfdf yet',
@@ -90,7 +90,7 @@ describe.each(['Accepting', 'AwaitingCredentials'] as const)('the wait for the n
     expect(decide(settling({ kubernetes }))).toMatchObject({ ...expected, kind: 'blocked' });
   });
 
-  it('restarts the two-minute wait if the new CA disappears from the ConfigMap', () => {
+  it('restarts the two-minute wait if the new CA disappears from extension-apiserver-authentication', () => {
     const conditions = [aCondition('AggregatorAccepted', 'True', 600)];
 
     expect(decide(settling({ kubernetes: holding([OLD[AGGREGATOR]]), conditions }))).toMatchObject({
@@ -99,7 +99,7 @@ describe.each(['Accepting', 'AwaitingCredentials'] as const)('the wait for the n
     });
   });
 
-  it('blocks if the ConfigMap cannot be read', () => {
+  it('blocks if extension-apiserver-authentication cannot be read', () => {
     const kubernetes = { authentication: { known: false, why: 'failed', message: '403 Forbidden' } } as const;
 
     expect(decide(settling({ kubernetes }))).toMatchObject({
@@ -114,7 +114,7 @@ describe('the hand-off', () => {
   const handoff = (value: string) => ({ annotations: { 'ichor.maesh.dev/credentials-handoff': value } });
   const token = 'talos=afafafafafafafaf,kubernetes=bfbfbfbfbfbfbfbf';
 
-  it('waits for the acknowledgement', () => {
+  it('waits until the user acknowledges the new talosconfig and kubeconfig', () => {
     expect(decide(anObservation({ stage: 'AwaitingCredentials', ...handoff('') }))).toEqual({
       kind: 'wait',
       reason: 'AwaitingCredentials',
@@ -124,14 +124,14 @@ describe('the hand-off', () => {
     });
   });
 
-  it('continues when acknowledged with the token of this rotation', () => {
+  it("continues when acknowledged with the fingerprints of this rotation's new CAs", () => {
     expect(decide(anObservation({ stage: 'AwaitingCredentials', ...handoff(token) }))).toMatchObject({
       effect: { kind: 'enter-stage', stage: 'Issuing' },
     });
   });
 
   it.each(['talos=a01da01da01da01d,kubernetes=b01db01db01db01d', 'talos=afafafafafafafaf', 'yes'])(
-    'keeps waiting if acknowledged with the wrong token %s',
+    'keeps waiting if the acknowledgement does not match the new CA fingerprints: %s',
     (value) => {
       expect(decide(anObservation({ stage: 'AwaitingCredentials', ...handoff(value) })).reason).toBe(
         'AwaitingCredentials',
@@ -139,7 +139,7 @@ describe('the hand-off', () => {
     },
   );
 
-  it('does not accept an empty token, even if the status lists no certificates', () => {
+  it('does not accept an empty acknowledgement, even if the status lists no certificates', () => {
     const status = { certificates: [] };
 
     expect(decide(anObservation({ stage: 'AwaitingCredentials', status, ...handoff('') })).reason).toBe(
@@ -147,7 +147,7 @@ describe('the hand-off', () => {
     );
   });
 
-  it('accepts a token that also lists the etcd and aggregator CAs when they are rotated', () => {
+  it('accepts an acknowledgement that also lists the etcd and aggregator CAs when they are rotated', () => {
     const targets = ['talos', 'etcd', AGGREGATOR] as const;
     const given = 'talos=afafafafafafafaf,etcd=cfcfcfcfcfcfcfcf,kubernetes-aggregator=dfdfdfdfdfdfdfdf';
 
@@ -156,7 +156,7 @@ describe('the hand-off', () => {
     });
   });
 
-  it('verifies the nodes again after the acknowledgement, because one may have joined', () => {
+  it('updates a node that joined with the old config before moving on to Issuing', () => {
     const except = { w1: { stands: 'Before' } } as const;
 
     expect(decide(anObservation({ stage: 'AwaitingCredentials', except, ...handoff(token) }))).toMatchObject({
@@ -169,7 +169,7 @@ describe('before the old Kubernetes CA is dropped', () => {
   const issuing = (kubernetes: Observation['kubernetes'], options: ObservationOptions = {}) =>
     anObservation({ stage: 'Issuing', targets: ['kubernetes'], kubernetes, ...options });
 
-  it('every kube-root-ca.crt must be the new CA', () => {
+  it('the rotation waits, then blocks, until kube-root-ca.crt holds the new CA in every namespace', () => {
     const rootCa = { known: true, value: { total: 9, stale: ['a', 'b', 'c', 'd', 'e', 'f', 'g'] } } as const;
 
     const expected = {
@@ -182,7 +182,7 @@ describe('before the old Kubernetes CA is dropped', () => {
     expect(decide(issuing({ rootCa }, { conditions: [] }))).toMatchObject({ ...expected, kind: 'blocked' });
   });
 
-  it('Ichor records when every kube-root-ca.crt is the new CA', () => {
+  it('Ichor sets the RootCaPublished condition once every kube-root-ca.crt holds the new CA', () => {
     const rootCa = { known: true, value: { total: 9, stale: [] } } as const;
     const message = 'kube-root-ca.crt is the new CA in all 9 namespaces';
 
@@ -195,13 +195,13 @@ describe('before the old Kubernetes CA is dropped', () => {
     });
   });
 
-  it('Ichor waits for a new namespace without resetting RootCaPublished', () => {
+  it('Ichor waits for kube-root-ca.crt in a new namespace without resetting the RootCaPublished condition', () => {
     const rootCa = { known: true, value: { total: 10, stale: ['ci-17'] } } as const;
 
     expect(decide(issuing({ rootCa }))).toMatchObject({ kind: 'wait', reason: 'PublishingRootCA' });
   });
 
-  it('Ichor resets RootCaPublished when the old CA is published again', () => {
+  it('Ichor resets the RootCaPublished condition if kube-root-ca.crt reverts to the old CA', () => {
     const rootCa = { known: true, value: { total: 9, stale: ['default', 'kube-system'] } } as const;
 
     expect(decide(issuing({ rootCa }))).toMatchObject({
@@ -210,7 +210,7 @@ describe('before the old Kubernetes CA is dropped', () => {
     });
   });
 
-  it('the message lists exactly five outdated namespaces without adding "and 0 more"', () => {
+  it('five namespaces with an outdated kube-root-ca.crt are all reported, without "and 0 more"', () => {
     const rootCa = { known: true, value: { total: 9, stale: ['a', 'b', 'c', 'd', 'e'] } } as const;
 
     expect(decide(issuing({ rootCa })).message).toBe(
@@ -218,7 +218,7 @@ describe('before the old Kubernetes CA is dropped', () => {
     );
   });
 
-  it('Ichor does not reset RootCaPublished if the condition was never set', () => {
+  it('an outdated kube-root-ca.crt blocks without resetting the RootCaPublished condition if that was never set', () => {
     const rootCa = { known: true, value: { total: 9, stale: ['kube-system'] } } as const;
 
     expect(decide(issuing({ rootCa }, { conditions: [] }))).toMatchObject({
@@ -285,7 +285,7 @@ describe('before the old Kubernetes CA is dropped', () => {
   const paused = { ...web, owner: 'default/Deployment/app', heldBy: 'its rollouts are paused' };
   const onDelete = { ...db, owner: 'default/DaemonSet/cni', heldBy: 'it replaces a pod only when somebody deletes it' };
 
-  it('a workload that a rollout cannot restart does not delay the others', () => {
+  it('a workload that a rollout cannot restart does not delay the restart of other workloads', () => {
     expect(decide(issuing(stale(paused, onDelete, db), { restartWorkloads: 'Rolling' }))).toMatchObject({
       effect: { kind: 'restart-workload', owner: 'default/StatefulSet/db' },
     });
@@ -303,7 +303,7 @@ describe('before the old Kubernetes CA is dropped', () => {
     });
   });
 
-  it('a restart that takes over twenty minutes lets the others start, and is reported when they are done', () => {
+  it('a workload restart that is stuck for twenty minutes lets other workloads restart, then blocks the rotation', () => {
     const asked = (secondsAgo: number) => ({ message: '1 of 3 pods are new', since: NOW - secondsAgo * 1000 });
     const publishedFor = (seconds: number): ObservationOptions => ({
       restartWorkloads: 'Rolling',
@@ -332,7 +332,7 @@ describe('before the old Kubernetes CA is dropped', () => {
     expect(decide(issuing(stale(stuck, foreign), publishedFor(1199)))).toMatchObject({ kind: 'wait' });
   });
 
-  it('pods that cannot be restarted do not block the rotation', () => {
+  it('a bare pod, which cannot be restarted, does not block the rotation', () => {
     expect(decide(issuing(stale(bare), { ...listed(bare), restartWorkloads: 'Rolling' }))).toMatchObject({
       effect: { kind: 'enter-stage', stage: 'Dropping' },
     });
@@ -354,7 +354,7 @@ describe('before the old Kubernetes CA is dropped', () => {
   });
 });
 
-describe('the reset of extension-apiserver-authentication in Finalizing', () => {
+describe('removing old CAs from the extension-apiserver-authentication ConfigMap in Finalizing', () => {
   const targets = [AGGREGATOR] as const;
   function finalizing(kubernetes: Observation['kubernetes'], options: ObservationOptions = {}) {
     return anObservation({ stage: 'Finalizing', targets, kubernetes, conditions: [], ...options });
@@ -371,7 +371,7 @@ describe('the reset of extension-apiserver-authentication in Finalizing', () => 
     });
   });
 
-  it('waits for a missing ConfigMap, then blocks', () => {
+  it('waits for a missing ConfigMap to be recreated, and blocks if it stays missing', () => {
     const expected = {
       reason: 'ResettingAuthentication',
       message: 'extension-apiserver-authentication does not exist',
@@ -410,7 +410,7 @@ describe('the reset of extension-apiserver-authentication in Finalizing', () => 
     });
   });
 
-  it('starts over when a late API server wrote the old CA back', () => {
+  it('starts over if an API server writes the old CA back after the ConfigMap was corrected', () => {
     const conditions = [aCondition('AuthenticationReset', 'True', 100)];
 
     expect(decide(finalizing(holding([NEW[AGGREGATOR], OLD[AGGREGATOR]]), { conditions }))).toMatchObject({
@@ -429,7 +429,7 @@ describe('the reset of extension-apiserver-authentication in Finalizing', () => 
     });
   });
 
-  it('leaves additional CAs that the config accepts, because a reset would never remove them', () => {
+  it('tolerates a CA that the user added to the machine config, because the API servers would write it back', () => {
     const owners = print('eeee');
     const pki = { aggregatorAccepted: [NEW[AGGREGATOR], owners] };
     const conditions = [aCondition('AuthenticationReset', 'True', 120)];
@@ -439,7 +439,7 @@ describe('the reset of extension-apiserver-authentication in Finalizing', () => 
     });
   });
 
-  it('lists the additional CAs among the expected ones in its message when the old CA must be removed', () => {
+  it('reports a CA that the user added as expected, when it deletes the ConfigMap because of the old CA', () => {
     const owners = print('eeee');
     const pki = { aggregatorAccepted: [NEW[AGGREGATOR], owners] };
 

@@ -20,7 +20,7 @@ describe('before the old Talos CA is dropped', () => {
     );
   }
 
-  it('continues if every talos.dev Secret is issued by the new CA, or there is none', () => {
+  it('the rotation continues if no Secret of a talos.dev ServiceAccount has a certificate from the old CA', () => {
     for (const access of [
       [],
       [{ name: 'default/backup', issuer: NEW.talos, pods: ['a'] }],
@@ -45,7 +45,7 @@ describe('before the old Talos CA is dropped', () => {
     });
   });
 
-  it('the message lists every Secret from the old CA, with all its pods if there are at most three', () => {
+  it('the status message lists every talos.dev Secret from the old CA, each with up to three pods that use it', () => {
     const { message } = decided([
       { name: 'default/backup', issuer: OLD.talos, pods: ['a', 'b', 'c'] },
       { name: 'ops/exporter', issuer: OLD.talos, pods: ['d'] },
@@ -57,7 +57,7 @@ describe('before the old Talos CA is dropped', () => {
     );
   });
 
-  it('waits until the talos.dev Secrets are read', () => {
+  it('the rotation waits until the talos.dev Secrets are read', () => {
     const observation = anObservation({ stage: 'Issuing', targets: ['talos'] });
     const { talosAccess: _unread, ...kubernetes } = observation.kubernetes;
 
@@ -69,14 +69,14 @@ describe('before the old Talos CA is dropped', () => {
     });
   });
 
-  it('does not count a Secret with an unknown issuer as old, even if the record lacks the CA', () => {
+  it('a talos.dev Secret with an unknown issuer causes no wait, even if the rotation record lacks the Talos CA', () => {
     const talosAccess = { known: true, value: [{ name: 'x/y', pods: [] }] } as const;
     const context = contextOf(anObservation({ stage: 'Issuing', targets: ['talos'], kubernetes: { talosAccess } }));
 
     assert.equal(talosAccessRenewed({ ...context, material: {} }), undefined);
   });
 
-  it('blocks if Talos does not renew a Secret', () => {
+  it('the rotation blocks if Talos does not renew a talos.dev Secret from the old CA', () => {
     const decision = decided([{ name: 'default/backup', issuer: OLD.talos, pods: [] }], ago(3_600));
 
     assert.deepEqual(decision, {
@@ -87,7 +87,7 @@ describe('before the old Talos CA is dropped', () => {
     });
   });
 
-  it('reports KubernetesUnknown if the Secrets cannot be read', () => {
+  it('the rotation reports KubernetesUnknown if the talos.dev Secrets cannot be read', () => {
     const talosAccess = { known: false, why: 'failed', message: 'forbidden' } as const;
     const observation = anObservation({ stage: 'Issuing', targets: ['talos'], kubernetes: { talosAccess } });
 

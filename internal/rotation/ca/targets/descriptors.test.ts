@@ -20,7 +20,7 @@ function prove(target: CaTarget, stage: 'Accepting' | 'Issuing' | 'Dropping', pk
   });
 }
 
-describe("etcd's trust file", () => {
+describe("etcd's file of trusted CAs", () => {
   const other = print('eeee');
 
   it.each([
@@ -46,7 +46,7 @@ describe("etcd's trust file", () => {
   });
 });
 
-describe('a CA target descriptor', () => {
+describe('the descriptor that defines how one CA is rotated and verified', () => {
   // A control plane in Issuing: both CAs are accepted, the new one issues.
   it.each([
     ['talos', [OLD.talos, NEW.talos], [NEW.talos, NEW.talos], NEW.talos],
@@ -58,7 +58,7 @@ describe('a CA target descriptor', () => {
       [NEW['kubernetes-aggregator']],
       NEW['kubernetes-aggregator'],
     ],
-  ] as const)('for %s reads only the CAs of that target from a node', (target, accepted, shown, issuing) => {
+  ] as const)("reads only its own target's CAs from a node (%s)", (target, accepted, shown, issuing) => {
     const pki = pkiAt('Issuing', [target]);
 
     expect(TARGETS[target].accepted(pki)).toEqual(accepted);
@@ -74,11 +74,11 @@ describe('a CA target descriptor', () => {
       'kubernetes-aggregator',
       { restartsApiServer: true, restartsKubelet: false, rolled: false, workersDropFirst: false },
     ],
-  ] as const)('%s declares the restarts and reboots that it causes: %j', (target, cost) => {
+  ] as const)('declares which restarts and reboots a change of the %s CA causes: %j', (target, cost) => {
     expect(TARGETS[target]).toMatchObject(cost);
   });
 
-  it('kubernetes warns that old kubeconfigs stop working', () => {
+  it('warns that old kubeconfigs stop working when the Kubernetes CA is rotated', () => {
     expect(TARGETS.kubernetes.notes.map(({ text }) => text)).toContain(
       'Every kubeconfig signed by the old CA stops working in Dropping. Ichor issues a new one first.',
     );
@@ -92,7 +92,7 @@ describe('a CA target descriptor', () => {
 });
 
 describe('verifying the issuing CA', () => {
-  it('reports "issued by nothing" for a node that has none', () => {
+  it('reports "issued by nothing" for a node without an issuing Kubernetes CA', () => {
     const { kubernetesIssuing: _gone, ...pki } = pkiAt('Issuing', ['kubernetes']);
     const of = material(['kubernetes']).kubernetes;
     if (of === undefined) throw new Error('kubernetes has material');
@@ -125,7 +125,7 @@ describe('the Talos version check', () => {
   });
 });
 
-it('lets a worker that joined with the final config accept the old Talos CA until Dropping', () => {
+it('a worker that joined early with the Dropping config passes verification although its apid still accepts the old Talos CA', () => {
   const pki = { ...pkiAt('Dropping', ['talos']), talosAccepted: [OLD.talos, NEW.talos] };
   const input = { pki, role: 'worker', stage: 'Dropping', material: material(['talos']).talos };
 
