@@ -16,7 +16,7 @@ import { passesByItself } from '../../rotation/hold.ts';
 import { isApproved } from '../../rotation/membership/approvals.ts';
 import { someNames } from '../../rotation/names.ts';
 import type { Observation } from '../../rotation/observation.ts';
-import { isLeakResponse } from '../../rotation/queue.ts';
+import { isLeakResponse, lacksSourceCopy } from '../../rotation/queue.ts';
 import { type RefusedTarget, refusedTargets, startBlocker } from '../../rotation/refused-targets.ts';
 import { remediesFor } from '../../rotation/remedies/index.ts';
 import { exclude } from '../../rotation/remedies/members.ts';
@@ -102,8 +102,9 @@ export async function observeStart(
   { operation, source }: Pick<Rotate, 'operation' | 'source'>,
 ): Promise<Observation> {
   const { spec, metadata } = operation;
-  // Ignore `--to` if its bundle file has not been read, as for a rotation that Ichor only recommends.
-  const lacksSource = spec.rotation?.to !== undefined && source === undefined && metadata.uid === DRAFT_UID;
+  // The status has not read the source of a rotation that it only recommends, or of one that the controller refused.
+  const isUncopied = metadata.uid === DRAFT_UID || lacksSourceCopy(operation);
+  const lacksSource = spec.rotation?.to !== undefined && source === undefined && isUncopied;
   const observed = lacksSource
     ? { ...operation, spec: { ...spec, rotation: { ...spec.rotation, to: undefined } } }
     : operation;

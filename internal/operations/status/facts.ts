@@ -10,7 +10,7 @@ export interface Stored {
   /** The path of the cluster directory. Absent for a TalosCluster. */
   readonly directory?: string | undefined;
   readonly underWay?: TalosOperation | undefined;
-  /** The operations that failed their preflight and never started. They do not block other operations. */
+  /** The operations that never started because the cluster failed their preflight. They block no other operation. */
   readonly unstarted?: readonly TalosOperation[];
   /** The rotation records that no operation is using. */
   readonly stranded: readonly { readonly name: string; readonly targets: readonly Target[] }[];

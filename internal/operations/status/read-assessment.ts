@@ -1,4 +1,4 @@
-import type { Assessment } from '../../../api/v1alpha1/index.ts';
+import type { Assessment, TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { type Exposure, readExposure } from '../../engine/leaks/exposure.ts';
 import { type SecretDriftReport, secretDrift } from '../../engine/observe/secret-drift.ts';
 import { isKnown } from '../../rotation/context.ts';
@@ -100,13 +100,18 @@ function isListed({ name, address }: Observation['machines'][number]): boolean {
   return name !== address;
 }
 
+/** Whether a refused operation would start once the cluster is fixed. One whose source bundle is refused would not. */
+function waitsForCluster(operation: TalosOperation): boolean {
+  return isStoppedBeforeStart(operation) && isRefused(operation) && operation.status.reason !== 'SourceRefused';
+}
+
 async function readStored(store: ClusterStore): Promise<Stored> {
   const underWay = await operationUnderWay(store);
   const { bundle, lost } = await store.readState();
   return {
     directory: store.directory,
     underWay,
-    unstarted: underWay ? [] : (await store.listOperations()).filter(isStoppedBeforeStart).filter(isRefused),
+    unstarted: underWay ? [] : (await store.listOperations()).filter(waitsForCluster),
     stranded: underWay === undefined ? await readRecords(store) : [],
     lost,
     partial: await readPartialRotation(store, bundle),

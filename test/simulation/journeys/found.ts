@@ -811,4 +811,13 @@ export const FOUND: Readonly<Record<string, Journey>> = {
       { do: 'repeat', stop: { applies: 1, laterMs: 0 } },
     ],
   },
+  'a second leak response is refused because it names the same Secret as the first': {
+    seed: 76,
+    store: 'controller',
+    cluster: { controlPlanes: 1, workers: 0, version: '1.14.1', shape: 'typed' },
+    steps: [
+      { do: 'leak', only: ['talos-token', 'bootstrap-token'], to: 2, stop: { applies: 1, laterMs: 0 } },
+      { do: 'leak', only: ['talos-token', 'bootstrap-token'], to: 2 },
+    ],
+  },
 };

@@ -85,6 +85,7 @@ describe('a rotation that the controller refuses because the Secret with the new
     expect((await cluster.until('again', 'SourceRefused')).phase).toBe('Paused');
     expect((await store.listDocuments()).join()).not.toContain('source-');
     expect((await cluster.ichor('operation explain')).stdout).toContain('has used this secret before');
+    expect((await cluster.ichor('cluster status')).stdout).toMatch(/^Next: .*ichor operation abort again/m);
     await secrets.patch('own-1', { data: (await secrets.get('own-2')).data });
     await cluster.until('again', 'Completed');
     expect(differingTargets((await store.readState()).bundle, OWN_BUNDLES[2])).not.toContain('talos-token');
