@@ -22,7 +22,7 @@ export interface CreateCaOptions {
    * slightly behind accept the CA immediately.
    */
   readonly backdateMs?: number;
-  /** Added to the subject of the profile. */
+  /** A common name to add to the subject that Talos gives this CA. */
   readonly commonName?: string | undefined;
   /** The source of the serial number and subject key identifier. Defaults to the system's random generator. */
   readonly random?: (bytes: number) => Uint8Array;

@@ -8,7 +8,10 @@ export interface BundleDifference {
   readonly unexpected: readonly Certificate[];
   /** Certificates that were found more than once, each listed once. */
   readonly repeated: readonly Certificate[];
-  /** The shared certificates are in a different order. That can matter, because in some fields the first signs. */
+  /**
+   * Whether the certificates that both bundles contain are in a different order. That can matter, because in some
+   * config fields the first certificate is the signing CA.
+   */
   readonly reordered: boolean;
 }
 

@@ -11,7 +11,7 @@ export interface DerivationInputs {
   readonly dimension: string;
   readonly revision: number;
   readonly provider: string;
-  /** Hexadecimal. */
+  /** The seed from the seed bundle, in hexadecimal. */
   readonly seed: string;
 }
 
@@ -19,7 +19,7 @@ export interface DerivationInputs {
 export interface DerivedKey {
   /** 32 bytes in base64. */
   readonly secret: Secret<'encryption-key'>;
-  /** Public. Two sides with the same check value have the same key. */
+  /** A public value for comparing keys: two clusters with the same check value have derived the same key. */
   readonly checkValue: string;
   readonly name: string;
 }

@@ -8,7 +8,7 @@ export type EncryptionProvider = 'secretbox' | 'aescbc' | 'aesgcm';
 /** One key of an encryption configuration. */
 export interface EncryptionKey {
   readonly provider: EncryptionProvider;
-  /** Stored with every value that the key encrypts, and not authenticated: never rename a key. */
+  /** The key's name. It is stored, unauthenticated, with every value that the key encrypts, so never rename a key. */
   readonly name: string;
   /** Standard base64, as written in the configuration. */
   readonly secret: Secret<'encryption-key'>;

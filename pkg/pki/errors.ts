@@ -11,7 +11,7 @@ export type PkiErrorKind =
 export interface PkiErrorDetails {
   /** The file or field that was being read, such as `secrets.yaml: certs.os.crt`. */
   readonly where?: string | undefined;
-  /** 1-based line within that text. */
+  /** The 1-based line of the error in the file or field that was being read. */
   readonly line?: number | undefined;
   readonly cause?: unknown;
 }

@@ -51,13 +51,13 @@ export function clusterIdentity(id: string, secret: string): ClusterIdentity {
   return { id: Secret.of('cluster-id', id), secret: Secret.of('cluster-secret', secret) };
 }
 
-/** The targets that have a value. */
+/** The names of the join secrets that are present in `secrets`. */
 export function joinTargetsOf(secrets: JoinSecrets): JoinTarget[] {
   const present = joinFingerprints(secrets);
   return JOIN_TARGETS.filter((target) => present[target] !== undefined);
 }
 
-/** The values of these targets only. */
+/** A copy of `secrets` with only the join secrets that `targets` names. */
 export function pickJoinSecrets(secrets: JoinSecrets, targets: readonly JoinTarget[]): JoinSecrets {
   const { talosToken, bootstrapToken, clusterIdentity: identity } = secrets;
   return {
@@ -95,7 +95,10 @@ export function bootstrapTokenId(token: Secret<'token'>): string {
   return secret === undefined ? '' : id;
 }
 
-/** How a server answered a token. `unknown`: it was not trusted, or its answer says nothing about the token. */
+/**
+ * The result of trying a token against a server. The outcome is `unknown` if the server is not trusted, or if its
+ * answer says nothing about the token.
+ */
 export interface TokenProbe {
   readonly outcome: 'accepted' | 'refused' | 'unreachable' | 'unknown';
   readonly message: string;

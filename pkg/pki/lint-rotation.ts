@@ -6,7 +6,7 @@ import { keyFits } from './private-key.ts';
 /** One CA that is to be replaced by another. */
 export interface CaChange {
   readonly target: CaTarget;
-  /** The key is absent where only the certificate is known. */
+  /** The CA to replace. Its key is absent if only the certificate is known. */
   readonly old: CertificateAndKey | { readonly certificate: Certificate; readonly key?: undefined };
   readonly new: CertificateAndKey;
 }
@@ -15,7 +15,7 @@ export interface CaChange {
 export interface LintRotationOptions {
   /** Milliseconds since the epoch. */
   readonly now: number;
-  /** See `lintCa`. */
+  /** The clock skew allowed for a CA that is not valid yet, as in `lintCa`. */
   readonly clockSkewMs?: number;
   /** CAs of the cluster that are not rotated; the new ones must differ from them, too. */
   readonly others?: readonly { readonly name: string; readonly certificate: Certificate }[];

@@ -188,7 +188,7 @@ describe('linting a CA', () => {
 
     const problems = lintCa({ certificate: withSerialByte(certificate, octet) }, options());
 
-    // Changing a byte also breaks the signature.
+    // Changing the serial number also breaks the signature, so the `self-signed` rule fails too.
     expect(problems.map(({ rule }) => rule)).toEqual(['self-signed', 'serial']);
     expect(problems[1]?.message).toMatch(/ has a negative serial number, which Go refuses$/);
   });

@@ -34,7 +34,7 @@ export interface LintProblem {
 export interface LintCaOptions {
   /** Milliseconds since the epoch. */
   readonly now: number;
-  /** Such as `the new etcd CA`. */
+  /** What messages call the CA, such as `the new etcd CA`. */
   readonly name: string;
   /** The skew allowed for a CA that is not valid yet; 5 minutes by default. It never extends the expiry. */
   readonly clockSkewMs?: number;
@@ -173,7 +173,7 @@ export function hasNameConstraints(certificate: Certificate): boolean {
   return fieldsOf(certificate).extensions.some(({ oid }) => oid === '2.5.29.30');
 }
 
-/** `ed25519`, `ecdsa` or `rsa`. */
+/** The type of a certificate's key without its size or curve, such as `ed25519`, `ecdsa` or `rsa`. */
 export function keyFamily({ algorithm }: Certificate): string {
   return algorithm.replace(/^other:/, '').replace(/-.*/, '');
 }
@@ -192,7 +192,7 @@ function checkSelfSigned(subject: Subject): string | undefined {
   const { certificate, options } = subject;
   if (isIntermediate(certificate)) {
     if (options.allowIntermediate) return checkIssuerAlgorithm(subject);
-    // Go takes any certificate as a root; OpenSSL, Node and Python refuse one that another CA signed.
+    // Refuse an intermediate CA. Go accepts any certificate as a root, but OpenSSL, Node.js and Python do not.
     return `is not a root: its issuer is ${certificate.issuer === '' ? 'an empty name' : certificate.issuer}`;
   }
   return isSelfSigned(certificate) ? undefined : 'is not signed by its own key';

@@ -26,7 +26,7 @@ export interface PemScan {
 
 const BEGIN = /^-----BEGIN ([A-Z0-9][A-Z0-9 ]*)-----$/;
 const END = /^-----END ([A-Z0-9][A-Z0-9 ]*)-----$/;
-/** What follows a BEGIN marker. */
+/** Matches the lines that follow a PEM block's BEGIN line: a base64 line or the END line. */
 const BODY_OR_END = /^(?:[A-Za-z0-9+/]+={0,2}|-----END .*)$/;
 /** A line of this many base64 characters and nothing else is the body of a block that lost its marker. */
 const LOST_BODY = /^[A-Za-z0-9+/]{40,}={0,2}$/;

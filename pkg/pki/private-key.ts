@@ -64,7 +64,7 @@ export function toPkcs8(key: PrivateKeyPem): PrivateKeyPem {
   return written;
 }
 
-/** Caches the conversion for the life of each key, because every connection needs it. */
+/** Caches the PKCS#8 form of each key for the key's lifetime, because every TLS connection needs that form. */
 const pkcs8 = new WeakMap<PrivateKeyPem, PrivateKeyPem>();
 
 /** Writes a key under Talos's own label: PKCS#8, SEC1 or PKCS#1, by its algorithm. */

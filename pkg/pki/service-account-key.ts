@@ -6,7 +6,7 @@ import { generatePrivateKey, keyAlgorithm, keyObjectOf, parsePrivateKey, writePr
 import { confirmRsa } from './rsa-second-reader.ts';
 import type { PrivateKeyPem, Secret } from './secret.ts';
 
-/** The pair that signs and checks service-account tokens. */
+/** The key pair that signs and verifies service-account tokens. */
 export interface ServiceAccountKey {
   readonly privateKey: PrivateKeyPem;
   /** PEM text, `PUBLIC KEY` for RSA and `EC PUBLIC KEY` for ECDSA as Talos writes it, ending in a newline. */
@@ -28,7 +28,7 @@ const PUBLIC_LABELS = new Set(['PUBLIC KEY', 'EC PUBLIC KEY', 'ED25519 PUBLIC KE
 /** The algorithms that kube-apiserver signs tokens with. */
 const TOKEN_ALGORITHMS = /^(?:rsa|ecdsa)-/;
 
-/** Creates a pair: RSA 4096 as Talos does for every version contract after 1.6, unless another algorithm is asked for. */
+/** Creates a service-account key pair. The default is RSA 4096, as in configs for Talos versions after 1.6. */
 export async function createServiceAccountKey(
   options: { readonly algorithm?: Exclude<KeyAlgorithm, 'ed25519'> } = {},
 ): Promise<ServiceAccountKey> {
@@ -38,7 +38,7 @@ export async function createServiceAccountKey(
 }
 
 /**
- * Reads a pair from its private half.
+ * Reads a service-account key pair from its private key.
  *
  * @param where the file or field, for the error.
  * @throws {PkiError} `invalid-pem` or `invalid-key`, also for a key that cannot sign tokens.

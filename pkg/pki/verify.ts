@@ -18,7 +18,7 @@ export type VerifyResult =
       readonly ok: true;
       /** The root that signed the leaf. */
       readonly root: Certificate;
-      /** Set if some verifiers would still refuse the leaf. Says which ones, and why. */
+      /** A warning for a trusted leaf that some TLS libraries would still refuse. It says which libraries, and why. */
       readonly caution?: string;
     }
   | { readonly ok: false; readonly reason: VerifyReason; readonly message: string };
