@@ -10,7 +10,10 @@ import { NEXT_TALOS } from './version-scenarios.ts';
 // Short runs on small clusters, in which every fault is injected just after a step. Usually the process dies there, and
 // the cluster has changed when it restarts. These runs are much cheaper than runs with faults at random times.
 
-/** How long Ichor is down: longer than the checks' grace time, and longer than Ichor waits to repeat a request. */
+/**
+ * How long Ichor stays down after a crash. The first value exceeds the time that the invariant checks allow Ichor to
+ * react, and the second the time after which Ichor repeats a request.
+ */
 const ABSENCES_MS = [30_000, 330_000];
 
 function strike(random: Random, after: Ambush['after'], steps: number, happenings: readonly Happening[]): Ambush {
@@ -61,7 +64,10 @@ export function aimedAtRestarts(seed: number): Scenario {
   };
 }
 
-/** A scenario that aborts the operation, or one that replaced it. Often a second fault occurs during the rollback. */
+/**
+ * A scenario that aborts the operation, sometimes after force-removing and recreating it. Often a second fault occurs
+ * during the rollback.
+ */
 export function aimedAtAborts(seed: number): Scenario {
   const random = createRandom(seed, 'aimed/aborts');
   const other = random.pick<Target>(['talos', 'kubernetes', 'etcd-encryption', 'service-account']);
@@ -98,8 +104,8 @@ export function aimedAtKeys(seed: number): Scenario {
     strike(random, 'verification', 5, revert),
     strike(random, 'last-verification', 1, revert),
   ];
-  // Kill Ichor when the replicated Secret appears, so that it scans again. No program could notice an object that
-  // appears between its last scan and its next call.
+  // Either revert a config, or add a Secret under the old key and kill Ichor, so that it scans etcd again. Without the
+  // restart, no program could notice a Secret that appears between its last scan and its next call.
   const ambush = isRevert
     ? random.pick(reverts)
     : { ...strike(random, 'verification', 4, [{ at: 0, what: 'replicated-secret' }]), kills: true };

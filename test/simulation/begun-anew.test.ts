@@ -21,7 +21,8 @@ describe('an operation that is force-removed and recreated from its rotation rec
       const scenario = { ...base, faults: at > took ? [crash] : [], happenings: [{ at, what: 'begin-anew' as const }] };
       const result = await simulate(scenario);
       const failures = failuresOf(scenario, result);
-      // The record is written only once, which shows that no third CA was generated.
+      // Count the writes of the rotation record. A single write shows that the second operation generated no further
+      // CA.
       const records = result.calls.filter((call) => call === 'store record').length;
       if (failures.length > 0 || records !== 1) failed.push({ at, records, failures });
       const entered = result.store.audit.flatMap(

@@ -7,7 +7,7 @@ import { type Outcome, outcomesOf } from './ports/index.ts';
 import { rotation } from './rotation-scenarios.ts';
 import { brisk } from './scenarios.ts';
 
-/** The kind of rotation whose calls get faults. With `abort`, only the calls of the rollback do. */
+/** The kind of rotation to inject faults into. With `abort`, faults are injected only during the rollback. */
 export type Subject = 'ca' | 'keys' | 'combined' | 'abort';
 
 /** The share of the fault plans that one process runs. */
@@ -22,7 +22,7 @@ export interface Covered {
   readonly result: RunResult;
 }
 
-/** A fault follows the previous one only after this many calls, or in another stage. By then Ichor has recovered. */
+/** How many calls must pass between two faults in the same stage, so that Ichor has recovered from the first. */
 const CALLS_BETWEEN_FAULTS = 30;
 
 /**
@@ -31,8 +31,8 @@ const CALLS_BETWEEN_FAULTS = 30;
 const FAULTS_END_MS = 14_400_000;
 
 /**
- * Injects every outcome once into every class of call that a fault-free run makes. Each run injects the remaining
- * outcomes as it reaches calls of their classes. Throws if a class no longer occurs.
+ * Injects every kind of fault once into every class of call (the calls that the same code makes in one stage) of a
+ * fault-free run. It repeats the run until all faults are injected, and throws if a class no longer occurs.
  */
 export async function* coverClasses(
   { subject, topology }: { readonly subject: Subject; readonly topology: string },
@@ -56,7 +56,7 @@ async function scenarioOf(subject: Subject, topology: string, mint: Mint): Promi
   if (subject === 'keys') return keyRotation(topology);
   const combined = rotation(topology, TARGETS, { compromised: true });
   if (subject === 'combined') return combined;
-  // Abort as late as possible, because that rollback has the most to undo.
+  // Run once to find the time of the hand-off, and abort just before it, when the rollback has the most to undo.
   const { world } = await run(combined, { mint, checkers: [] });
   const at = world.lines.find(({ what }) => what.startsWith('AwaitingCredentials'))?.at ?? 0;
   return { ...combined, happenings: [{ at: at - 3_000, what: 'delete' }] };

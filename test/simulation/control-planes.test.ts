@@ -17,7 +17,7 @@ function sawBlocked({ world }: RunResult, reason: string): boolean {
   return world.lines.some(({ what }) => what.includes(`: blocked ${reason}`));
 }
 
-/** Counts Ichor's reboots in the trace while the number of control planes was even. */
+/** Counts Ichor's reboot calls between the trace lines that contain `from` and `until`. */
 function rebootsBetween({ world }: RunResult, from: string, until: string): number {
   const index = (text: string): number => world.lines.findIndex(({ what }) => what.includes(text));
   return world.lines.slice(index(from), index(until)).filter(({ what }) => /^call \d+ Reboot /.test(what)).length;

@@ -36,7 +36,7 @@ export interface EnumerateOptions {
 /** Runs one shard's plans in this process. */
 export async function enumerateShard(options: EnumerateOptions, shard: Shard): Promise<Score> {
   const { parts, seed, seconds, secondsForTheRest } = options;
-  // Every call to an unreachable node creates an error, and nobody reads its stack trace here.
+  // Turn off stack traces to save time: every call to an unreachable node creates an error, and nobody reads them.
   Error.stackTraceLimit = 0;
   const begunAt = performance.now();
   const isAfter = (end: number): boolean => performance.now() > begunAt + end * 1_000;
@@ -65,7 +65,10 @@ export async function enumerateShard(options: EnumerateOptions, shard: Shard): P
   return score;
 }
 
-/** `coverClasses` chooses its faults during a run, so its scenarios have already run when it yields them. */
+/**
+ * Yields each scenario of a group of fault plans, with a function that runs it. Scenarios from `coverClasses` have
+ * already run, because it chooses faults during a run, so their function only returns the result.
+ */
 async function* runsOf(
   part: Part,
   options: Parameters<typeof enumeration>[1],
@@ -125,15 +128,17 @@ if (process.argv[1] === fileURLToPath(import.meta.url)) {
       seconds: { type: 'string', default: '3600' },
       /** The time limit for the optional fault plans. */
       'seconds-for-the-rest': { type: 'string' },
-      /** Runs every single fault instead of the default selection. Options that filter the parts imply this one. */
+      /**
+       * Runs every single fault instead of the default selection. Options that filter the fault plans imply this one.
+       */
       complete: { type: 'boolean', default: false },
       /** Runs every plan for these topologies, such as `1+1,5+0`, instead of the complete enumeration. */
       topology: { type: 'string' },
-      /** The target sets to run for those topologies: `usual`, `other` or `every`. */
+      /** The sets of CAs to rotate on the clusters given with `--topology`: `usual`, `other` or `every`. */
       'target-sets': { type: 'string', default: 'usual' },
-      /** Only the parts of these kinds, as in `keys,reverts` or `classes:abort`. */
+      /** Runs only the fault plans of these kinds, such as `keys,reverts` or `classes:abort`. */
       of: { type: 'string' },
-      /** Share of the plans, from 0 to 1. */
+      /** The fraction of the fault plans to run, from 0 to 1. */
       share: { type: 'string', default: '1' },
       processes: { type: 'string', default: String(availableParallelism()) },
       shard: { type: 'string' },

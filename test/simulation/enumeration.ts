@@ -18,7 +18,7 @@ import { OTHER_TARGET_SETS, plain, TARGET_SETS } from './scenarios.ts';
 /** One group of fault plans in an enumeration. */
 export interface Part {
   readonly topology: string;
-  /** Share of the plans that is run, drawn by the seed; 1 is all of them. */
+  /** The fraction of this group's fault plans to run, from 0 to 1. The random seed selects which ones. */
   readonly share: number;
   /**
    * - `calls`: every outcome of every call of a CA rotation, and crashes during the recovery.
@@ -77,14 +77,14 @@ const EVERYTHING: readonly Part[] = [
   { topology: '3+2', share: 1, of: 'aborts' },
 ];
 
-/** The values of `--target-sets`: the sets that a release runs, the sets that it omits, or both. */
+/** The sets of CAs to rotate for each value of `--target-sets`: those tested for a release, the others, or both. */
 const SETS: Readonly<Record<string, readonly (readonly CaTarget[])[]>> = {
   usual: TARGET_SETS,
   other: OTHER_TARGET_SETS,
   every: [...TARGET_SETS, ...OTHER_TARGET_SETS],
 };
 
-/** The parts to run for these topologies, such as `1+1,5+0`. Defaults to the parts that a release requires. */
+/** The groups of fault plans for cluster sizes such as `1+1,5+0`. Defaults to those that a release requires. */
 export function partsOf(topologies: string | undefined, sets = 'usual'): readonly Part[] {
   const targets = SETS[sets];
   if (targets === undefined)
@@ -101,7 +101,7 @@ export function partsOf(topologies: string | undefined, sets = 'usual'): readonl
   });
 }
 
-/** The same parts, each reduced to a share of its plans. */
+/** Reduces each group of fault plans to the fraction `share` of its plans. */
 export function shareOf(parts: readonly Part[], share: number): readonly Part[] {
   return parts.map((part) => ({ ...part, share: part.share * share }));
 }
@@ -109,7 +109,7 @@ export function shareOf(parts: readonly Part[], share: number): readonly Part[] 
 /** The shortest settle times that the checkers support. An enumeration tests the order of events, not durations. */
 const SHORT = { timing: BRISK, settings: { aggregatorSettleMs: 20_000, authenticationWatchMs: 20_000 } };
 
-/** Yields one shard's plans for these parts, in order. The same seed gives the same plans. */
+/** Yields a scenario for each fault plan in `parts` that belongs to this shard. The same seed gives the same plans. */
 export async function* enumeration(
   parts: readonly Part[],
   options: { readonly mint: Mint; readonly seed: number; readonly shard: Shard },
@@ -151,7 +151,10 @@ function momentsUntil(endMs: number, everyMs: number): number[] {
   return Array.from({ length: endMs / everyMs }, (_, index) => (index + 1) * everyMs);
 }
 
-/** Reverts on the first and last of three control planes. Going back 9 steps restores the pre-rotation config. */
+/**
+ * The config reverts to try throughout a rotation, on the first and last of three control planes. Going back 9 configs
+ * restores the one from before the rotation.
+ */
 function revertsDuring(tookMs: number): Happening[] {
   const kinds = ['cp1', 'cp3'].flatMap((machine) =>
     [1, 2, 9].flatMap((steps) => [false, true].map((writes) => ({ what: 'revert', machine, steps, writes }) as const)),

@@ -10,7 +10,7 @@ const SWARM = 30;
 
 const SPEC = { evacuationHook: '/opt/storage' };
 
-/** The effects around the reboots of a node, in the order of the audit trail. */
+/** The audit log's actions for a node's reboots (evacuate, cordon, drain and so on), in order. */
 function around({ store }: RunResult, machine: string): string[] {
   const wanted = ['evacuate', 'cordon', 'drain', 'reboot', 'readmit', 'uncordon'];
   return store.audit
@@ -28,7 +28,8 @@ describe('an evacuation hook', () => {
 
     expect(failuresOf(scenario, result)).toEqual([]);
     const once = ['evacuate', 'cordon', 'drain', 'reboot', 'readmit', 'uncordon'];
-    // cp1 is the first etcd leader, so it reboots last in one round and first in the next, with no pods left to drain.
+    // cp1 is drained only once. As the initial etcd leader, it goes last in the first rolling reboot and first in the
+    // second, when it still has no pods.
     expect(around(result, 'cp1')).toEqual([...once, ...once.filter((effect) => effect !== 'drain')]);
     for (const machine of ['cp2', 'cp3']) expect(around(result, machine)).toEqual([...once, ...once]);
   });

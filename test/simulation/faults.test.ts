@@ -118,7 +118,7 @@ describe('a wall clock that is set back during a rotation', () => {
 
     expect(failuresOf(scenario, result)).toEqual([]);
     expect(restartsOf(result)).toHaveLength(3);
-    // No rollout waits for the clock to catch up.
+    // The rotation takes about as long as without the clock change, so no rollout waited for the clock to catch up.
     expect(result.took - before.took).toBeLessThan(60_000);
     expect(restartsOf(result)).toEqual(restartsOf(before));
   });

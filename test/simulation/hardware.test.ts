@@ -22,11 +22,14 @@ interface Cluster {
   node(name: string): SimMachine;
 }
 
-/** Rotates a cluster of machines that have booted from disk and hide STATE. Gives up after `limitMs`. */
+/**
+ * Rotates a cluster whose machines have booted from disk and do not expose their STATE partition. Gives up after
+ * `limitMs`.
+ */
 async function onMetal(scenario: Scenario, hardware: Hardware, prepare?: (cluster: Cluster) => void, limitMs?: number) {
   const result = await run(scenario, {
     mint: simulate.mint(),
-    // The checkers do not expect the edits of `prepare`.
+    // Skip the invariant checks if `prepare` edits the cluster, because they do not expect such edits.
     checkers: prepare === undefined ? CHECKERS : [],
     ...(limitMs !== undefined && { safetyMs: 0, livenessMs: limitMs }),
     async beside(world, store) {

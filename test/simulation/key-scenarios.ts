@@ -14,7 +14,10 @@ export function keyRotation(topology: string, spec: KeyRotationSpec = { targets:
   };
 }
 
-/** Limits the wait for tokens. It exceeds an API server restart, so that a rotation that skips the wait is noticed. */
+/**
+ * Limits the wait for service-account token renewal. The limit is longer than an API server restart, so that the checks
+ * notice a rotation that skips the wait.
+ */
 export const TOKEN_WAIT = { tokenWaitLimitMs: 60_000 } as const;
 
 const KEY_SPECS: readonly KeyRotationSpec[] = [

@@ -6,7 +6,7 @@ const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: {
     seed: { type: 'string', default: '1' },
-    /** Processor time for each bug. */
+    /** How many seconds of CPU time the search gets to find each planted bug. */
     seconds: { type: 'string', default: '300' },
     /** Has no effect, because a run that detects a planted bug is always repeated without the bug. */
     sound: { type: 'boolean', default: false },

@@ -5,7 +5,7 @@ import type { Recording, WatchedRecording } from '../recordings/recording.ts';
 import { checkersFor, type RunOptions, type RunResult, run, type Scenario } from './harness/index.ts';
 import { createFaultPlan, createProcess, createSimConnections, type SimStore } from './ports/index.ts';
 
-/** The recorder's polling interval in virtual time. It is short enough to poll between any two effects on a node. */
+/** How often the recorder polls the nodes, in virtual time: often enough to poll between any two changes to a node. */
 const TICK_MS = 250;
 
 /** The simulated scenario that corresponds to a recording. */
@@ -54,7 +54,7 @@ export async function record(
     checkers,
     beside: async (world, store) => {
       recorder = await startRecorder(optionsOf(world, store));
-      // Wait one tick, so that the recorder's first observation comes before the first effect.
+      // Wait one polling interval, so that the recorder sees the nodes before Ichor first changes them.
       await world.clock.sleep(TICK_MS);
     },
   });

@@ -82,7 +82,7 @@ export function rotationSwarm(seed: number): Scenario {
     happenings: [
       ...drawn,
       ...(random.chance(0.5) ? forKeys : []),
-      // An abort is possible only early on.
+      // Sometimes delete the operation to abort it. Do so in the first third of the run, while an abort is possible.
       ...(random.chance(0.15) ? [{ at: random.between(0, lastsMs / 3), what: 'delete' } as const] : []),
     ],
   };

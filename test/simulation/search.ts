@@ -51,11 +51,11 @@ const { values } = parseArgs({
     shrink: { type: 'string', default: 'yes' },
     /** Every call and outcome of one topology and target set, as in `3+0:etcd,talos`. */
     enumerate: { type: 'string' },
-    /** The types that random scenarios are drawn for. */
+    /** The types of random scenario to generate, separated by commas. */
     type: { type: 'string', default: Object.keys(SWARMS).join() },
     /** Uses short delays, so that each rotation takes a fifth of the reconciles. */
     short: { type: 'boolean', default: false },
-    /** Every topology and target set without a fault. */
+    /** Runs every cluster size with every set of targets, without injecting faults. */
     free: { type: 'boolean', default: false },
     /** Runs only one in this many plans of an enumeration. */
     every: { type: 'string', default: '1' },
@@ -101,8 +101,8 @@ async function* scenarios(stock: Mint): AsyncGenerator<Scenario> {
 }
 
 /**
- * The type that has done the least work runs its next seed. Work is counted in reconciles, so the order is the same on
- * any host.
+ * Yields random scenarios for ever, each of the scenario type that has done the least work so far. Work is counted in
+ * reconciles instead of time, so the order is the same on any host.
  */
 function* randomScenarios(): Generator<Scenario> {
   const swarms = values.type.split(',').map((type) => {

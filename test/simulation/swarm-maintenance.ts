@@ -7,8 +7,8 @@ const LATEST = '1.14.1';
 const TALOS_VERSIONS: readonly string[] = ['1.9.0', '1.10.0', '1.11.0', '1.12.0', '1.13.2', LATEST];
 
 /**
- * Events that can restore a config from before a manual key rotation. The Secrets would be lost through no fault of
- * Ichor's.
+ * Events that can restore an older config. They are never combined with a user's manual key rotation, because Secrets
+ * would become unreadable through no fault of Ichor's.
  */
 const SETS_BACK: readonly Happening['what'][] = ['restore', 'replace', 'join', 'state-full'];
 
@@ -25,7 +25,8 @@ export function withMaintenance(scenario: Scenario): Scenario {
   // A node on the latest version is upgraded to the same version, as when its extensions change.
   const to = TALOS_VERSIONS[TALOS_VERSIONS.indexOf(talosVersion) + 1] ?? LATEST;
   const upgrade: Happening = { at, what: 'upgrade', machine, to };
-  // The checks after a rotation would mistake a manual key rotation for a reverted config.
+  // Whether to allow a manual key rotation. Not if events follow the run, because the checks for those events would
+  // mistake it for a reverted config.
   const mayRotateKey =
     shape !== 'legacy' && afterwards.length === 0 && !happenings.some(({ what }) => SETS_BACK.includes(what));
   const slow: Happening = mayRotateKey ? { at: Math.round(at / 2), what: 'rotate-key' } : upgrade;

@@ -2,7 +2,10 @@ import { createRandom } from '../../internal/simulator/index.ts';
 import type { Scenario } from './harness/index.ts';
 import { KUBE_VIEWS, TALOS_VIEWS, type ViewFault } from './ports/index.ts';
 
-/** The reads to fail. Failing only one kind shows whether Ichor mistakes a failure for an answer. '' matches all. */
+/**
+ * The Talos reads that a fault can be limited to; '' matches all. Failing only one kind of read shows whether Ichor
+ * mistakes a failure for an answer.
+ */
 const TALOS_CALLS = ['', '', '', 'bootId', 'active', 'persistent', 'services', 'containers', 'get', 'list', 'etcd'];
 const KUBE_CALLS = ['', '', '', '', 'nodes', 'leases', 'pods', 'configmaps', 'readyz', 'apps'];
 

@@ -9,7 +9,7 @@ export function failuresOf(scenario: Scenario, result: RunResult): string[] {
   const { end, operation, helped, overBudget } = result;
   if (end === 'broken') return failures;
   for (const fault of unfired(scenario, result)) failures.push(`the planned fault ${fault} never happened`);
-  // Only a test that is written by hand expects a block. The search never does.
+  // Only explicitly written test scenarios expect the operation to end blocked. Random scenarios never do.
   const expectsBlock = scenario.expect === 'blocked';
   const isBlockAllowed = expectsBlock || scenario.operator === 'none';
   if (end === 'blocked' ? !isBlockAllowed : end === 'stuck' || expectsBlock) {

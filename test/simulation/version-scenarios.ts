@@ -3,12 +3,12 @@ import type { Scenario } from './harness/index.ts';
 import { rotationSwarm } from './rotation-scenarios.ts';
 import { swarm } from './scenarios.ts';
 
-/** The simulator's Talos 1.15 that restarts etcd for a change of its CAs, and the one that does not. */
+/** Two simulated versions of Talos 1.15: one restarts etcd when the etcd CAs change, and the other does not. */
 export const NEXT_TALOS = { restarting: '1.15.0', quiet: '1.15.0-beta.1' } as const;
 
 /**
- * A scenario of the CA or the combined swarm on Talos 1.15, with the etcd CA among its targets. Clusters that were
- * upgraded keep their older configs.
+ * A random scenario on Talos 1.15 that rotates the etcd CA, possibly with other secrets. Some use an older config
+ * format, as an upgraded cluster would.
  */
 export function nextTalosSwarm(seed: number): Scenario {
   const random = createRandom(seed, 'swarm/talos-1.15');

@@ -5,7 +5,7 @@ import { createFleetCluster, type FleetCluster } from './ports/index.ts';
 
 const NOTHING = { kind: 'done', reason: 'Completed', message: '' } as const;
 
-/** Reconciles once, and returns the nodes that were read, the time and the decision. */
+/** Reconciles once, and returns the time, the nodes that were read, and what the engine chose to do next. */
 async function look(cluster: FleetCluster) {
   for (const calls of cluster.reads.values()) calls.clear();
   const at = cluster.now();
@@ -35,7 +35,7 @@ describe('a rotation', () => {
     expect(alone.length).toBeGreaterThan(100);
     expect(alone.filter(({ read: [name = ''], decision }) => !decision.message.includes(name))).toEqual([]);
     for (const [index, { read }] of looks.entries()) {
-      // A reconcile reads a single node only if the previous decision was waiting for that node.
+      // If a reconcile reads only one node, it must be the node that the previous reconcile was waiting for.
       if (read.length === 1) expect(watchedFor(looks[index - 1]?.decision ?? NOTHING)).toEqual(read);
     }
     let whole = 0;

@@ -10,8 +10,8 @@ const TRANSITIONS = 'internal/simulator/transitions.ts';
 const KUBERNETES = 'internal/simulator/kubernetes.ts';
 
 /**
- * The errors for a recording of all four CAs on one control plane and a worker. With some of them the engine gets
- * stuck, and with the others it finishes.
+ * Deliberate bugs that must show up when a recorded rotation (all four CAs, one control plane and a worker) is
+ * replayed. With some of them the engine gets stuck, and with the others it finishes.
  */
 export const WRONG_WORLDS: readonly WrongWorld[] = [
   {
@@ -93,8 +93,8 @@ export const WRONG_WORLDS: readonly WrongWorld[] = [
         'map.requestheader = union(map.requestheader, requestheader);',
         'map.requestheader = [...requestheader];',
       ),
-      // Publish often, so that the CA is gone before Ichor reads the ConfigMap. This alone does not affect a correct
-      // run.
+      // Make API servers rewrite the authentication ConfigMap often, so that the old CA is gone from it before Ichor
+      // reads it. This edit alone does not affect a correct run.
       edit('internal/simulator/ticks.ts', 'PUBLISH_TICK_MS = 60_000', 'PUBLISH_TICK_MS = 4_000'),
     ],
     shows: /recorded reset-authentication in Finalizing, replayed/,

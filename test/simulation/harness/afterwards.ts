@@ -27,7 +27,7 @@ export interface Finished {
 
 /** How long a node that has returned needs to reach a steady state. */
 const SETTLE_MS = 120_000;
-/** How long the next operation is observed. It may have to wait for Nodes first. */
+/** How long a follow-up operation gets to start before it counts as refused. It may have to wait for Nodes first. */
 const PATIENCE_MS = 180_000;
 const LOOK_MS = 15_000;
 
@@ -85,12 +85,13 @@ function wentBack({ world, store, scenario }: Finished): SimMachine[] {
       apiServerPort,
       virtualIp: scenario.virtualIp,
     });
-    // Ignore nodes that joined, which have another node's hostname, and comments that a user added.
+    // Compare the config without the comment that a user may have added. Skip nodes that joined during the run, because
+    // their configs have another node's hostname.
     return !name.startsWith('joined') && config.replace('# somebody was here\n', '') !== wanted;
   });
 }
 
-/** Why the next operation does not start, or undefined if it would write its record. This changes nothing. */
+/** Why a follow-up rotation would not start, or undefined if it would. The cluster is only read. */
 async function beginNext({ world, store, scenario, faults }: Finished): Promise<string | undefined> {
   const { clock } = world;
   const operation = store.create('next', { caRotation: { targets: [...scenario.targets] } });

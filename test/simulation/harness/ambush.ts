@@ -20,7 +20,10 @@ export interface Ambush {
   readonly next?: Ambush;
 }
 
-/** Returns a hook that injects the ambush's events through `spring`, before the first mutating call after its step. */
+/**
+ * Returns a hook that runs before each mutating call. Once the rotation has passed the step that `ambush` names, the
+ * hook passes the ambush's events to `spring`, which injects them.
+ */
 export function aimAt(ambush: Ambush, store: SimStore, spring: (happenings: readonly Happening[]) => void): Aim {
   const { after, skip, kills, happenings } = ambush;
   let next: Aim | undefined;

@@ -28,7 +28,7 @@ const PERMANENT: readonly Happening['what'][] = [
   'swap-record',
 ];
 
-/** A fault that lasts longer does not heal within the run. */
+/** The longest fault that counts as temporary. A longer one does not end within the run. */
 const HEALS_WITHIN_MS = 3_600_000;
 
 /** The events that take a node down, and how long the node may stay down after each ends. */
@@ -76,8 +76,8 @@ export function createBudget(): Budget {
       if (uid !== latest.metadata.uid) exceeded = 'the operation is replaced';
       if (latest.spec.excludeNodes?.length) exceeded = 'a node is left behind';
       if (world.machines().some(({ isUp, isStateFull }) => isStateFull && !isUp)) exceeded = 'a boot loses a config';
-      // Two nodes down during an injected outage exceed the budget. If Ichor took the second one down, `disruptionSafe`
-      // has already checked that call.
+      // Two nodes down during an injected outage are more than Ichor must tolerate. This hides no bug: if Ichor took
+      // the second node down, the `disruptionSafe` check has already judged that call.
       const isOutage = world.clock.monotonic() <= outageUntil;
       if (isOutage && world.machines().filter((each) => isDown(world, each)).length > 1)
         exceeded = 'two nodes are down';

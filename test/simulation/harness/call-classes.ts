@@ -16,8 +16,8 @@ export interface CallClass {
 export type Aim = (call: CallClass) => Outcome | undefined;
 
 /**
- * Consults `aim` before every call, and adds its faults to `planned`, which the fault plan reads. The faults that fired
- * therefore form an ordinary scenario that reproduces the run.
+ * Lets `aim` choose a fault before every call, and adds each chosen fault to the run's `planned` faults. That list can
+ * then reproduce the run without `aim`.
  */
 export function aimFaults(store: SimStore, faults: FaultPlan, planned: Fault[], aim: Aim): void {
   let statusWrite = '';
@@ -50,7 +50,7 @@ function withoutObjectName(call: string): string {
   return call.replace(/\/namespaces\/[^/]+\//, '/namespaces/*/').replace(/(\/\*\/[^/]+)\/[^/]+/, '$1/*');
 }
 
-/** Status fields that only report progress. No decision depends on them. */
+/** Status fields that only report progress, and never affect what Ichor does next. */
 const REPORTS: readonly string[] = ['nodes', 'history', 'lastProgressAt'];
 
 function changedFields(before: OperationStatus, after: OperationStatus): string[] {

@@ -23,17 +23,17 @@ export interface Circumstances {
   readonly etcdBundle?: BundleText;
   /** The store contains another cluster's rotation record, until a user removes it after this time. */
   readonly foreignRecordMs?: number;
-  /** The store rejects a record that is larger than this. */
+  /** The size of the largest rotation record that the store accepts. */
   readonly recordLimitBytes?: number;
   /**
-   * The CA generations that the cluster is rotated through before the run, starting from its creation. The run itself
-   * rotates from generation 0 to 1, so with `[1]` it returns to the cluster's original CAs.
+   * Rotations before the run, as the numbers of the pre-generated CA sets that the cluster has had since its creation.
+   * The run itself rotates from set 0 to set 1, so with `[1]` it returns to the cluster's original CAs.
    */
   readonly earlier?: readonly number[];
 }
 
 const YEAR_MS = 365 * 86_400_000;
-/** The old CAs, the new CAs, and two generations of unrelated ones. */
+/** How many sets of CAs to pre-generate: the old set, the new set, and two unrelated ones. */
 const GENERATIONS = 4;
 
 /** The mint (pre-generated secrets) for a scenario: the usual one, unless it needs other dates or more CAs. */
@@ -48,7 +48,7 @@ export async function mintFor(scenario: Scenario, usual: Mint): Promise<Mint> {
   return mint;
 }
 
-/** A cache of derived mints, which is released together with the usual mint. */
+/** Caches the variants of each `Mint` (pre-generated secrets) that have other dates or more CAs. */
 const mints = new WeakMap<Mint, Map<string, Mint>>();
 
 function createUnusualMint({ date, expiry, earlier = [], targets }: Scenario): Promise<Mint> {
@@ -71,7 +71,7 @@ export async function prepare(world: World<Mint>, store: SimStore, scenario: Sce
   if (recordLimitBytes !== undefined) store.recordLimitBytes = recordLimitBytes;
 }
 
-/** The time limit for an earlier rotation. If that is still unfinished, the run that follows fails. */
+/** The time limit for a rotation that prepares the cluster for a run. If it is exceeded, that run fails. */
 const PATIENCE_MS = 1_800_000;
 
 async function rotateTo(world: World<Mint>, store: SimStore, scenario: Scenario, generation: number): Promise<void> {

@@ -29,8 +29,8 @@ const REMEDY_MS = 420_000;
 const FROZEN_MS = 60_000;
 
 /**
- * The time at which the last injected event ends. If the scenario names an operator, a fault that outlasts the run
- * counts only until its start, so that the operator does not wait for it.
+ * The time at which the last injected event ends. If the scenario has a simulated operator, the start time is used for
+ * a fault that outlasts the run, so that the operator does not wait for its end.
  */
 function lastHappening({ happenings = [], operator }: Scenario): number {
   const until = (each: Happening): number => each.at + ('forMs' in each ? (each.forMs ?? 0) : 0);
@@ -104,7 +104,7 @@ export async function follow(input: Following): Promise<Pick<RunResult, 'end' | 
       continue;
     }
     world.trace(`${process.name} ${process.isSuperseded ? 'overtaken' : 'died'}`);
-    // While faults go on, any number of processes may die.
+    // Give up after 200 restarts, but only past the deadline: injected faults may kill any number of processes.
     if (restarts > 200 && world.clock.monotonic() > endsAt) return { end: 'stuck', looks, restarts, helped: helped() };
     const { awayMs = RESTART_MS } = input.scenario;
     await world.clock.run(world.clock.sleep(awayMs));

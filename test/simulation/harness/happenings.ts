@@ -70,7 +70,10 @@ export type Happening = { readonly at: number } & (
   | { readonly what: 'damage'; readonly to: 'gone' | 'cut' | 'foreign' | 'bundle'; readonly forMs: number }
 );
 
-/** The events that bring back older secrets. After the rotation is done, `afterwards.ts` covers them instead. */
+/**
+ * The events that can bring back older secrets. They are skipped once the rotation is done, because `afterwards.ts`
+ * tests that case.
+ */
 const SETS_BACK: readonly Happening['what'][] = ['restore', 'replace', 'join', 'revert'];
 
 /** Schedules the events on the simulated clock. */
@@ -96,11 +99,11 @@ export function schedule(
 
 function isDone(store: SimStore, operation: string): boolean {
   const stage = store.operations.get(operation)?.status.stage;
-  // An operation that was deleted too late to abort is removed with its last effect.
+  // If the operation is gone, check the audit log: one that was deleted too late to abort disappears on completion.
   return stage === undefined ? store.audit.at(-1)?.effect === 'complete' : stage === 'Done';
 }
 
-/** A member that somebody has added and that never starts. */
+/** An etcd learner that somebody has added and that never starts. */
 const NEWCOMER = { id: 'ffffffffffffffff', name: 'newcomer', address: undefined, learner: true };
 
 function happen(world: World<Mint>, store: SimStore, operation: string, happening: Happening): void {

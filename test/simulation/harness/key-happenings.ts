@@ -10,19 +10,22 @@ export type KeyHappening =
   | { readonly what: 'revert'; readonly machine: string; readonly steps: number; readonly writes?: boolean }
   /** Talos cannot write the API server's key files, so a restart loads the previous keys. */
   | { readonly what: 'stale-key-files'; readonly machine: string; readonly forMs: number }
-  /** The first rewrite misses a Secret and reports no failure, as in a namespace that was deleted by force. */
+  /** Ichor's first re-encryption of the Secrets silently misses one, as in a namespace that was deleted by force. */
   | { readonly what: 'missed-secret' }
-  /** Replication from another cluster puts a Secret into etcd under the first key. */
+  /** Replication from another cluster puts a Secret into etcd that is encrypted with the pre-rotation key. */
   | { readonly what: 'replicated-secret' };
 
 const POLL_MS = 50;
 
 const histories = new WeakMap<SimMachine, string[]>();
 
-/** The simulated clusters in which the first rewrite must miss a Secret. */
+/** The simulated clusters in which Ichor's first re-encryption of the Secrets must miss one. */
 const missing = new WeakSet<World>();
 
-/** Records each node's configs for a later revert, and adds the missed Secret. Called after every event and reconcile. */
+/**
+ * Records each node's configs for `revert` events, and carries out a pending `missed-secret` event. Called after every
+ * event and reconcile.
+ */
 export function watchKeys(world: World, operation: TalosOperation | undefined): void {
   for (const machine of world.machines()) {
     const history = histories.get(machine) ?? [];

@@ -7,8 +7,8 @@ import type { World } from '../../../internal/simulator/world.ts';
 const NEW_KEY: StorageKey = { provider: 'secretbox', name: 'key3', secret: Buffer.alloc(32, 4).toString('base64') };
 const LOOK_MS = 3_000;
 /**
- * ApplyConfiguration has no compare-and-set, so a late apply by Ichor can undo a user's edit. A step therefore counts
- * only after it has lasted longer than any call can.
+ * How long each step of the user's key rotation must stay in place before the next. It exceeds the delay of any call,
+ * because ApplyConfiguration has no compare-and-set, so a late apply by Ichor can undo the user's edit.
  */
 const SOAK_MS = 60_000;
 
@@ -40,7 +40,7 @@ export function withoutKeyRotation(world: World, config: string): string {
   return theirs === undefined ? config : config.replace(textOf(theirs), textOf([bornKey(world)]));
 }
 
-/** A saved config with the keys that the person has given the control planes so far. */
+/** Updates an older config with the encryption keys that the user's manual key rotation has applied so far. */
 export function withKeyRotation(world: World, config: string): string {
   const peer = world.planes().find((each) => each.isUp && each.config.includes(NEW_KEY.secret));
   return peer === undefined ? config : config.replace(textOf([bornKey(world)]), textOf(storageKeysOf(peer.config)));

@@ -61,7 +61,7 @@ function setPaused(store: SimStore, operation: string, paused: boolean): void {
 }
 
 function damage(world: World<Mint>, store: SimStore, { to, forMs }: Extract<Happening, { what: 'damage' }>): void {
-  // Skip overlapping damage, because undoing the second event would bring back the damage of the first.
+  // Skip this event if the store is already damaged. Undoing it later would bring the earlier damage back.
   if (store.isDamaged) return;
   const { record, document } = store;
   if (to === 'bundle') {

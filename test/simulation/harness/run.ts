@@ -82,7 +82,7 @@ export interface Moment extends Scene {
 
 /** A check that may read the scenario. */
 export interface Checker extends Check<Moment> {
-  /** It applies only within the fault budget. */
+  /** Whether the check stops once the run has had more faults than Ichor must tolerate (see `Budget`). */
   readonly needsBudget?: boolean;
 }
 
@@ -100,9 +100,9 @@ export interface RunResult {
   readonly restarts: number;
   /** The remedies that the operator followed; undefined if the operation needed none. */
   readonly helped: string | undefined;
-  /** Why the run was over the fault budget, if it was. */
+  /** Why the run had more faults than Ichor must tolerate (see `Budget`), if it did. */
   readonly overBudget: string | undefined;
-  /** Virtual milliseconds. */
+  /** How long the run took, in virtual milliseconds. */
   readonly took: number;
   readonly hash: string;
   readonly world: World<Mint>;
@@ -155,7 +155,7 @@ export async function run(scenario: Scenario, options: RunOptions): Promise<RunR
   watchKeys(world, store.operations.get(NAME));
   let seen = 0;
   world.clock.onEvent = () => {
-    // Every relevant change adds a line to the trace, so nothing has changed if there is no new line.
+    // Skip the checks if the trace has no new line, because every relevant change adds one.
     if (world.lines.length === seen) return;
     watchKeys(world, store.operations.get(NAME));
     watch.look();

@@ -37,7 +37,7 @@ export function createWatch(
     }
   }
 
-  /** Shows the state just before a call to the checkers that have this hook. The others do not need it. */
+  /** Runs `check` on each checker that implements `hook`, so that it sees the state just before Ichor's call. */
   function beforeCall(hook: 'sends' | 'wrote'): void {
     ask((checker, moment) => checker[hook] && checker.check?.(moment));
   }

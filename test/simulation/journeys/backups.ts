@@ -59,7 +59,7 @@ export function createBackups({ world }: Witness, terminal: Terminal, home: stri
       return name === undefined ? undefined : decrypt(name);
     },
 
-    /** Checks that every listed backup can be decrypted. The store may be out of date. */
+    /** Checks that every backup that Ichor lists can be decrypted. This must work even if the store is out of date. */
     async openListed(): Promise<void> {
       for (const name of await listed()) await open(name);
     },

@@ -12,7 +12,7 @@ const MOST_REPEATS = 3;
 const CIRCLES = 'the advice goes in circles';
 /** Matches a next step that has no command of its own and offers two numbered choices. */
 const CHOICE = /^Next: (?!.*Run: ).*\n\s*1\. .*\n\s*2\. /m;
-/** How long the user watches an operation that makes no progress: at first, the second time, and after that. */
+/** How long the user watches a stalled operation before interrupting it, at the first, second and third stall. */
 const PATIENCE_MS = [180_000, 420_000, 900_000];
 
 type Explanation = Pick<OperationStatus, 'stage' | 'reason' | 'remedies' | 'message'> & { readonly state: string };
@@ -179,7 +179,7 @@ function complaintIn(code: number, output: string): string {
   return /^(Check failed|error): .*/m.exec(output)?.[0] ?? `exit code ${code}`;
 }
 
-/** Whether the first remedy says to check the store. If so, `cluster status` gives the next step. */
+/** Whether the first remedy of a blocked operation says to check the store. The user then runs `cluster status`. */
 function blamesStore({ remedies }: Explanation): boolean {
   return remedies?.[0]?.description.startsWith('Check the store first') === true;
 }

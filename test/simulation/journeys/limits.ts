@@ -3,7 +3,7 @@ import type { Journey } from './journey.ts';
 
 /** Journeys that fail, with the check that they fail. Move one to `FOUND` when the product is fixed. */
 export const LIMITS: Readonly<Record<string, { readonly check: string; readonly journey: Journey }>> = {
-  // The status reports the API server, but neither the store nor a node has the key that it needs.
+  // Fails because the API server needs a key that neither the store nor a node has. The status reports that server.
   'the only control plane is reverted to an old encryption key when the cluster is imported': {
     check: 'ends-clean',
     journey: {
@@ -15,7 +15,7 @@ export const LIMITS: Readonly<Record<string, { readonly check: string; readonly 
       isReckless: true,
     },
   },
-  // The snapshot is from before the leak, so neither the cluster nor a store has a record of it.
+  // Fails because the snapshot predates the leak, so neither the cluster nor a store knows that secrets have leaked.
   'etcd is restored from before a leak, and the store is lost without an export': {
     check: 'ends-clean',
     journey: {
@@ -34,7 +34,8 @@ export const LIMITS: Readonly<Record<string, { readonly check: string; readonly 
       isFrugal: false,
     },
   },
-  // The export has no record of the other store's rotation, so an import that reads the nodes refuses it.
+  // Fails because the second store's export lacks the first store's rotation record, so an import that compares the
+  // export with the nodes refuses it.
   'a second store is imported in mid-rotation and exported': {
     check: 'backups-open',
     journey: {
@@ -57,7 +58,7 @@ export const LIMITS: Readonly<Record<string, { readonly check: string; readonly 
       isFrugal: true,
     },
   },
-  // The record has the key, but no operation can resume it while the API server is not ready.
+  // Fails although the rotation record has the needed key: no operation can resume while the API server is not ready.
   'the only control plane is reverted to an old encryption key, and the bundle Secret is from mid-rotation': {
     check: 'ends-clean',
     journey: {

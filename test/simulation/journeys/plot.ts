@@ -49,7 +49,9 @@ const INCIDENTS: Record<'rotate' | 'leak', Record<'stopped' | 'finished', Weight
   },
 };
 
-/** For each kind of step, the weights of the next step. They favor the steps that its change affects most. */
+/**
+ * For each kind of step, the relative probabilities of the next step. Steps that the first affects most are favored.
+ */
 const REACTIONS: Partial<Record<Kind, Weights>> = {
   abort: { repeat: 10, rotate: 1, 'lose-store': 1 },
   'lose-store': { repeat: 8, 'config-apply': 1 },

@@ -5,7 +5,7 @@ import type { Journey } from './journey.ts';
 import { shrink } from './shrink.ts';
 import { reportOf, travel } from './travel.ts';
 
-/** `npm run search -- --type journeys`. See `docs/development/fault-search.md`. */
+/** The options of `npm run search -- --type journeys`. See `docs/development/fault-search.md`. */
 const { values } = parseArgs({
   options: {
     type: { type: 'string', default: 'journeys' },

@@ -11,7 +11,7 @@ import { currentConfig } from './new-config.ts';
 import { createTerminal } from './terminal.ts';
 import { Violation, type Witness } from './witness.ts';
 
-/** The words with which Ichor warns that the secrets of the running response may have leaked as well. */
+/** Matches Ichor's warning that the new secrets of an unfinished leak response may have leaked too. */
 const LEAKED_AGAIN = /leaked again/i;
 
 /** Runs a journey's steps, then follows Ichor's advice. Returns the final state, or throws if a check fails. */
@@ -52,7 +52,7 @@ export async function takeSteps(
   let last: string | undefined;
   /** The command line of a leak response that has not changed a node yet. The user repeats it until it does. */
   let unanswered: string | undefined;
-  /** Ichor treated the last leak response as a retry, and printed what to do after a second leak. */
+  /** Whether Ichor treated the last leak response as a retry, and printed what to do after a second leak. */
   let isWarned = false;
   let exported: string | undefined;
 
@@ -75,14 +75,14 @@ export async function takeSteps(
   }
 
   async function rotate(line: string, { stop, triesFirst }: Rotation, repeats = false): Promise<Result> {
-    // Resuming has no dry run.
+    // Do a dry run first if the step asks for one, unless the command resumes a rotation, which has no dry run.
     if (triesFirst && !(await isUnderWay())) await terminal.run(`${line} --dry-run`);
     const applies = witness.applies();
     const result = await desk.own(line, { stop, repeats });
     last = line;
     wasRefused ||= isRefusal(result);
     isWarned ||= LEAKED_AGAIN.test(result.output);
-    // If this operation is still refused, any applied configs came from another operation that runs before it.
+    // Whether this rotation applied a config. If it is still refused, any applies came from an earlier operation.
     const hasApplied = witness.applies() > applies && !result.output.includes('in Pending, SourceRefused');
     const isAnswered = hasStarted(result) && (result.code === 0 || hasApplied);
     if (line === unanswered && isAnswered) unanswered = undefined;

@@ -69,7 +69,8 @@ export async function createTerminal(witness: Witness, home: string, kind: Journ
         connections: witness.connect(),
         interrupted,
       });
-      // Do not slow down polling for a repair that holds a Lease, or it would renew the Lease too late and lose it.
+      // The simulated clock slows the polling of an idle command. Exempt a `config apply` that holds a Lease, or it
+      // would renew the Lease too late and lose it.
       const holdsLease = remote !== undefined && command.name === 'config apply';
       const own = { clock: time.forUser(() => (holdsLease || witness.calls() > calls ? 0 : clock.now() - changedAt)) };
       const line = [...args, ...unattended(command, args, stop !== 'hand-off'), ...store().optionsFor(command, args)];

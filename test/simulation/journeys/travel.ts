@@ -13,7 +13,7 @@ export interface Outcome {
   readonly violation?: Violation | undefined;
   /** Where each target's final secret came from: the initial bundle, a bundle that the user supplied, or Ichor. */
   readonly ending?: string;
-  /** Set if Ichor's last advice was a decision that only the user can make. */
+  /** What Ichor's last advice leaves to the user, if anything: choosing between two options, or restoring etcd. */
   readonly decision?: Ending['decision'];
   /** Whether one of the user's rotations was refused. */
   readonly wasRefused?: boolean;

@@ -17,7 +17,7 @@ const ETCD: Shape = {
   disturbedAtOnce: 1,
 };
 
-/** The shape of a rotation of only the etcd CA, with the given overrides. */
+/** The model's cluster and rotation parameters for a rotation of only the etcd CA, with the given overrides. */
 export function shapeOf(change: Partial<Shape> = {}): Shape {
   return { ...ETCD, ...change };
 }

@@ -16,18 +16,18 @@ import {
   TOLD,
 } from './state.ts';
 
-/** A decision that Ichor may take in a state. A state has several if the choice depends on something not modelled. */
+/** An action that Ichor may choose in a model state. There are several if the choice depends on unmodelled details. */
 export interface Decision {
   readonly doing: State['doing'];
   readonly target: number;
-  /** Whether the decision results from a failed probe. */
+  /** Whether Ichor chose this action because a probe failed. */
   readonly isFault?: boolean;
 }
 
 /**
- * The possible decisions, in the order of the product's `decide`: whether the operation is over, whether a call is in
- * flight, whether Ichor is rebooting a node, and then the steps of the stage. Timers, such as the five minutes before a
- * reboot is retried or a settle time, may expire at any moment in the model.
+ * The actions that Ichor may choose next. Like the product's `decide`, it considers in order: a finished operation, a
+ * call in flight, a reboot in progress, and the steps of the stage. Timers, such as the five minutes before a reboot is
+ * retried or a settle time, may expire at any moment in the model.
  */
 export function decisions(state: State, model: Model): readonly Decision[] {
   if (state.stage === STAGE.Done) return state.released ? [] : [decide(DOING.complete)];
@@ -59,7 +59,8 @@ function rebooting(state: State, { rules }: Model): readonly Decision[] {
   const isReady = hasFiles && isWhole(state);
   if (state.markerHere) return rules.retry && (isReady || !rules.gateBeforeRetry) ? [decide(DOING.retry, marker)] : [];
   if (stagesBehind(state, machine) > 0) return rules.rearm ? [decide(DOING.back, marker)] : [];
-  // Ignore nodes that are two stages behind, because they get their config only after this reboot is finished.
+  // The reboot is finished when the cluster is healthy. Ignore nodes that are two stages behind, because they get their
+  // config only afterwards.
   const isBack = hasFiles && isWhole(state, (each) => stagesBehind(state, each) > 1);
   return isBack || !rules.gateAfterReboot ? [decide(DOING.back, marker)] : [];
 }
@@ -161,7 +162,8 @@ function leave(state: State, { rules }: Model): readonly Decision[] {
   if (rules.stageProved && !isWhole(state)) return [];
   const leftover = state.machines.findIndex(({ cordon }) => cordon !== CORDON.open);
   if (state.stage === STAGE.Finalizing && leftover >= 0 && rules.uncordon) return [decide(DOING.leftover, leftover)];
-  // A late cordon has always landed by the end, because a reboot and the later stages take longer than its delay.
+  // Do not leave Finalizing while a delayed cordon request is in flight. In reality it has always arrived by then,
+  // because a reboot and the later stages take longer than its delay.
   const isOver = state.stage !== STAGE.Finalizing || state.machines.every(({ late }) => late !== LATE.cordon);
   return isOver ? [decide(DOING.enter)] : [];
 }

@@ -15,7 +15,7 @@ export interface Explored {
   readonly steps: number;
   /** The greatest distance of any state from the initial state. */
   readonly depth: number;
-  /** The number of states in which the rotation has finished and been released. */
+  /** The number of states in which the rotation has finished and its finalizer is removed. */
   readonly done: number;
   /** The number of states in which the rotation waits for a user to fix a node that was restored from an old disk. */
   readonly blocked: number;

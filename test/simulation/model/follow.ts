@@ -9,9 +9,9 @@ import type { Step } from './step.ts';
 import { describe } from './story.ts';
 
 /**
- * Checks a simulated run of the real engine against the model. Every audited effect and every observed change must be a
- * step that the model allows, in that order. Hidden state, such as a call in flight or the engine's progress, is
- * tracked as a set of possible model states.
+ * Checks a simulated run of the real engine against the model. Every action in the audit log and every observed change
+ * must be a step that the model allows, in that order. Hidden state, such as a call in flight or the engine's progress,
+ * is tracked as a set of possible model states.
  */
 export function followedBy(scenario: Scenario): () => Checker {
   return () => createFollower(scenario);
@@ -70,7 +70,7 @@ interface Effect {
   readonly machine: number;
 }
 
-/** Effects that the model knows: those on control planes, and those on the store. */
+/** The audit log actions that the model covers: those that change a control plane or the store. */
 const KNOWN = new Set([
   'write-record',
   'enter-stage',
@@ -115,13 +115,16 @@ interface Next {
   readonly mayFail: (step: Step) => boolean;
 }
 
-/** The longest path to search: a reconcile, its marker, its effect, its last write, and the events before it. */
+/**
+ * The most model steps to search between two observations of the cluster. It covers one reconcile (choose an action,
+ * record it, perform it, write the result) and the cluster events before it.
+ */
 const LONGEST = 12;
 
-/** How many steps to search beyond the shortest path, to allow for steps that cannot be observed. */
+/** How many more model steps to search after the first state that matches the cluster, as some steps are invisible. */
 const BEYOND = 2;
 
-/** The model states that are consistent with this observation. Empty if the model allows no path to it. */
+/** The model states that are reachable from `from` and match the next observation of the cluster. Empty if none is. */
 function follow(next: Next, from: readonly State[]): readonly State[] {
   const known = new Set<string>();
   const found: State[] = [];
@@ -141,7 +144,7 @@ function follow(next: Next, from: readonly State[]): readonly State[] {
 
 interface At {
   readonly state: State;
-  /** How many of the audited effects have been matched. */
+  /** How many of the audit log's actions have been matched to model steps. */
   readonly done: number;
 }
 
@@ -156,7 +159,8 @@ function isFresh(known: Set<string>, { state, done }: At): boolean {
 }
 
 /**
- * Uncordoning a schedulable Node only removes Ichor's annotation. The model has no annotations, so skip that effect.
+ * Skips the next audit log action if it uncordons a Node that is already schedulable. That only removes Ichor's
+ * annotation, and the model has no annotations.
  */
 function pastNote({ effects }: Next, { state, done }: At): At[] {
   const next = effects[done];

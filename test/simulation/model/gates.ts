@@ -40,8 +40,8 @@ export function isWhole({ machines }: State, leftOut?: (machine: Machine) => boo
 }
 
 /**
- * Whether every node has loaded the certificates of the current stage. A node that returned to an earlier stage is
- * exempt unless `isBehindAsked` is set, because the next pass updates it.
+ * Whether every node has loaded the certificates of the current stage. A node with an earlier stage's config is exempt
+ * unless `isBehindAsked` is set, because Ichor will apply the current config to it later.
  */
 export function isLoaded(state: State, options: { readonly isBehindAsked: boolean }): boolean {
   const wanted = configOf(state.stage);

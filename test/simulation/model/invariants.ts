@@ -82,7 +82,10 @@ function callsNoted({ machines }: State): string | undefined {
   return unknown ? 'S12 quiescence: a call is under way that nobody has a note of' : undefined;
 }
 
-/** The conditions for each decision. They are checked against the true state, not against what Ichor observed. */
+/**
+ * The precondition that Ichor's newly chosen action violates, or undefined. Preconditions are checked against the true
+ * state, not against what Ichor observed.
+ */
 function decidedWell(from: State, { doing, target, step }: State): string | undefined {
   if (from.doing !== DOING.nothing || step !== STEP.decided) return undefined;
   switch (doing) {

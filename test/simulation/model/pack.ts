@@ -5,7 +5,7 @@ export function wordsOf(controlPlanes: number): number {
   return 1 + controlPlanes;
 }
 
-/** Packs a state into the words at `offset`: one for store, program and faults, one for each machine. */
+/** Packs a state into 32-bit words at `offset`: one for the store, Ichor's action and the faults, then one per node. */
 export function pack(state: State, words: Uint32Array, offset: number): void {
   words[offset] =
     state.stage |

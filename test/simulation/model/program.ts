@@ -20,7 +20,7 @@ import {
 } from './state.ts';
 import { lessCalls, type Step } from './step.ts';
 
-/** The names of effects in the product's audit trail. Actions that are not listed only write the status. */
+/** The name of each modelled action in the product's audit log. Actions that are not listed only write the status. */
 const EFFECTS: Readonly<Partial<Record<State['doing'], string>>> = {
   [DOING.apply]: 'apply-config',
   [DOING.cordon]: 'cordon',
@@ -37,7 +37,10 @@ const EFFECTS: Readonly<Partial<Record<State['doing'], string>>> = {
   [DOING.complete]: 'complete',
 };
 
-/** Ichor's possible next steps, including their failures: observe, write a marker, act, and record the result. */
+/**
+ * Ichor's possible next steps, including their failures: choose an action, record it in the status, perform it, and
+ * record the result.
+ */
 export function programSteps(state: State, model: Model): Step[] {
   if (state.doing === DOING.nothing) return looks(state, model);
   const dies = outcome(state, 'dies', { ...state, ...IDLE }, true);
@@ -102,7 +105,10 @@ function mark(state: State, { rules }: Model): State | undefined {
   }
 }
 
-/** The effect: a call to a machine, a request to Kubernetes, a change of the store, or only the write that follows. */
+/**
+ * The steps that perform Ichor's chosen action: a call to a node, a request to Kubernetes or a change to the store.
+ * Some actions need none of these, and only write the status afterwards.
+ */
 function acts(state: State, model: Model): Step[] {
   const { doing, target, stage } = state;
   switch (doing) {
@@ -190,7 +196,7 @@ function stored(state: State, change: Partial<State>): Step[] {
   return [outcome(state, 'stored', { ...done, ...change }), outcome(state, 'not stored', idle, true)];
 }
 
-/** The status write that follows an effect. It is lost if Ichor crashes first. */
+/** The state after Ichor writes an action's result to the status. That write is lost if Ichor crashes first. */
 function after(state: State, model: Model): State {
   const { target, doing, step } = state;
   const idle: State = { ...state, ...IDLE };
@@ -202,7 +208,8 @@ function after(state: State, model: Model): State {
     case DOING.reboot:
     case DOING.retry: {
       const unnoted = withMachine(idle, target, { note: NOTE.none });
-      // If a repeated reboot request is refused, the node may still have accepted the earlier one.
+      // Only the refusal of a first reboot request clears the pending reboot. If a repeated request is refused, the
+      // node may still have accepted the first.
       const isOver = doing === DOING.reboot || !model.rules.repetitionKeepsMarker;
       if (step === STEP.refused) return isOver ? { ...unnoted, ...gone } : unnoted;
       return model.rules.markerFirst ? unnoted : { ...unnoted, marker: target, markerHere: state.sameBoot };
@@ -220,7 +227,7 @@ function after(state: State, model: Model): State {
   }
 }
 
-/** Enters a stage, and clears the per-node records, which apply only to the previous config. */
+/** Enters a stage. If the stage has a new config, every node is reset to not having received it. */
 function entered(state: State, stage: State['stage']): State {
   if (configOf(stage) === configOf(state.stage)) return { ...state, stage };
   return { ...state, stage, machines: state.machines.map((machine) => ({ ...machine, told: TOLD.not })) };

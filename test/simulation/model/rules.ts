@@ -23,25 +23,25 @@ export interface Rules {
   readonly gateBeforeReboot: boolean;
   /** The cluster is healthy before Ichor repeats a reboot request. */
   readonly gateBeforeRetry: boolean;
-  /** The reboot marker (the node and its boot ID) is written to the status before the reboot is sent. */
+  /** The node and its boot ID are written to the status before the reboot request is sent. */
   readonly markerFirst: boolean;
   /** A call is recorded in the status before it is sent. */
   readonly noteFirst: boolean;
   /** The boot ID is read again just before a call is sent. */
   readonly bootCheckedAtCall: boolean;
-  /** While the reboot marker names a node, Ichor does nothing else. */
+  /** While the status records a pending reboot, Ichor does nothing else. */
   readonly oneAtATime: boolean;
   /** After a lost reply nothing is sent until the call can no longer land. */
   readonly quiescence: boolean;
-  /** The reboot marker is removed when the cluster is healthy again, not as soon as the node is reachable. */
+  /** A pending reboot is cleared from the status when the cluster is healthy, not as soon as the node is reachable. */
   readonly gateAfterReboot: boolean;
-  /** If a node returns with an older config, its reboot marker is removed so that the node is updated again. */
+  /** If a node boots with an older config, its pending reboot is cleared so that the node is updated again. */
   readonly rearm: boolean;
   /** During a reboot, Ichor does not wait for certificates that a node gets only with its next config apply. */
   readonly passNotWaitedFor: boolean;
   /** Ichor repeats a reboot request that had no effect. */
   readonly retry: boolean;
-  /** If a repeated reboot request is refused, the marker stays, because the node may have accepted the first one. */
+  /** A reboot stays pending if a repeated request is refused, because the node may have accepted the first request. */
   readonly repetitionKeepsMarker: boolean;
   /** A machine is uncordoned when it is back. */
   readonly uncordon: boolean;

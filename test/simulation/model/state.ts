@@ -13,7 +13,7 @@ export interface Status {
   readonly stored: boolean;
   /** Whether the bundle holds the new CAs. */
   readonly replaced: boolean;
-  /** Whether the operation has been released, with no work left. */
+  /** Whether the operation's finalizer has been removed, so that no work is left. */
   readonly released: boolean;
   /**
    * The node that is being rebooted, or {@link NOBODY}, and whether it still has the boot ID from before that reboot.
@@ -52,7 +52,7 @@ export interface Machine {
   readonly phase: Value<typeof PHASE>;
   /** Whether Ichor took the node down. */
   readonly byUs: boolean;
-  /** Ichor's record of the boot in which the node received this stage's config. */
+  /** Whether, by Ichor's status, the node has received this stage's config, and whether it has rebooted since. */
   readonly told: Value<typeof TOLD>;
   readonly cordon: Value<typeof CORDON>;
   /** The status entry that records a call to the node that may be in flight. */
@@ -68,7 +68,7 @@ export interface Machine {
 /** The union of the values of an object of named constants. */
 export type Value<T> = T[keyof T];
 
-/** Stages of configurations, in their order. */
+/** The successive configs of a node during a rotation, named after the stage that applies each. */
 export const CONFIGURATIONS = ['Before', 'Accepting', 'Issuing', 'Dropping'] as const;
 
 /** Stages of the rotation, in their order. */
@@ -93,7 +93,7 @@ export const DOING = {
   reboot: 5,
   /** Repeats a reboot request that had no effect. */
   retry: 6,
-  /** Uncordons a node that has rebooted, and removes the marker. */
+  /** Uncordons a node that has rebooted, and clears the pending reboot from the status. */
   back: 7,
   /** Uncordons a node that was being drained and no longer needs a reboot. */
   release: 8,
@@ -107,7 +107,7 @@ export const DOING = {
   forget: 14,
   /** Records the boot of a node that has the stage's config but no record of receiving it. */
   remember: 15,
-  /** Evicts pods. The decision and the effect are one step, so no state has this action. */
+  /** Evicts pods. The model chooses and performs this action in one step, so it is never stored in a state. */
   drain: 16,
 } as const;
 
@@ -141,13 +141,13 @@ export const TOLD = { not: 0, here: 1, before: 2 } as const;
 /** A Node is schedulable, cordoned, or cordoned and drained. */
 export const CORDON = { open: 0, cordoned: 1, drained: 2 } as const;
 
-/** What was sent, and whether the machine is still in the boot that it was sent to. */
+/** The call that the status records as in flight to a node, sent in its current boot (`Here`) or an earlier one. */
 export const NOTE = { none: 0, applyHere: 1, applyBefore: 2, rebootHere: 3, rebootBefore: 4 } as const;
 
 /** A request to Kubernetes that lands later. */
 export const LATE = { none: 0, cordon: 1, uncordon: 2 } as const;
 
-/** {@link Machine.call} for a reboot. */
+/** The value of {@link Machine.call} that means that a reboot request is in flight. */
 export const REBOOT = 4;
 
 /** Means "no node" in {@link Status.marker} and similar fields. */

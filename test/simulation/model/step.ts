@@ -10,7 +10,7 @@ export interface Step {
   readonly machine: number;
   /** Whether the step is a fault, and so cannot occur once faults stop. */
   readonly isFault: boolean;
-  /** The step's effect in the product's audit trail. Absent if the step leaves no entry. */
+  /** The name of the action that this step logs in the product's audit log. Absent if it logs nothing. */
   readonly effect?: string | undefined;
   readonly to: State;
 }

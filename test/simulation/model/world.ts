@@ -94,7 +94,7 @@ function down(state: State, index: number, change: Partial<Machine>): State {
   return withMachine(state, index, { ...change, ...off });
 }
 
-/** Starts a new boot, so all existing records about the node now refer to an earlier boot. */
+/** Starts a node's next boot. The applies and reboots that Ichor recorded for it now belong to an earlier boot. */
 function booted(state: State, index: number): State {
   const { told, note } = machineAt(state, index);
   const to = withMachine(state, index, {

@@ -22,7 +22,9 @@ const JOIN = ['bootstrap-token', 'cluster-identity'] as const;
 /** Makes a run exceed its fault budget without changing the cluster: it reverts a config that has not changed yet. */
 const OVER_BUDGET = { happenings: [{ at: 0, what: 'revert', machine: 'cp1', steps: 9 }] } as const;
 
-/** Talos 1.9 takes a new token only with a reboot, so one effect stages the config and then reboots. */
+/**
+ * A rotation in which one action both stages a config and reboots, because Talos 1.9 loads a new token only at boot.
+ */
 const STAGED: Scenario = {
   ...rotation('1+0', ['talos-token']),
   talosVersion: '1.9.0',

@@ -39,7 +39,7 @@ export async function hunt(mutant: Mutant, seed: number, seconds: number): Promi
       if (option === undefined) continue;
       search.kill('SIGSTOP');
       const used = processorSeconds(search.pid) ?? seconds;
-      // A failure of the unchanged product, such as a known limit, says nothing about this bug.
+      // Count the failure only if the same run passes without the planted bug. Otherwise it has another cause.
       if (spawnSync(process.execPath, [...SEARCH, ...type, option, json]).status === 0)
         return { failure: failure ?? 'a run failed', seed: JSON.parse(json).seed, seconds: used };
       failure = undefined;

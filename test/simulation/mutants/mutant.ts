@@ -5,12 +5,15 @@ export interface Edit {
   readonly replace: string;
 }
 
-/** A bug that is planted in the product to measure the search. It names no scenario and no check. */
+/** A bug that is planted in the product to test whether the fault search finds it, with no hint of where to look. */
 export interface Mutant {
   readonly name: string;
-  /** The random search runs the engine under faults. The journeys run the commands, or the controller. */
+  /**
+   * Which search must find the bug. `search` runs the engine under random faults. The other two run random sequences of
+   * user actions, with the CLI or with the controller.
+   */
   readonly huntedBy: 'search' | 'journeys' | 'controller-journeys';
-  /** What the bug can make a user lose, if it is one of these. */
+  /** The severe harm that the bug can cause, if any: lost etcd quorum, lost data, or a lost or exposed secret. */
   readonly loses?: 'quorum' | 'data' | 'a secret';
   readonly edits: readonly Edit[];
 }

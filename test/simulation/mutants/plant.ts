@@ -1,4 +1,5 @@
-// Preloaded with `node --import`: plants the bug in MUTANT, which is JSON, as the product's modules load.
+// Preloaded with `node --import`. As the product's modules load, it applies the source edits that the MUTANT
+// environment variable gives as JSON.
 import { registerHooks } from 'node:module';
 import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';

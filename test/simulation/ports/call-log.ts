@@ -5,9 +5,9 @@ import type { Transmission } from './wire.ts';
 
 /** A mutating call to a node. */
 export interface Request {
-  /** Its name in the Talos API, or `Restart kube-apiserver`. */
+  /** The name of the Talos API method, or `Restart kube-apiserver`. */
   readonly call: string;
-  /** The machine that receives it. */
+  /** The machine that receives the call. */
   readonly machine: SimMachine;
   /** The name of the node that Ichor meant. */
   readonly intended: string;
@@ -20,7 +20,7 @@ export interface Request {
   readonly member?: string;
 }
 
-/** A reboot that a node began for Ichor, and the boot that it ends. */
+/** A reboot that a node began at Ichor's request, with the node's boot ID from before the reboot. */
 export interface Reboot {
   readonly machine: string;
   readonly bootId: string;
@@ -49,7 +49,7 @@ export interface CallLog {
   readonly issued: Issued[];
   /** Addresses of API servers that were asked again before their Retry-After was over. */
   readonly askedTooSoon: string[];
-  /** For each stage, the earliest virtual time of the reads on which Ichor based the decision to enter it. */
+  /** For each stage, the virtual time of the oldest read that Ichor relied on when it entered that stage. */
   readonly entered: Map<OperationStage, number>;
   /** The calls that a new process made when it reconciled the completed operation. */
   afterDone: readonly string[];

@@ -36,9 +36,9 @@ export interface Fault {
 
 /** One mutating call. */
 export interface Call<T> {
-  /** `apply cp1`, `reboot cp1`, `patch node`, `store record`. */
+  /** The call's name, such as `ApplyConfiguration cp1`, `Reboot cp1` or `store record`. */
   readonly name: string;
-  /** It changes nothing, so it needs no lock. */
+  /** Whether the call is a dry run. That changes nothing, so it is allowed without the store's lock. */
   readonly isDryRun?: boolean;
   readonly deadlineMs: number;
   /** Performs the call, and throws any error that the server returns. */
@@ -103,7 +103,7 @@ export interface Look {
   readonly reason: string;
 }
 
-/** Every mutating call of a run, and what the plan does to it. */
+/** Logs every mutating call of a run, and injects the faults that are planned for those calls. */
 export interface FaultPlan {
   /** Names of the calls in their order. */
   readonly calls: readonly string[];
@@ -122,12 +122,12 @@ export interface FaultPlan {
 }
 
 /**
- * Whether a call is forbidden this long after the process lost its lock. An effect with several Kubernetes calls, such
- * as evictions or a cordon that conflicts, does not check the lock between them, and ends within one call's deadline.
- * No further call may go to a node.
+ * Whether a call is forbidden `sinceMs` after the process lost the store's lock. No further call may go to a node.
+ * Kubernetes calls may continue for one call's deadline, because an action with several of them, such as evictions or a
+ * retried cordon, does not check the lock in between.
  */
 function isTrespass(call: string, sinceMs: number): boolean {
-  // The applies for a batch of workers are sent at the same instant.
+  // Allow node calls at the very instant of the lock's loss, because a batch of workers gets its applies all at once.
   return (sinceMs > 0 && /^(ApplyConfiguration|Reboot|Restart kube-apiserver)/.test(call)) || sinceMs > EFFECT_MS;
 }
 
@@ -220,7 +220,8 @@ export function createFaultPlan(
         process.die();
         return never();
       case 'pause':
-        // After the freeze, a call without a deadline still runs. Every other call has timed out.
+        // Freeze the process. Afterwards a store write, which has no deadline, still runs. Any other call has timed
+        // out.
         await world.clock.sleep(PAUSE_MS);
         if (call.fenced !== undefined) return call.perform();
         throw call.silence();
@@ -280,6 +281,6 @@ export const STORE_OUTCOMES: readonly Outcome[] = [
 /** What can go wrong at a call of this name. */
 export function outcomesOf(call: string): readonly Outcome[] {
   if (!call.startsWith('store ')) return OUTCOMES.filter((outcome) => outcome !== 'ok' && outcome !== 'conflict');
-  // Only the operation has a second writer, so only a status write can conflict.
+  // Among store writes, only a status write can conflict, because others write only to the TalosOperation.
   return STORE_OUTCOMES.filter((outcome) => outcome !== 'conflict' || call === 'store status');
 }

@@ -11,7 +11,7 @@ import { createSimStore } from './store.ts';
 export interface FleetCluster {
   /** Reconciles once, and advances the clock to the next reconcile. Returns `undefined` when the rotation is over. */
   step(): Promise<Reconciled | undefined>;
-  /** Virtual milliseconds. */
+  /** The current virtual time, in milliseconds. */
   now(): number;
   /** When each node last answered each read call on its own API. */
   readonly reads: CallLog['reads'];

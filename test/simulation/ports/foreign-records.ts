@@ -17,7 +17,7 @@ export function plantRecord(world: World<Mint>, store: SimStore, forMs: number):
   putRecord(world, store, { version: 1, operation: 'uid-of-another', targets, replaces }, forMs);
 }
 
-/** The first generation of CAs that is neither the old nor the new one. */
+/** The index of a pre-generated set of CAs that is neither the cluster's old set (0) nor its new set (1). */
 const STRANGER = 2;
 
 function putRecord(world: World, store: SimStore, record: RotationRecord, forMs: number): void {

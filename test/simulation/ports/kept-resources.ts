@@ -11,7 +11,7 @@ export interface ResourceAsked {
   readonly id: string;
 }
 
-/** Everything that a node's resources are derived from. A change in place increments the node's revision. */
+/** The node state that its Talos resources are derived from. `revision` counts in-place changes to that state. */
 type Facts = Pick<SimMachine, 'bootId' | 'revision' | 'taken' | 'api' | 'view'> & { readonly leaf: string | undefined };
 
 interface Kept {

@@ -39,7 +39,8 @@ export function createSimKube({ world, process, faults, options }: SimKubeOption
   const port = Number(written || 443);
   /** The reads that this client has already logged. The log keeps each only once. */
   const asked = new Set<string>();
-  // Simulated nodes and endpoints have IP addresses, so a hostname must have come from a node's response.
+  // Log a connection to a hostname for the checks. Simulated nodes and endpoints have IP addresses, so Ichor must have
+  // taken the hostname from a node's response.
   if (isIP(address) === 0) faults.log.requests.add(`CONNECT ${address}`);
 
   function fail(request: KubeRequest, kind: KubeErrorKind, found: string): KubeError {
@@ -65,7 +66,7 @@ export function createSimKube({ world, process, faults, options }: SimKubeOption
     return machine;
   }
 
-  /** A bootstrap token may only request its own identity. This is a read, so no fault is injected. */
+  /** Answers a request made with a bootstrap token, which may only do a SelfSubjectReview. No fault is injected. */
   async function reviewSelf(request: KubeRequest, token: string): Promise<unknown> {
     const user = bootstrapUser(world, connect(request), token);
     if (user === undefined) throw errorOf(server, request, failure(401, 'Unauthorized', 'Unauthorized'));
@@ -73,7 +74,7 @@ export function createSimKube({ world, process, faults, options }: SimKubeOption
     throw errorOf(server, request, failure(403, 'Forbidden', `${user.name} cannot access ${request.path}`));
   }
 
-  /** Every client certificate that an API server accepts is an administrator's here. */
+  /** Answers a SelfSubjectReview for a client certificate. Every accepted certificate counts as an administrator's. */
   async function reviewAdmin(request: KubeRequest): Promise<unknown> {
     enter(request);
     return { status: { userInfo: { username: 'admin', groups: ['system:masters'] } } };

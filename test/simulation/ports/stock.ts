@@ -25,7 +25,7 @@ export interface Stock {
   readonly documents: Documents;
 }
 
-/** Caches of the store's documents, so that each is parsed and transformed only once. */
+/** Cached functions that parse a rotation record and replace secrets in a bundle, so each input is processed once. */
 export interface Documents {
   record(text: string, bundle: SecretsBundle): RotationRecord;
   replaced(document: BundleDocument, replacements: Replacements): BundleDocument;

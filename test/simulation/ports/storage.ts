@@ -5,7 +5,7 @@ import type { FaultPlan, SimProcess } from './faults.ts';
 /** The state of one node's storage: moving away, evacuated, or moving back. */
 export interface SimEvacuation {
   readonly state: 'going' | 'away' | 'coming';
-  /** Virtual milliseconds. */
+  /** When the storage entered this state, in virtual milliseconds. */
   readonly since: number;
 }
 

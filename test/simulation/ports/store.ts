@@ -32,9 +32,9 @@ export interface SimStore {
   previous: SecretsBundle | undefined;
   /** The rotation record, exactly as it would be written to `rotation.yaml`. */
   record: string | undefined;
-  /** The store rejects a record that is larger than this. */
+  /** The size of the largest rotation record that the store accepts. */
   recordLimitBytes: number;
-  /** The secret documents, by name. */
+  /** The contents of the store's other secret files, such as `retired-keys.yaml`, by name. */
   readonly texts: Map<string, string>;
   readonly operations: Map<string, TalosOperation>;
   readonly audit: AuditEntry[];
@@ -210,7 +210,7 @@ function openStore(
       }),
     appendAudit: (entry) =>
       read(() => {
-        // The audit entry is written under the lock before every effect, which stops a process that has lost the lock.
+        // Refuse a process that has lost the lock. This stops it, because it writes an audit entry before every action.
         if (process.isSuperseded) throw new Error('audit: the lock of the store was taken over by another program');
         store.audit.push(entry);
       }),

@@ -14,7 +14,7 @@ const LOOK_MS = 500;
 export function upgrade(world: World, machine: SimMachine, version: string): void {
   if (!machine.isUp || machine.isCutOff || machine.isRebooting || !hasApi(world)) return;
   const { boot, name } = machine;
-  // One sequence runs at a time: a request to reboot is answered `locked` from now on.
+  // Talos runs one upgrade or reboot at a time, so the node refuses reboot requests as `locked` from now on.
   machine.isRebooting = true;
   world.trace(`${name} upgrade begins`);
   const uncordon = machine.node?.unschedulable === false ? cordonByOthers(world, machine) : undefined;

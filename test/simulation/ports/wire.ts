@@ -5,10 +5,10 @@ import type { CallLog } from './call-log.ts';
 
 /** One call as the network sees it. */
 export interface Transmission {
-  /** Every address that can read it. An apid that forwards a call reads it too. */
+  /** The address of every host that can read the call, including a node whose apid only forwards it. */
   readonly hosts: readonly string[];
   readonly call: string;
-  /** Its arguments and bearer token as text, with every secret exposed. */
+  /** The call's arguments and bearer token as text, with every secret in plain text. */
   content(): string;
 }
 

@@ -74,7 +74,7 @@ export function exited({ code, stdout, stderr }: CliRun, expected: keyof typeof 
   return stdout;
 }
 
-/** The arguments of a check whose result `failedChecksOf` reads. */
+/** The CLI command that checks the cluster's status. `failedChecksOf` parses its output. */
 export const CHECK = 'cluster status --check --expiry-days 0 -o json';
 
 /** The failed checks, split into the leaked secrets that are still in use and everything else. */

@@ -3,7 +3,10 @@ import { readFullConfiguration, signingCaOf } from '../../../internal/lab/config
 import { readMachineConfig } from '../../../pkg/machineconfig/index.ts';
 import { issueLeaf, keyFingerprint, verifyChain } from '../../../pkg/pki/index.ts';
 
-/** A mint that can also issue certificates from CAs that a real CLI run creates, once a node has received them. */
+/**
+ * Extends the simulator's certificate source (`mint`), so that it can also issue from CAs that a real CLI run creates,
+ * once a node has received them.
+ */
 export function learningMint(mint, clockOf) {
   const learned = new Map();
   const roots = new Map();

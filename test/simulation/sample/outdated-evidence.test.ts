@@ -76,7 +76,7 @@ describe('a forward jump of the clock, followed by a crash of Ichor,', () => {
   it('does not cut a drain short', async () => {
     const base = brisk('3+0', ['etcd'], { happenings: [jump] });
     const find = await rehearse(base);
-    // In the second round of reboots, every pod was created after the clock jumped.
+    // Crash at the first eviction in Dropping, because by then every pod was created after the clock jumped.
     const { call } = find('POST eviction', find('Dropping: act').at);
 
     expect((await check({ ...base, faults: [{ at: call, outcome: 'crash-before' }] })).end).toBe('done');

@@ -64,7 +64,8 @@ describe('a rotation', () => {
   });
 
   it('does not mistake a container restart in the old kube-apiserver pod for the new pod', async () => {
-    // With this timing, that mistake would stop the next node's API server just as this node's pod is replaced.
+    // With this timing, mistaking the restarted container for the new pod would stop the next node's API server just as
+    // this node's pod is replaced.
     const timing = { ...BRISK, apiServerExit: [500, 500], staticPodPoll: [8_000, 8_000] } as const;
 
     expect((await rotate({ timing })).end).toBe('done');

@@ -59,7 +59,7 @@ async function rotate(overrides: Partial<Scenario>, hooks: Hooks, livenessMs = 1
 
 describe('a worker that is off', () => {
   it('does not stop the rotation of CAs that only control planes hold', async () => {
-    // The simulator does not move pods off a dead node, so a drain would wait for their budget.
+    // Turn off draining. The simulator does not move pods off a dead node, so their PodDisruptionBudget would block it.
     const result = await rotate(
       { targets: ['etcd', 'kubernetes-aggregator'], spec: { drain: 'Never' } },
       { start: off },

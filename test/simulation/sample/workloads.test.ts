@@ -43,7 +43,7 @@ async function rotate(overrides: Partial<Scenario>, hooks: Hooks = {}): Promise<
   return result;
 }
 
-/** Lists the audited effects of this kind, each as its stage and its node or workload, such as `Accepting cp1`. */
+/** Lists the audit log's actions of this kind, each as its stage and its node or workload, such as `Accepting cp1`. */
 function effects({ store }: RunResult, kind: string): string[] {
   return store.audit
     .filter(({ effect, phase }) => effect === kind && phase === 'before')

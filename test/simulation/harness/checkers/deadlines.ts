@@ -17,8 +17,8 @@ const RECOVERY_MS = 340_000;
 const TOKEN_WAIT_MS = 86_400_000;
 
 /**
- * Returns how long Ichor has been waiting since it last acted, blocked, or `restarts` was true. The time that the user
- * asked for is not counted: a pause, and the declared wait for tokens.
+ * Creates a timer for how long Ichor has been waiting. It resets when Ichor acts or is blocked, or `restarts` returns
+ * true. It does not count a user's pause, or the allowed wait for service-account tokens.
  */
 function timeWaits(restarts: (moment: Moment) => boolean): (moment: Moment) => number {
   let seen = 0;

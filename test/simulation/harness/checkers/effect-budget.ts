@@ -19,8 +19,8 @@ export function rebootBudget(): Checker {
 }
 
 /**
- * The etcd CA needs a reboot in Accepting and in Dropping, and one in Issuing unless Ichor can see that etcd serves the
- * new certificate. Before Talos 1.14 the Talos token needs one too, which it shares with the first of those.
+ * How many reboots a node may need. The etcd CA needs one each in Accepting and Dropping, and one in Issuing unless
+ * Ichor sees etcd serve the new certificate. Before Talos 1.14 the Talos token needs one too, shared with Accepting's.
  */
 function rebootsNeeded({ world, latest, faults, budget, scenario }: Moment, { role }: SimMachine): number {
   const targets = targetsOfOperation(latest);
@@ -38,7 +38,7 @@ export function effectBudget(): Checker {
   return {
     property: 'S13 effect budget',
     sends(_, { machine, config }) {
-      // A node that is shutting down refuses the call.
+      // Count each config apply, except to a node that is shutting down, which refuses it.
       if (config !== undefined && !machine.isRebooting) applies.set(machine.name, (applies.get(machine.name) ?? 0) + 1);
       return undefined;
     },
@@ -47,7 +47,8 @@ export function effectBudget(): Checker {
       const count = (call: string): number => faults.calls.filter((each) => each === call).length;
       const failed = (call: string): number => faults.fired.filter(({ at }) => faults.calls[at] === call).length;
       for (const { name, role } of world.machines()) {
-        // Workers drop the Kubernetes CA before control planes do, and the Talos CA after them.
+        // Allow a worker a fourth apply if both CAs rotate: it drops the old Kubernetes CA before the control planes
+        // do, and the old Talos CA after them.
         const stages = role === 'worker' && targets.includes('talos') && targets.includes('kubernetes') ? 4 : 3;
         const touched = budget.happened.filter((each) => 'machine' in each && each.machine === name).length;
         const [made, needed] = [applies.get(name) ?? 0, stages + touched + failed(`ApplyConfiguration ${name}`)];

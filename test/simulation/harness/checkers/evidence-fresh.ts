@@ -2,7 +2,7 @@ import type { OperationStage } from '../../../../api/v1alpha1/index.ts';
 import type { Checker } from '../run.ts';
 import { required } from './material.ts';
 
-/** The reads that verify a stage on a node. */
+/** The Talos API reads with which Ichor verifies that a node has completed a stage. */
 const PROOFS = ['Get BootIDs', 'Get MachineConfigs', 'ServiceList', 'Get KubeletSecrets.secrets.talos.dev'];
 
 /**

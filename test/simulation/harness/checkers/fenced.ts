@@ -4,9 +4,8 @@ import type { Checker } from '../run.ts';
 const QUESTION = /^POST .*\/(tokenreviews|token)$/;
 
 /**
- * Checks invariant S12: a process that lost its lock changes nothing more. The store checks the lock before every
- * write, and a write precedes every effect. The effect that was in progress ends within its deadline, and the next
- * process waits for it.
+ * Checks invariant S12: a process that lost the store's lock changes nothing more. Every action begins with a store
+ * write, which checks the lock. An action already in progress ends within its deadline, and the next process waits.
  */
 export function fenced(): Checker {
   return {

@@ -89,7 +89,7 @@ const COMMENT = '# somebody was here\n';
 const OURS =
   /^\s*(-\s*)?(crt|key|cert|privateKey|acceptedCAs)\b.*$|^\s*- \|.*$|^\s*-----.*$|^\s*[A-Za-z0-9+/=]{40,}$|^\s*[A-Za-z0-9+/=]{1,64}==?$/;
 
-/** The lines of a config that no rotation may change. The runs of one process share the same few configs. */
+/** The lines of a config that no rotation may change. They are cached, because runs share the same few configs. */
 function skeleton(config: string): string {
   const known = skeletons.get(config) ?? readSkeleton(withoutAddedName(config).replace(COMMENT, ''));
   if (skeletons.size >= KEPT) skeletons.clear();

@@ -65,7 +65,7 @@ const OF_TRACK: Readonly<Record<TrackName, Checkers>> = {
   repair: [],
 };
 
-/** These checks model only the config changes, effects and requests of a CA rotation. */
+/** The checks that apply when only CAs are rotated. They do not expect the changes that other secrets need. */
 const OF_CAS_ALONE: Checkers = [foreignBytes, effectBudget, declaredRequests];
 
 function checkersOf(tracks: readonly TrackName[]): Checkers {

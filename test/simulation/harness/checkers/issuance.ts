@@ -42,7 +42,10 @@ function unsound({ certificate }: CertificateAndKey, { world }: Moment): string 
   return why ?? (notAfter < world.clock.now() ? 'has expired' : undefined);
 }
 
-/** What the independent parser found in a certificate. It does not depend on the time, because runs share their CAs. */
+/**
+ * A certificate's expiry and defect, if any, according to a parser other than Ichor's. It does not depend on the
+ * current time, so runs that share a CA can share this result.
+ */
 interface ReadAnew {
   /** Milliseconds since the epoch. */
   readonly notAfter: number;

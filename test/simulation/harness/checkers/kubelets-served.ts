@@ -3,8 +3,8 @@ import { isApiServerReady } from '../../../../internal/simulator/transitions.ts'
 import type { Checker } from '../run.ts';
 
 /**
- * The longest lockout allowed. Kubernetes evicts the pods of a lost Node after five minutes, and that must not happen
- * even if Ichor stops in the middle of a stage.
+ * How long a kubelet may be unable to use the API server. Kubernetes evicts the pods of a lost Node after five minutes,
+ * and that must not happen even if Ichor stops in the middle of a stage.
  */
 const GRACE_MS = 240_000;
 

@@ -2,13 +2,13 @@ import type { Checker } from '../run.ts';
 
 const MINUTE_MS = 60_000;
 /**
- * The most reconciles allowed in a minute: one after each effect, and two a second in between. Each conflict or crash
- * raises the limit.
+ * The most reconciles allowed in a minute: one after each action, and two a second in between. Each write conflict or
+ * crash raises the limit.
  */
 const LOOKS_A_MINUTE = 140;
 /**
- * The extra reconciles allowed in a minute of a key rotation. It adds an apply and a kubelet restart for each API
- * server, which restarts in four seconds in fast runs.
+ * The extra reconciles allowed per minute when keys are rotated. Each API server then needs another config apply and a
+ * kubelet restart, and can restart in as little as four simulated seconds.
  */
 const KEY_EFFECTS_A_MINUTE = 30;
 

@@ -36,7 +36,7 @@ function kubernetesTrust({ world }: Moment, shown: SimMachine, verifier: SimMach
   return `the kubelet of ${verifier.name} does not accept what the API server of ${shown.name} serves`;
 }
 
-/** An extension API server reloads its trusted CAs periodically, and at least this long before the settle time ends. */
+/** How much shorter than the settle time the interval is at which a simulated extension API server reloads its CAs. */
 const REREAD_MARGIN_MS = 5_000;
 
 function createExtensionServer(): (moment: Moment) => string | undefined {

@@ -6,8 +6,8 @@ import { whyUntrue } from '../outcomes/success.ts';
 import type { Checker, Moment } from '../run.ts';
 
 /**
- * Checks invariant S24: after late calls have landed, the result is still true, only the targets have changed, and
- * nodes and store agree.
+ * Checks invariant S24: once all delayed calls have taken effect, the result that Ichor reported is still true, only
+ * the targets have changed, and the nodes match the store.
  */
 export function truthful(): Checker {
   return {

@@ -1,8 +1,8 @@
 import type { Checker } from '../run.ts';
 
 /**
- * How long a certificate may remain not yet valid. This is the clock skew by which certificates are backdated, and
- * Ichor waits for a node that is rejected for a shorter time.
+ * How far in the future a served certificate's validity may start. It equals the time by which certificates are
+ * backdated for clock skew. Ichor waits out any shorter delay.
  */
 const TOLERATED_MS = 300_000;
 

@@ -12,7 +12,7 @@ export function restartBudget(): Checker {
     end({ world, faults }) {
       const restarts = world.lines.flatMap(({ what }) => /^(coredns|web|kube-proxy) restarted$/.exec(what)?.[1] ?? []);
       for (const [name, { length }] of Map.groupBy(restarts, (each) => each)) {
-        // A request without an answer is repeated, and both may take effect.
+        // Allow one more restart for each restart request that had a fault: Ichor repeats it, and both may take effect.
         const unanswered = faults.fired.filter(({ at }) =>
           /^PATCH .*(deployments|daemonsets)/.test(faults.calls[at] ?? ''),
         ).length;
@@ -59,13 +59,13 @@ export function oldCaDistrusted(): Checker {
   };
 }
 
-/** A kubelet syncs a pod's volumes at least this often. A rehearsal cuts it to the settle time. */
+/** The longest time between a kubelet's syncs of a pod's volumes. A scenario's shorter settle time replaces it. */
 const KUBELET_SYNC_MS = 90_000;
 const SYNC_MARGIN_MS = 5_000;
 
 /**
- * Checks invariant S1: where both CAs are published for pods, the kubelets have had time to deliver them before the new
- * one is served.
+ * Checks invariant S1: after the root CA bundle is published, kubelets get time to deliver it to pods before any API
+ * server serves a certificate from the new CA.
  */
 export function podsTrustServers(): Checker {
   let publishedAt: number | undefined;

@@ -41,8 +41,8 @@ const SPEC_CHANGES: Readonly<Record<string, (options: OptionValues, spec: Operat
 };
 
 /**
- * The CLI for the search's in-memory store, which no real command can open. The real parser reads each command, and this
- * stores what the command would. `journeys/` runs the real commands on a directory.
+ * Imitates the CLI on the in-memory store, which real commands cannot open. It parses each command with the real
+ * parser, and stores what the command would. The tests in `journeys/` run the real commands on a directory.
  */
 export function createTerminal(run: Finished): Terminal {
   const { world, store, scenario, faults, operation: name } = run;
@@ -75,9 +75,9 @@ function withSpec(operation: TalosOperation, change: Partial<OperationSpec>): Ta
 }
 
 /**
- * Re-encrypts, as the command does, each unreadable object whose key is in the store. It uses a key that the control
- * planes share. A control plane that writes with a retired key is ignored, unless all do. A retired key that any
- * control plane has removed counts as not in use.
+ * Imitates `ichor etcd reencrypt`: rewrites each unreadable object whose key is in the store, with a key that the
+ * control planes share. A control plane that writes with a retired key is ignored, unless all do. An object under a
+ * retired key counts as unreadable once any of the remaining control planes lacks that key.
  */
 function reencrypt({ world, store }: Finished): void {
   const isIn = (name: string, secret = ''): boolean =>

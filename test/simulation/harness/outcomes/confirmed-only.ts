@@ -43,7 +43,7 @@ export function confirmedOnly(): Check {
   };
 }
 
-/** Every secret in the records that the cluster did not start with, encoded as in a config or a request. */
+/** The new secrets of the rotation, in the encodings in which they would appear in a config or a request. */
 function newSecrets({ world, store }: Scene): string[] {
   const { trustdToken, bootstrapToken, clusterId, clusterSecret } = world.bundle;
   const old = [clusterId, ...[trustdToken, bootstrapToken, clusterSecret].map((each) => each.expose())];

@@ -6,7 +6,7 @@ import { heldBy, isStored } from './secrets.ts';
 
 /** Ichor gives a node no secret that the store lacks, and removes none from the store that the cluster depends on. */
 export function keysStored(): Check {
-  /** Backups need every key that has encrypted anything. */
+  /** Every encryption key that has been used for writing. The store must keep them all, because backups need them. */
   const written = new Set<string>();
   let before: Scene['store'] | undefined;
   const isLost = ({ store }: Scene, target: Target, secret: string | undefined): boolean =>
@@ -60,7 +60,7 @@ function isSame(a: Scene['store'], b: Scene['store']): boolean {
 
 /** Ichor never removes a key from a control plane if all control planes have it and an object is encrypted with it. */
 export function neededKeysStay(): Check {
-  /** Since when some object has been stored under each key. */
+  /** For each encryption key, the time since which etcd has held objects encrypted with it. */
   let since = new Map<string, number>();
   return {
     property: 'O1 no key is removed that an object needs',

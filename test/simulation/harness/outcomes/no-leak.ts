@@ -2,14 +2,17 @@ import { CA_TARGETS, type OperationStatus } from '../../../../api/v1alpha1/index
 import type { SecretsBundle } from '../../../../pkg/bundle/index.ts';
 import type { Check } from './scene.ts';
 
-/** The fields of a machine config that hold one of the nine secrets, in either shape. */
+/** Matches the fields that hold one of the nine secrets, in both the legacy and the multi-document config format. */
 const SECRET_FIELD = /^[ -]*(?:key|secret|clusterSecret|token|\w+EncryptionSecret): ["']?([\w+/=.]{16,})/gm;
 const PRIVATE_KEY = /-----BEGIN [\w ]*PRIVATE KEY-----[^-]+/g;
 
-/** A shorter piece of a secret may be a header that all keys of its type share, or appear by chance. */
+/**
+ * The length of the fragments of a secret to search the output for. A shorter fragment may be a header that all keys of
+ * one type share, or may appear by chance.
+ */
 const PIECE = 32;
 
-/** No old or new secret appears in a status, the audit log or the evidence, whole or in part. */
+/** Checks that no part of an old or new secret appears in a status, the audit log or the store's `evidence-*` files. */
 export function noLeak(): Check {
   const configs = new Set<string>();
   const statuses = new Set<OperationStatus>();

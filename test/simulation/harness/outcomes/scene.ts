@@ -17,14 +17,14 @@ export interface Scene {
   readonly latest: TalosOperation;
 }
 
-/** One property. A check lives for one run and may keep state. Each method returns a violation, or `undefined`. */
+/** Checks one invariant during one run, and may keep state. Each method returns a violation message, or `undefined`. */
 export interface Check<M = Scene> {
   readonly property: string;
-  /** Called after every event and every reconcile, and before `sends` and `wrote`. */
+  /** Checks the current state. Called after every event and reconcile, and before the `sends` and `wrote` hooks. */
   check?(moment: M): string | undefined;
   /** Called when Ichor sends a mutating call to a node, whether or not the call arrives. */
   sends?(moment: M, request: Request): string | undefined;
-  /** Called after each write by Ichor to the store. Nothing else has happened since `check`. */
+  /** Called after each write by Ichor to the store. That write is the only change since the `check` hook last ran. */
   wrote?(moment: M): string | undefined;
   /** Called once, a minute after the run has ended. */
   end?(moment: M): string | undefined;

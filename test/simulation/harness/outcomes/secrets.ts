@@ -10,7 +10,7 @@ import type { SimStore } from '../../ports/store.ts';
 
 // A CA and a service-account key are identified by their fingerprint, and every other secret by its value.
 
-/** What a config signs or writes with, and everything that it accepts. */
+/** The values of one secret in a machine config: the one that it signs or encrypts with, and all that it accepts. */
 export interface Held {
   readonly uses: string | undefined;
   readonly accepts: readonly string[];

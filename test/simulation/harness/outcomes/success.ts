@@ -95,7 +95,7 @@ function reportOf({ store, latest }: Scene): string | undefined {
   return store.audit.findLast(({ effect }) => effect === 'abandon')?.message ?? '';
 }
 
-/** The cluster and each of its nodes, with what contradicts the report. */
+/** Lists the cluster (as '') and its nodes, each with what contradicts Ichor's final status message, if anything. */
 function findingsOf(scene: Scene): (readonly [string, string | undefined])[] {
   const { world } = scene;
   const named = reportOf(scene)?.split(/[^\w-]+/) ?? [];

@@ -44,7 +44,7 @@ export interface Stored {
   readonly operations: readonly TalosOperation[];
 }
 
-/** The problems that the conditions and the UI report. */
+/** The reported problems, keyed by where they are shown: the TalosCluster's conditions or the UI. */
 export type Views = Readonly<Record<string, readonly string[]>>;
 
 export interface Result extends Command {
@@ -62,7 +62,7 @@ export interface Result extends Command {
 export interface Ending {
   /** The problem that Ichor still reports, if any. */
   readonly complaint: string | undefined;
-  /** Set if Ichor's last advice needs the user's decision: to choose between two options, or to restore etcd. */
+  /** What Ichor's last advice leaves to the user, if anything: choosing between two options, or restoring etcd. */
   readonly decision?: 'choice' | 'restore' | undefined;
   readonly bundle: readonly HeldSecret[];
   /** Every secret in any copy of the store. */

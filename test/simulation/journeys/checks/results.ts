@@ -41,10 +41,11 @@ export function successIsTrue({ world, leaked }: Facts): Check {
   function isWrong(secret: HeldSecret, result: Result, operation: TalosOperation | undefined): boolean {
     const { before, after, code, targets } = result;
     const origin = operation && origins.get(operation.metadata.uid);
-    // A leak response finishes with the secrets in its rotation record, even if those have leaked since.
+    // A leak response must leave no leaked secret, except one that was already in its rotation record: a resumed
+    // response finishes with those even if they have leaked since.
     const isResponse = operation ? operation.spec.rotation?.compromised === true : result.isCompromised;
     if (isResponse && leaked.has(secret.fingerprint) && !has(before.recorded, secret)) return true;
-    // A secret in a rotation record is not old: it belongs to the next operation, which has already begun.
+    // Accept a secret that is in a rotation record. It is a new secret of the next operation, which has already begun.
     if (has(after.recorded, secret)) return false;
     const given = (code === 0 && targets.includes(secret.target) && result.given) || origin?.given;
     return given ? !has(given, secret) : !has(after.all, secret) || has(origin?.old ?? [], secret);
@@ -60,7 +61,8 @@ export function successIsTrue({ world, leaked }: Facts): Check {
       const earlier = ({ metadata }: TalosOperation) =>
         before.operations.find((each) => each.metadata.uid === metadata.uid);
       for (const { metadata, spec } of after.operations.filter((each) => earlier(each) === undefined)) {
-        // No secret counts as old for a repair, which removes a retired key by rotating to the key already in use.
+        // Note the secrets that this operation must replace. For `config apply` there are none, because it removes a
+        // retired key by rotating to the key already in use.
         const old = result.name === 'config apply' ? [] : onNodes.filter((each) => !has(before.recorded, each));
         origins.set(metadata.uid, { old, given: spec.rotation?.to && result.given });
       }

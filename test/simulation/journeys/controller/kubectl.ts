@@ -80,7 +80,8 @@ export function createKubectl({ time, world }: Witness, { api, client, restart }
   }
 
   async function rotate(command: Command, source: string | undefined, watching: Watching): Promise<Printed> {
-    // Name it by time to keep it unique: the Talos cluster remembers names from earlier management clusters.
+    // Put the time in the operation's name to keep it unique: the Talos cluster remembers the names of operations from
+    // earlier management clusters.
     const name = `rotate-${Math.round(world.clock.monotonic() / 1_000)}`;
     const rotation = {
       ...(command.targets.length < TARGETS.length && { targets: command.targets }),

@@ -105,7 +105,10 @@ export function withKubeViews(viewer: Viewer, client: KubeClient): KubeClient {
   return { ...client, request: answer as KubeClient['request'] };
 }
 
-/** Logs a request that ignores Retry-After. Requests of the throttled reconcile are exempt: they may be in flight. */
+/**
+ * Logs a request that is sent before Retry-After has passed. Requests from the reconcile that got the 429 are exempt,
+ * because they may already have been in flight.
+ */
 function noteImpatience({ throttledAt, process, world, faults }: Link, address: string): void {
   if (throttledAt === undefined || process.lookBeganAt <= throttledAt) return;
   if (world.clock.monotonic() < throttledAt + RETRY_AFTER_MS) faults.log.askedTooSoon.push(address);

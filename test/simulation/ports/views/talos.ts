@@ -52,7 +52,7 @@ export function withTalosViews(viewer: Viewer, client: TalosMachine): TalosMachi
     version: (call) => read('version', call, () => client.version(call)),
     bootId: (call) => read('bootId', call, () => client.bootId(call)),
     configuration: (which, call) => read(`configuration ${which}`, call, () => client.configuration(which, call)),
-    // Both ways to read the persistent config share one call name.
+    // Include `persistent` in the name, so that a fault for reads of the persistent config also affects this file read.
     readFile: (path, call) => read('readFile persistent', call, () => client.readFile(path, call)),
     services: (call) => read('services', call, () => client.services(call)),
     containers: (call) => read('containers', call, () => client.containers(call)),
