@@ -51,7 +51,7 @@ function structural(source: Schema, path: string, descriptions: Readonly<Record<
  */
 function immutable(path: string): ValidationRule {
   const parts = path.split('.');
-  // CEL's optional syntax would be shorter, but the API server cannot bound its cost.
+  // Test each level of the path with has(). CEL's optional syntax is shorter, but the API server cannot bound its cost.
   const has = (root: string): string =>
     parts.map((_, index) => `has(${root}.${parts.slice(0, index + 1).join('.')})`).join(' && ');
   const rule = `${has('self')} ? ${has('oldSelf')} && self.${path} == oldSelf.${path} : !(${has('oldSelf')})`;

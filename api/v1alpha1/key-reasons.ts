@@ -1,6 +1,6 @@
 import { STORAGE_REASONS } from './key-storage.ts';
 
-/** The reasons that only key rotations give, each with what the operator can do about it. */
+/** The status reasons that only key rotations report, each with what the operator can do about it. */
 export const KEY_REASONS = {
   KeyOverlapUnsupported:
     'Talos before 1.14 cannot use an old and a new key at the same time. Upgrade every control plane to Talos 1.14 or later with talosctl upgrade.',

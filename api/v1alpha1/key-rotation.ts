@@ -27,13 +27,13 @@ export const EncryptedResource = z
   .regex(/^(\*\.\*?|(\*\.)?[a-z0-9][-a-z0-9]*(\.[a-z0-9][-a-z0-9]*)*)$/);
 
 /**
- * The key-specific part of an operation's spec. `targets` is immutable. A change to the new key (`provider`, `kms`,
- * `keyName`, `keyFrom`, `resources`, `retainKeys`) replaces it during Accepting and is ignored afterwards.
+ * The key-specific part of an operation's spec. `targets` is immutable. Editing `provider`, `kms`, `keyName`,
+ * `keyFrom`, `resources` or `retainKeys` replaces the new key during Accepting, and is ignored afterwards.
  */
 export const KeyRotationSpec = z.strictObject({
-  /** Absent or empty means etcd-encryption. */
+  /** The keys to rotate. Absent or empty means etcd-encryption. */
   targets: z.array(z.enum(KEY_TARGETS)).max(KEY_TARGETS.length).optional(),
-  /** Defaults to the provider that encrypts Secrets now. */
+  /** The encryption provider for the new key. Defaults to the one that encrypts Secrets now. */
   provider: z.enum([...LOCAL_PROVIDERS, 'kms']).optional(),
   /** The KMS v2 plugin. Required with the provider `kms`. */
   kms: z
@@ -54,7 +54,7 @@ export const KeyRotationSpec = z.strictObject({
   retainKeys: z.int().min(0).max(32).optional(),
   /** How many retired keys the store keeps for older etcd snapshots. Older ones are pruned. Defaults to all. */
   keepRetiredKeys: z.int().min(1).max(32).optional(),
-  /** The secret document in the cluster's store that supplies the new key. Defaults to a random key. */
+  /** The name of the file in the cluster's store that supplies the new key. By default the key is random. */
   keyFrom: z.strictObject({ document: z.string().max(128) }).optional(),
   /** While true, the rotation waits at the end of Accepting. */
   awaitApproval: z.boolean().optional(),
@@ -118,14 +118,14 @@ const Rewrite = z.strictObject({
   done: z.int().nonnegative(),
   /** The position from which the rewrite resumes. */
   cursor: z.string().optional(),
-  /** The first objects that this round could not rewrite. */
+  /** The first few objects that this pass could not re-encrypt. */
   failed: z.array(
     z.strictObject({ object: z.string(), message: z.string(), kind: z.enum(['Unreadable', 'Changed']).optional() }),
   ),
   finishedAt: Timestamp.optional(),
-  /** The operation's generation when this round finished. */
+  /** The operation's generation when this re-encryption pass finished. */
   generation: z.int().optional(),
-  /** What etcd still held under an old key after this round. */
+  /** What etcd still held under an old key after this re-encryption pass. */
   remaining: z.string().optional(),
 });
 
@@ -135,7 +135,7 @@ export const KeyRotationStatus = z.strictObject({
   stageStartedAt: Timestamp.optional(),
   applied: z.array(Applied),
   inFlight: z.array(InFlight),
-  /** The config that is being rolled out. */
+  /** The current step of the key rotation. Each step rolls out one config. */
   step: z.enum(KEY_STEPS).optional(),
   /** When every control plane was first verified at `step`. */
   convergedAt: Timestamp.optional(),
@@ -149,7 +149,7 @@ export const KeyRotationStatus = z.strictObject({
   resources: z.array(z.string()).optional(),
   /** Whether regenerated machine configs need the document `encryption-patch.yaml`. */
   needsPatch: z.boolean().optional(),
-  /** The control planes at the start. A partial upgrade blocks the rotation. */
+  /** The control planes and their versions when the rotation started. Upgrading only some of them blocks it. */
   members: z
     .array(z.strictObject({ name: z.string(), memberID: z.string(), talos: z.string(), kubernetes: z.string() }))
     .optional(),
@@ -183,7 +183,7 @@ export const KeyRotationStatus = z.strictObject({
   evidence: z.array(z.strictObject({ check: z.string(), time: Timestamp, message: z.string() })).optional(),
   /** When the rotation last changed something. Polling does not advance it. */
   lastProgressAt: Timestamp.optional(),
-  /** Failed calls and rewrite rounds. */
+  /** The number of API calls and re-encryption passes that have failed. */
   failures: z.int().nonnegative().optional(),
   /** The cluster's last five encryption key changes, newest first. */
   history: z.array(Migration).max(5),

@@ -30,7 +30,7 @@ export const StorageStatusFields = {
   storageCheck: z
     .strictObject({
       time: Timestamp,
-      /** The operation's generation at the time of the check. */
+      /** The operation's generation when etcd and its objects were checked. */
       generation: z.int(),
       problem: z
         .strictObject({

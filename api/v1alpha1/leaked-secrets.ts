@@ -16,8 +16,8 @@ export const LeakedSecret = z.object({
   /** True once a rotation has switched to this secret's replacement. Until then the cluster depends on the secret. */
   revoked: z.boolean().optional(),
   /**
-   * True if the root key, from which a pair derives this encryption key, leaked too. That happens when the store is
-   * inside the leaked cluster.
+   * For an encryption key: whether the root key from which a pair derives its encryption keys leaked too. True if
+   * Ichor's store runs inside the compromised cluster.
    */
   withRoot: z.boolean().optional(),
 });

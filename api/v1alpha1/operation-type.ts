@@ -10,7 +10,7 @@ type Operation = Pick<TalosOperation, 'spec' | 'status'>;
 /** A track is one part of an operation: a family of secrets that are replaced in the same way, or drift repair. */
 export type TrackName = 'ca' | 'join' | 'keys' | 'repair';
 
-/** The tracks in the order in which an operation evaluates them, each with its targets. */
+/** The three families of secrets with their targets, in the order in which an operation evaluates them. */
 const TRACK_TARGETS: readonly (readonly [TrackName, readonly Target[]])[] = [
   ['ca', CA_TARGETS],
   ['join', JOIN_TARGETS],
@@ -25,7 +25,7 @@ export function rolloutOf(status: OperationStatus): RolloutStatus {
   return status.keyRotation ?? status.caRotation;
 }
 
-/** The tracks of an operation. */
+/** The kinds of work that an operation includes: rotating CAs, join secrets or keys, or repairing drift. */
 export function tracksOf(spec: OperationSpec): readonly TrackName[] {
   switch (spec.type) {
     case 'CARotation':
@@ -60,7 +60,7 @@ export function stagesOf({ spec }: Pick<Operation, 'spec'>): readonly OperationS
   }
 }
 
-/** The CAs that the spec of an operation with a CA track asks for. */
+/** The CAs to rotate: those in the spec, or the defaults. Only meaningful for an operation that rotates CAs. */
 export function caTargetsOf(spec: OperationSpec): readonly CaTarget[] {
   return spec.caRotation?.targets?.length ? spec.caRotation.targets : DEFAULT_CA_TARGETS;
 }
@@ -100,10 +100,10 @@ export function operationAbandonable(
 ): Abandonable {
   const { spec, status } = operation;
   const usual = abandonableAt(status.stage, targets);
-  // `DeletionHeld` means that the nodes are past the point of no return, although the stored stage is not.
+  // Refuse the abort if `DeletionHeld` is true: the nodes are past the point of no return, although `stage` is not.
   if (usual.abandonable && status.conditions.some((each) => each.type === 'DeletionHeld' && each.status === 'True'))
     return { abandonable: false, why: 'a control plane already uses the new secrets' };
-  // A try-mode apply in a KubeSpan mesh may never succeed, so the user must be able to abort.
+  // With `meshInterruptions`, allow an abort in Accepting: a try-mode apply in a KubeSpan mesh may never succeed.
   if (usual.abandonable || status.stage !== 'Accepting' || !spec.rotation?.meshInterruptions) return usual;
   return { abandonable: true, why: 'join secrets stay as they were unless a node has kept a new one' };
 }
@@ -127,8 +127,8 @@ export function abandonableAt(stage: OperationStage, targets: readonly Target[])
 }
 
 /**
- * Derives `caRotation`, `keyRotation` and the options of a leak response from `spec.rotation`, so that each track reads
- * only its own fields. Every spec passes through here on its way to the engine. Idempotent.
+ * Fills in `caRotation`, `keyRotation` and the options of a leak response from `spec.rotation`, so that the CA code and
+ * the key code each read only their own fields. Applied to every spec before the engine sees it. Idempotent.
  */
 export function withRotationDefaults(spec: OperationSpec): OperationSpec {
   if (!IS_COMBINED[spec.type]) return spec;

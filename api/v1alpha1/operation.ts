@@ -101,7 +101,7 @@ const CaRotationStatus = z.strictObject({
   virtualIpMove: z
     .strictObject({ machine: z.string(), requestedAt: Timestamp, addresses: z.array(z.string()).optional() })
     .optional(),
-  /** What Ichor has waited for since its last progress, and when each cause blocks the operation. */
+  /** What Ichor has waited for since its last progress, each with the time at which the wait becomes a block. */
   waits: z.array(z.strictObject({ cause: z.string(), until: Timestamp })).optional(),
   evacuation: Evacuation.optional(),
   /** How far the host's clock has jumped ahead of the times in this status, as it does in a suspend. */
@@ -132,7 +132,7 @@ export const TalosOperation = z.strictObject({
   }),
   spec: z.strictObject({
     type: z.enum(['CARotation', 'KeyRotation', 'Rotation', 'Repair']),
-    /** Absent or empty means talos and kubernetes. */
+    /** The CAs to rotate. Absent or empty means talos and kubernetes. */
     caRotation: z.strictObject({ targets: z.array(Target).optional() }).optional(),
     keyRotation: KeyRotationSpec.optional(),
     rotation: RotationSpec.optional(),

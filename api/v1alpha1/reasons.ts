@@ -12,7 +12,7 @@ import { WORKLOAD_REASONS } from './workloads.ts';
  * text is the advice that `ichor operation explain` prints.
  */
 export const REASONS = {
-  // Preflight.
+  // Reasons from the checks before an operation starts.
   ClusterTransitioning: 'This rotation needs an odd number of control planes. Add or remove one, then start again.',
   AggregatorUnsupported:
     'An earlier release of Ichor could not rotate the aggregator CA before Talos 1.14. This one can: resume the operation.',
@@ -45,7 +45,7 @@ export const REASONS = {
     'Kubernetes, etcd and discovery list different nodes. Wait, or remove the nodes that no longer exist. Ichor cannot rotate a node without a Node object (skipNodeRegistration): let it register, or remove it from the cluster.',
   KubernetesUnknown:
     'No Kubernetes API server is reachable. Check the control planes. The rotation continues when one responds.',
-  // Gates.
+  // Reasons from the health checks before a node is changed.
   EtcdNotWhole:
     'etcd is unhealthy. Fix the member named in the message; Ichor restarts nothing until then. If its disk was restored, reboot it after the config is applied, because etcd loads trusted CAs only at startup.',
   EtcdAlarm: 'etcd raised an alarm. Free up space or fix the member, then run talosctl etcd alarm disarm.',
@@ -61,7 +61,7 @@ export const REASONS = {
   ForeignConfiguration:
     'A machine config was changed outside Ichor. Undo the change named in the message, or finish it on every node. For a staged or trial config, apply the config that you want to keep. If the store was restored from a backup, use the current one.',
   NotQuiescent: 'The reply to a request was lost. Ichor waits until that request can no longer take effect.',
-  // Progress.
+  // Reasons that report an operation's progress.
   Starting: 'Ichor is running preflight checks.',
   RecordWritten: 'The new CAs or keys are stored. No node has been changed yet.',
   ApplyingConfiguration: 'Ichor is applying the config for this stage to a node.',

@@ -15,7 +15,7 @@ export const ApprovedNode = z.strictObject({ name: z.string().max(253), address:
 
 /** The part of the spec for the type `Rotation`, which replaces any of the secrets together. */
 export const RotationSpec = z.strictObject({
-  /** Absent or empty means all of them. */
+  /** The secrets to rotate. Absent or empty means all nine. */
   targets: z.array(z.enum(TARGETS)).max(TARGETS.length).optional(),
   compromised: z.boolean().optional(),
   nodes: z.array(ApprovedNode).max(5_000).optional(),
@@ -23,7 +23,7 @@ export const RotationSpec = z.strictObject({
   to: RotationSource.optional(),
 });
 
-/** What the controller found in the source bundle when the operation started. */
+/** The fingerprint of the user's bundle to rotate to, and the secrets to take from it, as of the operation's start. */
 export const SourceStatus = z.strictObject({ fingerprint: Fingerprint, targets: z.array(z.enum(TARGETS)) });
 
 /** See the schema of the same name. */
@@ -41,7 +41,7 @@ export const JoinRotationStatus = z.strictObject({
    * and its boot ID at each attempt.
    */
   staged: z.strictObject({ machine: z.string(), bootIDs: z.array(z.string()) }).optional(),
-  /** With KubeSpan: how often the new identity was applied in try mode, and when that last happened. */
+  /** With KubeSpan: how many times the new cluster identity was applied in try mode, and when that last happened. */
   meshTrials: z.int().positive().optional(),
   meshTrialStartedAt: Timestamp.optional(),
 });

@@ -8,7 +8,7 @@ export const MAX_NAMED_WORKLOADS = 200;
 export const RootCaBundleStatus = z.strictObject({
   /** `Publishing` and `Removing` are written before the change, `Published` and `Removed` after it. */
   state: z.enum(['Publishing', 'Published', 'Removing', 'Removed']),
-  /** When the last change was sent. For `Published`, when it had taken effect. */
+  /** When Ichor last sent a change to the root CA bundle. In the state `Published`, when that change took effect. */
   changedAt: Timestamp,
   /** When the last write with an unknown outcome began. That write may still take effect after it has been retried. */
   interruptedAt: Timestamp.optional(),

@@ -10,8 +10,8 @@ import { contextOf } from '../rotation/tracks.ts';
 import type { ClusterView } from './cluster-view.ts';
 
 /**
- * Whether an abort is still possible. With a view, it also reads the nodes, which may be further along than a stale
- * copy of the store. If they cannot be read, the stored stage decides.
+ * Whether an operation can still be aborted. Given `view`, it also reads the nodes, which may be at a later stage than
+ * an outdated store shows. If they cannot be read, the stored stage decides.
  */
 export async function abortability(
   operation: TalosOperation,

@@ -114,12 +114,12 @@ export function createClaimGuard(options: ClaimOptions, name: string): ClaimGuar
       const { spec, status } = observation.operation;
       await ports.beforeEffect?.(observation, effect);
       if (effect === 'abandon' || effect === 'complete' || effect === 'update-status') return;
-      // `take` throws if the Lease cannot be written, and `renew` only warns. A controller retries by itself, so it
-      // starts without the Lease only for a repair or after a leak.
+      // Urgent operations (a repair or a leak response) start even if the Lease cannot be written: `renew` only warns.
+      // For the others a controller calls `take`, which throws, because the controller retries by itself.
       const isUrgent = isRepair(spec) || spec.rotation?.compromised;
       if (status.stage === 'Pending') await (owner === DIRECTORY_OWNER || isUrgent ? renew() : take());
       else if (clock.monotonic() - triedAt > CLAIM_MS - RENEW_MS) await renew();
-      // The Lease must list the fingerprints of the new secrets before a node gets them.
+      // Update the Lease if the new secrets have changed: it must list their fingerprints before a node gets them.
       else if (noted !== secretsOf(observation.operation)) await Promise.resolve(renewing).then(renew);
       check();
     },

@@ -101,8 +101,8 @@ function mayTakeOver(held: Held, holder: Claimant, claimant: Claimant): boolean 
     return holder.owner !== DIRECTORY_OWNER || claimant.owner === DIRECTORY_OWNER;
   // After a leak, the Lease may be forged. The gates still refuse nodes that hold another rotation's secrets.
   if (claimant.isAfterLeak || claimant.replaces?.includes(holder.rotation) || isOver(held, claimant)) return true;
-  // A Lease that lists no targets is from a repair, which has no keys of its own, or from an earlier release, which let
-  // any directory take over from another.
+  // Let the same owner take over a Lease that lists no targets. It is from a repair, which has no keys of its own, or
+  // from an earlier release, which let any directory take over from another.
   return holder.owner === claimant.owner && !noteIn(held)?.targets.length;
 }
 

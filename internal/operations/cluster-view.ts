@@ -76,7 +76,7 @@ export interface ViewOptions {
   readonly store: EngineStore;
   readonly connections: Connections;
   readonly clock: Clock;
-  /** Endpoints to use instead of those in the talosconfig. The Talos API port is optional. */
+  /** Options for read-only access to a cluster. */
   readonly endpoints?: readonly string[] | undefined;
   /** Archived bundles, whose Talos CAs a repair also tries. */
   readonly retired?: readonly SecretsBundle[] | undefined;
@@ -85,7 +85,7 @@ export interface ViewOptions {
 /** The maximum attempts to list the nodes when an API server fails and then recovers immediately. */
 const LISTINGS = 3;
 
-/** Creates a view that opens no connection until it is first used. */
+/** Creates read-only access to a cluster. No connection is opened until it is first used. */
 export function createClusterView({ store, connections, clock, endpoints: given, retired }: ViewOptions): ClusterView {
   const ports = { store, connections, clock, ...(retired && { retired }) };
   const session = createSession(ports);

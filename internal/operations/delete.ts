@@ -7,7 +7,7 @@ import { checkAdmitted } from './admission/ways-out.ts';
 import { findOperation } from './operations.ts';
 
 /**
- * Deletes a finished operation, or marks an active one so that whoever runs it rolls it back.
+ * Deletes a finished operation. An active one is marked for deletion, and the process that runs it rolls it back.
  * Errors: `not-found`, `refused` past the point of no return.
  */
 export async function requestDeletion(cluster: Asking, name: string): Promise<'deleted' | 'marked'> {
@@ -17,7 +17,7 @@ export async function requestDeletion(cluster: Asking, name: string): Promise<'d
   return marked === undefined || marked.metadata.finalizers.length === 0 ? 'deleted' : 'marked';
 }
 
-/** The secrets that an aborted operation has replaced in the bundle. */
+/** The join secrets whose new values stay in the bundle although the operation was aborted. */
 export async function keptByAbort(store: ClusterStore, { status }: TalosOperation): Promise<JoinTarget[]> {
   const held = joinFingerprints(joinSecretsOf((await store.readState()).bundle));
   return (status.joinRotation?.secrets ?? []).filter((each) => held[each.name] === each.new).map(({ name }) => name);

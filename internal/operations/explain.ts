@@ -42,12 +42,12 @@ async function withStoreFirst(remedies: Remedies, live: Live): Promise<Remedies>
 }
 
 /**
- * Turns a decision to wait or retry into "blocked" if the stored status is already blocked on that problem. A new
- * process would retry first, but the status shows that this has not helped.
+ * Reports "blocked" where the engine would wait or retry, if the stored status is already blocked on that problem. A
+ * new process would retry first, but the status shows that retrying has not helped.
  */
 function stillBlocked({ status }: TalosOperation, decision: Decision): Decision {
   const wasBlocked = status.phase === 'Paused' && status.reason !== 'PausedByUser';
-  // A failing effect is only detected by running it, and an explanation runs no effects.
+  // If the status says that an action failed, assume that it still fails: `explain` cannot run the action to find out.
   const keepsFailing =
     wasBlocked && decision.kind === 'act' && ['CallFailed', 'SecretLeaked', 'ObjectUnreadable'].includes(status.reason);
   if (keepsFailing) return blockedBy({ reason: status.reason, message: status.message });

@@ -19,7 +19,10 @@ export function afterBundleChange(source?: SourceOutcome): FollowUp[] {
   return [...bundleSteps(source), { text: 'Back up etcd', command: 'etcd backup now' }];
 }
 
-/** What is left to do after a completed rotation. With a controller, a merge could switch kubectl to another cluster. */
+/**
+ * The user's next steps after a completed rotation. With a controller they omit merging the kubeconfig, which could
+ * switch kubectl to another cluster.
+ */
 export function nextSteps(
   operation: TalosOperation,
   { merges, source }: { readonly merges: boolean; readonly source?: SourceOutcome | undefined },

@@ -43,7 +43,7 @@ export async function openOperations(store: ClusterStore): Promise<TalosOperatio
   return all.filter((each) => !blocksNothing(each) || each.metadata.uid === owner);
 }
 
-/** Whether an operation stopped before it started. It blocks no other operation, and it can be resumed. */
+/** Whether an operation halted before its first stage. It blocks no other operation, and it can be resumed. */
 export function isStoppedBeforeStart(operation: TalosOperation): boolean {
   return operation.status.phase === 'Paused' && blocksNothing(operation);
 }

@@ -72,9 +72,9 @@ export async function takeInitialBundle(client: KubeClient, cluster: TalosCluste
 }
 
 /**
- * Stores the documents of an export that was put into the bundle Secret, so that they survive its next update. Returns
- * whether a key document changed. Errors: `exists` if a new TalosCluster reuses the name of another cluster whose
- * documents remain.
+ * If the bundle Secret holds an export, stores its attached files separately, so that they survive the Secret's next
+ * update. Returns whether a file with keys changed. Errors: `exists` if a new TalosCluster reuses the name of another
+ * cluster whose files remain.
  */
 export async function takeBundleSecret(
   store: KubernetesStore,
@@ -93,8 +93,8 @@ export async function takeBundleSecret(
     owner !== undefined &&
     !(await isConnected(owner.secrets, changes, document.bundle, (await readExport(document)).documents))
   ) {
-    // For the same TalosCluster, a bundle that shares no secret with the last one may have been rotated elsewhere. Do
-    // not refuse it: the comparison with the nodes decides.
+    // Do not refuse an unrelated bundle if the TalosCluster is the same object: all of its secrets may have been
+    // rotated elsewhere. The comparison with the nodes will show whether the bundle is right.
     if (owner.cluster === metadata.uid) return false;
     throw nameInUse(store);
   }
@@ -103,8 +103,8 @@ export async function takeBundleSecret(
 
   const isShadowed = copies.standing === 'current' && keysIn(copies.secret)[BUNDLE_FILE] !== files[BUNDLE_FILE];
   const given = isShadowed ? await open(keysIn(copies.secret)) : document;
-  // While the recovery Secret takes precedence, the bundle Secret holds an older export, as after a GitOps sync. Its
-  // list of backups and its encryption patch must not undo Ichor's later changes.
+  // If the bundle Secret holds an older export than Ichor's recovery Secret, as after a GitOps sync, skip that export's
+  // list of backups and its encryption patch. They would undo Ichor's later changes.
   const skipped = isShadowed
     ? [BACKUPS_DOCUMENT, ...(ENCRYPTION_PATCH_DOCUMENT in files ? [ENCRYPTION_PATCH_DOCUMENT] : [])]
     : [];
@@ -113,8 +113,8 @@ export async function takeBundleSecret(
 }
 
 /**
- * Refuses a TalosCluster name that still has the documents of a different cluster. Documents are stored by name and
- * outlive their TalosCluster, so the new cluster would inherit them.
+ * Refuses a TalosCluster name under which a different cluster's data, such as retired keys, is still stored. That data
+ * outlives its TalosCluster, so the new cluster would inherit it.
  */
 async function checkName(
   client: KubeClient,
@@ -138,8 +138,8 @@ function nameInUse({ namespace, name }: KubernetesStore): StoreError {
 }
 
 /**
- * Merges an export's documents into the store, and returns whether one that holds keys changed. A document that is
- * stored as given counts as exported, because the user already has it.
+ * Merges the files attached to an export into the store, and returns whether one that holds keys changed. A file that
+ * is stored unchanged counts as exported, because the user already has it.
  */
 async function addDocuments(store: KubernetesStore, documents: Attachments, bundle: SecretsBundle): Promise<boolean> {
   if (documents.size === 0) return false;

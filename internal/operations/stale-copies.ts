@@ -110,7 +110,7 @@ export async function staleCopiesOf(store: EmbeddedStore, rotation?: Rotation): 
   return copies;
 }
 
-/** The annotations with which an operation remembers the files among these copies. */
+/** Builds the annotation that records the paths of the stale files on an operation. */
 export function staleAnnotations(copies: readonly StaleCopy[]): Record<string, string> {
   const files = copies.flatMap((copy) => copy.files ?? []).slice(0, REMEMBERED_FILES);
   return files.length === 0 ? {} : { [STALE_FILES_ANNOTATION]: files.map((path) => pathToFileURL(path)).join(' ') };
@@ -128,7 +128,7 @@ async function holdsSource(path: string, current: SecretsBundle, { fingerprint }
     const { document } = await extractBundle(bytes, { path, successorOf: current, chosen: fingerprint });
     return secretsFingerprint(document.bundle) === fingerprint;
   } catch {
-    // This is expected: most files with a cluster secret do not contain a complete bundle.
+    // Ignore the parse error: most files with a cluster secret do not contain a complete bundle.
     return false;
   }
 }

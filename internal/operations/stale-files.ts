@@ -27,7 +27,7 @@ export interface FoundFiles {
 
 /** Where to search. */
 export interface Search {
-  /** Nearest first. */
+  /** The directories to search, nearest first. */
   readonly roots: readonly string[];
   /** Files and folders to leave out. */
   skips(path: string): boolean;
@@ -47,7 +47,7 @@ export async function secretsMatcher(
   const values = [
     ...[bundle.trustdToken, bundle.bootstrapToken, bundle.clusterSecret].map((secret) => secret.expose()),
     ...encryptionKeys.map(({ secret }) => secret.expose()),
-    // One line of a PEM block is the same at any indentation.
+    // Search for a private key by one line of its PEM block, which matches at any indentation.
     ...privateKeys.flatMap((key) => /^[A-Za-z0-9+/]{64}/m.exec(key.expose()) ?? []),
   ];
   const needles = values.flatMap((value) => [value, ...base64Forms(value)]);

@@ -72,7 +72,7 @@ export async function currentStaleWorkloads(
     listPodOwners(client, {}, (pod) => mayPredate(pod, publishedAt, CLOCKS_APART_MS)),
   );
   if (!live.known) return staleWorkloadsOf(last);
-  // The recorded list is capped, so pods older than the operation count as well.
+  // Also include workloads with pods older than the operation, because the list in its status may be truncated.
   const startedAt = Date.parse(last.metadata.creationTimestamp);
   const left = live.value.filter((each) => each.oldestStartAt < startedAt || recorded.owners.includes(ownerText(each)));
   return staleWorkloadsOf(last, listOf(left.map(ownerText)));

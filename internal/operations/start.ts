@@ -15,11 +15,12 @@ export async function startOperation(
 ): Promise<TalosOperation> {
   if (plan.blocked !== undefined) throw new OperationError('refused', plan.blocked.message, plan.blocked.advice);
   const ahead = await operationUnderWay(store);
-  // Another operation may have started since the plan was made.
+  // Check again for an operation in progress, because one may have started since the plan was made.
   const late = await notItsTurn({ store }, draftOperation(plan.spec, 0));
   if (late !== undefined) throw new OperationError('refused', late.message, 'Finish or abort it first.');
   // Save a copy of the `--to` bundle, unless it is in a Secret, which the controller copies itself.
   if (plan.source && plan.spec.rotation?.to?.secretRef === undefined) await saveSourceBundle(store, plan.source);
-  // A queued operation has nothing to undo, and its abort must not touch the records of the operation ahead of it.
+  // A queued operation gets no finalizer: it has nothing to undo, and its abort must not touch the running one's
+  // records.
   return store.createOperation({ name, annotations, spec: plan.spec, finalizers: ahead ? [] : [ROTATION_FINALIZER] });
 }

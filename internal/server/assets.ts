@@ -52,7 +52,7 @@ export async function loadAssets(directory: string): Promise<Assets> {
     const headers = {
       'Content-Type': file.type,
       Vary: 'Accept-Encoding',
-      // These names contain a hash of the content.
+      // Let browsers cache /assets/ for a year, because those file names contain a hash of the content.
       ...(path.startsWith('/assets/') && { 'Cache-Control': 'max-age=31536000, immutable' }),
       ...(acceptsGzip && { 'Content-Encoding': 'gzip' }),
     };

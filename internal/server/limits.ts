@@ -4,7 +4,7 @@ export const MAX_BODY_BYTES: number = 64 * 1024;
 
 /** Counts work in progress, in total and per user, so that one user cannot take all of it. */
 export interface Slots {
-  /** Errors: ResourceExhausted. */
+  /** Reserves a slot for this user until the result is disposed of. Errors: ResourceExhausted. */
   take(user: string): Disposable;
   tryTake(user: string): Disposable | undefined;
 }

@@ -8,7 +8,7 @@ interface Grid {
   readonly nodes: { name: string; role: string; cells: Cell[] }[];
 }
 
-/** The grid of nodes and stages. An encryption key adds a column, because its final name is applied in Finalizing. */
+/** The progress table of nodes by stage. Rotating the encryption key adds Finalizing, in which the key is renamed. */
 export function nodeGrid(operation: TalosOperation, nodes: readonly NodeOverview[]): Grid {
   const rows = nodeProgressOf(operation, nodes);
   if (!targetsOfOperation(operation).includes('etcd-encryption')) return { nodeStages: [...NODE_STAGES], nodes: rows };

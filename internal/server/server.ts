@@ -39,7 +39,7 @@ export async function startServer(options: ServerOptions): Promise<Listener> {
     requestGate: async (context) => void (await identify(context)),
     interceptors: [translateErrors(log)],
     readMaxBytes: MAX_BODY_BYTES,
-    // A misspelled `caTargets` must not start a rotation of the default targets.
+    // Reject unknown fields, so that a misspelled `caTargets` does not start a rotation of the default targets.
     jsonOptions: { ignoreUnknownFields: false },
     fallback({ method, url = '/', headers }, response) {
       const [path = '/'] = url.split('?');
@@ -65,7 +65,7 @@ export async function startServer(options: ServerOptions): Promise<Listener> {
     try {
       route(request, response);
     } catch {
-      // The adapter throws on headers that it cannot convert. That must not end a process that runs rotations.
+      // Answer 400 if the RPC adapter throws on a header that it cannot convert, rather than crash during a rotation.
       send(response, textReply(400, 'The request is malformed.'));
     }
   };

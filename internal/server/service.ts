@@ -184,7 +184,7 @@ function lifecycle(shared: Shared) {
       const call = await gate.admit(request, context, RIGHTS.DeleteOperation);
       const { store } = call.cluster;
       const operation = await findOperation(store, request.name);
-      // Only a cluster directory contacts the nodes for a delete, so only it needs a slow-call slot.
+      // Apply the limit on slow calls only to a cluster directory, because only there does a delete contact the nodes.
       using _slot = store.directory === undefined ? undefined : shared.slowCalls.take(call.caller.name);
       const outcome = await deleteUnlessTooLate(shared, store, operation);
       await record(shared, call, operation, 'deleted the operation');

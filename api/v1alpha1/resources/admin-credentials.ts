@@ -10,11 +10,14 @@ export interface AdminExpiry {
   readonly file: AdminCredential;
   /** ISO 8601. */
   readonly expires: string;
-  /** The fingerprint of its CA, or the start of it. */
+  /** The fingerprint of the CA that issued the admin certificate, or a prefix of that fingerprint. */
   readonly ca: string;
 }
 
-/** On a TalosCluster: the expiry of the newest admin certificate that Ichor has seen, a space, and its CA. */
+/**
+ * The name of the TalosCluster annotation for the newest admin certificate that Ichor has seen in this file. Its value
+ * is the expiry time, a space, and the CA's fingerprint.
+ */
 export function expiryAnnotation(file: AdminCredential): string {
   return `ichor.maesh.dev/${file}-expires`;
 }
@@ -27,7 +30,10 @@ export function notedExpiries({ metadata }: Pick<TalosCluster, 'metadata'>): Adm
   });
 }
 
-/** The expiries from the annotations, limited to certificates whose CA is still in the bundle. */
+/**
+ * When the admin talosconfig and kubeconfig expire, according to the TalosCluster's annotations. Omits a certificate
+ * whose CA has since been replaced.
+ */
 export function adminExpiries(cluster: Pick<TalosCluster, 'metadata' | 'status'>): AdminExpiry[] {
   return notedExpiries(cluster).filter(({ file, ca }) =>
     cluster.status?.certificates.some(

@@ -93,7 +93,7 @@ export interface ResourceDefinition {
   readonly maxNameLength?: number;
   /** Paths in the spec that cannot be set, changed or removed after creation. */
   readonly immutable?: readonly string[];
-  /** Further rules, with the spec as `self`. */
+  /** Additional CEL validation rules, in which `self` is the spec. */
   readonly rules?: readonly ValidationRule[];
   readonly selectableFields?: readonly string[];
   /** Descriptions by field path, for fields whose schema has none. */

@@ -4,10 +4,10 @@ import { RotationPolicySpec } from './policy-spec.ts';
 
 export { POLICY_LABEL, REQUEST_ANNOTATION } from '../confirmations.ts';
 
-/** Set on a RotationPolicy to approve a pair's pending revision. Its value is that revision's key check value. */
+/** Set on a RotationPolicy to approve a pair's next encryption key. Its value is that key's check value. */
 export const APPROVE_ANNOTATION = 'ichor.maesh.dev/approve';
 
-/** What a policy records on its operations, so that it can rebuild a lost status from them. */
+/** The annotations that a policy puts on its operations, from which it can rebuild its status if that is lost. */
 export const RUN_ANNOTATIONS = {
   number: 'ichor.maesh.dev/run',
   revision: 'ichor.maesh.dev/revision',
@@ -26,7 +26,7 @@ export const RUN_KINDS = [
 ] as const;
 export type RunKind = (typeof RUN_KINDS)[number];
 
-/** The join secret that each of these kinds rotates. */
+/** Maps each RotationPolicy field that rotates a join secret to that secret's target name. */
 export const JOIN_KINDS = {
   talosToken: 'talos-token',
   bootstrapToken: 'bootstrap-token',

@@ -10,7 +10,7 @@ export interface Asking extends ClusterContext {
   readonly settings?: Settings | undefined;
 }
 
-/** The input of an admission decision. Nodes are read only when a rule needs them. */
+/** What the admission checks know about a cluster. Nodes are read only when a check needs them. */
 export interface Facts extends ClusterContext {
   readonly commandText: CommandText;
   readonly settings: Settings;
@@ -18,7 +18,7 @@ export interface Facts extends ClusterContext {
   readonly drift: () => Promise<DriftReport>;
 }
 
-/** Builds the input of an admission decision. A caller that has already read the drift can supply it with `read`. */
+/** Builds the input of the admission checks. A caller that has already read the drift can supply it with `read`. */
 export function factsOf(cluster: Asking, read?: () => Promise<DriftReport>): Facts {
   const { store, view, clock, settings = DEFAULT_SETTINGS } = cluster;
   const selection = store.directory === undefined ? [] : ['--dir', store.directory];

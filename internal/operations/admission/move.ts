@@ -73,11 +73,11 @@ export interface IssueCredentials {
   readonly operation: TalosOperation | undefined;
 }
 
-/** A recommended action. Without a `move`, it is a manual step. */
+/** A recommended next step. `move` is the action that Ichor would run for it, and is absent for a manual step. */
 export interface AdvisedStep {
   readonly advice: NextStep;
   readonly move?: Move;
-  /** Set if the advice is to repeat the refused action with another option. It says how to add that option. */
+  /** The option to add to the refused command, if the advice is to run that command again. */
   readonly option?: Remedy;
 }
 

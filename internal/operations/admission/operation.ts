@@ -133,7 +133,7 @@ async function wrongExclusion(
   return exclusionRefusal(invalidExclusion(operation, unchecked, known, known.length > 0));
 }
 
-/** Refuses a pause that would have no effect, so that the user does not rely on it. */
+/** Refuses to pause an operation that a leak response is waiting for, because the response would override the pause. */
 async function overriddenPause(facts: Facts, operation: TalosOperation): Promise<Refusal | undefined> {
   const name = (await hurryingResponse(facts.store, operation))?.metadata.name;
   if (name === undefined) return undefined;

@@ -56,7 +56,7 @@ export function unknownNode(
   };
 }
 
-/** Refuses an exclusion that would have no effect. The start of a rotation makes the same check. */
+/** Refuses an `--exclude-node` that names a control plane or an unknown Node, as a rotation does when it starts. */
 export function wrongExclusionIn(observation: Observation, names: readonly string[] = []): Refusal | undefined {
   const isListed = observation.machinesIncomplete === undefined;
   return exclusionRefusal(invalidExclusion(observation.operation, names, excludable(observation), isListed));

@@ -46,7 +46,7 @@ export async function rotationRefusal(move: Rotate, facts: Facts): Promise<Refus
 
   const seen = move.observation ?? (await observeStart(facts, move));
   const observation = ahead === undefined ? seen : withoutRecords(seen, ahead.status.stage !== 'Pending');
-  // If the Node list is incomplete, a repair also lists endpoints that it cannot read. Ignore them here: they may be on
+  // For a repair with an incomplete Node list, leave unreadable endpoints out of the outdated-store check. They may use
   // a retired Talos CA, which the repair's status will report.
   const machines =
     isRepair(operation.spec) && observation.machinesIncomplete
@@ -102,7 +102,8 @@ export async function observeStart(
   { operation, source }: Pick<Rotate, 'operation' | 'source'>,
 ): Promise<Observation> {
   const { spec, metadata } = operation;
-  // The status has not read the source of a rotation that it only recommends, or of one that the controller refused.
+  // Observe without the `--to` bundle if it has not been loaded. That happens when the cluster status checks a rotation
+  // that it only recommends, or one that the controller refused.
   const isUncopied = metadata.uid === DRAFT_UID || lacksSourceCopy(operation);
   const lacksSource = spec.rotation?.to !== undefined && source === undefined && isUncopied;
   const observed = lacksSource
@@ -114,8 +115,8 @@ export async function observeStart(
 }
 
 /**
- * For a new CA rotation, the first failing gate among those that must pass before a rotation record is resumed. The
- * engine would wait for that gate, but an operation that is not stored yet is refused instead.
+ * The first failing gate for a new CA rotation that would resume a leftover rotation record. The engine would wait for
+ * that gate to pass, but an operation that is not stored yet is refused instead.
  */
 function adoptionBlocker(observation: Observation): Blocker | undefined {
   const context = contextOf(observation);
@@ -125,9 +126,7 @@ function adoptionBlocker(observation: Observation): Blocker | undefined {
     : undefined;
 }
 
-/**
- * These reasons block only some targets, but the user can fix them, so Ichor does not suggest dropping those targets.
- */
+/** The reasons for which Ichor does not suggest leaving out the blocked targets, because the user can fix the cause. */
 const NO_LIMITS: readonly Reason[] = ['BundleMismatch', 'MachineUnknown', 'NodeNotApproved', 'SourceRefused'];
 
 function limitsOf(blocker: Blocker, observation: Observation, { settings }: Facts): RefusedTarget[] {

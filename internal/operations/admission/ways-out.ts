@@ -13,8 +13,8 @@ export interface Followable {
 }
 
 /**
- * Returns the step if it passes admission. Otherwise it searches the refusal's own recommended steps, recursively.
- * Returns nothing if they all lead back to an action in `waiting`, or to a repair that has nothing to do.
+ * Finds advice that the user can follow now: the given step if it passes admission, or else, recursively, a step that
+ * its refusal recommends. Returns nothing if all lead back to an action in `waiting`, or to an empty repair.
  */
 export async function followable(
   { advice, move }: AdvisedStep,
@@ -35,7 +35,7 @@ export async function followable(
       facts,
       trail,
     );
-    // If a repair has nothing to do with the suggested option, such as an exclusion, stop without any advice.
+    // Return the first usable advice. Give up if a repair with the suggested option, such as an exclusion, yields none.
     if (found !== undefined || (isVariant && move.kind === 'repair')) return found;
   }
   return undefined;

@@ -51,7 +51,7 @@ export async function recordOf(store: BackupStore, path: string, sha256: string)
     const beside = Backup.parse(JSON.parse((await readPrivateFile(manifestPath(path))) ?? ''));
     return beside.sha256 === sha256 ? beside : undefined;
   } catch {
-    // A snapshot can be restored without a readable manifest, by trying each known key on it.
+    // Ignore an unreadable manifest: the snapshot can still be restored by trying each known key on it.
     return undefined;
   }
 }

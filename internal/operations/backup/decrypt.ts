@@ -23,13 +23,16 @@ import type { Versions } from './take.ts';
 /** The files for a restore, and what restoring them brings back. */
 export interface DecryptedBackup extends Versions {
   readonly snapshot: string;
-  /** A machine config patch that reads with the snapshot's keys and writes with the current one. Absent if none of them is known. */
+  /**
+   * A machine config patch that decrypts with the snapshot's keys and encrypts with the current key. Absent if the
+   * store has none of the snapshot's keys.
+   */
   readonly patch: string | undefined;
   readonly keys: readonly NeededKey[];
   readonly missingKeys: readonly NeededKey[];
   /** Those of `keys` that a rotation has replaced. */
   readonly retiredKeys: readonly NeededKey[];
-  /** The bootstrap token Secrets in a snapshot from before the bundle's token, as `namespace/name`. */
+  /** The bootstrap token Secrets, as `namespace/name`, if the snapshot predates the current bootstrap token. */
   readonly oldBootstrapTokens: readonly string[];
 }
 

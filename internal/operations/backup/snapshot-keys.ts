@@ -49,7 +49,7 @@ export function layoutThatReads(base: EncryptionLayout, { groups }: Groups): Enc
   });
 }
 
-/** The keys of a layout and of a snapshot's objects, each with its number of objects. */
+/** Lists the keys in an encryption config and in a snapshot, each with the number of objects that it encrypts. */
 export function neededKeys(layout: EncryptionLayout, { groups }: Groups): NeededKey[] {
   const ciphers = layout.flatMap((rule) => rule.ciphers);
   const needed = new Map<string, NeededKey>();

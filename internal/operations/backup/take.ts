@@ -38,7 +38,7 @@ export interface BackupSource {
 }
 
 export interface TakenBackup extends Backup {
-  /** Keys that objects need and that the store has, but that the node's config lacks. */
+  /** The encryption keys that objects in the backup need and that the store has, but that the node's config lacks. */
   readonly keysNotLoaded: readonly NeededKey[];
 }
 

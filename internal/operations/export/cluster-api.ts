@@ -37,7 +37,7 @@ export function clusterApiSecrets(bundle: SecretsBundle, cluster: string): strin
   return manifests.map((manifest) => stringify(manifest, { lineWidth: 0, schema: 'yaml-1.1' })).join('---\n');
 }
 
-/** How to load the Secrets. Lines are comments or chained commands, so the block is safe to paste. */
+/** The shell commands that apply the exported Secrets for Cluster API. They are chained, so they are safe to paste. */
 export function clusterApiSteps(exported: string, cluster: string): string[] {
   return [
     "# Run this with the management cluster's context, set to the namespace of the Cluster.",

@@ -16,7 +16,7 @@ export async function warningsForTool(store: ClusterStore): Promise<string[]> {
   return [...(await rotationWarnings(store)), ...(await omissionWarnings(store))];
 }
 
-/** What the formats for other tools leave out. */
+/** Warnings about the data that an export in another tool's format leaves out. */
 export async function omissionWarnings(store: ClusterStore): Promise<string[]> {
   const documents = await store.listDocuments();
   return [
@@ -61,7 +61,7 @@ export async function pendingNotes(store: ClusterStore): Promise<string[]> {
 /** How far a rotation has moved the nodes away from the bundle. */
 export interface PendingRotation {
   readonly operation: TalosOperation | undefined;
-  /** A record holds a new secret that the bundle lacks. */
+  /** Whether a rotation record holds a new secret that the bundle lacks. */
   readonly isUnsaved: boolean;
   /** Every node still accepts the bundle's secrets. */
   readonly isAccepted: boolean;
@@ -81,14 +81,14 @@ export async function pendingRotation(store: ClusterStore): Promise<PendingRotat
     operation,
     isUnsaved: hasJoinSecrets || hasKeys || (state.record !== undefined && !isBundleReplaced(state)),
     // Nodes accept the old secrets until Issuing, except join secrets, where old and new are never both valid. Without
-    // an operation the stage is unknown, so assume that they do not.
+    // an operation the stage is unknown, so assume that the old secrets are rejected.
     isAccepted: stage === 'Pending' || (stage !== undefined && !isAtLeast(stage, 'Issuing') && !hasJoinSecrets),
   };
 }
 
 /**
- * Notes on the key documents that a backup should include but the store has lost. Completed operations show which
- * documents existed. A deleted cluster has no operations left, so every absent document is reported.
+ * Notes on the key files that an export should include but the store has lost. Completed operations show which files
+ * existed. A deleted cluster has no operations left, so every absent file is reported.
  */
 export async function missingKeyNotes(store: ClusterStore, isDeleted: boolean): Promise<string[]> {
   const documents = await store.listDocuments();

@@ -25,7 +25,7 @@ export async function backUpDirectory(
   { store, directory }: ClusterDirectory,
   options: ExportOptions,
 ): Promise<StoreExport> {
-  // An outdated export is no backup of the current keys.
+  // Do not record an outdated bundle as exported, because that export does not back up the current keys.
   const changedAt = (await whyOutdated(store)) ? undefined : await lastChange(store);
   const notes = await pendingNotes(store);
   const exported = await exportStore(store, await store.readBundle(), options);
@@ -50,7 +50,7 @@ export async function recordImported(directory: string, attachments: Attachments
 
 /** Whether a rotation has changed a CA or key since the last export. */
 export async function isBundleBackupStale({ store, directory }: ClusterDirectory): Promise<boolean> {
-  // Fails if the documents cannot be opened, as after a change of the bundle's recipients.
+  // Throw if the files that an export includes cannot be decrypted, as after a change of the bundle's recipients.
   await readExportedDocuments(store, []);
   return ((await lastChange(store)) ?? '') > ((await readPrivateFile(join(directory, MARKER)))?.trim() ?? '');
 }

@@ -44,7 +44,7 @@ export async function exportBundle(
   store: Pick<ClusterStore, 'readBundle' | 'listOperations'>,
   options: ExportOptions & {
     readonly format?: ExportFormat;
-    /** Takes the place of the stored bundle in the format `talosctl`. */
+    /** A bundle to export instead of the stored one. Applies only to the format `talosctl`. */
     readonly bundle?: SecretsBundle | undefined;
   },
 ): Promise<ExportedBundle> {

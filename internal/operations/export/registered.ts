@@ -13,7 +13,7 @@ export async function backUpRegistered(
   options: ExportOptions,
   keys?: StoredKeys,
 ): Promise<StoreExport> {
-  // Reports a missing or invalid bundle by the name of its Secret.
+  // Read the bundle only to validate it: if it is missing or invalid, this error names its Secret.
   await store.readBundle();
   const { copies, files } = keys ?? (await store.readKeys());
   const path = `Secret ${store.namespace}/${copies.name}`;
@@ -59,7 +59,7 @@ export async function whyRegisteredOutdated(store: KubernetesStore): Promise<str
   return (await whyOutdated(store)) ?? findings?.find(({ kind }) => kind === 'StoreOutdated')?.message;
 }
 
-/** Whether the keys come from the recovery Secret alone. */
+/** Whether Ichor is using its recovery copy of the keys, because the bundle Secret was reverted or is unusable. */
 export function isOnRecoveryCopy({ standing }: StoredKeys['copies']): boolean {
   return standing === 'reverted' || standing === 'unusable';
 }

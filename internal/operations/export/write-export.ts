@@ -15,8 +15,8 @@ export interface StoreExport extends ExportedBundle {
 }
 
 /**
- * Exports the bundle of a store with its documents, and with these files of a rotation in progress. Every export in the
- * default format is written here. It is encrypted for `recipients`, or else like the bundle.
+ * Builds an export in the default format: the bundle, with stored files such as the retired keys and the records in
+ * `rotation` attached. It is encrypted for `recipients`, or else in the same way as the bundle.
  */
 export async function exportStore(
   store: ClusterStore,
@@ -30,7 +30,8 @@ export async function exportStore(
   const attachments = new Map([...(await readExportedDocuments(store, await historyForExport(store))), ...records]);
   const hasKeys = [...attachments.keys()].some((name) => name !== HISTORY_DOCUMENT);
   const original = decodeText(content.plain);
-  // Attachments are comments, which JSON does not have. The history alone is no reason to change the format.
+  // Files are attached as YAML comments, so a JSON bundle must be converted. Do that for keys, but not for history
+  // alone.
   const isJson = original.trimStart().startsWith('{');
   if (attachments.size === 0 || (isJson && !hasKeys)) return exportDocument(document, options);
   const text = isJson ? decodeText(bundleFromParts(document.bundle, options).expose()) : original;

@@ -52,7 +52,7 @@ export function createDirectoryRunner(options: DirectoryOptions): DirectoryRunne
     const signal = AbortSignal.any([options.signal, yielding.signal]);
     const prepared = store.acquireLock({ purpose: 'running an operation for ichor ui' }).then(prepare);
     running = prepared
-      // The caller gets the error of `prepared`.
+      // Ignore a rejection of `prepared` here, because the caller receives that error.
       .then(
         (value) => runToEnd({ ...options, signal }, nameOf(value)),
         () => undefined,

@@ -67,7 +67,7 @@ export function createDirectoryFleet(options: DirectoryOptions): Fleet & AsyncDi
       materials: await readMaterials(store),
       activeOperation: activeOperationOf(operations, stop),
       backupStale: await isBundleBackupStale({ store, directory: store.directory }),
-      // Policies need the controller.
+      // A cluster directory has nothing to approve, because only the controller runs RotationPolicies.
       pendingApprovals: [],
       policyProblems: [],
     };
@@ -133,7 +133,7 @@ async function takeSurvey({ ports }: DirectoryOptions, previous: Survey, stop: F
       talosVersion: version ?? '',
       problem: problem ?? (node === 'Ready' ? '' : node),
     }));
-    // Nodes restart during a rotation, and the operation reports those that stay down.
+    // Count unready nodes only outside an operation, which restarts nodes and itself reports those that stay down.
     const unready = operation === null ? nodes.filter(({ problem }) => problem !== '').length : 0;
     const problem = incomplete ?? (unready > 0 ? `Nodes not ready: ${unready} of ${nodes.length}.` : '');
     const shown = (each: Remedy) => ({

@@ -9,7 +9,7 @@ import type { Material } from '../status/materials.ts';
 import { type OperationState, operationStanding, type Stop } from '../status/progress.ts';
 
 export interface ClusterRef {
-  /** Empty for a cluster directory. */
+  /** The cluster's namespace. Empty for a cluster directory. */
   readonly namespace: string;
   readonly cluster: string;
 }
@@ -19,10 +19,10 @@ export interface Fleet {
   readonly kind: 'directory' | 'kubernetes';
   /** Set if the fleet covers only this namespace. */
   readonly namespace?: string | undefined;
-  /** An empty namespace means all. */
+  /** Lists the clusters in a namespace, or in all namespaces if it is the empty string. */
   list(namespace: string): Promise<readonly ClusterOverview[]>;
   policies(namespace: string): Promise<readonly PolicyOverview[]>;
-  /** Errors: `not-found`. */
+  /** Looks up one cluster. Errors: `not-found`. */
   open(ref: ClusterRef): Promise<FleetCluster>;
 }
 
@@ -48,7 +48,7 @@ export interface FleetCluster extends ClusterRef {
   operations(): Promise<readonly TalosOperation[]>;
   /** An operation for display. It may lag behind the store. Errors: `not-found`. */
   peek(name: string): Promise<TalosOperation>;
-  /** Set if no process would run an unfinished operation. */
+  /** Why no process is running this cluster's operations, and how to resume. `undefined` if one is. */
   stop(): Promise<Stop | undefined>;
   /** Calls `create`, and ensures that the new operation runs. */
   start(create: () => Promise<TalosOperation>): Promise<TalosOperation>;
@@ -71,7 +71,7 @@ export interface ClusterOverview {
   readonly problem: string;
   readonly backupStale: boolean;
   readonly nextRunAt?: string | undefined;
-  /** Set for a side of an Active/Standby pair. */
+  /** The cluster's role, Active or Standby, if it belongs to a pair. */
   readonly pairRole?: string;
   readonly pendingApprovals: readonly PendingApproval[];
   /** The policies that select this cluster and are invalid or blocked on it. */

@@ -43,7 +43,7 @@ export interface KubernetesFleetOptions {
   readonly policies: Cache<RotationPolicy>;
 }
 
-/** The registered clusters. Views come from the controller's caches, so they cost the API server and the nodes nothing. */
+/** Serves the TalosClusters to the UI. Overviews come from the controller's caches, with no API or node calls. */
 export function createKubernetesFleet(options: KubernetesFleetOptions): Fleet {
   const { clusters, machines, operations, policies, clock } = options;
   const synced = Promise.all([clusters.synced, machines.synced, operations.synced]);
@@ -128,7 +128,7 @@ function openCluster(
         throw new OperationError('not-found', `operation ${wanted} of cluster ${name} not found`);
       return found;
     },
-    // The controller runs every operation that exists.
+    // Never report an operation as stopped, because the controller runs every operation that exists.
     stop: async () => undefined,
     start: (create) => create(),
     resume: () => Promise.resolve(),
@@ -151,7 +151,7 @@ function byName(a: ObjectName, b: ObjectName): number {
   return compare(a.namespace, b.namespace) || compare(a.name, b.name);
 }
 
-/** One invalid object must not hide the rest of the fleet. The controller reports it in its status. */
+/** Parses an operation, or skips an invalid one so that the rest are still listed. Its status reports the error. */
 function parseIfValid(resource: OperationResource): TalosOperation[] {
   try {
     return [parseOperation(resource)];

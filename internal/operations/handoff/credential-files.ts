@@ -65,7 +65,7 @@ export function credentialFiles(directory: string): CredentialFiles {
       for (const name of NAMES) {
         const next = texts[name];
         if (next === undefined) continue;
-        // At the end of a rotation, *.old becomes the backup.
+        // Back the file up unless *.old exists, which itself becomes the backup at the end of the rotation.
         if ((await readPrivateFile(path(name, '.old'))) === undefined) await backUp(path(name));
         await updateUserFile(path(name), next);
       }

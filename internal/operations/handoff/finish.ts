@@ -82,7 +82,7 @@ export async function settleLeftovers(
   now: number,
 ): Promise<string | undefined> {
   const { bundle, record } = await store.readState();
-  // The rotation is still in progress, and may yet be aborted.
+  // Leave the files alone while a rotation is in progress, because it may yet be aborted.
   if (record !== undefined) return undefined;
   const old = await files.readOld();
   if (old.talosconfig === undefined && old.kubeconfig === undefined) {
@@ -117,7 +117,7 @@ function wasAbandoned(
   now: number,
 ): boolean {
   const current = acceptance(bundle, texts.current, now);
-  // Working credentials stay, whatever is in *.old: it may be the user's own file, in any format.
+  // If the current credentials work, assume no abort and do not parse *.old: it may be the user's own file.
   if (current[0] === true && current[1] !== false) return false;
   const old = acceptance(bundle, texts.old, now);
   return !old.includes(false) && current.some((works, index) => works === false || (!works && old[index]));

@@ -35,7 +35,7 @@ export interface HandoffOptions {
 export interface IssuedCredentials {
   /** The contents of the two files. They hold private keys. */
   readonly texts: { readonly talosconfig: string; readonly kubeconfig: string };
-  /** What they were verified against, one line each. */
+  /** The endpoints against which the credentials were verified, one line each. */
   readonly tried: readonly string[];
 }
 
@@ -74,7 +74,7 @@ export async function issueCredentials(
   const known = await knownCas(store);
   const talosconfig = { text: held.talosconfig, path: files.path('talosconfig'), knownCas: known };
   const kubeconfig = { text: held.kubeconfig, path: files.path('kubeconfig'), knownCas: known };
-  // A proxy URL may hold a password, so a download does not get this host's routes.
+  // Leave this host's proxy and server settings out of downloaded credentials: a proxy URL may hold a password.
   const route = (files === NO_FILES ? undefined : await store.access?.()) ?? {};
   const context = adminContextOf(talosconfig) ?? (await newContext(options, planes, route));
   const credentials = await makeCredentials({

@@ -87,7 +87,7 @@ function certificatesIn({ fields }: Entry, field: string): readonly Certificate[
   try {
     return parseCertificates(Buffer.from(stringAt(fields, field) ?? '', 'base64').toString('utf8'), field);
   } catch {
-    // An entry that cannot be identified is treated as another cluster's.
+    // Ignore unparsable certificates, so that this kubeconfig entry is treated as another cluster's.
     return [];
   }
 }

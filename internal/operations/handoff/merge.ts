@@ -17,7 +17,7 @@ export interface MergeSource {
 export interface MergedFile {
   readonly path: string;
   readonly context: string;
-  /** The previously selected context, if it was a different one. */
+  /** The file's current context before the merge. `undefined` if it had none, or if the merge did not change it. */
   readonly before: string | undefined;
 }
 

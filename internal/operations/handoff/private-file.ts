@@ -38,7 +38,7 @@ export async function writeKeyFile(path: string, content: Content): Promise<void
 /** Replaces the text of a user's talosconfig or kubeconfig. An existing file keeps its mode and its encoding. */
 export async function updateUserFile(path: string, text: string): Promise<void> {
   if (!(await isPlainFileThere(path))) return writeKeyFile(path, text);
-  // A file that the user chose to track, perhaps through git-crypt, stays tracked. The plan warns about it.
+  // Have git ignore the file, but allow one that is already tracked (perhaps with git-crypt). The plan warns about it.
   await keepOutOfGit(dirname(path), { ignore: [gitPattern(basename(path))], plain: [] });
   await writeAtomically(path, encodeText(text, encodingOf(await readFile(path))), (await lstat(path)).mode & 0o777);
 }
@@ -73,7 +73,7 @@ async function writeAtomically(path: string, content: Content, mode: number): Pr
     await syncFolder(folder);
   } catch (cause) {
     await rm(draft, { force: true });
-    // The source of a stream reports its own errors.
+    // Rethrow an error from the content stream unchanged. Only file system errors are reported as a failed write.
     if (cause instanceof Error && !('syscall' in cause)) throw cause;
     throw fromFileSystem(cause, path, { doing: 'write it', outcome: 'not-done' });
   }

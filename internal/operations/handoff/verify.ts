@@ -135,13 +135,13 @@ async function administrator(client: KubeClient, options: CallOptions): Promise<
     );
   } catch (error) {
     if (!isKubeError(error, 'discovery', 'not-found')) throw error;
-    // SelfSubjectReview needs Kubernetes 1.28.
+    // Before Kubernetes 1.28 there is no SelfSubjectReview, so check for full access instead.
     if ((await mayI(client, { verb: '*', group: '*', resource: '*' }, options)).allowed) return 'an administrator';
     throw refusal('does not give the new kubeconfig administrator rights');
   }
 }
 
-/** Options that verify over the routes that `session` uses. */
+/** Options for verifying credentials through the same connections and API addresses that `session` uses. */
 export function routesOf(session: Session): Pick<VerifyOptions, 'connections' | 'endpoint' | 'detour'> {
   const endpoint = userEndpoint(session.network.access);
   return {

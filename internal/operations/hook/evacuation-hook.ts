@@ -33,7 +33,7 @@ export interface HookOptions {
   readonly directory: string;
   /** Aborts when the user interrupts Ichor. The hook is killed immediately, and the next run calls it again. */
   readonly signal: AbortSignal;
-  /** For tests. */
+  /** Overrides the timeout of a hook call, for tests. */
   readonly timeoutMs?: number;
 }
 

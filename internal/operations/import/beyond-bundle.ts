@@ -23,7 +23,7 @@ export interface BeyondBundle {
   readonly warnings: readonly string[];
 }
 
-/** Compares a config with the bundle that is imported for it. `node` names the config in the warnings. */
+/** Finds the settings in a machine config that the imported bundle cannot hold. Warnings refer to it by `node`. */
 export function beyondBundle(config: string, bundle: SecretsBundle, node: string): BeyondBundle {
   const where = `the config of ${node}`;
   const { encryptionPatch, warnings } = encryptionBeyond(config, bundle, where);
@@ -37,7 +37,9 @@ export function beyondBundle(config: string, bundle: SecretsBundle, node: string
 const NO_IDENTITY =
   'the cluster has no cluster.id and cluster.secret. The bundle has them because talosctl gen config requires them, and Ichor does not add them to the nodes. A regenerated config adds them, which has no effect while discovery is off. The key of etcd backups derives from them, so keep a copy of the bundle';
 
-/** The part of {@link beyondBundle} that concerns encryption. */
+/**
+ * Finds the etcd encryption settings in a machine config that the bundle cannot hold, and returns a patch or warnings.
+ */
 export function encryptionBeyond(config: string, bundle: SecretsBundle, where: string): BeyondBundle {
   let layout: EncryptionLayout;
   try {
@@ -76,7 +78,7 @@ const AESCBC_KEY =
 const TWO_KEYS =
   'the cluster has both a secretbox and an aescbc key, and talosctl gen config refuses a bundle with both. Rotating etcd-encryption leaves one key';
 
-/** Whether a config that is generated from these keys reads and writes as this layout does. */
+/** Whether this encryption config is the one that Talos would generate from these keys alone. */
 function isGeneratedFrom([rule, ...others]: EncryptionLayout, keys: readonly EncryptionKey[]): boolean {
   if (rule?.resources.join() !== 'secrets' || others.length > 0) return false;
   const ciphers = rule.ciphers.at(-1)?.provider === 'identity' ? rule.ciphers.slice(0, -1) : rule.ciphers;

@@ -7,7 +7,7 @@ import type { HeldSecret } from '../../rotation/leaks.ts';
 import { OperationError } from '../error.ts';
 import type { NodeConfig, Recorded } from './lost-position.ts';
 
-/** The control planes that an import could read, and what the cluster records of its secrets. */
+/** The control plane configs that an import could read, with the cluster's rotation history and leaked secrets. */
 export interface Survey extends Recorded {
   /** The configs of the control planes that were read; at least one. */
   readonly planes: readonly NodeConfig[];
@@ -43,7 +43,9 @@ function leaders(survey: Survey, target: Target): NodeConfig[][] {
   return groups.filter(({ length }) => groups.every((other) => other.length <= length));
 }
 
-/** The control plane that has the cluster's value of all nine secrets. Errors: `refused` if that cannot be told. */
+/**
+ * Picks a control plane on which all nine secrets are current. Errors: `refused` if they disagree with no clear winner.
+ */
 export function currentPlane(survey: Survey): NodeConfig {
   const isCurrent = (plane: NodeConfig, target: Target): boolean => {
     const [first, ...tied] = leaders(survey, target);
@@ -59,7 +61,7 @@ export function currentPlane(survey: Survey): NodeConfig {
   );
 }
 
-/** The control plane that has the most secrets of a bundle. */
+/** The control plane that shares the most secrets with `bundle`. */
 export function closestPlane({ planes }: Survey, bundle: SecretsBundle): NodeConfig {
   const held = secretsInBundle(bundle).map(({ fingerprint }) => fingerprint);
   const shared = (plane: NodeConfig): number =>

@@ -51,7 +51,10 @@ export async function createClusterDirectory(directory: string, content: NewDire
   return exported;
 }
 
-/** Writes an export's attachments and the encryption patch, encrypted as the bundle will be. Returns the rest of `whole`. */
+/**
+ * Writes the files attached to an export, and the encryption patch, encrypted as the bundle will be. Returns the bundle
+ * without those attachments.
+ */
 async function restore(
   directory: string,
   { document, recipients, encryptionPatch }: NewDirectory,
@@ -67,8 +70,8 @@ async function restore(
   try {
     if (documents.size + rotation.size > 0) bytes = await envelope.seal(plain, 'secrets.yaml', 'yaml');
   } catch (error) {
-    // An age file does not list its recipients. Until the user supplies them, the store reads the documents from the
-    // export.
+    // An age file does not list its recipients, so its parts cannot be encrypted separately. Keep the export whole: the
+    // store reads the attached files from it until the user supplies the recipients.
     if (!(error instanceof BundleError) || error.kind !== 'unsupported' || files.size > documents.size) throw error;
     await recordImported(directory, documents);
     return whole;

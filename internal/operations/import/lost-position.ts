@@ -43,7 +43,7 @@ export interface LostPosition {
   readonly changes: History;
 }
 
-/** What the cluster records of its secrets. */
+/** The list of leaked secrets and the rotation history that Ichor has published in the cluster. */
 export interface Recorded {
   readonly leaked: readonly LeakedSecret[];
   readonly published: History;

@@ -47,7 +47,7 @@ export async function bundleFromCluster(target: ImportTarget, clock: Clock): Pro
   const { cluster } = first;
   const found = await readLostRotationFrom(target, first, clock);
   if ('lost' in found) {
-    // If the encryption key was being rotated, the document already has the merged layout of all control planes.
+    // If the encryption key was being rotated, `found` already has the merged encryption config of all control planes.
     if (found.lost.targets.includes('etcd-encryption')) return { ...found, cluster };
     const own = encryptionBeyond(first.config, found.document.bundle, `the config of ${first.address}`);
     return { ...found, ...own, cluster, warnings: [...own.warnings, ...found.warnings] };
@@ -73,7 +73,7 @@ export async function verifyBundle(
       `${path} is not the bundle of this cluster: ${detail}`,
       'Check the talosconfig context and the file, or omit --secrets to read the bundle from a control plane. Nothing was written.',
     );
-  // A certificate from the bundle works even if the talosconfig has expired.
+  // Connect with a new admin certificate from the bundle's CA, which works even if the talosconfig has expired.
   const credentials = await issueLeaf(bundle.talos, talosAdminProfile({ now: clock.now() }));
   const context = { ...target.context, trust: [bundle.talos.certificate], credentials };
   const first = await readControlPlane({ ...target, context }).catch((error: unknown) => {

@@ -11,7 +11,7 @@ interface Given {
   readonly mismatch: (detail: string) => Error;
 }
 
-/** Names the input that a node refused during an import. Returns any other error as it is. */
+/** Rewrites a TLS trust error to say whether the talosconfig or the bundle is at fault. Other errors are unchanged. */
 export function explainRefusal(
   error: unknown,
   { trust, credentials }: ImportTarget['context'],

@@ -39,7 +39,7 @@ export interface DryRun {
   readonly hasStarted: boolean;
 }
 
-/** One config change to validate. It builds on the previous change of the same `track` (CAs, keys or join secrets). */
+/** One config change to validate. It builds on the previous change to the same kind of secret (CA, key or join). */
 interface Draft extends Pick<ConfigResult, 'track' | 'step'> {
   readonly mode?: 'STAGED';
   render(config: string, options: RenderOptions): string;

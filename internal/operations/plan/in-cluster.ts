@@ -95,7 +95,7 @@ async function signedKubelets(view: ClusterView, { machines }: Observation): Pro
 function accessText({ pods, certificate, problem }: TalosAccessSecret, ca: Certificate): string {
   const used = pods.length === 0 ? 'no pods' : pods.join(', ');
   if (certificate === undefined) return `${used}; ${problem}`;
-  // The old and new CA have the same name, so only the signature is checked.
+  // Ignore the validity dates and check only the signature, which tells the old CA from the new one of the same name.
   const options = { now: certificate.notBefore, usage: 'client', clockSkewMs: Number.MAX_SAFE_INTEGER } as const;
   return verifyChain(certificate, [ca], options).ok
     ? used

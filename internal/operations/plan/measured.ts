@@ -16,7 +16,8 @@ export function measuredDurations(trail: readonly AuditEntry[]): Partial<Duratio
     const at = Date.parse(time);
     // A repeated reboot is measured from the first request.
     if (effect === 'reboot' && phase === 'before' && !requested.has(key)) requested.set(key, at);
-    // Time that the evacuation hook takes after the cluster is healthy again does not count.
+    // A reboot ends at the uncordon, or when the evacuation hook is asked to readmit the node: hook time does not
+    // count.
     const isWhole =
       (effect === 'readmit' && phase === 'before') || (effect === 'uncordon' && phase === 'after' && outcome === 'ok');
     if (!isWhole) continue;

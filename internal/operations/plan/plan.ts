@@ -132,7 +132,7 @@ async function planFrom(facts: Facts, request: RotationRequest, observation: Obs
   ].filter((each) => each !== undefined);
   const workloads = [...new Map(listed.flat().map((each) => [each.owner, each])).values()];
 
-  // Only a node with Talos installed on disk hides its STATE partition. Container nodes boot in seconds.
+  // Detect machines that may boot slowly. A hidden STATE partition means Talos is on a disk, not in a container.
   const isMetal = machines.some(({ talos }) => talos.known && talos.value.hidesState);
   const reboots = plan.reboots.atMost > 0;
   const { bundle } = await store.readState();
@@ -208,7 +208,7 @@ async function blockedBy(move: Rotate, refusal: Refusal, facts: Facts): Promise<
   if (limits.length === 0 || remedies[0].action === 'run')
     return { message, advice: refusal.advice ?? adviceText({ reason, remedies }, facts.commandText), remedies };
   const possible = possibleTargets(move.operation, limits);
-  // Offer remedies only for the number of control planes, which is quick to change, unlike the Talos version.
+  // Offer remedies only if the number of control planes blocks a target: unlike the Talos version, it is quick to fix.
   const cures = limits
     .filter((each) => each.reason === 'ClusterTransitioning')
     .slice(0, 1)

@@ -16,7 +16,7 @@ type Machines = readonly MachineObservation[];
 export async function reachabilityNotes(view: ClusterView, observation: Observation): Promise<Note[]> {
   const { machines, operation } = observation;
   const cas = targetsOf(observation);
-  // A node that doesn't answer at all blocks the plan.
+  // Probe only the nodes that answer. The others need no warning, because they already block the plan.
   const answering = cas.length === 0 ? [] : machines.filter(({ talos }) => talos.known);
   const found = await Promise.all([
     closedPorts(view, answering, cas, operation.spec),

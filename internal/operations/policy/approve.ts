@@ -11,7 +11,7 @@ import { type ObjectName, objectsOf, retryOnConflict } from '../../store/kuberne
 import { OperationError } from '../error.ts';
 
 export interface Approval {
-  /** Refuses if another revision is pending. */
+  /** The key revision to approve. The approval is refused if a different one is pending. */
   readonly revision?: number | undefined;
   /** Approves although the Standby has not reported `Prepared`. */
   readonly force?: boolean | undefined;
@@ -31,7 +31,7 @@ export async function getPolicy(client: KubeClient, { namespace, name }: ObjectN
   throw new OperationError('not-found', `RotationPolicy "${name}" not found in namespace ${namespace}`);
 }
 
-/** The Active cluster of a policy, if it has a revision that waits for approval. */
+/** The status of a policy's Active cluster, if its next encryption key is waiting for approval. */
 export function pendingApproval(policy: RotationPolicy): PolicyClusterStatus | undefined {
   return policy.status?.clusters.find(({ pair }) => pair?.role === 'Active' && pair.phase === 'WaitingApproval');
 }

@@ -9,7 +9,7 @@ import { draftOperation } from '../operations.ts';
 import { type RotationRequest, specOf } from '../request.ts';
 import { LOOK_AT_ALL } from '../status/observe-nodes.ts';
 
-/** The revision that an operation rolls out, if the policy of a pair created it. */
+/** The revision number of the key that an operation rolls out, if the policy of a pair created the operation. */
 export function revisionOf({ metadata: { annotations } }: TalosOperation): number | undefined {
   return RUN_ANNOTATIONS.checkValue in annotations ? Number(annotations[RUN_ANNOTATIONS.revision]) : undefined;
 }
@@ -22,7 +22,10 @@ export async function policyForKey(
   return targets.includes('etcd-encryption') ? pairPolicy(await store.policies?.()) : undefined;
 }
 
-/** After a leak on a member of a pair, the request for the secrets that its policy does not replace. */
+/**
+ * For a leak response on a cluster of a pair, drops the shared encryption key from the targets if there are others. The
+ * pair's policy replaces that key.
+ */
 export async function withoutSharedKey(store: ClusterStore, request: RotationRequest): Promise<RotationRequest> {
   const { targets, rotation } = request;
   if (!rotation?.compromised || targets === undefined || !(await policyForKey(store, targets))) return request;

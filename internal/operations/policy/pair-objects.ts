@@ -7,9 +7,9 @@ import { OperationError } from '../error.ts';
 const SEED_KEY = 'seed-bundle.json';
 const REPORT_KEY = 'report.json';
 
-/** What the sides of a pair have published. */
+/** The seed bundles and status reports that the two clusters of a pair have published. */
 export interface PairObjects {
-  /** Sorted by revision. */
+  /** The seed bundles, sorted by key revision. */
   readonly seeds: readonly SeedBundle[];
   readonly reports: readonly PairReport[];
 }
@@ -73,7 +73,7 @@ export async function readPairObjects(client: KubeClient, { namespace, name }: O
   );
 }
 
-/** Stores a seed bundle in an immutable ConfigMap. Fails with `already-exists` if its revision has one. */
+/** Stores a seed bundle in an immutable ConfigMap. Fails with `already-exists` if that key revision has one. */
 export async function createSeedBundle(client: KubeClient, policy: ObjectName, seed: SeedBundle): Promise<void> {
   const object = seedConfigMap(policy.name, seed);
   await objectsOf(client, CONFIG_MAP, policy.namespace).create(object.metadata.name, object);

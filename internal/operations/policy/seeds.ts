@@ -60,7 +60,7 @@ export async function importSeeds(client: KubeClient, at: ObjectName, exported: 
       'Check that the file is from this pair and that only one side is Active. If both sides issued this revision, keep the seed bundle of the key that the Active writes with, and delete the other: a key is named after the start of its check value. Nothing was changed.',
     );
   }
-  // Reports go first, so that a role conflict is known before a seed bundle can start anything.
+  // Import the status reports first, so that two Active clusters are detected before a seed bundle starts a rotation.
   const reports: string[] = [];
   for (const report of given.reports) {
     if (await retryOnConflict(() => writeReport(client, at, report))) reports.push(report.member);

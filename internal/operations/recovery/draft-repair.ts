@@ -22,9 +22,9 @@ export interface ApplyRequest {
 export interface RepairDraft extends DriftReport, Approval {
   /** The repair to resume, or the key rotation that follows one. */
   readonly underWay: TalosOperation | undefined;
-  /** The engine's first decision. */
+  /** What the engine would do first in this repair. */
   readonly decision: Decision | undefined;
-  /** Whether it continues earlier work, which may have left the cluster unhealthy. */
+  /** Whether the repair continues earlier work, which may have left the cluster unhealthy. */
   readonly isResumed: boolean;
   /** The first step; absent if there is nothing to do. */
   readonly next: string | undefined;

@@ -59,7 +59,8 @@ export async function makeWay(
   const ending = await endingOf(view, ahead);
   const { name } = ahead.metadata;
   const current = await store.readOperation(name);
-  // Leave a pair's key revision to its policy, which marks the keys of skipped revisions as leaked itself.
+  // Do nothing if the earlier operation has ended or is rotating a pair's key. The pair's policy handles that case, and
+  // itself lists the keys that it skips as leaked.
   if (current === undefined || !isUnderWay(current) || revisionOf(ahead) !== undefined) return ending;
   await declareLeak(cluster, response);
   // Write the waiting status only in a cluster directory. The controller writes it itself, with the conditions.

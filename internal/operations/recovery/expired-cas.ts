@@ -56,7 +56,7 @@ export async function replacementFor(
   return { targets, cause: expiryText(state, targets), repair, previousBundle, interrupts };
 }
 
-/** Reads the control planes. Changes nothing. Errors: `refused` unless the replacement is admitted. */
+/** Plans the repair that replaces expired CAs. Changes nothing. Errors: `refused` unless it passes admission. */
 export async function planReplacement(ports: RepairPorts, { repair }: Replacement): Promise<ApplyPlan> {
   const plan = await planConfigApply(ports, repair, 'replace-expired');
   if (plan.blocked !== undefined) throw plan.blocked;
@@ -104,7 +104,7 @@ async function replaceInBundle(
     const from = caOf(state.bundle, target).certificate.fingerprint;
     return { target, from, to: certificate.fingerprint, outcome: 'begun', operation: EXPIRED_CA, startedAt: at };
   });
-  // Recorded first, because a repair replaces only the CAs that are known to be older.
+  // Record the change in the history first, because a repair replaces only CAs that the history shows to be older.
   await keepChanges(store, changes);
   await store.replaceBundle(bundleFingerprint(state.bundle), Object.fromEntries(fresh));
   await keepChanges(

@@ -28,7 +28,8 @@ export async function nextStep(facts: Facts, stored: Stored, nodes: Compared): P
   let byHand: NextStep | undefined;
   for (const step of await wanted(facts, stored, nodes)) {
     const found = await followable(step, facts);
-    // Slow manual work, such as an upgrade, must not hide an action that Ichor can run. Work on one node comes first.
+    // Prefer an action that Ichor can run, or manual work on one node. Slower work, such as an upgrade, is the
+    // fallback.
     if (found?.isMove || found?.advice.node !== undefined) return found.advice;
     byHand ??= found?.advice;
   }
@@ -66,7 +67,8 @@ async function wanted(facts: Facts, stored: Stored, nodes: Compared): Promise<Ad
   const isStale = exposed.some(
     ({ isCurrent, nodes: names }) => !isCurrent && names.some((name) => !unconfirmed.includes(name)),
   );
-  // No repair may give these workers a replaced secret, so they are repaired after the rotation.
+  // Find the workers that differ from the bundle where it has reverted to a replaced secret. A repair must not give
+  // them that secret, so they are excluded from the rotation and repaired afterwards.
   const ahead = workers.filter((name) =>
     drift.some(({ machine, target }) => machine === name && revived.some((each) => each === target)),
   );
@@ -110,7 +112,7 @@ function nodeWork({ directory }: Stored, nodes: Compared): NextStep {
   if (untrusted.length > 0) {
     const skipped = untrusted.filter((name) => leftOut?.nodes.includes(name));
     const why = skipped.length === 0 ? '' : `${someNames(skipped)} ${skipped.length === 1 ? 'was' : 'were'} left out. `;
-    // The controller cannot read every archived bundle, so the CLI may reach a node that it cannot.
+    // For a TalosCluster, suggest the CLI before a reset: it can try archived bundles that the controller cannot read.
     const unless = directory === undefined ? ', unless ichor config apply can read it' : '';
     return fix(`${why}${planes.length > 0 ? resetText(planes) : resetText(untrusted, RESET_WORKER)}${unless}.`);
   }

@@ -66,7 +66,8 @@ export async function outdatedForWrite(
   const rotation = typeof write === 'string' ? undefined : write;
   const isAfterLeak = rotation !== undefined && isLeakResponse(rotation);
   const { targets, unordered, isKeyAdded, claim } = await readOutdated(store, view.session, machines, { isAfterLeak });
-  // An etcd backup and an encryption key rotation both save the nodes' keys to the store.
+  // An etcd backup or encryption key rotation may run if the nodes have an added key, because both save it to the
+  // store.
   const takesKeys = rotation ? targetsOfOperation(rotation).includes('etcd-encryption') : write === 'backup';
   if (targets.length === 0 || (isKeyAdded && takesKeys)) return undefined;
   if (rotation !== undefined && (await isStoppedByClaim(store, isAfterLeak, claim))) return undefined;
@@ -75,8 +76,8 @@ export async function outdatedForWrite(
 }
 
 /**
- * Whether another holder's rotation Lease would block a new rotation, even after it expires. That refusal names the
- * holder.
+ * Whether another holder's rotation Lease would block a new rotation, even after the Lease expires. If so, the caller
+ * leaves the refusal to the Lease check, which names the holder.
  */
 async function isStoppedByClaim(store: ClusterStore, isAfterLeak: boolean, claim: Lease | undefined): Promise<boolean> {
   const claimant = await claimantOf(store, await ownerOf(store), undefined);

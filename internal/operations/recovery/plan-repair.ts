@@ -20,11 +20,13 @@ export interface RepairPorts extends ConfigPorts {
 export interface ApplyPlan extends RepairDraft {
   /** Whether there are signs that etcd was restored from an older snapshot. */
   readonly looksRestored: boolean;
-  /** Why it cannot start. */
+  /** Why the repair cannot start. */
   readonly blocked: OperationError | undefined;
 }
 
-/** The refusals for which no plan is shown, because drift is meaningless during a rotation. */
+/**
+ * The refusals for which no repair plan is shown: an invalid exclusion, or a rotation, which makes drift meaningless.
+ */
 const WITHOUT_PLAN: readonly Refusal['reason'][] = ['ForeignOperation', 'RotationInterrupted', 'InvalidExclusion'];
 
 /** Finds the drift and asks whether it may be repaired. Changes nothing. Errors: `refused` during a rotation. */
@@ -40,7 +42,8 @@ export async function planConfigApply(
   const blocked = refusal && (await refusalError(move, refusal, facts));
   if (refusal && blocked && WITHOUT_PLAN.includes(refusal.reason)) throw blocked;
   const draft = draftRepair(await facts.drift(), request, await repairToResume(ports));
-  // Only a key rotation that purges etcd's history is a sign of a restore. One that just renames the key is not.
+  // An unfinished re-encryption suggests an etcd restore only if it purges etcd's history, not if it just renames the
+  // key.
   const moving = draft.underWay?.spec;
   const isMoving = moving !== undefined && keepsKey(moving) && moving.keyRotation?.purgeHistory === true;
   const isOnlyKeys = repairOf(draft).secrets.every(({ target }) => target === 'etcd-encryption');

@@ -96,7 +96,7 @@ async function drive(
   if (end === 'gone' || operation === undefined || observation === undefined) return undefined;
   if (end === 'done') return observation;
   if (operation.status.stage === 'Pending' && isRepair(spec)) {
-    // The cluster has changed since the plan. No node was touched, so there is nothing to resume.
+    // The repair could not start, because the cluster has changed since the plan. Delete it: no node was touched.
     await store.updateOperation(operation, { finalizers: [] });
     await store.deleteOperation(metadata.name);
     throw new OperationError('refused', operation.status.message, 'Nothing was changed.');
@@ -108,7 +108,7 @@ async function drive(
   );
 }
 
-/** Waits whose length the user decides. */
+/** The status reasons that never time out, because the user or the user's hook decides how long they last. */
 const OPEN_ENDED: readonly Reason[] = ['PausedByUser', 'EvacuatingStorage', 'ReadmittingStorage'];
 
 /**

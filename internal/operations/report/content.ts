@@ -5,7 +5,7 @@ import { isUserAction } from '../audit.ts';
 import { clientGaps } from './clients.ts';
 import { type SecretRow, secretRows } from './secret-rows.ts';
 
-/** The fields of a report that do not come from the operation's evidence. */
+/** The fields of an audit report that are set when it is generated, rather than recorded by the operation. */
 export interface ReportHeader {
   readonly cluster: string;
   readonly generatedAt: string;

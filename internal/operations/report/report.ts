@@ -11,7 +11,7 @@ import { reportHtml } from './html.ts';
 import { type ReportFiles, signReport } from './signature.ts';
 
 export interface ReportRequest extends Pick<ReportHeader, 'cluster' | 'ichorVersion'> {
-  /** Defaults to the active operation, or else the newest. */
+  /** The operation to report on. Defaults to the active one, or else the newest. */
   readonly name: string | undefined;
 }
 
@@ -45,7 +45,7 @@ async function evidenceFor(store: ClusterStore, asked: string | undefined): Prom
   }
   // Also match by completion time: an operation that was restored from a backup keeps that, but gets a new uid.
   if (stored?.uid === operation.metadata.uid || stored?.completedAt === completedAt) return stored;
-  // Earlier releases stored no evidence.
+  // Fall back to the operation's status, because earlier releases stored no verification results.
   const gap = `No evidence was stored for this operation, so this report shows only its status: ${message}`;
   return { ...evidenceOf({ operation, now: Date.parse(completedAt), machines: [] }), gaps: [gap] };
 }

@@ -44,7 +44,7 @@ const KEY_CHECKS: Readonly<Partial<Record<Target, readonly (readonly [check: str
 export function secretRows(evidence: Pick<Evidence, 'replaced' | 'probes' | 'checks'>): SecretRow[] {
   return TARGETS.map((target) => {
     const change = evidence.replaced.find((each) => each.target === target);
-    // Old and new can be equal, because a KMS provider keeps its fingerprint whichever key the plugin uses.
+    // Report an unchanged fingerprint as `rewritten`. A KMS provider keeps its fingerprint whichever key it uses.
     if (change !== undefined && change.old === change.new)
       return { ...NOTHING_TRIED, ...checked(evidence, target), target, result: 'rewritten', how: '' };
     const isRotated = change !== undefined;

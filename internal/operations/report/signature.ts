@@ -74,7 +74,7 @@ function parse(file: Buffer): { jws: FlattenedJWS; signer: X509Certificate; ca: 
       ca: certificateFromDer(Buffer.from(ca, 'base64')),
     };
   } catch {
-    // The parser's message would quote the file, which may be a key given by mistake.
+    // Discard the parser's message: it would quote the file, which may be a key given by mistake.
     throw invalid('the file has no readable signature');
   }
 }
@@ -86,7 +86,7 @@ function parse(file: Buffer): { jws: FlattenedJWS; signer: X509Certificate; ca: 
 export async function verifyReport(file: Buffer, trusted: readonly string[]): Promise<VerifiedReport> {
   const { jws, signer, ca } = parse(file);
   if (!(await isIntact(file, jws, signer))) throw invalid('the file was changed after it was signed');
-  // Otherwise anyone with a client certificate from this CA could sign a report.
+  // Require the document-signing usage, or anyone with a client certificate from this CA could sign a report.
   if (!signer.keyUsage?.includes(EXTENDED_KEY_USAGES.document))
     throw invalid('its certificate is not for document signing');
   if (!signer.verify(new X509Certificate(ca.der).publicKey))

@@ -8,7 +8,7 @@ export interface SourceOutcome {
   readonly name: string;
   /** The secrets in which the cluster still differs from the source. */
   readonly remaining: readonly Target[];
-  /** The documents with keys that the source lacks. */
+  /** The names of the stored files that hold keys which the `--to` bundle lacks. */
   readonly onlyInStore: readonly string[];
 }
 

@@ -5,7 +5,7 @@ import type { ClusterContext } from '../cluster-view.ts';
 import type { RotationRequest } from '../request.ts';
 import { type Source, targetsFromSource } from './targets.ts';
 
-/** The request to rotate to a source, or nothing if the cluster's bundle already has the secrets that were asked for. */
+/** Adds the `--to` bundle to a rotation request. Returns nothing if the cluster already has the requested secrets. */
 export async function withSource(
   { store, clock }: Pick<ClusterContext, 'store' | 'clock'>,
   request: RotationRequest,

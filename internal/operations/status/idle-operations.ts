@@ -30,7 +30,7 @@ export async function readIdleOperations(
 ): Promise<IdleOperations> {
   const refused = await readRefused(cluster.store);
   const findings = refused.map(refusalFinding);
-  // A blocked operation already has its own, more detailed finding.
+  // Add a finding only if no process is running the operation. A blocked one already has a more detailed finding.
   if (
     !underWay ||
     operationStanding(underWay).state === 'Blocked' ||
@@ -117,8 +117,8 @@ async function isUnattended(
   const planes = machines.filter(isKnown).filter(({ role }) => role === 'controlplane');
   return view.session.anyKube(planes, readClaim).then(
     (claim) => !isRenewed(claim, clock.now()),
-    // The claim is unreadable. The controller's expired Lease still proves that no process is running, but a directory
-    // lock from another host does not.
+    // If the claim is unreadable, report the operation as unattended only for a controller, whose own Lease has
+    // expired. A directory lock from another host does not show whether its process is alive.
     () => store.leaseRenewedAt !== undefined,
   );
 }

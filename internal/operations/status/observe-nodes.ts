@@ -12,7 +12,7 @@ export const LOOK_AT_ALL: OperationSpec = {
   previousBundle: 'Archive',
 };
 
-/** Reads every node. It passes the stage Done, in which an observation skips pods and namespaces. */
+/** Reads every node. It uses a dummy operation in the stage Done, so that pods and namespaces are not listed. */
 export function observeNodes(view: ClusterView, now: number): Promise<Observation> {
   const draft = draftOperation(LOOK_AT_ALL, now);
   return view.observe({ ...draft, status: { ...draft.status, stage: 'Done' } });

@@ -21,26 +21,26 @@ export interface ClusterStatus extends Assessment {
   readonly certificates: readonly CertificateStatus[];
   /** The fingerprints and dates of all nine secrets. */
   readonly secrets: readonly Material[];
-  /** Absent unless a policy makes the cluster a side of an Active/Standby pair. */
+  /** The cluster's policy and role in an Active/Standby pair. Absent if it is not in a pair. */
   readonly pair?: { readonly policy: string; readonly role: string; readonly revision: number };
   readonly machines: readonly MachineStatus[];
   /** Why the list of nodes may be incomplete. */
   readonly incomplete: string | null;
-  /** Absent if no workload needs a restart. */
+  /** The workloads that need a restart to load the new Kubernetes CA. Absent if there are none. */
   readonly staleWorkloads?: StaleWorkloads | undefined;
   /** The workers that missed the last rotation and have not come back. Absent if there are none. */
   readonly leftOut?: LeftOut | undefined;
   readonly drift: readonly string[];
   readonly rebootRequired: readonly string[];
-  /** Absent if no node needs approval after a leak. */
+  /** The nodes that need approval to receive secrets after a leak. Absent if there are none. */
   readonly unapproved?: readonly string[];
-  /** Absent if no node that could be read holds a leaked secret. */
+  /** The leaked secrets that the readable nodes still hold. Absent if there are none. */
   readonly exposed?: readonly ExposedSecret[];
   /** Rotation records that no operation is using. Absent if there are none. */
   readonly strandedRecords?: readonly string[];
   /** After an import in mid-rotation: the arguments of the ichor command that brings the cluster to a clean state. */
   readonly unfinished?: { readonly targets: readonly string[]; readonly args: readonly string[] };
-  /** Present if the last rotation took only some secrets of a source bundle. */
+  /** What remains to rotate, if the last rotation took only some of the secrets in its `--to` bundle. */
   readonly partial?: PartialRotation | undefined;
   readonly operation: OperationSummary | null;
 }

@@ -3,7 +3,7 @@ import type { AccessQuestion } from '../../../pkg/kube/access.ts';
 /** An authenticated user, for the duration of one call. */
 export interface Caller {
   readonly name: string;
-  /** Errors: PermissionDenied. */
+  /** Throws PermissionDenied unless the user has this permission. */
   authorize(permission: AccessQuestion): Promise<void>;
   may(permission: AccessQuestion): Promise<boolean>;
 }
@@ -12,6 +12,6 @@ export interface Caller {
 export interface Access {
   /** Whether the server answers under this Host header. */
   allowsHost(host: string): boolean;
-  /** Errors: Unauthenticated. */
+  /** Identifies the user of a bearer token. Errors: Unauthenticated. */
   authenticate(token: string): Promise<Caller>;
 }

@@ -71,7 +71,7 @@ function questionOf(
   { namespace, cluster }: ClusterRef,
   name: string | undefined,
 ): AccessQuestion {
-  // A request to create an object has no name yet.
+  // Check `create` without an object name, because the object has none yet.
   const object = verb === 'create' ? undefined : name;
   return { verb, group, resource, namespace, name: resource === 'talosclusters' ? cluster : object };
 }

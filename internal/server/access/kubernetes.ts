@@ -11,7 +11,7 @@ interface UserInfo {
   readonly extra?: Readonly<Record<string, readonly string[]>>;
 }
 
-/** Delegates every decision to the API server. Nothing is cached, so a revoked right ends with the next call. */
+/** Authenticates and authorizes through the Kubernetes API. Nothing is cached, so revoked access ends at once. */
 export function createKubernetesAccess(client: Pick<KubeClient, 'request'>, log: Logger): Access {
   async function review<Status>(apiVersion: string, kind: string, spec: object): Promise<Partial<Status>> {
     try {

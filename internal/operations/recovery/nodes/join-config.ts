@@ -47,7 +47,7 @@ function adviceFor(error: EffectRefusedError, { path }: UsualConfig): string {
   if (!(error instanceof NodesChangedError))
     return "Start from a config that was generated from this cluster's secrets.yaml, with your usual patches.";
   const advice = `The cluster's config was changed outside this rotation. If the change is to stay, make it in ${path} too.`;
-  // Rolling back a CA or a key can lock nodes out or make data unreadable.
+  // Suggest undoing the change only for join secrets. Undoing a CA or key can lock nodes out or make data unreadable.
   const canUndo = error.targets.every((target) => JOIN_TARGETS.some((each) => each === target));
   return canUndo ? `${advice} Otherwise undo the change on the nodes, unless the old value has leaked.` : advice;
 }
@@ -76,7 +76,7 @@ async function forOperation(ports: JoinPorts, operation: TalosOperation, usual: 
     await auditRequest(ports, operation, { effect: 'write-join-config', outcome: 'ok', message });
     return config;
   } catch (error) {
-    // The rotation may have ended and removed its records meanwhile.
+    // Check whether the failure is because the rotation has ended meanwhile and removed its records.
     if (error instanceof EffectRefusedError)
       refuseUnlessStarted(await findOperation(ports.store, operation.metadata.name));
     throw error;

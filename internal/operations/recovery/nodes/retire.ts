@@ -9,7 +9,7 @@ import { OperationError } from '../../error.ts';
 import { changeSpec, findOperation } from '../../operations.ts';
 import { auditRequest } from './audit.ts';
 
-/** What it means to retire a control plane now. */
+/** The consequences of retiring a control plane now. */
 export interface Retirement {
   readonly request: RetireRequest;
   /** Whether the node has already left etcd and Kubernetes. If so, only the choice about a replacement is stored. */
@@ -73,7 +73,7 @@ export async function setRetired(
   const names = (spec.keyRotation?.retiredNodes ?? []).filter((name) => name !== node);
   const changed = await changeSpec(cluster.store, operationName, {
     retiredNodes: request ? [...others, request] : others,
-    // A controller of an earlier version reads only this field.
+    // Also set `keyRotation.retiredNodes`, because a controller of an earlier version reads only that field.
     ...(tracksOf(spec).includes('keys') && {
       keyRotation: { ...spec.keyRotation, retiredNodes: request ? [...names, node] : names },
     }),
