@@ -4,13 +4,16 @@ import { type EtcdEntry, EtcdError, REGISTRY } from './entry.ts';
 import { bytesField } from './protobuf.ts';
 import { readSnapshot } from './snapshot.ts';
 
-/** The key that a stored value names in its prefix. An unencrypted value has the provider `identity` and no name. */
+/**
+ * The encryption provider and key name in the prefix of an etcd value. An unencrypted value has the provider `identity`
+ * and no key name.
+ */
 export interface StoredKey {
   readonly provider: string;
   readonly keyName: string;
 }
 
-/** How a value is stored. */
+/** Which key encrypts a value in etcd. */
 export interface Storage extends StoredKey {
   /** For KMS v2, the ID of the plugin's key. */
   readonly kmsKeyId?: string;
@@ -24,7 +27,7 @@ export interface ObjectCount {
   readonly examples: readonly string[];
 }
 
-/** The objects of one resource that are stored under one key. */
+/** Counts the objects of one resource that are encrypted with the same key. */
 export interface CensusGroup extends Storage, ObjectCount {
   /** The resource's directory in etcd: `secrets`, `minions`, `example.com/widgets`. */
   readonly directory: string;
@@ -34,7 +37,7 @@ export interface CensusGroup extends Storage, ObjectCount {
 export interface Census {
   readonly source: 'etcd' | 'snapshot';
   readonly groups: readonly CensusGroup[];
-  /** How each of the etcd keys in `watch` is stored, if it exists. */
+  /** Which encryption key each of the etcd keys in `CensusOptions.watch` uses. Omits those that do not exist. */
   readonly watched: Readonly<Record<string, Storage>>;
   /** The size of the values in each directory. */
   readonly bytes: ReadonlyMap<string, number>;
@@ -107,7 +110,8 @@ export function storedKeyOf(value: Buffer): StoredKey & { readonly kmsKeyId?: st
 }
 
 /**
- * Reads the key ID (field 2) of a KMS v2 EncryptedObject. A damaged value has none, so it never counts as rewritten.
+ * Reads the key ID (field 2) of a KMS v2 EncryptedObject. Returns an empty ID for a damaged value, so that it never
+ * counts as re-encrypted.
  */
 function kmsKeyIdOf(message: Buffer): string {
   try {
@@ -118,8 +122,8 @@ function kmsKeyIdOf(message: Buffer): string {
 }
 
 /**
- * The resource directory of an etcd key. It is empty for keys outside the registry, which still count towards their
- * encryption key.
+ * The resource directory of an etcd key, such as `secrets`. Empty for an etcd key outside `prefix`, whose value is
+ * still counted under the key that encrypts it.
  */
 export function directoryOf(key: string, prefix: string): string {
   if (!key.startsWith(prefix)) return '';
@@ -136,7 +140,10 @@ const DIRECTORIES: ReadonlyMap<string, string> = new Map([
   ['ingresses', 'ingress'],
 ]);
 
-/** Custom resources are stored under their group, and built-in ones are not. A `*.k8s.io` group can be either. */
+/**
+ * The etcd directories in which a resource may be stored. The directory of a custom resource starts with its API group,
+ * and that of a built-in one does not. A `*.k8s.io` group can be either, so it gets both.
+ */
 export function directoriesOf({ group, plural }: GroupResource): string[] {
   const mayBeBuiltIn = !group.includes('.') || group.endsWith('.k8s.io');
   return [...(mayBeBuiltIn ? [DIRECTORIES.get(plural) ?? plural] : []), `${group}/${plural}`];
@@ -147,7 +154,7 @@ export function objectsUnder({ groups }: Census, key: StoredKey): ObjectCount {
   return sum(groups.filter((group) => isUnder(group, key)));
 }
 
-/** The objects of `resources` that are unencrypted or under another key. */
+/** Counts the objects of `resources` that are unencrypted, or encrypted with a key other than `key`. */
 export function objectsNotUnder({ groups }: Census, key: StoredKey, resources: readonly GroupResource[]): ObjectCount {
   const directories = new Set(resources.flatMap(directoriesOf));
   return sum(groups.filter((group) => directories.has(group.directory) && !isUnder(group, key)));

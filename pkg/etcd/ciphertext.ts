@@ -9,7 +9,10 @@ const GCM_NONCE_BYTES = 12;
 /** The first 32 bytes of a secretbox key stream are its Poly1305 key. */
 const POLY1305_KEY_BYTES = 32;
 
-/** One provider's format. `body` is a stored value without its prefix. A wrong key may throw. */
+/**
+ * How one encryption provider encrypts and decrypts etcd values. `body` is a value without its `k8s:enc:` prefix.
+ * Decrypting with a wrong key may throw.
+ */
 interface Format {
   decrypt(key: Buffer, body: Buffer, etcdKey: string): Uint8Array | undefined;
   encrypt(key: Buffer, plaintext: Uint8Array, etcdKey: string): Uint8Array[];
@@ -132,7 +135,7 @@ function firstToOpen<Key extends EncryptionKey>(
       const plaintext = open(FORMATS[key.provider], bytesOf(key), value.subarray(bodyAt));
       if (plaintext !== undefined) return { key, plaintext };
     } catch {
-      // The wrong key, or a damaged value.
+      // The key is wrong or the value is damaged, so try the next key.
     }
   }
   return undefined;

@@ -5,7 +5,9 @@ import { type EtcdEntry, EtcdError } from './entry.ts';
 
 /** How to reach one member. */
 export interface EtcdOptions extends EtcdEndpoint {
-  /** This client supports no proxy and must not bypass one. If this is set, etcd counts as unavailable. */
+  /**
+   * The configured proxy. This client cannot use a proxy and must not bypass one, so it reports etcd as unavailable.
+   */
   readonly proxy?: string | undefined;
 }
 

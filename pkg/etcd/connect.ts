@@ -7,7 +7,7 @@ import { type Certificate, type CertificateAndKey, toPkcs8, writeCertificates } 
 /** The client port of one etcd member. */
 export interface EtcdEndpoint {
   readonly host: string;
-  /** Default 2379. */
+  /** The client port of etcd. Default 2379. */
   readonly port?: number | undefined;
   /** The name that the member's certificate must have. Default: `host`. */
   readonly verifyName?: string | undefined;
@@ -36,7 +36,7 @@ export async function connect(endpoint: EtcdEndpoint): Promise<KVClient> {
   const { KVClient } = await import('../../proto/generated/etcd/kv.ts');
   const context = createSecureContext({
     ca: writeCertificates(trust),
-    // As in Go, a trusted CA need not be a root.
+    // Accept an intermediate CA as a trust anchor, as Go's TLS library does.
     allowPartialTrustChain: true,
     key: toPkcs8(credentials.key).expose(),
     cert: credentials.certificate.pem,

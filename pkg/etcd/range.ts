@@ -5,12 +5,12 @@ import { type EtcdEntry, EtcdError } from './entry.ts';
 
 /** One etcd member, and what to read from it. */
 export interface ReadEtcdOptions extends EtcdEndpoint {
-  /** Default: every key. */
+  /** Read only the keys with this prefix. Default: every key. */
   readonly prefix?: string | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 
-/** The first page is small, and its short deadline detects a firewall that drops packets. */
+/** The size and deadline of the first page of keys. Both are small, to quickly detect a firewall that drops packets. */
 const FIRST_PAGE = { limit: 8, deadlineMs: 5_000 };
 const PAGE_DEADLINE_MS = 30_000;
 const MAX_PAGE_KEYS = 500;

@@ -17,7 +17,7 @@ export interface RemnantOptions {
   readonly encrypted: ReadonlySet<string>;
 }
 
-/** The values that were found, and how many were examined. */
+/** The result of searching a snapshot: the values that match `RemnantOptions`, and how many values were examined. */
 export interface Remnants extends ObjectCount {
   readonly examined: number;
 }
@@ -28,7 +28,10 @@ const KEY_TAG = 0x0a;
 const VALUE_FIELD = 5;
 /** The bytes before an etcd key: a protobuf tag, and a length of up to two bytes. */
 const HEAD_BYTES = 3;
-/** Enough for the longest etcd key, the revisions, the prefix and the first block of a value. */
+/**
+ * How many bytes of each record to read: enough for the longest etcd key, its revision numbers, and the value's
+ * encryption prefix and first cipher block.
+ */
 const RECORD_BYTES = 2_048;
 /** Talos sends a snapshot in very small chunks, so they are joined into windows of this size. */
 const WINDOW_BYTES = 1024 * 1024;
@@ -56,7 +59,10 @@ function isRemnant({ key, value }: EtcdEntry, { prefix, keys, providers, encrypt
   return providers.some((provider) => isUnder(stored, provider)) || keyThatOpensStart(keys, value) !== undefined;
 }
 
-/** Yields each record with the start of its value. Windows overlap, so that no record is split between two. */
+/**
+ * Yields each etcd key in the raw snapshot bytes, with the start of its value. The bytes are searched in overlapping
+ * windows, so that a record on a boundary is not missed.
+ */
 async function* recordsIn(chunks: AsyncIterable<Uint8Array>, prefix: string): AsyncGenerator<EtcdEntry> {
   let pending: Uint8Array[] = [Buffer.alloc(HEAD_BYTES)];
   let size = 0;

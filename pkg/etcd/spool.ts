@@ -59,7 +59,7 @@ export class Spool {
     this.#buffered = 0;
   }
 
-  /** Counter mode is its own inverse and can start at any offset. */
+  /** Encrypts or decrypts the bytes at `offset`. In counter mode both are the same, and can start at any offset. */
   #crypt(bytes: Buffer, offset: number): Buffer {
     const counter = Buffer.alloc(BLOCK_BYTES);
     counter.writeBigUInt64BE(BigInt(Math.floor(offset / BLOCK_BYTES)), 8);

@@ -10,7 +10,7 @@ const LOCAL_HEADER =
 
 interface WorkTree {
   readonly top: string;
-  /** The directory that was asked about, relative to the top of the work tree. */
+  /** The path from the top of the work tree to the directory that was passed to `workTreeOf`. */
   readonly prefix: string;
   readonly excludeFile: string;
 }
@@ -72,7 +72,7 @@ function ruleFor(prefix: string | undefined, pattern: string): string {
 export async function gitTopOf(directory: string): Promise<string | undefined> {
   const tree = await workTreeOf(directory);
   if (tree === undefined) return undefined;
-  // Keeps the caller's spelling of the path, unless a symbolic link leads into the work tree.
+  // Go up from `directory` as given, without resolving symbolic links. If that misses the top, use the real path.
   const above = resolve(directory, relative(join(tree.top, tree.prefix), tree.top));
   return (await realpath(above)) === tree.top ? above : tree.top;
 }
@@ -92,7 +92,7 @@ export async function visibleToGit(directory: string, names: readonly string[]):
     const options = { cwd: directory, timeout: GIT_TIMEOUT_MS };
     const git = execFile('git', ['check-ignore', '--stdin', '-z'], options, (error, stdout) => {
       const ignored = stdout.split('\0');
-      // Exit code 1 means that none of them is ignored.
+      // `git check-ignore` exits with code 1 if none of the names is ignored, which is not a failure.
       done(error === null || error.code === 1 ? names.filter((name) => !ignored.includes(`./${name}`)) : []);
     });
     git.stdin?.on('error', () => undefined).end(names.map((name) => `./${name}\0`).join(''));

@@ -5,7 +5,7 @@ export interface AccessQuestion {
   readonly verb: string;
   /** API group; empty for the core group. */
   readonly group: string;
-  /** Plural, lower case; `*` for all. */
+  /** The resource's lower-case plural name, or `*` for all resources. */
   readonly resource: string;
   readonly subresource?: string | undefined;
   /** Empty or absent means all namespaces, or a cluster-scoped resource. */

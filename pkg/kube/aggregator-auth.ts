@@ -14,7 +14,7 @@ export interface AggregatorAuth {
   readonly requestHeaderCas: readonly Fingerprint[];
   /** SHA-256 of each CA that may sign users' certificates, in order. */
   readonly clientCas: readonly Fingerprint[];
-  /** What is wrong with either bundle, in one clause; `undefined` when nothing is. */
+  /** What is wrong with `requestHeaderCas` or `clientCas`, in one clause; `undefined` when nothing is. */
   readonly problem: string | undefined;
 }
 

@@ -5,7 +5,7 @@ import { parseTime } from './times.ts';
 
 /** One API group version, served by the API server itself or by an extension API server behind it. */
 export interface ApiService {
-  /** For example `v1beta1.metrics.k8s.io`. */
+  /** The name of the APIService, for example `v1beta1.metrics.k8s.io`. */
   readonly name: string;
   /** `namespace/name` of the Service of an extension API server; `undefined` for what the API server serves itself. */
   readonly extension: string | undefined;

@@ -24,7 +24,7 @@ export function bootstrapSecretName(token: Secret<'token'>): string {
   return `bootstrap-token-${bootstrapTokenId(token)}`;
 }
 
-/** The Secret as Talos creates it. Exposes the token. */
+/** Builds a bootstrap token's Secret as Talos creates it. The result contains the token in plain text. */
 export function bootstrapSecret(token: Secret<'token'>): object {
   const [id = '', secret = ''] = token.expose().split('.');
   return {
@@ -62,7 +62,7 @@ export async function readBootstrapSecret(
 /** A bootstrap token that API servers accept. */
 export interface ListedBootstrapToken {
   readonly token: Secret<'token'>;
-  /** Talos created its Secret for the `cluster.token` of a machine config. */
+  /** Whether Talos created the token's Secret from `cluster.token` in a machine config. */
   readonly isFromTalos: boolean;
 }
 

@@ -14,7 +14,7 @@ export type Credentials =
   | {
       readonly kind: 'certificate';
       readonly certificate: Certificate;
-      /** Sent after the certificate, if the server does not trust its issuer directly. */
+      /** Intermediate CAs to send after the client certificate, if the server does not trust its issuer directly. */
       readonly intermediates?: readonly Certificate[] | undefined;
       readonly key: PrivateKeyPem;
     }

@@ -10,7 +10,7 @@ import type { Credentials } from './client.ts';
 import { ConnectFailure, connectFailure } from './failure.ts';
 import { type ClientIdentity, identityFor } from './identity.ts';
 
-/** What every connection of one client shares. */
+/** The settings that all connections of one client share, such as the server, trusted CAs and credentials. */
 export interface Binding {
   readonly server: string;
   readonly host: string;
@@ -29,7 +29,7 @@ export interface Binding {
 /** Close idle connections before the server does (after 90 s), so that it cannot close one as a request is sent. */
 const IDLE_MS = 30_000;
 
-/** An HTTPS agent for one binding. With `keep: false`, each connection closes after its first call. */
+/** Creates an HTTPS agent for one API server. With `keep: false`, each connection closes after its first call. */
 export function createAgent(binding: Binding, options: { keep: boolean }): Agent {
   return new PinnedAgent(binding, options);
 }
@@ -128,7 +128,7 @@ async function handshake(
       return wrongName;
     },
   });
-  // The request on this connection reports later errors.
+  // Prevent unhandled errors. After the handshake, the request that uses this connection reports them.
   tls.on('error', () => undefined);
   await once(tls, 'secureConnect', { signal });
   if (tls.authorized) return tls;
@@ -143,7 +143,7 @@ function contextOf(identity: ClientIdentity, trust: readonly Certificate[]): Sec
   if (known !== undefined && known.certificatePem === certificatePem && known.key === key) return known.context;
   const context = createSecureContext({
     ca: trust.map((ca) => ca.pem),
-    // As in Go, a trusted CA need not be a root.
+    // Accept an intermediate CA as a trust anchor, as Go's TLS library does.
     allowPartialTrustChain: true,
     minVersion: 'TLSv1.2',
     ...(certificatePem === undefined ? {} : { cert: certificatePem }),

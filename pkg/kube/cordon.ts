@@ -3,7 +3,10 @@ import { isKubeError, KubeError, takenBack } from './errors.ts';
 import { CORDONED_BY, readNode } from './nodes.ts';
 import type { NodeObject } from './objects.ts';
 
-/** The node, and the owner of the cordon: an operation's name or UID, which must be the same in all its calls. */
+/**
+ * The node to cordon or uncordon, and the operation that owns the cordon. An operation must pass the same `owner` (its
+ * name or UID) in every call.
+ */
 export interface CordonRequest {
   readonly node: string;
   readonly owner: string;
@@ -55,7 +58,8 @@ export async function uncordonNode(
   try {
     return await onLatest(client, request.node, options, async (node) => {
       if (node.metadata.annotations?.[CORDONED_BY] !== request.owner) return 'not-ours';
-      // The node was cordoned again after our first write, for example by a process that took over the operation.
+      // If this call already uncordoned the node, someone has cordoned it again, such as a process that took over the
+      // operation. Leave that cordon in place.
       if (wasOpen && node.spec.unschedulable === true) return 'not-ours';
       const to = { doing: 'uncordon', unschedulable: null };
       // Uncordon first, then remove the owner annotation. An admission webhook may keep the node cordoned, and Ichor

@@ -6,7 +6,7 @@ import { parseTime } from './times.ts';
 /** A certificates.k8s.io/v1 CertificateSigningRequest, without its request. */
 export interface SigningRequest {
   readonly name: string;
-  /** Such as `kubernetes.io/kube-apiserver-client-kubelet`. */
+  /** The signer's name, such as `kubernetes.io/kube-apiserver-client-kubelet`. */
   readonly signer: string;
   /** The requesting user: `system:node:NAME` or `system:bootstrap:ID`. */
   readonly requester: string;

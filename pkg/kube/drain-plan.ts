@@ -34,7 +34,10 @@ export interface DrainPlan {
   readonly stay: readonly StayingPod[];
 }
 
-/** `since` is when the drain began, in ms since the epoch. Without it, no pod counts as `returned`. */
+/**
+ * Options for planning a drain. `since` is when the drain began, in ms since the epoch. Without it, pods that arrived
+ * on the cordoned node during the drain are evicted too.
+ */
 export interface DrainOptions {
   readonly since?: number | undefined;
 }

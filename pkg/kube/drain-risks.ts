@@ -12,7 +12,7 @@ export interface DrainRisks {
   readonly emptyDirPods: readonly string[];
   /** PodDisruptionBudgets that would block the drain even if all their pods were healthy. */
   readonly impossibleBudgets: readonly string[];
-  /** Budgets that allow no eviction now, but whose operator may lift them once the node is cordoned. */
+  /** PodDisruptionBudgets that allow no eviction now, but that a Kubernetes operator may relax after the cordon. */
   readonly operatedBudgets: readonly string[];
   /** Pods that mount a PersistentVolumeClaim, or serve volumes from the node's disks. */
   readonly storagePods: readonly string[];

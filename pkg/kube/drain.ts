@@ -49,7 +49,7 @@ async function askToLeave(client: KubeClient, pod: EvictedPod): Promise<HeldPod>
   if (pod.leaving) return leaving;
   try {
     const result = await evictPod(client, pod);
-    // Even after `gone`, the pod counts as leaving until the next round no longer lists it.
+    // Report the pod as terminating even if it was not found. The next listing of the node's pods confirms that.
     if (result.kind !== 'held') return leaving;
     return { namespace, name, why: 'budget', budget: result.budget, detail: result.why };
   } catch (error) {

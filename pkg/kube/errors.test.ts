@@ -15,7 +15,8 @@ const CALLING =
 
 /** Real kube-apiserver responses (status, reason, message, details), each with its expected classification. */
 const ANSWERS: readonly [number, string, string, object, KubeErrorKind, 'not-done' | 'unknown', boolean, boolean][] = [
-  // status, reason, message, details, kind, outcome, transient, waited for in the hand-off
+  // Columns: HTTP status, reason, message and details, then the expected kind, outcome, whether the error is transient,
+  // and whether the hand-off retries after it.
   [401, 'Unauthorized', 'Unauthorized', {}, 'unauthorized', 'not-done', false, false],
   [
     403,

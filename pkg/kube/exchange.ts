@@ -96,11 +96,11 @@ export async function send(call: Call, agent: Agent): Promise<IncomingMessage> {
     });
     const onStop = (): void => {
       outgoing.destroy(stop.signal.reason);
-      // A request that is still waiting for its connection emits no error when it is destroyed.
+      // Reject explicitly, because destroying a request that still waits for its connection emits no error.
       reject(stop.signal.reason);
     };
     stop.signal.addEventListener('abort', onStop, { once: true });
-    // From here on bytes may reach the server.
+    // Once the request has a socket, the server may receive it, so a later failure no longer counts as "not sent".
     outgoing.once('socket', () => {
       call.phase = 'waiting for the reply';
     });
@@ -165,7 +165,8 @@ export function explain(error: unknown, call: Call): KubeError {
 
 /** The KubeError of a call that got no usable reply. */
 export function failed(call: Call, kind: KubeErrorKind, found: string, failure?: ConnectFailure): KubeError {
-  // A rejected client certificate shows only at the first read, but the server never processed the request.
+  // A rejected client certificate counts as "never sent": TLS reports it only at the first read, but the server has not
+  // processed the request.
   const neverSent = call.phase === 'connecting' || kind === 'untrusted-client';
   return new KubeError({
     kind,
@@ -183,7 +184,7 @@ export function changesNothing(request: Pick<KubeRequest, 'method' | 'query'>): 
   return request.method === 'GET' || request.query?.dryRun === 'All';
 }
 
-/** After a timeout, the other idle connections probably lead to the same dead node, so make the next call reconnect. */
+/** Closes the pool's idle connections. After one call times out, they probably lead to the same dead node. */
 function closeIdle(agent: Agent): void {
   for (const sockets of Object.values(agent.freeSockets)) {
     for (const socket of sockets ?? []) socket.destroy();

@@ -6,7 +6,7 @@ import type { KubeErrorKind } from './errors.ts';
 export class ConnectFailure extends Error {
   readonly kind: KubeErrorKind;
   readonly presented: string | undefined;
-  /** OpenSSL picked an issuer by name whose key did not match. Another CA with the same name might match. */
+  /** True if OpenSSL picked a CA by name whose key did not match. Another CA with the same name might match. */
   readonly issuerAmbiguous: boolean;
 
   constructor(

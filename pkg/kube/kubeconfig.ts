@@ -102,7 +102,7 @@ export async function serverOfKubeconfig(
   for (const { cluster } of entries) {
     const url = URL.parse(cluster?.server ?? '');
     if (!cluster || url?.protocol !== 'https:') continue;
-    // Other clusters in the file may have no CA.
+    // Skip a cluster entry without a readable CA, because the file may also list unrelated clusters.
     const trust = await readTrust(cluster, where, directory).catch(() => []);
     if (!trust.some(({ fingerprint }) => cas.includes(fingerprint))) continue;
     return { server: url.origin, serverName: cluster['tls-server-name'], proxy: cluster['proxy-url'] || undefined };

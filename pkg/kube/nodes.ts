@@ -107,10 +107,13 @@ export function whyNotReady(node: NodeView, bounds: ReadinessBounds): string | u
 
 const STALE_AFTER_MS = 25_000;
 
-/** A kubelet renews after each quarter of the Lease's duration. This allows two renewal periods plus a margin. */
+/**
+ * The fraction of its duration after which a node's Lease is stale. A kubelet renews it every quarter of the duration,
+ * so this allows two renewal periods plus a margin.
+ */
 const STALE_PART = 0.625;
 
-/** The view of one Node, with the renewal time and the duration of its Lease. */
+/** Summarizes a Node object, together with the renewal time and the duration of its Lease. */
 export function toNodeView(node: NodeObject, leaseRenewedAt?: number, leaseDurationMs?: number): NodeView {
   const { metadata, spec, status } = node;
   const ready = status?.conditions?.find((condition) => condition.type === 'Ready');

@@ -15,19 +15,19 @@ export interface StalePods {
   readonly namespace: string;
   /** The owner's name. For `Other` it includes the kind, as in `Rollout/web`. */
   readonly name: string;
-  /** Names of its stale pods, sorted. */
+  /** The sorted names of the owner's pods that have not been restarted. */
   readonly pods: readonly string[];
-  /** The oldest start among them, ms since the epoch, by the clock of its node. */
+  /** The earliest container start among these pods, in ms since the epoch by the clock of that pod's node. */
   readonly oldestStartAt: number;
   /**
    * True for a Deployment, StatefulSet or DaemonSet, which `restartWorkload` can restart. Users must restart the rest.
    */
   readonly restartable: boolean;
-  /** Set for networking, DNS and CSR approvers. */
+  /** The cluster service that these pods provide, if any: networking, DNS or CSR approval. */
   readonly system?: SystemRole;
 }
 
-/** Selects the pods that count as stale. */
+/** Selects the pods that have not been restarted since a given time. */
 export interface StaleQuery extends CallOptions {
   /** Match pods created before this time (ms since the epoch) with a container that started before it or soon after. */
   readonly startedBefore: number;
@@ -100,8 +100,8 @@ function summaryOf(pod: PodObject): PodSummary {
 }
 
 /**
- * The kubelet updates a mounted ConfigMap within its sync period plus its cache age. A container that restarts in that
- * time still reads the old file. This margin also covers a node whose clock is up to that far ahead.
+ * How long the kubelet may take to update a mounted ConfigMap: its sync period plus its cache age. A container that
+ * restarts in that time still reads the old file. This margin also covers a node whose clock is up to that far ahead.
  */
 const REWRITTEN_WITHIN_MS = 120_000;
 
@@ -186,7 +186,7 @@ function ownerOf(pod: PodSummary, replicaSets: ReadonlyMap<string, string>): { o
   return { owner: 'Other', name: `${owner.kind}/${owner.name}` };
 }
 
-/** Other API groups have kinds with the same names, which Ichor cannot restart. */
+/** Whether the API group is `apps`. Other groups also have kinds such as StatefulSet, which Ichor cannot restart. */
 function isApps(apiVersion: string): boolean {
   return apiVersion.startsWith('apps/');
 }

@@ -42,7 +42,10 @@ export function createPlacement(client: KubeClient): Placement {
   };
 }
 
-/** Whether a rollout stops every pod before a new one is ready. A DaemonSet does so on each node, and is not counted. */
+/**
+ * Whether a rollout stops all of a workload's pods before a new one is ready. Always false for a DaemonSet, although it
+ * does stop its only pod on each node.
+ */
 export function stopsAllPods(kind: WorkloadName['kind'], workload: WorkloadObject): boolean {
   const wanted = wantedPods(kind, workload);
   if (kind !== 'Deployment') return kind === 'StatefulSet' && wanted === 1;
@@ -65,7 +68,7 @@ function mostUnavailable({ spec: { strategy, replicas = 1 } }: WorkloadObject): 
   return Number.parseInt(String(maxSurge), 10) === 0 ? Math.max(1, count) : count;
 }
 
-/** On the host network, every declared port is a host port. */
+/** Whether the pod uses a host port. On the host network, every declared port is one. */
 function usesHostPort({ hostNetwork, containers = [] }: PodSpec): boolean {
   return containers.some(({ ports = [] }) => ports.some(({ hostPort = 0 }) => hostNetwork === true || hostPort > 0));
 }
@@ -90,7 +93,7 @@ async function hasExclusiveVolume(client: KubeClient, namespace: string, { volum
   return false;
 }
 
-/** The topology keys by which the workload's old and new pods must stay apart. */
+/** The topology keys of the required anti-affinity rules that keep a workload's new pods away from its old ones. */
 function antiAffinityKeys({ spec: { template } }: WorkloadObject): string[] {
   return (template.spec?.affinity?.podAntiAffinity?.requiredDuringSchedulingIgnoredDuringExecution ?? [])
     .filter(({ labelSelector }) => selects(labelSelector, template.metadata?.labels ?? {}))

@@ -11,7 +11,10 @@ export interface PodPort {
   readonly port: number;
 }
 
-/** Each message starts with the number of its channel. The first message of each channel only repeats the port. */
+/**
+ * The WebSocket subprotocol for port forwarding. Each message starts with a channel number, and the first message on
+ * each channel holds only the port number.
+ */
 const PROTOCOL = 'v4.channel.k8s.io';
 const DATA_CHANNEL = 0;
 
@@ -66,6 +69,6 @@ function streamOf(socket: WebSocket): Duplex {
   });
   socket.on('error', (error) => stream.destroy(error));
   socket.on('close', () => stream.push(null));
-  // An error may arrive before the caller listens. The caller then finds it in `errored`.
+  // Prevent an unhandled error before the caller adds its listener. The caller finds the error in `stream.errored`.
   return stream.on('error', () => undefined);
 }

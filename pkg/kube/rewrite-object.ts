@@ -107,7 +107,7 @@ async function causeOf(
     if (!isAboutObject(error)) throw error;
     return { ...(isUnreadable(error) && { kind: 'Unreadable' }), message: found };
   }
-  // Admission answers 404 for an object that outlived its namespace.
+  // A 404 does not always mean that the object is gone: the API server also returns it if only the namespace is.
   const isOrphan = metadata.namespace !== undefined && found.includes(`namespaces "${metadata.namespace}" not found`);
   if (status === 404 && !isOrphan) return undefined;
   try {

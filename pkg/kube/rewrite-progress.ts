@@ -8,26 +8,27 @@ export interface RewriteFailure {
   readonly namespace?: string | undefined;
   readonly name?: string | undefined;
   /**
-   * `Unreadable`: the API server cannot return the object. `Changed`: the rewrite altered it. Absent: it is unchanged.
+   * The type of failure. `Unreadable`: the API server cannot return the object. `Changed`: re-encrypting the object
+   * altered its content. Absent for any other failure, which leaves the object as it was.
    */
   readonly kind?: 'Unreadable' | 'Changed' | undefined;
   readonly message: string;
 }
 
-/** The progress of a rewrite, as plain JSON. Store it and pass it to the next slice. */
+/** The progress of re-encrypting objects, as plain JSON. Store it and pass it to the next `rewriteSlice` call. */
 export interface RewriteProgress {
-  /** Every resource was visited. Only etcd can confirm that no object is left under an old key. */
+  /** Whether every resource was processed. Only reading etcd can confirm that no object still uses an old key. */
   readonly done: boolean;
   /** The resource in progress. Those that sort before it are finished. */
   readonly resource?: string | undefined;
-  /** Opaque position within that resource. */
+  /** An opaque position in the object list of `resource`, from which to resume. */
   readonly continue?: string | undefined;
-  /** How many of its objects to list at once. */
+  /** How many objects of `resource` to list at once. */
   readonly pageSize?: number | undefined;
-  /** When the StorageVersionMigration of that resource was created, in milliseconds since the epoch. */
+  /** When the StorageVersionMigration for `resource` was created, in milliseconds since the epoch. */
   readonly migratingSince?: number | undefined;
   readonly rewritten: number;
-  /** An estimate until `done`. */
+  /** The total number of objects to re-encrypt. It is an estimate until `done` is true. */
   readonly total: number;
   readonly failed: number;
   /** The first 20 failures, the most serious first. */
@@ -62,7 +63,7 @@ export function hasChanged(failures: readonly RewriteFailure[]): boolean {
   return failures.some(({ kind }) => kind === 'Changed');
 }
 
-/** Moves to the start of `next`, or to the end of the rewrite. */
+/** Advances the progress to the start of the resource `next`, or sets `done` if there is no next resource. */
 export function moveTo(
   { rewritten, total, failed, failures }: RewriteProgress,
   next: StoredResource | undefined,
@@ -71,7 +72,10 @@ export function moveTo(
   return { done: false, resource: next.name, rewritten, total, failed, failures };
 }
 
-/** Where to start or resume. The resource in progress may have been removed since the last slice. */
+/**
+ * The position at which to start or resume re-encrypting. If the resource in progress has been removed since the
+ * previous call, this is the start of the next resource.
+ */
 export async function startingPoint(
   client: KubeClient,
   resources: readonly StoredResource[],

@@ -6,7 +6,7 @@ import type { StoredResource } from './stored-resources.ts';
 export interface RewriteTarget extends StoredResource {
   /** The CRD's storage version, if it is not served. Its objects then cannot be rewritten without a conversion. */
   readonly unservedStorageVersion: string | undefined;
-  /** Served versions in which older objects may still be stored. A rewrite converts those. */
+  /** Served API versions in which older objects may still be stored. Re-encrypting such an object also converts it. */
   readonly earlierVersions: readonly string[];
   readonly hasSeveralVersions: boolean;
   /** The mutating webhook configurations and policies that may see an update. */

@@ -15,18 +15,18 @@ import {
 import { mayChange, type RewriteTarget, rewriteTargetOf } from './rewrite-target.ts';
 import { resolveResources, resourcePath, type StoredResource } from './stored-resources.ts';
 
-/** Options for one slice, which is a time-limited part of a rewrite. */
+/** Options for one call of `rewriteSlice`, which re-encrypts objects for a limited time. */
 export interface RewriteOptions {
-  /** Entries of an EncryptionConfiguration, wildcards included. */
+  /** The resources to re-encrypt, as an EncryptionConfiguration names them. Wildcards are allowed. */
   readonly resources: readonly string[];
-  /** The result of the previous slice. */
+  /** Where to resume: the result of the previous `rewriteSlice` call. */
   readonly progress?: RewriteProgress | undefined;
   readonly clock: Clock;
-  /** No further object is started after this time. Default 10,000. */
+  /** The time limit for one call, in ms. Updates that are already in flight still finish. Default 10,000. */
   readonly budgetMs?: number | undefined;
-  /** No further object is started once those of this slice add up to this size. Each adds a copy to etcd. */
+  /** Stop once this call has rewritten this many bytes of objects, because each rewrite adds a copy to etcd. */
   readonly budgetBytes?: number | undefined;
-  /** Requests in flight. Default 16. */
+  /** The maximum number of concurrent requests. Default 16. */
   readonly concurrency?: number | undefined;
   /** The request rate limit. Default 1,000. */
   readonly maxPerSecond?: number | undefined;
@@ -43,11 +43,11 @@ interface Slice extends RewriteOptions {
   /** When the rate limit allows the next request. */
   nextRequestAt: number;
   bytes: number;
-  /** Shrinks when a page is too large. */
+  /** How many objects to list at once. It is reduced when a page is too large. */
   pageSize: number;
 }
 
-/** A page of a list, or the Status of a 410. */
+/** A page of a list, or the Status (410 Gone) that reports an expired continue token. */
 interface Page {
   readonly code?: number;
   readonly metadata?: { readonly continue?: string };
@@ -64,9 +64,9 @@ const LONGEST_BACKOFF_MS = 8_000;
 const RECORD_BYTES = 512;
 
 /**
- * Makes the API server store objects again under its current write key, for a bounded time. Repeating a slice is
- * harmless. An object that an update would change is left alone and reported. If one changes although its dry run did
- * not, the rewrite ends there.
+ * Makes the API server store objects again under its current write key, for a bounded time. Repeating a call is
+ * harmless. An object that an update would change is left alone and reported. If an object changes although its dry run
+ * showed no change, the rewrite ends there.
  *
  * @throws {KubeError} if the API server is unavailable. Call again with the same progress.
  */
@@ -77,7 +77,7 @@ export async function rewriteSlice(client: KubeClient, options: RewriteOptions):
   return rewriteResources(client, resources, await startingPoint(client, resources, options), options);
 }
 
-/** Like `rewriteSlice`, from a position within resources that are already resolved. */
+/** Re-encrypts objects like `rewriteSlice`, but takes an explicit list of resources and the position to start from. */
 export async function rewriteResources(
   client: KubeClient,
   resources: readonly StoredResource[],
@@ -183,7 +183,7 @@ function listFailures(resource: StoredResource, error: unknown): RewriteFailure[
   });
 }
 
-/** Rewrites the first `count` objects: at least one, then as many as the budget allows. */
+/** Rewrites objects in order until the time or size limit is reached, but at least one. `count` says how many. */
 async function rewriteObjects(
   slice: Slice,
   target: RewriteTarget,
@@ -208,15 +208,16 @@ async function rewriteObjects(
   async function work(): Promise<void> {
     while (count < objects.length && errors.length === 0 && !hasChanged(failures) && hasBudget(slice)) await next();
   }
-  // Rewrite the first object alone. A webhook that skips dry runs then changes one object instead of one per worker.
+  // Rewrite the first object before starting concurrent requests. If a webhook mutates real updates but not dry runs,
+  // it then alters only one object.
   await next();
-  // Every worker is awaited, so that no request is in flight after the slice has ended.
+  // Wait for every concurrent loop even if one fails, so that no request is in flight after this function returns.
   await Promise.all(Array.from({ length: slice.concurrency ?? 16 }, () => work().catch((error) => errors.push(error))));
   if (errors.length > 0 && !hasChanged(failures)) throw errors[0];
   return { count, failures };
 }
 
-/** Applies the rate limit. A 429 delays every worker, not only the one that got it. */
+/** Sends a request within the rate limit. A 429 delays all concurrent requests, not only the one that got it. */
 async function send<T>(slice: Slice, request: KubeRequest): Promise<T> {
   const { client, clock, signal } = slice;
   for (let attempt = 1; ; attempt += 1) {

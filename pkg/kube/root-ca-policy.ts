@@ -4,10 +4,13 @@ import { isKubeError } from './errors.ts';
 /** Name of the ValidatingAdmissionPolicy that protects the root CA bundle, and of its binding. */
 export const ROOT_CA_POLICY = 'ichor-root-ca-bundle';
 
-/** Marks a `kube-root-ca.crt` that holds the bundle. The value is the time of publication. */
+/** The annotation on a `kube-root-ca.crt` that holds the root CA bundle. Its value is the time of publication. */
 export const ROOT_CA_BUNDLE_ANNOTATION = 'ichor.maesh.dev/root-ca-bundle';
 
-/** `partial`: only one of policy and binding exists. `unsupported`: the API is not served (before Kubernetes 1.30). */
+/**
+ * Whether the admission policy that protects the root CA bundle is installed. `partial`: only the policy or only its
+ * binding exists. `unsupported`: the API is not served (before Kubernetes 1.30).
+ */
 export type RootCaPolicyState = 'present' | 'partial' | 'absent' | 'unsupported';
 
 const GROUP = 'admissionregistration.k8s.io';

@@ -69,7 +69,7 @@ function read(map: ConfigMapObject | undefined, parsed: Map<string, Contents>): 
 /** New contents for `kube-root-ca.crt` in one namespace. */
 export interface RootCaWrite {
   readonly namespace: string;
-  /** Absent leaves `ca.crt` as it is. */
+  /** The new PEM text for `ca.crt`. If absent, `ca.crt` stays as it is. */
   readonly pem?: string;
   /**
    * The time for the annotation that marks the ConfigMap as a root CA bundle. `undefined` removes the annotation, so

@@ -2,7 +2,7 @@ import type { KubeClient } from './client.ts';
 
 /** What one API server process reports about its keys. */
 export interface ServerMetrics {
-  /** For example `v1.37.2`. Empty if it is not reported. */
+  /** The API server's version, for example `v1.37.2`. Empty if it is not reported. */
   readonly version: string;
   /** When the process started, in seconds since the epoch. */
   readonly startedAt: number | undefined;

@@ -8,9 +8,9 @@ import { estimateCount, hasChanged, moveTo, type RewriteProgress, startingPoint,
 import { rewriteTargetOf } from './rewrite-target.ts';
 import { resolveResources, type StoredResource } from './stored-resources.ts';
 
-/** One slice of a rewrite that the cluster's StorageVersionMigration controller carries out. */
+/** Options for one time-limited call of `migrateSlice`, which re-encrypts objects with StorageVersionMigrations. */
 export interface MigrateOptions extends Omit<RewriteOptions, 'dryRun'> {
-  /** Unique for each rewrite, so that a finished migration of an earlier one is not taken for this one. */
+  /** A unique ID for this re-encryption, so that a finished migration from an earlier one is not mistaken for ours. */
   readonly id: string;
 }
 
@@ -18,7 +18,7 @@ interface Migration {
   readonly status?: { readonly conditions?: readonly Condition[] };
 }
 
-/** The API built into Kubernetes, then that of kube-storage-version-migrator. */
+/** The API versions of StorageVersionMigration to try: the built-in ones, then kube-storage-version-migrator's. */
 const API_VERSIONS = [
   'storagemigration.k8s.io/v1',
   'storagemigration.k8s.io/v1beta1',
@@ -94,7 +94,7 @@ export async function migrateSlice(client: KubeClient, options: MigrateOptions):
     : moveTo(counted, resources[index + 1]);
 }
 
-/** Polls a migration until it ends or the slice runs out of time, and returns its conditions. */
+/** Polls a StorageVersionMigration until it ends or `budgetMs` has passed, and returns its conditions. */
 async function follow(client: KubeClient, path: string, options: MigrateOptions): Promise<readonly Condition[]> {
   const { clock, signal } = options;
   const endsAt = clock.monotonic() + (options.budgetMs ?? 10_000);

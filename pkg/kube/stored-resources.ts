@@ -82,7 +82,7 @@ async function groupVersions(
   return wanted.sort((a, b) => maturity(b.version) - maturity(a.version));
 }
 
-/** Kubernetes' order of preference: stable before beta before alpha, then the higher number. */
+/** Ranks an API version as Kubernetes does: stable above beta above alpha, and then by the higher number. */
 function maturity(version: string): number {
   const [, major, level, minor = '0'] = /^v(\d+)(?:(alpha|beta)(\d+))?$/.exec(version) ?? [];
   if (major === undefined) return 0;

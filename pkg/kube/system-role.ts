@@ -4,7 +4,7 @@ import { controllerOf } from './pods.ts';
 /** Services that other pods and kubelets depend on, in the order in which they are restarted. */
 export const SYSTEM_ROLES = ['network', 'dns', 'csr-approver'] as const;
 
-/** One of `SYSTEM_ROLES`. */
+/** A cluster service that other pods or kubelets depend on: networking, DNS or CSR approval. */
 export type SystemRole = (typeof SYSTEM_ROLES)[number];
 
 const APPS: Readonly<Record<SystemRole, RegExp>> = {

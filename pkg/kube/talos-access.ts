@@ -19,7 +19,7 @@ export interface TalosAccess {
   readonly pods: readonly string[];
 }
 
-/** Options for listing Talos accesses. */
+/** Options for listing the `talos.dev` ServiceAccounts, which give pods access to the Talos API. */
 export interface TalosAccessQuery extends CallOptions {
   /** Leaves `pods` empty, which saves listing them. */
   readonly withoutPods?: boolean;

@@ -33,7 +33,8 @@ export function parseTime(text: string | null | undefined): number | undefined {
 }
 
 /**
- * The cache is cleared at this size. It helps because each observation of a cluster parses mostly the same timestamps.
+ * The size at which the cache of parsed timestamps is cleared. The cache exists because each read of a cluster returns
+ * mostly the same timestamps.
  */
 const REMEMBERED = 5_000;
 const parsed = new Map<string, number>();

@@ -6,7 +6,10 @@ interface Users {
   readonly users?: readonly ({ readonly name?: unknown; readonly user?: { readonly tokenFile?: unknown } } | null)[];
 }
 
-/** The client library drops `tokenFile` when it loads `text`. This restores it as an auth provider that rereads it. */
+/**
+ * Restores each user's `tokenFile`, which @kubernetes/client-node drops when it loads the kubeconfig `text`. The
+ * setting becomes an auth provider that rereads the file.
+ */
 export function restoreTokenFiles(config: KubeConfig, text: string, directory: string): void {
   if (!text.includes('tokenFile')) return;
   const { users } = parse(text, { logLevel: 'silent' }) as Users;

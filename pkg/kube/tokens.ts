@@ -6,7 +6,7 @@ import { isFinished } from './pods.ts';
 
 const AUTHENTICATION = 'authentication.k8s.io/v1';
 
-/** The shortest lifetime that an API server grants, and the default of a projected token. */
+/** The shortest token lifetime that an API server grants and, below it, the default lifetime of a projected token. */
 const SHORTEST_SECONDS = 600;
 const DEFAULT_SECONDS = 3_600;
 

@@ -6,11 +6,13 @@ import type { KubeObject } from './objects.ts';
 /** A controller that upgrades and reboots nodes by itself. */
 export interface Upgrader {
   readonly name: 'tuppr' | 'system-upgrade-controller';
-  /** What it is working on now, such as `Job upgrades/talos-w1`, `TalosUpgrade cluster` or `Node w1`. */
+  /**
+   * What the upgrade controller is working on, such as `Job upgrades/talos-w1`, `TalosUpgrade cluster` or `Node w1`.
+   */
   readonly active: readonly string[];
   /** The unfinished Jobs in `active`. Only a Job changes a node. */
   readonly jobs: readonly string[];
-  /** Whether it is suspended, and so starts no new upgrades. */
+  /** Whether the upgrade controller is suspended, and so starts no new upgrades. */
   readonly isSuspended: boolean;
 }
 
@@ -41,14 +43,15 @@ async function readTuppr(client: KubeClient): Promise<Upgrader | undefined> {
   const upgrades = lists.flat();
   if (upgrades.length === 0) return undefined;
   const running = upgrades.filter(({ metadata }) => metadata.annotations?.[`${TUPPR}/suspend`] === undefined);
-  // A Job keeps running after its upgrade is suspended. The label on its Node stays even after the Job has ended.
+  // Count Jobs even for a suspended upgrade, because they keep running. Count Nodes labelled as upgrading only if an
+  // upgrade is not suspended, because the label stays after the Job has ended.
   const jobs = await unfinishedJobs(client, 'app.kubernetes.io/part-of=tuppr');
   const nodes = running.some(({ kind }) => kind === 'TalosUpgrade') ? await upgradingNodes(client) : [];
   const phases = running.filter(isUnderWay).map(({ kind, metadata }) => `${kind} ${metadata.name}`);
   return { name: 'tuppr', active: [...jobs, ...phases, ...nodes], jobs, isSuspended: running.length === 0 };
 }
 
-/** Whether a tuppr upgrade is in progress. That includes `Pending` once a node is done: the phase between nodes. */
+/** Whether a tuppr upgrade is in progress. `Pending` counts once a node is done: tuppr returns to it between nodes. */
 function isUnderWay({ status: { phase = '', completedNodes = [] } = {} }: UpgradeObject): boolean {
   return !IDLE_PHASES.includes(phase) || (phase === 'Pending' && completedNodes.length > 0);
 }

@@ -64,7 +64,7 @@ export async function restartWorkload(
   throw takenBack({ server: client.server, doing, found: `its template does not have our ${RESTARTED_AT}` });
 }
 
-/** Gives a pod the annotation that it would have if a restart at `at` had created it. */
+/** Annotates a pod as if a `kubectl rollout restart` at the time `at` had created it. */
 export async function markRestarted(
   client: KubeClient,
   namespace: string,
@@ -152,7 +152,7 @@ export async function exhaustedBudget(
 /** A PodDisruptionBudget that covers a workload's pods. */
 export interface CoveringBudget {
   readonly name: string;
-  /** Why it allows no disruption now. */
+  /** Why the PodDisruptionBudget allows no disruption now, or `undefined` if it allows one. */
   readonly exhausted: string | undefined;
 }
 
@@ -212,7 +212,7 @@ export interface WorkloadPod {
   readonly name: string;
   readonly uid: string;
   readonly node: string | undefined;
-  /** A terminating pod is not ready. */
+  /** Whether the pod is ready. Always false for a terminating pod. */
   readonly isReady: boolean;
   readonly system: SystemRole | undefined;
   readonly createdAt: number;

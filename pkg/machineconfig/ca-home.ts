@@ -11,10 +11,12 @@ import { placeAt } from './yaml/source.ts';
 /** The fields that hold one CA in a machine config. */
 export interface CaHome {
   readonly shape: Shape['name'];
-  /** Such as `machine.ca` or `KubeAPIServerCAConfig.issuingCA`. */
+  /** The path of the CA's field, such as `machine.ca` or `KubeAPIServerCAConfig.issuingCA`. */
   readonly path: string;
   readonly issuing: IssuingCa | undefined;
-  /** The accepted list; absent where the shape has none (the aggregator CA before 1.14, etcd before 1.15). */
+  /**
+   * The list of accepted CAs, if the format has one. The aggregator CA has none before Talos 1.14, etcd before 1.15.
+   */
   readonly accepted: AcceptedList | undefined;
 }
 
@@ -53,7 +55,7 @@ export interface CaLocation {
   /** The path of that mapping, such as `machine`. */
   readonly path: string;
   readonly issuingKey: string;
-  /** Undefined where the shape has no accepted list. */
+  /** The name of the field that lists the accepted CAs. Undefined if this config format has no such list. */
   readonly acceptedKey: string | undefined;
 }
 
@@ -78,7 +80,7 @@ export function readCaHome(access: Access, location: CaLocation): CaHome {
   };
 }
 
-/** Converts a certificate to a trust list block. */
+/** Converts a certificate to the form used for editing `acceptedCAs` lists: its PEM, with its fingerprint as the ID. */
 export function blockOf(certificate: Certificate): Block {
   return { id: certificate.fingerprint, pem: certificate.pem, certificate };
 }
@@ -117,7 +119,7 @@ function readIssuing(access: Access, { shape, map, path, issuingKey }: CaLocatio
   };
 }
 
-/** Where to look for a list. */
+/** Where to find a list of accepted certificates or keys in a machine config. */
 export interface ListLocation {
   readonly shape: Shape;
   /** The mapping that holds the list; undefined if it does not exist yet. */
@@ -174,7 +176,7 @@ function arrange(
     }
   }
   const remaining = entries.length - removed.size + added.length;
-  // A user's flow list stays as `[]` when it is emptied. An empty block list cannot be written in YAML.
+  // If the user wrote the list in brackets, keep `[]` when it becomes empty. YAML has no empty block-style list.
   const keepsBrackets = list?.flow === true && map?.flow !== true;
   // The field may exist with a null value, so remove it before creating the list.
   const clear = map === undefined ? [] : changes.removeField(map, key);

@@ -33,7 +33,7 @@ export function isLocalKey(cipher: Cipher): cipher is EncryptionKey {
   return 'secret' in cipher;
 }
 
-/** Names a cipher as its ciphertexts do, for example `secretbox:key2`. */
+/** The provider and key name as they appear in the prefix of an encrypted etcd value, for example `secretbox:key2`. */
 export function cipherLabel({ provider, name }: { readonly provider: string; readonly name: string }): string {
   return provider === 'identity' ? provider : `${provider}:${name}`;
 }
@@ -46,7 +46,7 @@ export function cipherFingerprint(cipher: Cipher): string {
   return found;
 }
 
-// Caches key fingerprints, because every rotation decision compares each node's layout with that of each step.
+// Caches fingerprints and digests, because a rotation keeps comparing each node's encryption rules with each step's.
 const fingerprints = new WeakMap<EncryptionKey['secret'], string>();
 const digests = new WeakMap<EncryptionLayout, string>();
 
@@ -55,7 +55,7 @@ export function cipherId(cipher: Cipher): string {
   return `${cipherLabel(cipher)} ${cipherFingerprint(cipher)}`;
 }
 
-/** A digest that is equal for two layouts that encrypt and decrypt in the same way. */
+/** A digest of a list of encryption rules. It is equal for two lists that encrypt and decrypt in the same way. */
 export function layoutDigest(layout: EncryptionLayout): string {
   const found =
     digests.get(layout) ??
@@ -64,7 +64,7 @@ export function layoutDigest(layout: EncryptionLayout): string {
   return found;
 }
 
-/** A rule's `providers` list, with neighbouring keys of one provider in one entry. Exposes the keys. */
+/** Builds a rule's `providers` list, with the keys in plain text. Adjacent keys of one provider share an entry. */
 export function providerValues(ciphers: readonly Cipher[]): Value[] {
   const values: Value[] = [];
   let keys: Value[] = [];
@@ -83,7 +83,7 @@ export function providerValues(ciphers: readonly Cipher[]): Value[] {
   return values;
 }
 
-/** The `resources` list of an EncryptionConfiguration. Exposes the keys. */
+/** Builds the `resources` list of an EncryptionConfiguration, with the keys in plain text. */
 export function layoutValues(layout: EncryptionLayout): Value[] {
   return layout.map(({ resources, ciphers }) => ({ providers: providerValues(ciphers), resources }));
 }
@@ -104,7 +104,7 @@ export function layoutFrom(rules: unknown, where: string): EncryptionLayout {
 
 /** Reads the file that Talos renders for kube-apiserver. */
 export function parseEncryptionFile(text: string, where: string): EncryptionLayout {
-  // Pretty errors quote the source, which holds keys.
+  // Turn off `prettyErrors`, because those errors quote the YAML text, which holds keys.
   return layoutFrom(parse(text, { prettyErrors: false, logLevel: 'error', schema: 'failsafe' })?.resources, where);
 }
 

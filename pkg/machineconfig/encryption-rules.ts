@@ -14,9 +14,9 @@ export interface EncryptionRules {
   readonly rules: readonly EncryptionRule[];
 }
 
-/** Some resources and how they are encrypted; the first key of the first provider writes. */
+/** One rule of an EncryptionConfiguration. The first key of its first provider encrypts new writes. */
 export interface EncryptionRule {
-  /** Such as `KubeEtcdEncryptionConfig.config.resources[0]`. */
+  /** The rule's path in the machine config, such as `KubeEtcdEncryptionConfig.config.resources[0]`. */
   readonly path: string;
   readonly resources: readonly string[];
   readonly providers: readonly EncryptionProviderEntry[];
@@ -24,7 +24,7 @@ export interface EncryptionRule {
   readonly list: YAMLSeq | undefined;
 }
 
-/** One provider of a rule: one with local keys, `identity`, or one that is only preserved, such as `kms`. */
+/** One provider of an encryption rule. It has keys in the config, is `identity`, or is left as it is, like `kms`. */
 export interface EncryptionProviderEntry {
   readonly name: string;
   readonly keys: readonly EncryptionSlot[];

@@ -34,9 +34,9 @@ export type MachineConfigErrorKind =
 export interface Place {
   /** The machine or file, as the caller named it. */
   readonly where?: string | undefined;
-  /** 1-based. */
+  /** The line number, counted from 1. */
   readonly line?: number | undefined;
-  /** Such as `machine.ca.crt` or `KubeAPIServerCAConfig.acceptedCAs[1]`. */
+  /** The path of the field, such as `machine.ca.crt` or `KubeAPIServerCAConfig.acceptedCAs[1]`. */
   readonly field?: string | undefined;
 }
 

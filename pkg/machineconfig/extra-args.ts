@@ -21,7 +21,10 @@ export function readExtraArgs(config: string): ExtraArgs {
   return { apiServer: argsOf(apiServer?.extraArgs), etcd: argsOf(etcd?.extraArgs) };
 }
 
-/** Kubernetes treats underscores in a flag name as dashes. Talos omits a flag whose value is empty. */
+/**
+ * Converts an `extraArgs` mapping to flags. Underscores in names become dashes, as in Kubernetes. Flags with an empty
+ * value are omitted, as in Talos.
+ */
 function argsOf(mapping: unknown): Args {
   const entries = Object.entries(typeof mapping === 'object' ? (mapping ?? {}) : {});
   return new Map(

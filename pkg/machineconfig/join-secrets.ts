@@ -90,7 +90,7 @@ function homeOf(access: Access, part: Part): Home {
   if (part === 'talosToken') return { map: machineOf(access), key: 'token', path: 'machine.token' };
   if (part === 'bootstrapToken') return { map: cluster, key: 'token', path: 'cluster.token' };
   const document = documentOf(access.config, IDENTITY_KIND);
-  // Talos prefers the legacy fields if either has a value.
+  // Use `cluster.id` and `cluster.secret` if either has a value: Talos prefers them to DiscoveryIdentityConfig.
   if (document === undefined || (cluster && (hasValue(cluster, 'id') || hasValue(cluster, 'secret')))) {
     return { map: cluster, key: part, path: `cluster.${part}` };
   }

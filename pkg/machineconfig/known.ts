@@ -6,9 +6,9 @@ import type { Change } from './model.ts';
  * rendered, and comparing text is hundreds of times cheaper than parsing it.
  */
 export interface Known {
-  /** By PEM text. */
+  /** Parsed certificates, keyed by their PEM text. */
   readonly certificates: ReadonlyMap<string, Certificate>;
-  /** By PEM text. */
+  /** Parsed public keys, keyed by their PEM text. */
   readonly publicKeys: ReadonlyMap<string, PublicKey>;
   readonly keys: readonly { readonly key: PrivateKeyPem; readonly fingerprint: Fingerprint }[];
 }

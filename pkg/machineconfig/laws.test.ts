@@ -24,7 +24,7 @@ import {
 
 const STAGES: readonly RenderStage[] = ['Accepting', 'Issuing', 'Dropping'];
 const TALOS = { talosVersion: 'v1.14.1' };
-/** Targets whose legacy fields move to a typed document while both keys are accepted. */
+/** The targets that move from v1alpha1 fields to their own config document while old and new keys are both accepted. */
 const MOVING = new Set(['etcd-encryption', 'service-account']);
 
 describe('properties of rendering a machine config', { timeout: 60_000 }, () => {

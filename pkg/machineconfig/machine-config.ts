@@ -9,13 +9,13 @@ import { type MachineConfigView, viewOf } from './view.ts';
 /** A machine config that is parsed once and can be queried several times. */
 export interface OpenMachineConfig {
   readonly text: string;
-  /** See {@link readMachineConfig}. */
+  /** Reads the keys and trust settings, like {@link readMachineConfig}. */
   view(): MachineConfigView;
-  /** See {@link stageOf}. Includes the reason if the stage is `Foreign`. */
+  /** The rotation stage that the config has reached for one secret, or `Foreign` with a reason if it matches none. */
   standing(change: Change): Standing;
-  /** See {@link drift}. */
+  /** Lists the fields that differ from what `stage` expects, like {@link drift}. */
   drift(changes: readonly Change[], stage: RenderStage): DriftItem[];
-  /** See {@link renderStage}. */
+  /** Returns the config edited for a rotation stage, like {@link renderStage}. */
   render(changes: readonly Change[], stage: RenderStage, options: RenderOptions): string;
 }
 
@@ -74,13 +74,16 @@ export function renderStage(
   return render(accessOf(config, options.where, knownOf(changes)), changes, stage, options);
 }
 
-/** The stage that a configuration has reached for one change. {@link explainStage} gives the reason for `Foreign`. */
+/**
+ * The rotation stage that a configuration has reached for one secret, or `Foreign` if it matches no stage.
+ * {@link explainStage} also gives the reason.
+ */
 export function stageOf(config: string, change: Change, where?: string): StageName {
   return explainStage(config, change, where).stage;
 }
 
 /**
- * The stage that a configuration has reached for one change, with the reason if it is `Foreign`.
+ * The rotation stage that a configuration has reached for one secret, or `Foreign` with a reason if it matches none.
  *
  * @throws {MachineConfigError} for text that is not a machine configuration, and for broken certificates and keys.
  */

@@ -12,13 +12,13 @@ export type Target = CaTargetName | 'etcd-encryption' | 'service-account';
 /** The stages that a config can be rendered for. `Finalizing` renders as `Dropping`, `Rewriting` as `Issuing`. */
 export type RenderStage = 'Accepting' | 'Issuing' | 'Dropping';
 
-/** The stage that a configuration has reached for one change. */
+/** The rotation stage that a configuration has reached for one secret. `Foreign` means that it matches no stage. */
 export type StageName = 'Before' | RenderStage | 'NotConcerned' | 'Foreign';
 
 /** The stage of a configuration, with the reason if it matches none. */
 export interface Standing {
   readonly stage: StageName;
-  /** With `Foreign`: what was found and expected, with fingerprints, never key bytes. */
+  /** Why the config matches no stage: what was found and what was expected, with fingerprints but no key bytes. */
   readonly reason?: string;
 }
 
@@ -49,9 +49,9 @@ export type Change = CaChange | EncryptionChange | ServiceAccountChange;
 /** One difference between what a stage expects and what a configuration holds. */
 export interface DriftItem {
   readonly target: Target;
-  /** Such as `machine.ca` or `KubeAPIServerCAConfig.acceptedCAs`. */
+  /** The path of the field that differs, such as `machine.ca` or `KubeAPIServerCAConfig.acceptedCAs`. */
   readonly field: string;
-  /** Descriptions with fingerprints and names, never key bytes. */
+  /** Describes the expected value. Like `found`, it uses fingerprints and names, never key bytes. */
   readonly expected: string;
   readonly found: string;
 }

@@ -8,7 +8,7 @@ const ORDER = ['KubeEtcdEncryptionConfig', 'KubeServiceAccountConfig'] as const;
 /** A kind of document that can replace fields of the v1alpha1 document. */
 export type MovableKind = (typeof ORDER)[number];
 
-/** Marks a document that Ichor added. It is stored on the nodes, so its text must not change. */
+/** The YAML comment on each config document that Ichor added. It is stored on nodes, so its text must not change. */
 export const MOVED_COMMENT = '# Ichor moved these values here from the v1alpha1 document.';
 
 /** Whether an edit adds a document at the end of the text, which then has to end in a newline. */

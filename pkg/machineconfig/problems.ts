@@ -14,13 +14,13 @@ import { placeAt } from './yaml/source.ts';
 export interface ConfigProblem {
   readonly kind: MachineConfigErrorKind;
   readonly field: string;
-  /** 1-based. */
+  /** The line of the problem in the config, counted from 1. */
   readonly line: number;
   /** What was found, its consequence, and how to fix it. */
   readonly message: string;
 }
 
-/** Kinds that Talos 1.14 added and an older one refuses as "not registered". */
+/** The config document kinds that Talos 1.14 added. Older versions refuse them as "not registered". */
 const TYPED_KINDS = [
   'KubeAPIServerCAConfig',
   'KubeAggregatorCAConfig',
@@ -30,10 +30,10 @@ const TYPED_KINDS = [
   'DiscoveryIdentityConfig',
 ] as const;
 
-/** Kinds that Talos 1.15 added. */
+/** The config document kinds that Talos 1.15 added. */
 const ETCD_KINDS = ['EtcdCAConfig', 'EtcdMemberConfig'] as const;
 
-/** The kinds with secrets of control planes (talos `ControlplaneOnlyConfig`). */
+/** The config document kinds with secrets that only a control plane may have (Talos's `ControlplaneOnlyConfig`). */
 const CONTROL_PLANE_KINDS = [
   'EtcdCAConfig',
   'KubeAggregatorCAConfig',
@@ -62,7 +62,10 @@ export function problemsOf(access: Access, version?: TalosVersion): ConfigProble
   return rules.flatMap((rule) => rule(access, version));
 }
 
-/** The kind of document that needs the newest Talos, with that version. `undefined` if any version knows them all. */
+/**
+ * The document kind in this config that needs the newest Talos version, with that version. `undefined` if every Talos
+ * version supports all of the config's documents.
+ */
 export function newestKind(access: Access): { readonly kind: string; readonly since: 'v1.14' | 'v1.15' } | undefined {
   const isThere = (kind: string): boolean => documentOf(access.config, kind) !== undefined;
   const [etcd, kubernetes] = [ETCD_KINDS.find(isThere), TYPED_KINDS.find(isThere)];

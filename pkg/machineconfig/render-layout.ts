@@ -23,7 +23,7 @@ import { documentOf } from './yaml/parse.ts';
 const KIND = 'KubeEtcdEncryptionConfig';
 
 /**
- * The encryption layout that Talos derives from a control plane's config.
+ * Reads the encryption-at-rest rules that Talos derives from a control plane's config.
  *
  * @throws {MachineConfigError} for a config that kube-apiserver could not use.
  */
@@ -46,11 +46,11 @@ function rulesOf({ config, fields }: Access): YAMLSeq | undefined {
 }
 
 /**
- * Gives a control plane's config this layout, for Talos 1.14 or later. Only the provider entries that differ are
- * rewritten. Rules can be added or removed at the end, and the others must keep their resources. Keys
- * that were in v1alpha1 fields return there whenever those can express the layout.
+ * Sets the encryption rules in a control plane's config to `layout`, for Talos 1.14 or later. Only the provider entries
+ * that differ are rewritten. Rules can be added or removed at the end, and the others must keep their resources. Keys
+ * that came from v1alpha1 fields move back whenever those fields can express the rules.
  *
- * @throws {MachineConfigError} if the result would not have exactly this layout.
+ * @throws {MachineConfigError} if the result would not have exactly these rules.
  */
 export function renderLayout(config: string, layout: EncryptionLayout, where: string): string {
   let access = accessOf(config, where);
@@ -112,7 +112,10 @@ function resize({ changes }: Access, list: YAMLSeq, wanted: readonly Value[]): E
   return changes.removeItems(list, new Set([...list.items.keys()].slice(wanted.length)));
 }
 
-/** A patch for `talosctl gen config --config-patch-control-plane` that sets this layout. Exposes the keys. */
+/**
+ * A patch for `talosctl gen config --config-patch-control-plane` that sets these encryption rules. It contains the keys
+ * in plain text.
+ */
 export function layoutPatch(layout: EncryptionLayout): string {
   const config = fieldLines('config', { resources: layoutValues(layout) }, { indent: 0, step: 4 });
   const head = ['apiVersion: v1alpha1', `kind: ${KIND}`];

@@ -47,7 +47,7 @@ export function restoreCas(
     refuseProblems(access, parseTalosVersion(talosVersion, where));
     return current.flatMap((each) => restoreOne(access, each, revoked));
   };
-  // A literal block at the end of the file needs a final newline.
+  // Add a missing final newline, because a YAML literal block at the end of the file needs one.
   const terminated = config.endsWith('\n') ? config : `${config}\n`;
   const edits = editsFor(terminated);
   if (edits.length === 0) return config;
@@ -87,10 +87,10 @@ function restoreOne(access: Access, { target, ca }: CurrentCa, revoked: readonly
     }
     edits.push(...issuing.set(writeCertificates([ca.certificate, ...others]), ca.key));
   }
-  // A CA that issues again no longer needs its entry in the accepted list.
+  // If the current CA was just restored as the issuing CA, also remove its now redundant entry in `acceptedCAs`.
   const unwanted = edits.length > 0 ? [...revoked, block.id] : revoked;
   if (accepted !== undefined && unwanted.some((id) => holds(accepted.entries, { id }))) {
-    // A typed worker document has only the list, so the current CA takes the place of the first revoked one.
+    // A worker's CA document has no issuing CA. If its list lacks the current CA, that replaces the first revoked CA.
     const missing = issuing === undefined && !holds(accepted.entries, block) ? [block] : [];
     const entries = accepted.entries.map((entry) =>
       entry.flatMap((each) => (unwanted.includes(each.id) ? missing.splice(0) : [each])),

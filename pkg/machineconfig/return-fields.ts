@@ -13,7 +13,7 @@ import { contentEnd, pairOf } from './yaml/nodes.ts';
 import { documentOf } from './yaml/parse.ts';
 import { lineEnd } from './yaml/source.ts';
 
-/** Converts a document to `cluster` fields. Returns undefined if those fields cannot express it. */
+/** Converts a typed config document to v1alpha1 `cluster` fields. Returns undefined if they cannot express it. */
 type Conversion = (document: unknown, access: Access) => Readonly<Record<string, Value>> | undefined;
 
 /**
@@ -33,7 +33,7 @@ const RETURNS: Readonly<Record<MovableKind, { readonly after: readonly string[];
     fieldsOf(document, access) {
       const key = stringAt(document, 'issuer', 'privateKey');
       if (key === undefined || !hasOnly(document, 'issuer', ['privateKey', 'issuerURL'])) return undefined;
-      // With the v1alpha1 field, the issuer is always the cluster endpoint.
+      // Convert only if the token issuer is the cluster endpoint, because the v1alpha1 field implies that issuer.
       const endpoint = clusterOf(access)?.getIn(['controlPlane', 'endpoint']);
       if (stringAt(document, 'issuer', 'issuerURL') !== endpoint) return undefined;
       return { serviceAccount: { key: legacyShape.write(key) } };
@@ -76,7 +76,7 @@ function hasOnly(document: unknown, section: string, keys: readonly string[]): b
   return isWithin(document, ['apiVersion', 'kind', section]) && isWithin(fieldAt(document, section), keys);
 }
 
-/** Whether the v1alpha1 fields can express a layout. */
+/** Whether the v1alpha1 fields can express these encryption rules. */
 export function fitsLegacyFields(layout: EncryptionLayout): boolean {
   return legacyEncryptionFields(layout) !== undefined;
 }
@@ -87,7 +87,7 @@ function legacyEncryptionFields([rule, ...others]: EncryptionLayout): Record<str
     const key = rule.ciphers.filter(isLocalKey).find((each) => cipherLabel(each) === cipherLabel(slot));
     return key === undefined ? [] : [{ ...slot, secret: key.secret.expose() }];
   });
-  // Talos 1.14 refuses a control plane with neither a field nor the document.
+  // Without a key, keep KubeEtcdEncryptionConfig: Talos 1.14 requires it or a v1alpha1 key field on a control plane.
   if (keys.length === 0) return undefined;
   if (rule.ciphers.map(cipherLabel).join() !== [...keys.map(cipherLabel), 'identity'].join()) return undefined;
   return Object.fromEntries(keys.map(({ field, secret }) => [field, secret]));

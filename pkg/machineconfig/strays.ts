@@ -7,7 +7,7 @@ import { holds, withBlock, withoutBlocks } from './trust-list.ts';
 import { applyEdits, type Edit } from './yaml/edits.ts';
 
 function edited(config: string, where: string | undefined, editsOf: (access: Access) => Edit[]): string {
-  // A literal block at the end of the file needs a final newline.
+  // Add a missing final newline, because a YAML literal block at the end of the file needs one.
   const terminated = config.endsWith('\n') ? config : `${config}\n`;
   const edits = editsOf(accessOf(terminated, where));
   return edits.length === 0 ? config : applyEdits(terminated, edits);

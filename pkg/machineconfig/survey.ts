@@ -44,7 +44,7 @@ const JOIN_URLS: Readonly<Record<string, readonly string[]>> = {
   SideroLinkConfig: ['apiUrl'],
 };
 
-/** Whether documents of this kind hold free text or credentials of their own. */
+/** Whether config documents of this kind may hold credentials that Ichor does not rotate, including in free text. */
 export function isCredentialKind(kind: string): boolean {
   return Object.hasOwn(CREDENTIALS, kind);
 }
@@ -88,7 +88,7 @@ function documentsOf(config: string, where: string | undefined): unknown[] {
   return parseAllDocuments(config, { merge: true, uniqueKeys: false, prettyErrors: false }).map((document) => {
     const [error] = document.errors;
     if (error === undefined) return document.toJS({ maxAliasCount: -1 });
-    // The parser's message may quote a secret.
+    // Report only the error code, because the parser's message may quote a secret.
     throw new MachineConfigError('not-yaml', `is not valid YAML (${error.code})`, { where });
   });
 }

@@ -4,7 +4,7 @@ export const TALOS_MINORS = { oldest: 9, tested: 14, known: 15 } as const;
 /** The first and last minor versions of Talos 1 that have a feature. */
 interface Span {
   readonly since?: number;
-  /** The first patch release of `since` that has it. */
+  /** The first patch release of the minor version `since` that has the feature. */
   readonly patch?: number;
   readonly until?: number;
 }
@@ -16,7 +16,7 @@ const ALL: Span = {};
  * after its resource. Ichor, the simulator and the lab all use this table (docs/reference/talos-versions.md).
  */
 export const TALOS_FEATURES = {
-  // Calls
+  // Talos API calls
   ApplyConfiguration: ALL,
   Certificate: ALL,
   Containers: ALL,
@@ -45,7 +45,7 @@ export const TALOS_FEATURES = {
   Version: ALL,
   Watch: ALL,
 
-  // Resources
+  // COSI resource types
   'AddressStatuses.net.talos.dev': ALL,
   'ApiCertificates.secrets.talos.dev': ALL,
   'BootIDs.runtime.talos.dev': { since: 14 },
@@ -76,7 +76,10 @@ export const TALOS_FEATURES = {
   'VolumeStatuses.block.talos.dev': ALL,
 
   // Resource IDs and fields
-  /** The MachineConfig `persistent`. In older versions, a staged config is visible only in the file on STATE. */
+  /**
+   * The MachineConfig resource with the ID `persistent`. Older versions show a staged config only in the file on the
+   * STATE partition.
+   */
   persistentConfig: { since: 10 },
   /** The accepted aggregator CAs, accepted service-account keys and encryption config in KubernetesRootSecrets. */
   kubernetesRootLists: { since: 14 },
@@ -86,7 +89,7 @@ export const TALOS_FEATURES = {
   etcdAcceptedCas: { since: 15 },
 
   // Config documents
-  /** The typed Kubernetes documents, and with them more than one key of each kind. */
+  /** Config documents such as KubeServiceAccountConfig, which allow several service-account and encryption keys. */
   kubernetesDocuments: { since: 14 },
   /** EtcdCAConfig and EtcdMemberConfig. */
   etcdDocuments: { since: 15 },
@@ -102,11 +105,11 @@ export const TALOS_FEATURES = {
   colouredLogLevels: { until: 13 },
   /** Talos does not recreate a bootstrap Secret that it has created once. */
   manifestInventory: { since: 13 },
-  /** trustd refuses a token with the status Unauthenticated. Older versions use it as the message of Unknown. */
+  /** trustd refuses a token with the gRPC status Unauthenticated. Older versions send Unknown with that as the text. */
   trustdStatusCode: { since: 13 },
   /** The apply mode REBOOT, which a change of `machine.token` needs. */
   rebootMode: { until: 13 },
-  /** Talos may restart etcd when its CAs change. Only the node's resources tell whether this release does. */
+  /** Talos may restart etcd when etcd's CAs change. Only a node's COSI resources show whether its release does so. */
   etcdRestartsItself: { since: 15 },
 } as const satisfies Record<string, Span>;
 
@@ -119,7 +122,7 @@ export function talosMinor(version: string): number {
   return Number(/^v?1\.(\d+)/.exec(version)?.[1] ?? Number.POSITIVE_INFINITY);
 }
 
-/** Whether a Talos version has a feature. A version that is newer than the table is assumed to match its last one. */
+/** Whether a Talos version has a feature. Versions newer than `TALOS_FEATURES` covers count as the newest it covers. */
 export function talosHas(version: string, feature: TalosFeature): boolean {
   const { since = 0, patch = 0, until = Number.POSITIVE_INFINITY }: Span = TALOS_FEATURES[feature];
   const minor = talosMinor(version);
@@ -127,7 +130,7 @@ export function talosHas(version: string, feature: TalosFeature): boolean {
   return since <= minor && minor <= until;
 }
 
-/** Whether the table says that a version lacks this call or resource type. */
+/** Whether `TALOS_FEATURES` says that a Talos version lacks this API call or resource type. */
 export function talosLacks(version: string, name: string): boolean {
   return Object.hasOwn(TALOS_FEATURES, name) && !talosHas(version, name as TalosFeature);
 }

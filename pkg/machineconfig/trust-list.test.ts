@@ -4,7 +4,7 @@ import { type Block, holds, inOrder, withBlock, withoutBlocks } from './trust-li
 const block = (id: string): Block => ({ id, pem: `${id}\n` });
 const [older, newer, other, another] = [block('old'), block('new'), block('other'), block('another')];
 
-/** The block IDs in each resulting list entry, and the IDs of the added blocks. */
+/** Reduces an edited list of accepted CAs to the IDs of its PEM blocks: those in each entry, and those to be added. */
 function ids({ entries, added }: ReturnType<typeof withBlock>) {
   return { entries: entries.map((entry) => entry.map(({ id }) => id)), added: added.map(({ id }) => id) };
 }

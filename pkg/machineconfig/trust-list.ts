@@ -1,6 +1,6 @@
 import type { Certificate } from '../pki/index.ts';
 
-/** One certificate or public key of a list entry. */
+/** One PEM block (a certificate or a public key) in a list of accepted CAs or keys. */
 export interface Block {
   /** Its fingerprint: of the certificate, or of the public key where the list holds keys. */
   readonly id: string;
@@ -10,16 +10,19 @@ export interface Block {
   readonly certificate?: Certificate;
 }
 
-/** The blocks of every entry of a list: normally one each. */
+/** The entries of a list of accepted CAs or keys. Each entry normally holds one PEM block, but may hold several. */
 export type Entries = readonly (readonly Block[])[];
 
-/** The desired content of a list: the blocks of each existing entry (empty ones are removed), and new blocks. */
+/**
+ * The desired content of a list of accepted CAs or keys: the PEM blocks for each existing entry, and those to append.
+ * An entry without blocks is removed.
+ */
 export interface Arrangement {
   readonly entries: Entries;
   readonly added: readonly Block[];
 }
 
-/** Whether a block is among the entries. */
+/** Whether any entry of the list holds this certificate or public key. */
 export function holds(entries: Entries, block: Pick<Block, 'id'>): boolean {
   return entries.some((entry) => entry.some(({ id }) => id === block.id));
 }
@@ -47,7 +50,7 @@ export function withBlock(entries: Entries, wanted: Block, unwanted: Block | und
   return { entries: arranged, added: isPlaced ? [] : [wanted] };
 }
 
-/** The list without some blocks. */
+/** The list without the certificates or public keys in `unwanted`. */
 export function withoutBlocks(entries: Entries, unwanted: readonly Block[]): Arrangement {
   const ids = new Set(unwanted.map(({ id }) => id));
   return { entries: entries.map((entry) => entry.filter(({ id }) => !ids.has(id))), added: [] };

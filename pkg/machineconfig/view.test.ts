@@ -12,7 +12,7 @@ beforeAll(async () => {
   owners = await aCa('kubernetes');
 });
 
-/** A CA as the view shows it, by fingerprints. */
+/** A CA's settings with each issuing and accepted certificate replaced by its fingerprint, for comparison. */
 function shown(view: CaView | undefined) {
   if (view === undefined) return undefined;
   const { issuing, accepted, ...rest } = view;

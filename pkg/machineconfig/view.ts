@@ -34,7 +34,7 @@ export interface CaView {
 export interface EtcdView {
   /** Every CA that etcd trusts, in the order of its trust file. The first signs. */
   readonly bundle: readonly Certificate[];
-  /** Those of them that are in the accepted list of `EtcdCAConfig`. Absent for `cluster.etcd.ca`, which has no list. */
+  /** The CAs in the accepted list of `EtcdCAConfig`. Absent for `cluster.etcd.ca`, which has no such list. */
   readonly accepted?: readonly Certificate[];
   readonly keyFingerprint: Fingerprint | undefined;
 }
@@ -42,7 +42,9 @@ export interface EtcdView {
 /** One encryption-at-rest rule, with key names but no secrets. */
 export interface EncryptionRuleView {
   readonly resources: readonly string[];
-  /** In order. The first key of the first provider writes. `identity` and providers such as `kms` have no keys. */
+  /**
+   * The providers in order. The first one's first key encrypts. `identity` and providers such as `kms` have no keys.
+   */
   readonly providers: readonly { readonly provider: string; readonly keys: readonly string[] }[];
 }
 
@@ -53,7 +55,7 @@ export interface ServiceAccountView {
   readonly issuer: Fingerprint;
   /** The additional accepted public keys, in order. */
   readonly accepted: readonly Fingerprint[];
-  /** The issuer URL in tokens. The legacy shape derives it from the cluster endpoint. */
+  /** The issuer URL in tokens. In the v1alpha1 format, it is derived from the cluster endpoint. */
   readonly issuerUrl: string | undefined;
 }
 
@@ -65,7 +67,9 @@ export interface MachineConfigView {
   readonly minimumTalos: 'v1.14' | 'v1.15' | undefined;
   readonly talos: CaView;
   readonly kubernetes: CaView;
-  /** Set on control planes only, like `etcd`, `encryption`, `serviceAccount` and `apiServerPort`. */
+  /**
+   * The aggregator CA. Only control planes have it, like `etcd`, `encryption`, `serviceAccount` and `apiServerPort`.
+   */
   readonly aggregator: CaView | undefined;
   readonly etcd: EtcdView | undefined;
   readonly encryption:
@@ -81,7 +85,7 @@ export interface MachineConfigView {
   readonly problems: readonly ConfigProblem[];
 }
 
-/** Builds the view of a parsed config. @throws {MachineConfigError} for an invalid field value. */
+/** Reads the keys and trust settings of a parsed config. @throws {MachineConfigError} for an invalid field value. */
 export function viewOf(access: Access): MachineConfigView {
   const aggregator = aggregatorHome(access);
   const encryption = roleOf(access) === 'controlplane' ? readEncryption(access) : undefined;

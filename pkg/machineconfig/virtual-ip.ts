@@ -10,9 +10,9 @@ interface Link {
 
 /** A Talos virtual IP. */
 export interface VirtualIp {
-  /** As Talos prints it. */
+  /** The IP address, in the form in which Talos prints it. */
   readonly address: string;
-  /** Talos assigns it through the API of Hetzner Cloud or Equinix Metal, with a token in the config. */
+  /** Whether Talos assigns the IP through the API of Hetzner Cloud or Equinix Metal, with a token in the config. */
   readonly usesCloudApi: boolean;
 }
 

@@ -17,7 +17,7 @@ const STAGES = ['Accepting', 'Issuing', 'Dropping'] as const;
 /** Targets whose rotation may move or restructure their legacy fields. */
 const MOVING: ReadonlySet<string> = new Set(['kubernetes-aggregator', 'etcd-encryption', 'service-account']);
 
-/** A config style. Each one here covers one variation; `laws.test.ts` tests random combinations. */
+/** One way to format a test config. This file tests fixed variations, and `laws.test.ts` tests random combinations. */
 type Writing = Omit<MachineConfigOptions, 'material' | 'style'> & {
   readonly style?: Partial<WritingStyle>;
   readonly accepts?: 'others';
@@ -59,7 +59,7 @@ function written({ accepts, style, ...options }: Writing, material: ClusterMater
   return aMachineConfig({ ...options, material, style: { ...style, foreign: accepts === 'others' ? others : [] } });
 }
 
-/** The changes that are made in place, without moving a field. */
+/** The secret changes that edit this config in place, without moving a field to another YAML document. */
 function staying({ shape }: Writing): Change[] {
   return changes.filter(({ target }) => shape === 'typed' || !MOVING.has(target));
 }

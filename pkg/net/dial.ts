@@ -16,7 +16,7 @@ export async function dial(destination: Destination, signal: AbortSignal): Promi
   const socket = connect({ ...firstHop(destination), noDelay: true });
   const abort = (): void => void socket.destroy(new Error('cancelled'));
   signal.addEventListener('abort', abort, { once: true });
-  // The layer above reports later errors.
+  // Prevent unhandled errors. Once the socket is connected, the code that uses it reports them.
   socket.on('error', () => undefined);
   try {
     await once(socket, 'connect');
@@ -35,14 +35,17 @@ export function firstHop(destination: Destination): Address {
   return { host, port };
 }
 
-/** Extends a connection to {@link firstHop} to the destination. Destroy the socket to cancel. */
+/**
+ * Asks the proxy that `socket` is connected to for a tunnel to the destination. Without a proxy, returns the socket as
+ * it is. Destroy the socket to cancel.
+ */
 export async function tunnel(socket: Socket, { host, port, proxy: url }: Destination): Promise<Socket> {
   const proxy = parseProxy(url);
   if (proxy === undefined) return socket;
   try {
     return await (proxy.protocol.startsWith('socks') ? socksConnect : httpConnect)(socket, proxy, { host, port });
   } catch (error) {
-    // No `cause`: a SOCKS error carries the password.
+    // Do not attach the error as `cause`, because a SOCKS error object contains the proxy password.
     const why = error instanceof Error ? error.message : String(error);
     throw new ProxyError(`proxy ${joinAddress(proxy)} did not connect to ${joinAddress({ host, port })}: ${why}`);
   }

@@ -25,7 +25,7 @@ export interface TalosMachineOptions {
    * IP address or host name, with an optional port. The served certificate must list it, unless `servername` is set.
    */
   readonly address: string;
-  /** Default 50000. */
+  /** The port of the Talos API. Default 50000. */
   readonly port?: number;
   readonly servername?: string;
   /** Address of the node that the apid at `address` forwards every call to, like `talosctl --nodes`. */
@@ -39,7 +39,7 @@ export interface TalosMachineOptions {
   /** Our client certificate; its Organization holds the roles. */
   readonly credentials: CertificateAndKey;
   readonly deadlines?: Partial<Deadlines>;
-  /** Our clock in ms since the epoch, for `time`. Default `Date.now`. */
+  /** Returns this host's time in ms since the epoch, to compare with the node's in `time()`. Default `Date.now`. */
   readonly now?: () => number;
 }
 

@@ -34,7 +34,7 @@ export async function recentControllerError(
     client.time(),
     collect(client.logs.service(CONTROLLER_LOG, { tail: TAIL_LINES })),
   ]);
-  // Up to Talos 1.13, the log level has ANSI colour codes.
+  // Strip the ANSI colour codes that Talos 1.13 and earlier put around the log level.
   const lines = stripVTControlCharacters(Buffer.concat(chunks).toString('utf8')).split('\n');
   const own = lines.filter((line) => line.includes(`"${controller}"`));
   const entries = (own.length > 0 ? own : lines).map((line) => LINE.exec(line));

@@ -5,7 +5,7 @@ import type { Channel, Lease } from './transport/channel.ts';
 import { errorText, TransportFailure } from './transport/failure.ts';
 import { startLimit } from './transport/limit.ts';
 
-/** How one kind of call is made. */
+/** The settings of one Talos API call: its name, its default deadline, and whether it changes the node. */
 export interface CallKind {
   /** Name for messages, such as `ApplyConfiguration`. */
   readonly call: string;
@@ -38,7 +38,7 @@ export interface Invoker {
   failure(kind: CallKind, failure: TransportFailure): TalosError;
 }
 
-/** Binds calls to one node and its channel. `ended` cancels every call when the client is closed. */
+/** Creates an Invoker that calls one node over `channel`. `ended` cancels every call when the client is closed. */
 export function createInvoker(
   machine: { readonly name: string; readonly where: string; readonly node: string | undefined },
   channel: Channel,
@@ -82,7 +82,7 @@ export function createInvoker(
     failure,
     stream,
     async unary(method, request, kind, options) {
-      // Read to the end: the status comes after the reply.
+      // Read the stream to its end, because the gRPC status arrives after the reply.
       const replies = await collect(stream(method, request, kind, options));
       const [reply] = replies;
       if (reply === undefined || replies.length > 1) {

@@ -86,10 +86,10 @@ export interface ServiceStatus {
   readonly id: string;
   /** `Running`, `Waiting`, `Preparing`, `Stopping`, `Finished`, `Failed`, `Skipped`, … */
   readonly state: string;
-  /** `undefined` if the node has not run a health check yet, or has none for this service. */
+  /** Whether the service is healthy. `undefined` if its health check has not run yet, or if it has none. */
   readonly healthy: boolean | undefined;
   readonly healthMessage: string;
-  /** Newest last, at most 64. */
+  /** The service's state changes, newest last. At most 64. */
   readonly events: readonly { readonly state: string; readonly message: string; readonly at: number }[];
 }
 
@@ -98,7 +98,7 @@ export type EtcdMemberId = string & { readonly __brand: 'EtcdMemberId' };
 
 export interface EtcdMember {
   readonly id: EtcdMemberId;
-  /** Empty for a member that was added but never started. */
+  /** The member's name. Empty if the member was added but never started. */
   readonly name: string;
   readonly peerUrls: readonly string[];
   readonly clientUrls: readonly string[];
@@ -108,7 +108,7 @@ export interface EtcdMember {
 /** The status that this node's etcd member reports. */
 export interface EtcdStatus {
   readonly memberId: EtcdMemberId;
-  /** `undefined` if the member knows of no leader. */
+  /** The ID of the etcd leader, or `undefined` if this member knows of none. */
   readonly leader: EtcdMemberId | undefined;
   readonly learner: boolean;
   readonly raftTerm: bigint;
@@ -129,9 +129,9 @@ export interface EtcdAlarm {
 export interface TalosEtcd {
   /** The member list according to this node's etcd member. */
   members(options?: CallOptions): Promise<readonly EtcdMember[]>;
-  /** Local status; needs no quorum. */
+  /** The status of this node's etcd member. Works without a quorum. */
   status(options?: CallOptions): Promise<EtcdStatus>;
-  /** Empty in a healthy cluster. */
+  /** The active etcd alarms. A healthy cluster has none. */
   alarms(options?: CallOptions): Promise<readonly EtcdAlarm[]>;
   /**
    * Hands etcd leadership to another member and returns its name. Returns `undefined` if this node was not the leader.
@@ -145,7 +145,7 @@ export interface TalosEtcd {
   snapshot(options?: CallOptions): AsyncIterable<Uint8Array>;
 }
 
-/** `POWERCYCLE` skips kexec, and `FORCE` skips the graceful shutdown. */
+/** How to reboot a node. `POWERCYCLE` skips kexec, and `FORCE` skips the graceful shutdown. */
 export type RebootMode = 'DEFAULT' | 'POWERCYCLE' | 'FORCE';
 
 /** One container of the CRI. `id` is `<ns>/<pod>` for a sandbox, `<ns>/<pod>:<container>:<short id>` otherwise. */
@@ -157,7 +157,7 @@ export interface ContainerStatus {
   readonly pid: number;
   readonly status: string;
   readonly sandbox: boolean;
-  /** The pod's UID, for a sandbox. That of a static pod changes with its manifest. */
+  /** The pod's UID, if this container is a pod sandbox. A static pod's UID changes when its manifest does. */
   readonly podUid?: string;
 }
 
@@ -213,7 +213,7 @@ export interface TalosMachine {
   /** Applies a machine config. Needs os:admin. Talos has no compare-and-set, so read the config back to verify it. */
   apply(request: ApplyRequest, options?: CallOptions): Promise<ApplyResult>;
   services(options?: CallOptions): Promise<readonly ServiceStatus[]>;
-  /** Talos allows this only for `kubelet` and `ext-*`. For other services it fails as `refused`. */
+  /** Restarts a service. Talos allows this only for `kubelet` and `ext-*`. For others the call fails as `refused`. */
   restartService(id: string, options?: CallOptions): Promise<void>;
   /** Sends SIGTERM to apid, which closes every connection within 10 s. Talos starts it again 5 s after it exits. */
   restartApid(options?: CallOptions): Promise<void>;
@@ -253,7 +253,7 @@ export interface TalosMachine {
   ): Promise<IssuedIdentity>;
   /** A regular file, up to `maxBytes` (default 32 MiB). Needs os:admin. */
   readFile(path: string, options?: CallOptions & { readonly maxBytes?: number }): Promise<Buffer>;
-  /** Absent on a client that cannot stream, such as a simulated one. */
+  /** Streams the node's logs. Absent on a client that cannot stream, such as a simulated one. */
   readonly logs?: TalosLogs;
   /** Streams new events, preceded by the last `tail` past ones. A negative `tail` includes all retained events. */
   events(options?: CallOptions & { readonly tail?: number }): AsyncIterable<MachineEvent>;

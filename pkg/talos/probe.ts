@@ -23,7 +23,8 @@ export interface TlsProbeOptions {
   /** The client certificate to present. Without one, a server that requires it gives the verdict `untrusted-client`. */
   readonly credentials?: CertificateAndKey;
   /**
-   * Default `['h2']`, which etcd, Talos, the kubelet and Kubernetes all support. Otherwise the probe tries HTTP/1.1.
+   * The ALPN protocols to offer. Default `['h2']`, which etcd, Talos, the kubelet and Kubernetes all support. If h2 is
+   * not negotiated, the probe tries HTTP/1.1.
    */
   readonly alpn?: readonly string[];
   /** Timeout in ms for connecting, the handshake and the first read together. Default 5,000. */
@@ -113,12 +114,12 @@ function firstBytes(socket: TLSSocket, signal: AbortSignal): Promise<void> {
   return promise.finally(() => signal.removeEventListener('abort', abort));
 }
 
-/** What {@link proveRefused} found. */
+/** Whether a server rejects a credential, with the TLS probe results from which {@link proveRefused} concluded that. */
 export interface RefusalProof {
   readonly refused: boolean;
   /** The result for the credential under test. */
   readonly probe: TlsProbe;
-  /** The results for the control credential, before and after. */
+  /** The results for a credential that should be accepted, probed before and after the one under test. */
   readonly control: readonly [TlsProbe, TlsProbe];
 }
 

@@ -15,7 +15,7 @@ export interface TalosContext {
   readonly nodes: readonly string[];
   /** The trusted CAs: several during a rotation, and none if the context has no `ca`. */
   readonly trust: readonly Certificate[];
-  /** `undefined` for contexts that authenticate in another way. */
+  /** The client certificate and key. `undefined` for contexts that authenticate in another way. */
   readonly credentials: CertificateAndKey | undefined;
   /** Whatever else the context holds (`auth`, `cluster`, `proxy-url`, …), kept as it is. */
   readonly rest: Readonly<Record<string, unknown>>;
@@ -23,7 +23,7 @@ export interface TalosContext {
 
 /** The file that talosctl uses: named contexts, one of them selected. */
 export interface Talosconfig {
-  /** Empty when none is selected. */
+  /** The name of the selected context. Empty when none is selected. */
   readonly context: string;
   readonly contexts: Readonly<Record<string, TalosContext>>;
 }
@@ -48,7 +48,7 @@ export function parseTalosconfig(text: string, where: string): Talosconfig {
   const raw = mapYamlError(() => plainValue(document), refuse);
   if (!isRecord(raw)) throw new TalosconfigError(where, 'is empty; expected "context" and "contexts"');
   if (isRecord(raw.sops)) throw new TalosconfigError(where, 'is encrypted with SOPS; Ichor needs a plain talosconfig');
-  // talosctl reads a name such as 2024 or 1.10 as it is written.
+  // Read the context name from the source text, as talosctl does, so that 2024 or 1.10 does not become a number.
   const selected = document?.get('context', true);
   const contexts = isRecord(raw.contexts) ? raw.contexts : {};
   return {

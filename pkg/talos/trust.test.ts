@@ -114,7 +114,7 @@ describe('a Talos client during a rotation between CAs with the same subject', (
 
     const error = await call(machine, { trust: [incoming], credentials: await aClient(old) });
 
-    // A Node.js server closes without a TLS alert. Only real Talos can show that its alert maps to untrusted-client.
+    // Expect `unreachable`: the Node.js test server omits the TLS alert that gives `untrusted-client` on real Talos.
     expect(error).toMatchObject({ kind: 'unreachable', outcome: 'not-done' });
     expect(String(error)).toContain('rejected the client certificate');
     expect(machine.received).toEqual([]);

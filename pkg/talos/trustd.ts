@@ -9,7 +9,7 @@ export const TRUSTD_PORT = 50_001;
 
 export interface TrustdProbeOptions {
   readonly host: string;
-  /** Default 50001. */
+  /** The port of trustd. Default 50001. */
   readonly port?: number;
   /** The name or address that the certificate must be for; default `host`. */
   readonly servername?: string;

@@ -15,7 +15,7 @@ export function decodeText(bytes: Uint8Array): string {
     const text = new TextDecoder(encodingOf(bytes), { fatal: true, ignoreBOM: true }).decode(bytes);
     if (!text.includes('\0')) return text;
   } catch {
-    // Reported below, together with UTF-16 that has no byte order mark.
+    // Invalid bytes fall through to the error below, as does UTF-16 without a byte order mark.
   }
   throw new YamlError('is not UTF-8, or UTF-16 with a byte order mark. Save it as UTF-8');
 }

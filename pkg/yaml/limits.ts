@@ -7,7 +7,7 @@ export const YAML_LIMITS = {
   entries: 30_000,
   aliases: 1_000,
   documents: 1_000,
-  /** Every lexical token, white space and comments included: each one costs the parser an object. */
+  /** The maximum number of lexer tokens. White space and comments count, because each costs the parser an object. */
   tokens: 300_000,
 } as const;
 

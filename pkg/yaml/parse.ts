@@ -22,7 +22,7 @@ export function parseDocuments(text: string, schema: YamlSchema = 'core'): Docum
     throw first;
   };
   const documents: Document.Parsed[] = [];
-  // Go's parser accepts a lone carriage return as a line break.
+  // Convert each lone carriage return to a newline, because Go's parser accepts it as a line break.
   for (const document of createComposer(schema, refuse).compose(tokensOf(text.replace(/\r(?!\n)/g, '\n'), refuse))) {
     const [error] = document.errors;
     if (error !== undefined) refuse(invalid(error.code), error.pos[0]);
@@ -78,7 +78,7 @@ function* tokensOf(text: string, refuse: Refuse): Generator<CST.Token> {
       if (token.type === 'error') refuse(invalid('UNEXPECTED_TOKEN'), token.offset);
       yield token;
     }
-    // The stack also holds the document and the current scalar.
+    // Allow two entries beyond the nesting limit: the stack also holds the YAML document and the current scalar.
     if (parser.stack.length > YAML_LIMITS.depth + 2) {
       refuse(overLimit(YAML_LIMITS.depth, 'levels of nesting'), parser.offset);
     }

@@ -17,6 +17,6 @@ export interface Shape {
   write(pem: string): string;
   /** An item of a list of accepted certificates. */
   item(pem: string): Value;
-  /** The scalar inside such an item. */
+  /** Finds the YAML scalar that holds the certificate in an item of an `acceptedCAs` list. */
   itemField(access: Access, item: ParsedNode | null, path: string): ScalarField;
 }

@@ -117,7 +117,8 @@ function renderCa(home: CaHome, accepted: AcceptedList, change: CaChange, stage:
   const isSigner = singleCertificate(home.issuing)?.fingerprint === signer.certificate.fingerprint;
   const signing = isSigner ? home.issuing.terminate() : home.issuing.set(signer.certificate.pem, signer.key);
   if (stage === 'Dropping') return [...signing, ...accepted.arrange(withoutBlocks(entries, [older, newer]))];
-  // The signing CA is trusted implicitly. If the user also listed the old CA, it stays listed while it signs.
+  // List the CA that does not sign, because the signing CA is trusted implicitly. If the user also listed the old CA,
+  // it stays listed while it signs.
   const [wanted, other] = stage === 'Accepting' ? [newer, older] : [older, newer];
   return [
     ...signing,

@@ -157,7 +157,7 @@ function positions(rule: EncryptionRule, change: EncryptionChange): Position[] {
   );
 }
 
-/** Renders a change within one provider by swapping names and secrets in its key list. */
+/** Edits a rule whose old and new keys use the same provider, by swapping names and secrets in its key list. */
 function renderSameProvider(
   access: Access,
   rule: EncryptionRule,
@@ -181,7 +181,7 @@ function renderSameProvider(
   return [...edits, ...changes.addItems(list, last.key + 1, order.slice(found.length).map(keyValue))];
 }
 
-/** Renders a change between two providers. The new key gets its own provider entry next to the old one. */
+/** Edits a rule whose old and new keys use different providers. The new provider's entry goes next to the old one. */
 function renderOtherProvider(
   access: Access,
   rule: EncryptionRule,

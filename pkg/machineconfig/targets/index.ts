@@ -26,7 +26,7 @@ export const TARGETS = Object.keys(RENDERERS) as readonly Target[];
 
 /** The renderer of a change's target. */
 export function rendererOf(change: Change): TargetRenderer<Change> {
-  // The registry pairs each target with the renderer of its own kind of change.
+  // The cast is safe, because `RENDERERS` maps each target to the renderer for that target's type of change.
   return RENDERERS[change.target] as TargetRenderer<Change>;
 }
 

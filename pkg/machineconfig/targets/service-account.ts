@@ -33,7 +33,7 @@ export interface ServiceAccountHome {
   /** The fingerprint of the signing key's public half. */
   readonly issuer: Fingerprint;
   readonly scalar: Scalar.Parsed;
-  /** The public keys that are accepted in addition to the signing key. Absent in the legacy shape. */
+  /** The public keys that are accepted in addition to the signing key. Absent in the v1alpha1 format. */
   readonly accepted: AcceptedList | undefined;
 }
 
@@ -89,7 +89,7 @@ function homeAt(access: Access, shape: Shape, field: ScalarField): Omit<ServiceA
   return { shape: shape.name, path: field.path, issuer, scalar: field.scalar };
 }
 
-/** The list of accepted public keys, one level below the document. */
+/** Reads the list `accepted.publicKeys` of KubeServiceAccountConfig. Undefined if the config has no such document. */
 function acceptedKeys(access: Access): AcceptedList | undefined {
   const document = documentOf(access.config, KIND);
   if (document === undefined) return undefined;

@@ -22,7 +22,7 @@ export class AliasWeight {
   #previous: Word['type'] = null;
   /** A stack of the anchors whose nodes have not ended, outermost first. */
   readonly #open: OpenAnchor[] = [];
-  /** For each name, the token count at which its outermost open anchor began. */
+  /** For each anchor name, the token count at the start of the outermost unfinished YAML node with that anchor. */
   readonly #openSince = new Map<string, number>();
   readonly #closed = new Map<string, number>();
 
@@ -32,7 +32,7 @@ export class AliasWeight {
       this.#line = word.line;
       this.#isInItem = word.type === 'seq-item-ind';
     }
-    // The content of a block scalar belongs to its header, whatever its indent.
+    // Close the anchors that end before this token. A block scalar's content never ends one, whatever its indent.
     if (this.#previous !== 'block-scalar-header') this.#closeBefore(word);
     this.#previous = word.type;
     this.#words++;

@@ -64,7 +64,7 @@ function setBlock({ text: whole, eol }: SourceText, node: Scalar.Parsed, text: s
   }
   const indent = first.length - first.trimStart().length;
   const written = [header.replace(/[|>][-+]?([1-9]?)[-+]?/, '|$1'), ...literalContent(text, indent)].join(eol);
-  // A literal block that ends with the file has no last newline unless the file has one.
+  // At the end of the file, write the value's final newline explicitly, or the literal block would lose it.
   return [{ start, end, text: end === whole.length && text.endsWith('\n') ? written + eol : written }];
 }
 
@@ -96,7 +96,7 @@ function removeLines({ text }: SourceText, extents: readonly (readonly [number, 
 function addField(source: SourceText, map: YAMLMap, after: string, key: string, value: Value): Edit[] {
   const pairs = map.items as AnyPair[];
   const pair = pairs.find((each) => isScalar(each.key) && each.key.value === after) ?? pairs.at(-1);
-  // Only a flow mapping can be empty.
+  // An empty mapping is always written as `{}`, so insert the field between the braces.
   if (pair === undefined) {
     const inside = (map.range?.[0] ?? 0) + 1;
     return [{ start: inside, end: inside, text: flowField(key, value) }];

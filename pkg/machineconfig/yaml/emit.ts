@@ -23,7 +23,7 @@ export function itemLines(value: Value, layout: Layout): string[] {
   const pad = ' '.repeat(layout.indent);
   if (typeof value === 'string') return scalarLines(`${pad}- `, value, layout.indent + 2);
   if (isEmpty(value)) return [`${pad}- ${flow(value)}`];
-  // The first line moves up beside the dash.
+  // Put the value's first line on the same line as the list item's dash.
   const [first = '', ...rest] = valueLines(value, { ...layout, indent: layout.indent + 2 });
   return [`${pad}- ${first.trimStart()}`, ...rest];
 }

@@ -81,7 +81,7 @@ class Levels {
   }
 
   #enterSecond(key: string | undefined, indent: number): void {
-    // If the first line of a level has no recognizable key, the level's indent is unknown too.
+    // Take the indent of second-level keys from the first nested line. If that line has no key, it stays unknown.
     this.#second ??= key === undefined ? NEVER : indent;
     if (indent === this.#second && key !== undefined && this.#partial?.has(key) === false) this.#idleBelow = indent;
   }
@@ -108,7 +108,7 @@ function indentEnd(text: string, at: number): number {
   return end;
 }
 
-/** The dashes of items, or the marker that begins a document. */
+/** Matches the leading dashes of list items, or the `---` that begins a YAML document. */
 const DASHES = /^(?:-(?:--)? +)*/;
 /** A key in quotes with its colon. */
 const QUOTED_KEY = /^(?:"(?:[^"\\]|\\.)*"|'[^']*')[ \t]*: */;

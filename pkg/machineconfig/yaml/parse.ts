@@ -21,14 +21,14 @@ export interface ConfigDocument {
   readonly start: number;
 }
 
-/** A configuration read far enough to find and replace its keys. */
+/** A machine config in which only the parts needed to find and replace its secrets are parsed. */
 export interface ParsedMachineConfig extends SourceText {
   readonly documents: readonly ConfigDocument[];
   /** The v1alpha1 document, which every config that Talos accepts has. */
   readonly legacy: ConfigDocument;
 }
 
-/** The keys to parse: those that hold secrets, determine the config's shape, or are reported. */
+/** The YAML keys to parse: those that hold secrets, identify the config's format, or hold settings that Ichor reads. */
 const INTEREST: Interest = {
   whole: new Set([
     ...['version', 'apiVersion', 'kind', 'name', 'issuingCA', 'acceptedCAs', 'issuer', 'accepted', 'config'],

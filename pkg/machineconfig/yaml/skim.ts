@@ -39,7 +39,7 @@ export interface Word {
   /** The indent of the token's line, and the number of that line, not counting lines inside scalars. */
   indent: number;
   line: number;
-  /** The flow collections (`[`, `{`) around it, itself included. */
+  /** How many flow collections (`[`, `{`) enclose the token, including one that the token itself opens. */
   flowDepth: number;
 }
 
@@ -58,7 +58,7 @@ const DEPTH_CHANGES: ReadonlyMap<WordType, -1 | 1> = new Map([
   ['flow-seq-end', -1],
 ]);
 
-/** An indent that no line has. */
+/** A sentinel for an unset or unknown indent. No line has this indent. */
 export const NEVER = Number.POSITIVE_INFINITY;
 
 class Walk {
@@ -72,7 +72,7 @@ class Walk {
   /** Set after the lexer announces a scalar. The next lexeme is then its text, even if it looks like YAML syntax. */
   #textFollows = false;
   #blockScalar = false;
-  /** Leading spaces and the scalar mark, held back until the first token of the line is seen. */
+  /** Leading spaces and the lexer's start-of-scalar character, buffered until the first token of the line is seen. */
   #pending: string[] = [];
   /** The indent of the key that is being skipped. */
   #skippingAt = NEVER;
@@ -89,7 +89,7 @@ class Walk {
       this.#textFollows = false;
       if (this.#blockScalar) this.#atLineStart = false;
       this.#word('scalar', lexeme);
-      // The text of a block scalar ends with its last line: no newline lexeme follows.
+      // Start a new line here, because the lexer emits no separate newline after the text of a block scalar.
       if (this.#blockScalar) this.#startLine();
       this.#blockScalar = false;
       return;
@@ -186,7 +186,8 @@ class Walk {
   #secondWord(key: string | undefined): void {
     const partial = this.#interest.partial.get(this.#topKey ?? '');
     if (partial === undefined) return;
-    // If a level starts with something other than a key, such as a tag on its own line, its indent is unknown.
+    // Take the indent of second-level keys from the first nested line. It stays unknown if that line has no key, as
+    // with a YAML tag on its own line.
     this.#secondIndent ??= key === undefined ? NEVER : this.#indent;
     if (this.#indent !== this.#secondIndent || key === undefined) return;
     this.#sink.key(this.#topKey, key, this.#offset + this.#indent);

@@ -54,7 +54,10 @@ export function sourceText(text: string, where?: string): SourceText {
   return { text, where, eol: text[text.indexOf('\n') - 1] === '\r' ? '\r\n' : '\n' };
 }
 
-/** A bare carriage return, the Unicode line breaks of YAML 1.1, and control characters: Go refuses them, and some are marks of our lexer. */
+/**
+ * The characters to refuse: a bare carriage return, the Unicode line breaks of YAML 1.1, and control characters. Go's
+ * parser refuses control characters too, and our lexer uses some of them internally.
+ */
 const ODD_CHARACTERS = /\r(?!\n)|[\u2028\u2029]|(?![\t\n\r])\p{Cc}/u;
 
 /** The 1-based line of an offset. */

@@ -14,7 +14,7 @@ import type { Resource, ResourceEvent, ResourceKind } from '../resource.ts';
 import { errorText, TransportFailure } from '../transport/failure.ts';
 import { type CallContext, milliseconds } from './context.ts';
 
-/** Since version 1 of the watch, the server also sends BOOTSTRAPPED and ERRORED. */
+/** The COSI watch API version to request. From version 1, the server also sends BOOTSTRAPPED and ERRORED events. */
 const WATCH_API_VERSION = 1;
 
 export type ResourceCalls = Pick<TalosMachine, 'get' | 'list' | 'watch'>;

@@ -17,7 +17,7 @@ import { type CallContext, milliseconds, only } from './context.ts';
  */
 const LISTINGS = 3;
 
-/** Services of machined and containers of the CRI. */
+/** Creates the Talos API calls for system services and CRI containers. */
 export function createServiceCalls({
   invoker,
   deadlines,

@@ -12,7 +12,7 @@ import type { ResourceCalls } from './resources.ts';
 const BOOT_ID_FILE = '/proc/sys/kernel/random/boot_id';
 const UPTIME_FILE = '/proc/uptime';
 
-/** Version, clock, boot ID and reboot. */
+/** Creates the Talos API calls that read a node's version, time and boot ID, and that reboot it. */
 export function createSystemCalls(
   { invoker, deadlines, now }: CallContext,
   { resources, files }: { readonly resources: ResourceCalls; readonly files: FileCalls },

@@ -38,7 +38,7 @@ const PEER_STATES: Readonly<Record<number, KubeSpanPeer['state']>> = {
   [KubespanPeerState.PEER_STATE_DOWN]: 'down',
 };
 
-/** Read this with `list`. The list is empty without KubeSpan. */
+/** The resource type for the status of KubeSpan peers. Read it with `list`, which is empty without KubeSpan. */
 export const KUBESPAN_PEER: ResourceKind<KubeSpanPeer> = {
   type: 'KubeSpanPeerStatuses.kubespan.talos.dev',
   namespace: 'kubespan',

@@ -33,10 +33,10 @@ export interface KubernetesRoot {
   /** The accepted CAs, with the issuing CA first. */
   readonly accepted: readonly Certificate[];
   readonly aggregator: CertificatesOfKey | undefined;
-  /** Reported by Talos 1.14 and later. */
+  /** The accepted aggregator CAs. Only Talos 1.14 and later report them. */
   readonly acceptedAggregator: readonly Certificate[];
   readonly serviceAccountKey: Fingerprint | undefined;
-  /** Reported by Talos 1.14 and later. */
+  /** The fingerprints of the accepted service-account keys. Only Talos 1.14 and later report them. */
   readonly acceptedServiceAccountKeys: readonly Fingerprint[];
   /** The keys in the legacy config fields, with the names that Talos gives them: secretbox `key2`, aescbc `key1`. */
   readonly legacyEncryption: readonly EncryptionKeyReference[];
@@ -86,7 +86,10 @@ export interface KubeconfigCertificates {
   readonly client: readonly Certificate[];
 }
 
-/** Kubeconfigs of the control-plane components. Their version is the one in `SecretStatuses`. */
+/**
+ * The certificates in the kubeconfigs of the control plane components, from the resource `KubernetesSecrets`.
+ * `SecretStatuses` reports which version of that resource is on disk.
+ */
 export interface KubernetesCertificates {
   readonly scheduler: KubeconfigCertificates | undefined;
   readonly controllerManager: KubeconfigCertificates | undefined;
@@ -196,7 +199,10 @@ export interface WrittenStatus {
   readonly etcdCas?: string;
 }
 
-/** Static pod secrets: `version` is that of `KubernetesSecrets`, and becomes the annotation that restarts the pods. */
+/**
+ * The resource that reports whether the static pods' secrets are on disk. Its `version` is that of `KubernetesSecrets`.
+ * Talos copies it to a pod annotation, so a new version restarts the pods.
+ */
 export const SECRET_STATUS: ResourceKind<WrittenStatus> = {
   type: 'SecretStatuses.kubernetes.talos.dev',
   namespace: 'controlplane',
@@ -207,7 +213,7 @@ export const SECRET_STATUS: ResourceKind<WrittenStatus> = {
   },
 };
 
-/** Static pod configuration files. */
+/** The resource that reports whether the static pods' configuration files are on disk. */
 export const CONFIG_STATUS: ResourceKind<WrittenStatus> = {
   type: 'ConfigStatuses.kubernetes.talos.dev',
   namespace: 'controlplane',

@@ -8,7 +8,7 @@ import { readAddress } from '../fields.ts';
 import type { ResourceKind } from '../resource.ts';
 import type { WrittenStatus } from './kubernetes.ts';
 
-/** Changes with every boot. From 1.14; absent in a container. */
+/** The resource with the node's boot ID, which changes with every boot. Absent before Talos 1.14 and in a container. */
 export const BOOT_ID: ResourceKind<{ readonly bootId: string }> = {
   type: 'BootIDs.runtime.talos.dev',
   namespace: 'runtime',
@@ -65,7 +65,7 @@ export const MACHINE_STATUS: ResourceKind<MachineStatus> = {
 /** A service as a resource: it exists only while the service runs. IDs are service IDs. */
 export interface ServiceResource {
   readonly running: boolean;
-  /** `undefined` until the node has run a health check. */
+  /** Whether the service is healthy. `undefined` until the node has run a health check. */
   readonly healthy: boolean | undefined;
 }
 
@@ -117,7 +117,7 @@ export const MACHINE_TYPE: ResourceKind<{ readonly role: MachineRole }> = {
   decode: (bytes) => ({ role: ROLES[MachineTypeSpec.decode(bytes).machineType] ?? 'unknown' }),
 };
 
-/** Whether etcd's files were written; `version` is that of `EtcdSecrets`. */
+/** The resource that reports whether etcd's PKI files are on disk, and from which version of `EtcdSecrets`. */
 export const PKI_STATUS: ResourceKind<WrittenStatus> = {
   type: 'PKIStatuses.etcd.talos.dev',
   namespace: 'etcd',

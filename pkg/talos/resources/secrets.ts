@@ -46,7 +46,10 @@ export const OS_ROOT: ResourceKind<OsRoot> = {
 /** The etcd CA, which etcd and the API server also trust. It is a bundle during a rotation. Control planes only. */
 export interface EtcdRoot {
   readonly ca: CertificatesOfKey | undefined;
-  /** From Talos 1.15: everything in etcd's trust file, the issuing CA first. Before, the file holds the certificates of `ca`. */
+  /**
+   * Every CA in etcd's trust file, the issuing CA first. Absent before Talos 1.15, where that file holds the
+   * certificates of `ca`.
+   */
   readonly accepted?: readonly Certificate[];
 }
 

@@ -40,7 +40,7 @@ export async function* exchange<Request, Reply>(
   });
   let isOver = false;
   const cancel = (): void => call.cancel();
-  // Cancelling emits an error after the loop has stopped listening.
+  // Ignore the error that cancelling the call emits after the loop below has ended. It would be unhandled.
   call.on('error', () => undefined);
   signal.addEventListener('abort', cancel, { once: true });
   const heartbeat = setInterval(() => askVersion(client), HEARTBEAT_MS).unref();
@@ -90,7 +90,7 @@ function failureOf(error: unknown, { limit, node }: ExchangeOptions): TransportF
   }
   if (code === status.DEADLINE_EXCEEDED && details.startsWith('Deadline exceeded')) return limit.timeout();
   const failure = statusFailure(code, details) ?? new TransportFailure('malformed', 'unknown', details);
-  // The proxying apid lost its own connection, before or after it forwarded the request.
+  // On a proxied call, UNAVAILABLE means that apid lost its connection to the node, which may have got the request.
   const isLost = node !== undefined && code === status.UNAVAILABLE;
   return isLost ? new TransportFailure('interrupted', 'unknown', failure.message) : failure;
 }

@@ -2,17 +2,17 @@ import type { Socket } from 'node:net';
 import { CallCredentials, ChannelCredentials, type ChannelOptions, Client, experimental } from '@grpc/grpc-js';
 import type { Address } from '../../net/index.ts';
 
-/** Talos's own limit, both ways (`constants.GRPCMaxMessageSize`). */
+/** The maximum size of a request or a reply. It equals Talos's own limit (`constants.GRPCMaxMessageSize`). */
 export const MAX_MESSAGE_BYTES = 32 * 1024 * 1024;
 
 const SCHEME = 'ichor';
 const ADDRESS_OPTION = 'ichor.address';
 
 const OPTIONS: ChannelOptions = {
-  // Also turns off transparent retries: a reboot must never be sent twice.
+  // Turn off all gRPC retries, including transparent ones, because a reboot must never be sent twice.
   'grpc.enable_retries': 0,
   'grpc.use_local_subchannel_pool': 1,
-  // The proxy support in grpc-js lacks HTTPS_PROXY, SOCKS and a proxy per cluster.
+  // Ichor handles proxies itself, because grpc-js lacks HTTPS_PROXY, SOCKS and a proxy per cluster.
   'grpc.enable_http_proxy': 0,
   'grpc.enable_channelz': 0,
   'grpc.max_receive_message_length': MAX_MESSAGE_BYTES,
@@ -75,8 +75,9 @@ class HandshakeCredentials extends ChannelCredentials {
 }
 
 /**
- * Resolves to the address in the channel options, which grpc-js passes to `net.connect` with its abort signal.
- * Closing a channel doesn't cancel a pending connect, so each firewalled node would hold a socket for two minutes.
+ * A gRPC resolver that returns the address in the channel options, with an abort signal that grpc-js passes on to
+ * `net.connect`. Closing a channel doesn't cancel a pending connect, so without that signal each firewalled node would
+ * hold a socket for two minutes.
  */
 class FixedResolver implements experimental.Resolver {
   #listener: experimental.ResolverListener | undefined;

@@ -39,7 +39,10 @@ export function secureContext(
   return context;
 }
 
-/** Cached for as long as the credentials exist. A context holds no sessions, so every connection is still verified. */
+/**
+ * Caches a TLS context for as long as its credentials exist. A context holds no sessions, so every connection is still
+ * verified.
+ */
 const contexts = new WeakMap<
   CertificateAndKey,
   { readonly trust: readonly Certificate[]; readonly context: SecureContext }
@@ -48,7 +51,7 @@ const contexts = new WeakMap<
 function createContext(trust: readonly Certificate[], credentials: CertificateAndKey | undefined): SecureContext {
   return createSecureContext({
     ca: trust.map((certificate) => certificate.pem),
-    // As in Go, a trusted CA need not be a root.
+    // Accept an intermediate CA as a trust anchor, as Go's TLS library does.
     allowPartialTrustChain: true,
     minVersion: 'TLSv1.2',
     ...(credentials && { cert: credentials.certificate.pem, key: toPkcs8(credentials.key).expose() }),

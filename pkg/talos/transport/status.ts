@@ -20,7 +20,7 @@ const VERDICTS: Readonly<Record<number, Verdict>> = {
   [status.NOT_FOUND]: { kind: 'not-found', outcome: 'not-done' },
   [status.ALREADY_EXISTS]: { kind: 'conflict', outcome: 'not-done' },
   [status.PERMISSION_DENIED]: { kind: 'permission', outcome: 'not-done' },
-  // It may be the reply that was too large.
+  // The outcome is unknown: the node may have executed the call, and only its reply was too large.
   [status.RESOURCE_EXHAUSTED]: { kind: 'too-large', outcome: 'unknown' },
   [status.FAILED_PRECONDITION]: { kind: 'refused', outcome: 'not-done' },
   [status.ABORTED]: { kind: 'conflict', outcome: 'not-done' },

@@ -38,8 +38,8 @@ export function serverRefusal(code: string): TrustReason {
   if (code === 'CERT_HAS_EXPIRED') return 'expired';
   if (code === 'CERT_NOT_YET_VALID') return 'not-yet-valid';
   if (code === 'ERR_TLS_CERT_ALTNAME_INVALID') return 'wrong-name';
-  // This includes CERT_SIGNATURE_FAILURE. The old and new CA may share a subject, so OpenSSL may check a leaf against
-  // the wrong one.
+  // Any other code means an unknown CA, even CERT_SIGNATURE_FAILURE: the old and new CA may share a subject, so OpenSSL
+  // may check a leaf against the wrong one.
   return 'unknown-authority';
 }
 
