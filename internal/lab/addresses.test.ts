@@ -19,7 +19,7 @@ describe('the loopback addresses of a lab', () => {
 
 describe('reserving loopback addresses for a lab', () => {
   it('suggests the command that adds loopback addresses if the host lacks them, as on macOS', async () => {
-    // 192.0.0.0/16 is not a loopback network, so the host cannot listen on the addresses of block 1.
+    // Use 192.0.0.0/16, which is not a loopback network, so that the host cannot listen on the lab's addresses.
     const reserving = reserveAddresses({ controlPlanes: 1, workers: 1 }, '192.0');
 
     await assert.rejects(reserving, {

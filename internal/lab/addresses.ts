@@ -50,7 +50,7 @@ export async function reserveAddresses(
     const failure = await listen(server, addresses.endpoint, KUBERNETES_PORT);
     if (failure === undefined) {
       if (await isUnused(addresses.controlPlane(1))) return { addresses, server };
-      // A lab that is shutting down has released its endpoint, but its nodes are still listening.
+      // Skip these addresses: a lab that is shutting down has released their endpoint, but its nodes still listen.
       server.close();
       continue;
     }

@@ -20,7 +20,7 @@ export interface BlueprintOptions {
   /** Talos version, such as `1.14.1`. It determines the config format. */
   readonly talosVersion: string;
   readonly addresses: LabAddresses;
-  /** Milliseconds since the epoch. */
+  /** The current time, in milliseconds since the epoch. */
   readonly now: number;
 }
 
@@ -33,7 +33,7 @@ export async function newBlueprint(options: BlueprintOptions): Promise<Blueprint
   return { clusterName: CLUSTER_NAME, bundle, placements: placementsOf(bundle, options) };
 }
 
-/** Places every node, and generates its machine config from the bundle. */
+/** Gives every node a name and an address, and generates its machine config from the bundle. */
 export function placementsOf({ bundle }: BundleDocument, options: BlueprintOptions): Placement[] {
   const shape = shapeFor(options.talosVersion);
   return slotsOf(options).map(({ name, role, address }) => ({
@@ -51,7 +51,7 @@ export function placementsOf({ bundle }: BundleDocument, options: BlueprintOptio
   }));
 }
 
-/** Names, roles and addresses, control planes first. */
+/** The name, role and address of every node in a new lab, control planes first. */
 export function slotsOf(
   options: Pick<BlueprintOptions, 'controlPlanes' | 'workers' | 'addresses'>,
 ): Omit<Placement, 'config'>[] {
@@ -95,7 +95,7 @@ export async function newBundle(now: number): Promise<BundleDocument> {
     kubernetes: ca('kubernetes'),
     etcd: ca('etcd'),
     aggregator: ca('kubernetes-aggregator'),
-    // Talos uses RSA 4096 here, but that takes seconds to generate, and nothing in a lab signs with this key.
+    // Use ECDSA instead of Talos's RSA 4096, which takes seconds to generate.
     serviceAccount: await createServiceAccountKey({ algorithm: 'ecdsa-p256' }),
   };
   return bundleFromParts(parts, { path: 'secrets.yaml' });

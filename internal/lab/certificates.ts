@@ -69,7 +69,7 @@ export function createCertificates(options: { now(): number }): Certificates {
       for (const target of CA_TARGETS) {
         const ca = signingCaOf(configuration, target);
         if (ca === undefined) continue;
-        // One CA may be used for several targets, such as Kubernetes and etcd, so keep those already recorded.
+        // Add to this CA's recorded targets, because one CA may serve several, such as Kubernetes and etcd.
         const { targets = [] } = signers.get(ca.certificate.fingerprint) ?? {};
         signers.set(ca.certificate.fingerprint, { targets: [...new Set([...targets, target])], ca });
       }

@@ -19,7 +19,7 @@ export type Fields = { readonly [key: string]: unknown };
 export interface FullConfiguration {
   readonly machine: Fields;
   readonly cluster: Fields;
-  /** The fields of a typed document of Talos 1.14; undefined where there is none of that kind. */
+  /** The fields of the config's YAML document with this `kind` (Talos 1.14), or undefined if there is none. */
   document(kind: string): Fields | undefined;
 }
 
@@ -60,7 +60,7 @@ export function asList(value: unknown): readonly unknown[] {
   return Array.isArray(value) ? value : [];
 }
 
-/** Decodes a base64 field, which is how the v1alpha1 document stores PEM. */
+/** Decodes a base64 field. A v1alpha1 machine config stores PEM in such fields. */
 export function fromBase64(value: unknown): string {
   return Buffer.from(asText(value), 'base64').toString('utf8');
 }
@@ -71,7 +71,7 @@ export interface CaPem {
   readonly key: string;
 }
 
-/** Reads a CA from its typed document, which takes precedence as in Talos, or else from the v1alpha1 fields. */
+/** Reads a CA from a machine config. As in Talos, a separate YAML document for the CA overrides the v1alpha1 fields. */
 export function caPemOf(configuration: FullConfiguration, target: CaTarget): CaPem {
   const { machine, cluster } = configuration;
   switch (target) {
@@ -97,7 +97,7 @@ export function signingCaOf(configuration: FullConfiguration, target: CaTarget):
   try {
     return keyFits(certificate, pair.key) ? pair : undefined;
   } catch {
-    // An unreadable key cannot sign. Talos's own controllers fail on it too.
+    // Treat a key that cannot be parsed as missing. Talos's own controllers cannot sign with such a key either.
     return undefined;
   }
 }

@@ -36,7 +36,7 @@ export async function serveControl(lab: Lab, down: () => void): Promise<Control>
   const server = createServer((socket) => {
     sockets.add(socket);
     socket.on('close', () => sockets.delete(socket));
-    // A client that disconnects is not an error of the lab.
+    // Drop the connection on a socket error, so that a client that disconnects does not crash the lab.
     socket.on('error', () => socket.destroy());
     createInterface(socket).once('line', (line) => void reply(lab, socket, line, down));
   });
@@ -69,7 +69,7 @@ async function reply(lab: Lab, socket: Socket, line: string, down: () => void): 
     request = JSON.parse(line) as ControlRequest;
     if (request.do === 'logs') {
       const lines = lab.logs.of(request.machine);
-      // A removed node still has log lines. A name with no lines may be a typo, so check that the node exists.
+      // Reject an unknown node name, but only if it has no log lines, so that a removed node's logs stay readable.
       if (lines.length === 0 && request.machine !== undefined && request.machine !== 'cluster') {
         machineNamed(lab.world, request.machine);
       }

@@ -31,7 +31,7 @@ async function aCluster(): Promise<{ world: World; ask: () => Promise<string> }>
   const world = createWorld({ seed: 1, controlPlanes: 3, workers: 0, mint });
   for (const [index, machine] of world.planes().entries()) {
     const address = addresses.controlPlane(index + 1);
-    // Simulated nodes have addresses that this host cannot listen on, so replace them.
+    // Give the node a loopback address, because this host cannot listen on its simulated one.
     Object.assign(machine, { address });
     await listening(
       createServer((socket) => socket.end(address)),

@@ -6,8 +6,8 @@ import type { LabWorld } from './served.ts';
 import { type Route, unary } from './talos/grpc.ts';
 
 /**
- * The calls that Ichor makes on etcd's client port. A range reads one key, and a transaction's comparisons always
- * succeed.
+ * Handlers for the etcd KV calls that Ichor makes. They are simplified: Range reads only one key, and the comparisons
+ * of a Txn always succeed.
  */
 export const ETCD_KV_ROUTES: readonly Route<LabWorld>[] = [
   unary(KVService.range, ({ world }: LabWorld, { key }) => {

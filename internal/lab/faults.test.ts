@@ -28,7 +28,7 @@ const pass = (world: World, seconds: number): Promise<void> => world.clock.run(w
 
 const concerned = (fault: LabFault): string | undefined => (fault.concerns === 'cluster' ? undefined : 'cp2');
 
-/** Faults that affect only connections, which `look` does not capture. */
+/** Faults that affect only connections, and so do not show in the state that `look()` serializes. */
 const UNSEEN = ['cut-etcd'];
 
 describe('the faults that can be injected into a lab', () => {

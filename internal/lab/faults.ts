@@ -23,7 +23,9 @@ export interface LabFault {
   start(world: World, machine: SimMachine): void;
   /** Ends the fault. Absent for a one-time fault. */
   end?(world: World, machine: SimMachine): void;
-  /** Whether the fault is still active. Every fault with `end` needs this, because something else may end it too. */
+  /**
+   * Whether the fault is still active. Required if `end` is defined, because a reboot or a client may end a fault too.
+   */
   isInForce?(world: World, machine: SimMachine): boolean;
   /** The fault affects a running process, so the node must be up, and a reboot ends the fault. */
   readonly isOfProcess?: true;
@@ -145,7 +147,7 @@ function setFrozen({ plane }: SimMachine, isFrozen: boolean): void {
   if (plane !== undefined) plane.apiServer.isFrozen = isFrozen;
 }
 
-/** An active fault, and the boot of its node in which it was injected. */
+/** An active fault, with the boot number that its node had when the fault was injected. */
 interface Entry extends FaultInForce {
   readonly boot: number | undefined;
 }
@@ -153,7 +155,7 @@ interface Entry extends FaultInForce {
 /** An active fault. */
 export interface FaultInForce {
   readonly fault: string;
-  /** Absent for a fault of the whole cluster. */
+  /** The name of the affected node. Undefined if the fault affects the whole cluster. */
   readonly machine: string | undefined;
   /** When the fault was injected, in RFC 3339 format. */
   readonly since: string;

@@ -74,7 +74,7 @@ describe('the Kubernetes API of a lab', () => {
 
   it('keeps the pod on a dry-run eviction or deletion, whether dryRun is in the query or the body', async () => {
     const { workloads } = lab.lab.world.kubernetes;
-    // The previous test may have evicted the other CoreDNS pod, which may not be back yet.
+    // Pick a CoreDNS pod that is not terminating, because the previous test may have evicted one.
     const [dns] = workloads.pods.filter((pod) => pod.app === 'coredns' && !pod.leaving);
     const path = `/api/v1/namespaces/kube-system/pods/${dns?.name}`;
     const eviction = { apiVersion: 'policy/v1', kind: 'Eviction', metadata: { name: dns?.name } };
@@ -217,7 +217,7 @@ describe('the Kubernetes API of a lab', () => {
 
 describe('the Kubernetes API of a lab in a rotation', () => {
   it('reloads its serving certificate and client CAs without a restart, also for open connections', async () => {
-    // No process restarts during this test, so any change comes from reloading files.
+    // Delay static pod restarts until after the test, so that any change must come from reloading files.
     const timing = { staticPodPoll: [60_000, 60_000] } as const;
     await using lab = await aKubeLab({ block: 2, controlPlanes: 1, workers: 0, timing });
     const { kubernetes } = lab.bundle;
@@ -263,7 +263,7 @@ describe('the Kubernetes API of a lab in a rotation', () => {
     await untilListening(lab.machine('cp1').address, 6443);
 
     expect(await statusOf(lab, '/readyz')).toBe(200);
-    // The new process starts with a fresh watch cache, so it has no earlier events.
+    // The watch cannot resume, because the restarted API server has no events from before its start.
     await expect(nextOf(client, before)).rejects.toMatchObject({ kind: 'expired' });
   });
 });

@@ -70,7 +70,7 @@ export function serveKubernetes(lab: LabWorld, machine: SimMachine): Served {
         began = { instance: state.instance, revision: history.latest() };
       }
       api.follow(state);
-      // Deliver changes that the simulation made by itself to watchers.
+      // Notify watch clients of object changes that the simulation made without an API request.
       world.kubernetes.history?.refresh();
     },
     async close() {

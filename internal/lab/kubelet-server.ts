@@ -20,7 +20,7 @@ export function serveKubelet(lab: LabWorld, machine: SimMachine, served: Kubelet
 }
 
 function answered(lab: LabWorld, machine: SimMachine, { request, certificate }: KubeletRequest): ApiReply {
-  // The client CA file is read at the start of the process.
+  // Use the client CAs that the kubelet loaded at startup, because it does not reload its CA file.
   const client = machine.kubelet.trust.map((print) => lab.certificates.ca(print)).filter((ca) => ca !== undefined);
   const cas = { client, requestheader: [], now: lab.world.clock.now() };
   const identified = identify({ certificate, headers: request.headers }, cas);

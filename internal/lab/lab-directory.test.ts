@@ -14,7 +14,7 @@ import {
 
 const NOW = Date.UTC(2026, 10, 5, 12);
 
-/** Rewrites the lab record so that it belongs to another process. */
+/** Rewrites `lab.json` so that the lab appears to belong to the process with this PID. */
 function giveTo(directory: string, pid: number): void {
   const path = join(directory, 'lab', 'lab.json');
   const record = JSON.parse(readFileSync(path, 'utf8')) as { process: { pid: number; startedAt: string } };
@@ -99,7 +99,7 @@ describe('cleaning up the directory of a lab', () => {
   it('leaves the files of a lab that another process runs', async () => {
     using folder = aFolder();
     await claimDirectory(folder.path, NOW);
-    // The parent process stays alive for the whole test.
+    // Make the parent process the lab's owner, because it stays alive for the whole test.
     giveTo(folder.path, process.ppid);
 
     await releaseDirectory(folder.path);

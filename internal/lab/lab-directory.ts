@@ -33,7 +33,7 @@ export function crashPath(directory: string): string {
 const CLUSTER_FILES =
   /^(secrets\.yaml|secrets\.previous-[0-9a-f]{12}\.yaml|(key|join)?rotation\.yaml|(talosconfig|kubeconfig)(\.new|\.old|\.backup-[0-9a-f]{12})?|audit\.jsonl|operations|documents|archive|lock|lab|\..+\.tmp)$/;
 
-/** Reads the lab record of a directory, and checks whether its process is alive. */
+/** Reads the `lab.json` of the lab in a directory, and checks whether the process that it names is alive. */
 export async function readLabRecord(
   directory: string,
 ): Promise<{ readonly record: LabRecord; readonly isAlive: boolean } | undefined> {
@@ -103,14 +103,14 @@ export async function releaseDirectory(directory: string): Promise<void> {
 }
 
 /**
- * Whether all of a lab's files are gone from its directory. A missing record is not enough, because the record is
- * removed before its folder, and the folder before the directory.
+ * Whether a stopping lab has finished cleaning up its directory. A missing `lab.json` does not show that, because the
+ * `lab` folder and the directory itself are removed after that file.
  */
 export async function isReleased(directory: string, { madeDirectory }: LabRecord): Promise<boolean> {
   const names = await readdir(directory).catch(() => undefined);
   if (names === undefined) return true;
   if (names.some((name) => CLUSTER_FILES.test(name))) return false;
-  // If the lab created the directory, it is about to be removed, unless it contains other files.
+  // An empty directory that the lab created has yet to be removed. One with unrelated files stays.
   return !madeDirectory || names.length > 0;
 }
 
@@ -121,7 +121,7 @@ function isOurs({ process: other }: LabRecord): boolean {
 
 async function removeFiles(directory: string): Promise<void> {
   const names = await readdir(directory).catch((): string[] => []);
-  // Remove the record last, so that the next start can finish an interrupted cleanup.
+  // Remove the `lab` folder last, so that the next start finds `lab.json` and finishes an interrupted cleanup.
   const ordered = [...names.filter((name) => name !== 'lab'), ...names.filter((name) => name === 'lab')];
   for (const name of ordered) {
     if (CLUSTER_FILES.test(name)) await rm(join(directory, name), { recursive: true, force: true });
@@ -131,7 +131,7 @@ async function removeFiles(directory: string): Promise<void> {
 /** How often a lab checks that its directory still exists. */
 const LOOK_MS = 1_000;
 
-/** Calls `gone` once when the directory, or this process's record in it, disappears. */
+/** Calls `gone` once when the lab's directory, or this process's `lab.json` in it, disappears. */
 export function watchDirectory(directory: string, gone: () => void): () => void {
   let timer: NodeJS.Timeout | undefined;
   let isOver = false;

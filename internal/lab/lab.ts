@@ -27,11 +27,11 @@ import { labTiming } from './timing.ts';
 
 /** The options for starting a lab. */
 export interface LabOptions {
-  /** Receives `secrets.yaml`, `talosconfig` and `kubeconfig`. It is created if it does not exist. */
+  /** Where the lab writes `secrets.yaml`, `talosconfig` and `kubeconfig`. The directory is created if necessary. */
   readonly directory: string;
   readonly controlPlanes: number;
   readonly workers: number;
-  /** Version of Talos on every machine, `1.14.1`. */
+  /** The Talos version of every node, such as `1.14.1`. */
   readonly talosVersion: string;
   /** How long a node takes to boot. All other durations scale in proportion. */
   readonly bootSeconds: number;
@@ -39,7 +39,7 @@ export interface LabOptions {
   readonly blueprint?: (options: BlueprintOptions) => Promise<Blueprint>;
   /** The first two octets of the loopback addresses. One network has room for 200 labs. */
   readonly network?: string;
-  /** Defaults to the system clock. */
+  /** The lab's source of time. Defaults to the system clock. */
   readonly clock?: Clock;
 }
 
@@ -48,7 +48,7 @@ export interface Lab extends AsyncDisposable {
   readonly directory: string;
   readonly world: World;
   readonly logs: Logs;
-  /** As `ichor lab status` shows it. */
+  /** Returns the lab's current state, as `ichor lab status` shows it. */
   status(): LabStatus;
   /** Reboots a node. Errors: `usage` for an unknown node; `refused` if it is off or already rebooting. */
   reboot(machine: string): void;
@@ -98,7 +98,7 @@ export async function startLab(options: LabOptions): Promise<Lab> {
 /** The most workers that a lab can have. */
 export const MAX_WORKERS = 20;
 
-/** Errors: {@link LabError} `usage` if a node count or the boot time is out of range. */
+/** Validates a lab's node counts and boot time. Errors: {@link LabError} `usage` if one is out of range. */
 export function checkLabOptions({
   controlPlanes,
   workers,
@@ -154,7 +154,7 @@ async function serve({ options, host, reserved, blueprint }: Serving): Promise<L
   const close = async (): Promise<void> => {
     clock.stop();
     clock.onEvent = undefined;
-    // A sync that is already scheduled must not reopen the listeners.
+    // Set this first, so that an update of the servers that is already scheduled does not reopen their ports.
     isClosed = true;
     await Promise.all([...servers.values()].flat().map((served) => served.close()));
     servers.clear();
@@ -212,7 +212,7 @@ async function serve({ options, host, reserved, blueprint }: Serving): Promise<L
       return ended;
     },
     changeNodes(change) {
-      // One at a time, so that two changes never get the same name or address.
+      // Run node changes one at a time, so that two new nodes never get the same name or address.
       const next = lastChange.then(() => changeNodes(lab, addresses, change));
       lastChange = next.catch(() => undefined);
       return next;
@@ -222,7 +222,7 @@ async function serve({ options, host, reserved, blueprint }: Serving): Promise<L
   };
 }
 
-/** Starts servers for new nodes, closes those of removed nodes, and syncs the rest. */
+/** Starts servers for new nodes, closes those of removed nodes, and updates the rest to match their node's state. */
 function follow(lab: LabWorld, servers: Map<SimMachine, readonly Served[]>): void {
   const machines = lab.world.machines();
   for (const [machine, served] of servers) {

@@ -27,8 +27,8 @@ export function inputsOf(subject: LeafSubject, use: LeafUse): string {
 }
 
 /**
- * Longer than any rehearsal, because a lab does not renew certificates. Real ones last a day (Talos API), a year
- * (Kubernetes) or ten years (etcd), and are renewed.
+ * How long a lab's leaf certificates are valid: longer than any rehearsal, because a lab does not renew them. Real ones
+ * last a day (Talos API), a year (Kubernetes) or ten years (etcd), and are renewed.
  */
 const VALIDITY_MS = 365 * 86_400_000;
 

@@ -22,7 +22,7 @@ export type NodeChange =
     }
   | { readonly do: 'move'; readonly machine: string; readonly name?: string | undefined };
 
-/** The node that a change has booted. */
+/** The node that was added, replaced or moved. */
 export type ChangedNode = Pick<SimMachine, 'name' | 'role' | 'address'>;
 
 /** How many addresses a lab has for each role. */

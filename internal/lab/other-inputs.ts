@@ -9,7 +9,7 @@ export interface AskedNames {
 
 /** Port of KubePrism unless configured (`constants.DefaultKubePrismPort`). */
 const KUBE_PRISM_PORT = '7445';
-/** Providers that Talos can write into the file of the API server (`k8s.EtcdEncryptionConfig`). */
+/** The providers that Talos can write to kube-apiserver's encryption config (`k8s.EtcdEncryptionConfig`). */
 const PROVIDERS: ReadonlySet<string> = new Set(['secretbox', 'aescbc', 'aesgcm', 'identity', 'kms']);
 
 /** Reads the extra SANs from a config. */
@@ -64,7 +64,10 @@ function isWritable(rule: unknown): boolean {
   );
 }
 
-/** JSON with sorted keys. `talosctl patch` reorders the fields of a config, and Talos restarts nothing for that. */
+/**
+ * Serializes a value as JSON with sorted keys, so that field order does not count as a config change. `talosctl patch`
+ * reorders fields, and Talos restarts nothing for that.
+ */
 function textOf(value: unknown): string {
   return JSON.stringify(value, (_key, each: unknown) =>
     typeof each === 'object' && each !== null && !Array.isArray(each)

@@ -4,7 +4,7 @@ import { chmod, rename, writeFile } from 'node:fs/promises';
 export async function writePrivate(path: string, text: string | Uint8Array): Promise<void> {
   const draft = `${path}.${process.pid}.tmp`;
   await writeFile(draft, text, { mode: 0o600 });
-  // A temporary file left by an earlier process would keep its old mode.
+  // Set the mode again, because `writeFile` keeps the mode of a temporary file that an earlier process left.
   await chmod(draft, 0o600);
   await rename(draft, path);
 }

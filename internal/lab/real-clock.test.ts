@@ -5,7 +5,7 @@ import { createRealClock } from './real-clock.ts';
 
 describe('the real-time clock of a lab', () => {
   it('runs scheduled events in time order, and calls onEvent after each', () => {
-    // With real timers, a pause between the two calls would change which is due first.
+    // Use fake timers. With real ones, a pause between scheduling the two events could change which is due first.
     vi.useFakeTimers();
     onTestFinished(() => void vi.useRealTimers());
     const clock = createRealClock(createSystemClock());

@@ -52,8 +52,8 @@ function changesOf(old: SecretsBundle, next: SecretsBundle): Change[] {
 }
 
 /**
- * Whether a config still has the old material. Talos 1.14 documents store it as multi-line PEM, which the string
- * replacement misses.
+ * Whether a config still has the CA or key that `change` replaces. Talos 1.14 configs store these as multi-line PEM, so
+ * replacing their base64 strings misses them.
  */
 function isIn(text: string, change: Change): boolean {
   const view = readMachineConfig(text, 'the copied configuration');
@@ -66,7 +66,10 @@ function isIn(text: string, change: Change): boolean {
   return held.some((certificate) => certificate.fingerprint === fingerprint);
 }
 
-/** Old and new values of the secrets that a config stores as one string. They are long enough to match nothing else. */
+/**
+ * Search-and-replace pairs (old, new) for the secrets that a config stores as one string. The old values are too long
+ * to match other text by accident.
+ */
 function replacedTexts(old: SecretsBundle, next: SecretsBundle): [string, string][] {
   const pem = (text: string): string => Buffer.from(text).toString('base64');
   const pairs: [string | undefined, string | undefined][] = [

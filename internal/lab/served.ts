@@ -39,7 +39,7 @@ export interface Certificates {
    * unknown.
    */
   issue(issuer: Fingerprint, profile: LeafProfile): Promise<CertificateAndKey>;
-  /** A server certificate for a signing request in PEM. Rejects as `issue`, and for a request that cannot be signed. */
+  /** Issues a server certificate for a CSR in PEM. Rejects if the CA's key is unknown or the CSR cannot be signed. */
   sign(issuer: Fingerprint, request: string): Promise<Certificate>;
 }
 
@@ -49,8 +49,8 @@ export interface LabWorld {
   readonly certificates: Certificates;
   /** The cluster's endpoint: an address of its own that forwards to any API server that is ready. */
   readonly endpoint: { readonly address: string; readonly port: number };
-  /** One line for `ichor lab logs MACHINE`. Never a secret. */
+  /** Adds a line to the output of `ichor lab logs MACHINE`. The line must not contain a secret. */
   log(machine: string, line: string): void;
-  /** Syncs all servers. Call it after changing the simulation from outside its own events. */
+  /** Updates the lab's servers to match the simulation. Call it after any change made outside a scheduled event. */
   changed(): void;
 }

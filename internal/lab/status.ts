@@ -16,7 +16,7 @@ export interface MachineStatus {
   /** Whether its Node is Ready. */
   readonly node: 'Ready' | 'NotReady' | 'Unknown';
   readonly schedulable: boolean;
-  /** Absent on workers, as are the next two fields. */
+  /** The state of the node's etcd member. Absent on workers, as are `apiServer` and `apiServerPort`. */
   readonly etcd?: 'leader' | 'healthy' | 'unhealthy';
   readonly apiServer?: 'ready' | 'not ready';
   /** The port that kube-apiserver listens on. */

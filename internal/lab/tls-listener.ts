@@ -146,7 +146,7 @@ function admit(wire: Wire, raw: Socket, { material, alpn, now, onClient, onRefus
     const verdict = asks ? judge(certificate, material.accepts ?? [], now()) : undefined;
     if (verdict !== undefined && material.isOptional !== true) {
       onRefusal?.(verdict.detail);
-      // The session tickets are sent after this event, and the alert must follow them.
+      // Defer the TLS alert, because it must follow the session tickets, which Node.js sends after this callback.
       setImmediate(() =>
         wire.refuse((sent) => (secret && sealedAlert(verdict.alert, secret, sent)) ?? Buffer.alloc(0)),
       );

@@ -5,8 +5,8 @@ import { Duplex } from 'node:stream';
 export interface Wire {
   readonly stream: Duplex;
   /**
-   * Sends the bytes that `last` derives from everything sent so far, then closes gracefully so that the peer reads
-   * them.
+   * Rejects the client with a final message, such as a TLS alert, which `last` builds from all bytes sent so far. Then
+   * closes gracefully, so that the client can read the message.
    */
   refuse(last: (sent: Buffer) => Buffer): void;
   /** Stops recording the bytes that are sent. */
@@ -58,8 +58,8 @@ export function wireOver(raw: Socket): Wire {
     stream,
     refuse(last) {
       if (raw.destroyed) return;
-      // Closing with unread bytes would reset the connection and lose the alert. Keep reading until the client closes
-      // or times out.
+      // Keep reading until the client closes or times out. Closing with unread bytes would reset the connection, and
+      // the client would lose the TLS alert.
       isRefused = true;
       raw.resume();
       raw.setTimeout(LINGER_MS, () => raw.destroy());

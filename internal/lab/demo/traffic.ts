@@ -66,7 +66,7 @@ export interface TrafficOptions {
 
 const NAMESPACE = 'default';
 
-/** Pause before a retry, by the number of attempts that have failed. */
+/** The pause before each retry of a request: after the first failed attempt, and after any later one. */
 const PAUSES_MS = [100, 400];
 
 /**

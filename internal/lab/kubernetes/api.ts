@@ -88,7 +88,8 @@ function serveObjects(options: ApiOptions, asked: ObjectRequest, { response, for
     send(response, unrouted(reply, path));
     return;
   }
-  // Request and storage errors are returned before a watch starts. A named object need not exist yet.
+  // Reply at once if this is not a watch, or if listing failed. A watch on one named object starts even after an error,
+  // because the object may be created later.
   const isWatch = method === 'GET' && (query.watch === 'true' || query.watch === '1');
   if (!isWatch || (reply.status !== 200 && route.name === undefined)) {
     send(response, represent(reply, route.resource, form, printing()));
@@ -122,7 +123,7 @@ function neverCreated(method: string, path: string): ApiReply | undefined {
   return notAllowed(route.resource, 'create');
 }
 
-/** A 404 outside every API group is plain text instead of JSON. */
+/** Replaces a JSON 404 reply with a plain-text one if the path is outside every API group. */
 function unrouted(reply: ApiReply, path: string): ApiReply {
   const known = groupVersions().map((each) => `${each.group === '' ? '/api' : '/apis'}/${apiVersionOf(each)}/`);
   const isInside = known.some((prefix) => path.startsWith(prefix));

@@ -15,7 +15,7 @@ export interface ClientCas {
   readonly client: readonly Certificate[];
   /** The CAs for front proxies. Empty if the server accepts no front proxy. */
   readonly requestheader: readonly Certificate[];
-  /** Milliseconds since the epoch. */
+  /** The current time, in milliseconds since the epoch. */
   readonly now: number;
   /** Finds the user of a bearer token. Absent if the server accepts no bearer tokens. */
   readonly userOfToken?: (token: string) => ApiUser | undefined;

@@ -31,7 +31,7 @@ export interface Port {
 /** The address and handlers of a port. */
 export interface PortOptions {
   readonly address: string;
-  /** Milliseconds since the epoch. */
+  /** Returns the current time, in milliseconds since the epoch. */
   now(): number;
   onRequest(request: Request, response: Response, certificate: Certificate | undefined): void;
   /** Called if the port cannot be opened. */
@@ -48,7 +48,7 @@ export function createPort(options: PortOptions): Port {
     options.onRequest(request, response, certificateOf(request, known));
   const http1 = createServer({ keepAliveTimeout: IDLE_MS }, answer);
   const http2 = createHttp2Server((request, response) => answer(request, response as unknown as Response));
-  // A connection that the client drops mid-request is not a server error.
+  // Ignore HTTP/2 session errors, which occur when a client drops its connection mid-request.
   http2.on('sessionError', () => undefined);
   let open: { readonly listener: TlsListener; readonly instance: number; isFrozen: boolean } | undefined;
   let closing: Promise<void> = Promise.resolve();
@@ -116,7 +116,7 @@ export function createPort(options: PortOptions): Port {
 function certificateOf(request: Request, known: WeakMap<object, Certificate | undefined>): Certificate | undefined {
   const connection = 'authority' in request ? (request.stream.session ?? request.stream) : request.socket;
   if (known.has(connection)) return known.get(connection);
-  // With HTTP/2, the socket is a restricted proxy of the real one.
+  // Read the client certificate. With HTTP/2, `request.socket` is a proxy that passes this call to the TLS socket.
   const raw = (request.socket as TLSSocket).getPeerX509Certificate()?.raw;
   const certificate = raw === undefined ? undefined : certificateFromDer(raw);
   known.set(connection, certificate);

@@ -147,7 +147,7 @@ export function messageOf(apiVersion: string, kind: string): Message | undefined
 
 /** Messages that are shared by several kinds. */
 export const MESSAGES = {
-  /** The envelope around every object. */
+  /** `runtime.Unknown`, the message in which Kubernetes wraps every protobuf-encoded object. */
   unknown: { 1: ['typeMeta', { message: { 1: ['apiVersion', 'text'], 2: ['kind', 'text'] } }], 2: ['raw', 'raw'] },
   time: { 1: ['seconds', 'number'], 2: ['nanos', 'number'] },
   numberOrText: { 1: ['type', 'number'], 2: ['number', 'number'], 3: ['text', 'text'] },

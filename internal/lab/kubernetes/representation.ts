@@ -23,7 +23,7 @@ interface ListBody {
 
 /** Options for rendering a Table reply. */
 export interface Printing {
-  /** Milliseconds since the epoch. */
+  /** The current time, in milliseconds since the epoch. */
   readonly now: number;
   /** Whether whole objects, their metadata, or nothing goes with each row. */
   readonly includeObject: string | undefined;

@@ -67,7 +67,7 @@ export function watch(response: Response, options: WatchOptions): void {
     }
     at = history.latest();
   };
-  // Node.js would not send the headers until the first event.
+  // Send the headers now. Otherwise Node.js would hold them back until the first watch event.
   response.flushHeaders();
   const end = history.subscribe(pass);
   pass();

@@ -19,7 +19,7 @@ export interface Apid {
   readonly proxy: ApidProxy;
 }
 
-/** Services whose methods may go to several machines at once. */
+/** The gRPC services whose calls apid can forward to several nodes at once. */
 const MANY = ['/machine.MachineService/', '/cluster.ClusterService/', '/time.TimeService/'];
 const STREAMS = new Set([
   ...['Copy', 'DiskUsage', 'Dmesg', 'EtcdSnapshot', 'Events', 'ImageList', 'Kubeconfig', 'List', 'Logs'],

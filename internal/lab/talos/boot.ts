@@ -15,7 +15,7 @@ export interface BootFacts {
   readonly startedAt: number;
   readonly services: ServiceLog;
   status(): MachineStatus;
-  /** The cluster's endpoint when the lab began. */
+  /** The Kubernetes API endpoint that was configured when the lab started. */
   readonly firstEndpoint: string | undefined;
   /** When the container of a static pod was started, in milliseconds since the epoch. */
   podStartedAt(app: string): number;
@@ -29,7 +29,7 @@ export interface Boot extends BootFacts {
   readonly resources: ResourceStore;
   /** Lines of the kernel log, oldest first. */
   readonly console: readonly ConsoleLine[];
-  /** Sets the actor ID for the events of the coming reboot. */
+  /** Sets the actor ID for the Talos events of the coming reboot. Clients use it to match events to their request. */
   expectReboot(actorId: string): void;
   /** Updates the events and resources from the simulation's current state. */
   observe(): void;
@@ -167,7 +167,7 @@ function stageOf(machine: SimMachine, hasStarted: boolean): MachineStage {
   return hasStarted ? 'running' : 'booting';
 }
 
-/** Whether everything that the boot sequence waits for has come up once. */
+/** Whether the boot sequence is complete: the kubelet and, if the node has it, etcd are healthy. */
 function isBooted(services: ServiceLog): boolean {
   return services.list().every(({ id, healthy }) => (id !== 'kubelet' && id !== 'etcd') || healthy === true);
 }

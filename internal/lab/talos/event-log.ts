@@ -16,7 +16,7 @@ import type { ServiceRecord } from './service-log.ts';
 
 /** One event as it goes over the wire. */
 export interface LoggedEvent {
-  /** 20 characters that sort by time. */
+  /** The event's ID. It has 20 characters, and IDs sort by time. */
   readonly id: string;
   readonly at: number;
   readonly actorId: string;
@@ -28,7 +28,7 @@ export interface LoggedEvent {
 /** The events of one boot; the oldest are forgotten (`runtime/v1alpha1_events.go` keeps a ring of 1000). */
 export interface EventLog {
   add(event: EventContent, actorId?: string): void;
-  /** Oldest first. */
+  /** Returns the events, oldest first. */
   list(): readonly LoggedEvent[];
   /** Calls `listener` for every new event. Returns a function that unsubscribes. */
   follow(listener: (event: LoggedEvent) => void): () => void;

@@ -8,7 +8,8 @@ import type { Boot } from './boot.ts';
 type Content = (boot: Boot) => string | undefined;
 
 /**
- * The etcd CA file of etcd and of kube-apiserver. It has the current CAs, whether or not the process has loaded them.
+ * The contents of the etcd CA file that etcd and kube-apiserver each read. The file has the node's current etcd CAs,
+ * even if those processes have not loaded them yet.
  */
 const etcdTrust: Content = ({ machine }) => {
   const bundle = machine.taken.etcd?.bundle;

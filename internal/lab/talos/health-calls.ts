@@ -44,7 +44,7 @@ const POLL_MS = 500;
 /** The default timeout of `talosctl health`. */
 const WAIT_MS = 20 * 60_000;
 
-/** The cluster health check, which one node runs for all. */
+/** The Talos API method behind `talosctl health`. The node that receives the call checks the whole cluster. */
 export const HEALTH_ROUTES: readonly Route<Session>[] = [
   streaming(ClusterServiceService.healthCheck, async function* ({ boot }: Session, { waitTimeout, clusterInfo }, call) {
     const { lab } = boot;

@@ -79,7 +79,7 @@ export const KUBERNETES_KINDS: readonly Kind[] = [
         {
           id: 'k8s',
           version: machine.versions.get('EtcdEncryptionConfig') ?? 1n,
-          // No client decodes the protobuf. Only the YAML and the version are used.
+          // Leave the protobuf spec empty, because clients use only this resource's YAML and version.
           proto: Buffer.alloc(0),
           yaml: { configuration: machine.others?.encryption ?? '' },
         },

@@ -47,7 +47,7 @@ export const RUNTIME_KINDS: readonly Kind[] = [
       ['Healthy', '{.healthy}'],
       ['Health Unknown', '{.unknown}'],
     ],
-    // A service has a resource only while it runs.
+    // List only running services, because Talos has no Service resource for the others.
     list: ({ services }) =>
       services
         .list()
@@ -108,7 +108,7 @@ export const RUNTIME_KINDS: readonly Kind[] = [
     type: 'Diagnostics.runtime.talos.dev',
     namespace: 'runtime',
     display: 'Diagnostic',
-    // A lab never has a condition that Talos would warn about.
+    // Always empty, because a lab node never has a problem that Talos reports as a diagnostic.
     list: () => [],
   },
   {
@@ -151,7 +151,7 @@ function configuration(id: string, { config, version }: ReturnType<typeof config
     id,
     version,
     proto: MachineConfigSpec.encode({ yamlMarshalled: Buffer.from(config, 'utf8') }).finish(),
-    // The YAML spec is one string with the config's text, as the annotation indicates.
+    // Render the whole config as one YAML string. The `talos.dev/yaml-spec` annotation tells clients to expect this.
     yaml: `${JSON.stringify(config)}\n`,
     annotations: { 'talos.dev/yaml-spec': '1' },
   };

@@ -87,7 +87,7 @@ export const MACHINE_ROUTES: readonly Route<Session>[] = [
     }
     if (namespace !== 'system' || id !== 'apid') throw new GrpcError(CODE.unknown, `container "${id}" not found`);
     answering(() => checkApidRestart(boot.machine));
-    // apid finishes the calls in progress before it exits.
+    // Restart apid only after replying, because a real apid finishes its calls before it exits.
     void afterReply(boot, call, () => restartApid(boot.lab.world, boot.machine));
     return { messages: [{ metadata: undefined }] };
   }),

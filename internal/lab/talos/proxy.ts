@@ -32,7 +32,7 @@ const NOT_PASSED_ON = new Set(['node', 'nodes', 'talos-role', 'proxyfrom', 'host
 interface Line {
   readonly opened: Promise<ClientHttp2Session>;
   calls: number;
-  /** Takes no new calls, and is closed when the last one is over. */
+  /** Whether the connection is draining: it takes no new calls, and closes when the last one ends. */
   isRetired: boolean;
 }
 

@@ -102,7 +102,7 @@ describe('a reboot of a lab node', () => {
 
     const { read } = await askWithoutReading(lab);
 
-    // Without the wait, the node would go down during these round trips.
+    // Make several calls, so that the node would have time to go down if it did not wait for its reply to be read.
     for (let trips = 0; trips < 5; trips += 1) expect((await lab.client('cp1').version()).tag).toBe('v1.14.1');
     expect(machine).toMatchObject({ boot, isRebooting: false });
     read();

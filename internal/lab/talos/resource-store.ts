@@ -11,7 +11,7 @@ export interface Kind {
   readonly namespace: string;
   /** The display name, such as `Member`. */
   readonly display: string;
-  /** Holds keys or the whole configuration: os:admin only. */
+  /** Whether the resources contain keys or the whole machine config, so that only os:admin may read them. */
   readonly isSensitive?: boolean;
   /** What `talosctl get` prints besides the ID: name and JSONPath into the YAML. */
   readonly columns?: readonly (readonly [name: string, jsonPath: string])[];
@@ -21,7 +21,7 @@ export interface Kind {
 /** One resource as its kind's `list` builds it. */
 export interface MadeResource {
   readonly id: string;
-  /** The version, if the simulator tracks one. Otherwise the store increments it when the content changes. */
+  /** The resource's version, if the simulator tracks one. Otherwise it is incremented whenever the content changes. */
   readonly version?: bigint | undefined;
   readonly proto: Uint8Array;
   /** The spec to render as YAML. A string is used unchanged. */
@@ -47,11 +47,11 @@ export type ResourceChange =
   | { readonly type: 'created' | 'destroyed'; readonly resource: StoredResource }
   | { readonly type: 'updated'; readonly resource: StoredResource; readonly old: StoredResource };
 
-/** The resources of one boot. */
+/** The Talos resources of a node during one boot. */
 export interface ResourceStore {
   /** Finds a kind by its type name, which is case-sensitive. */
   kind(type: string): Kind | undefined;
-  /** Sorted by ID. */
+  /** Returns the resources of a kind, sorted by ID. */
   list(kind: Kind): readonly StoredResource[];
   get(kind: Kind, id: string): StoredResource | undefined;
   /** Calls `listener` for every later change to a resource of this kind. Returns a function that unsubscribes. */

@@ -7,7 +7,7 @@ export type ServiceStateName = 'Preparing' | 'Running' | 'Stopping' | 'Finished'
 export interface ServiceEvent {
   readonly state: ServiceStateName;
   readonly message: string;
-  /** Milliseconds since the epoch. */
+  /** When the event happened, in milliseconds since the epoch. */
   readonly at: number;
 }
 
@@ -19,7 +19,7 @@ export interface ServiceRecord {
   readonly healthy: boolean | undefined;
   readonly healthMessage: string;
   readonly healthChangedAt: number;
-  /** At most 64, oldest first. */
+  /** The service's latest events, at most 64, oldest first. */
   readonly events: readonly ServiceEvent[];
 }
 
