@@ -25,7 +25,8 @@ export function stopApiServer(world: World, machine: SimMachine, id: string): vo
       later(world, machine, [1_000, 1_000], restart);
       return;
     }
-    // Keep the encryption keys that Talos last rendered across the restart: it compares the next config with them.
+    // Remember the encryption keys that Talos last wrote to disk across the restart, because the next config's keys are
+    // compared with them.
     const rendered = server.dueKeys ?? server.storageKeys;
     startApiServer(world, machine, world.random(`${machine.name}/restart/${instance}`));
     server.dueKeys = rendered;

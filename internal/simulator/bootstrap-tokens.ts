@@ -24,8 +24,8 @@ const inventories = new WeakMap<World, Set<string>>();
 const caches = new WeakMap<ApiServer, Map<string, number>>();
 
 /**
- * A control plane creates the Secret of its bootstrap token if it is missing, and never updates or deletes one.
- * From Talos 1.13 an inventory keeps it from creating the same Secret twice.
+ * Creates the Secret for a control plane's bootstrap token if it is missing. Talos never updates or deletes one. Since
+ * 1.13, Talos also records the Secrets that it has created, and never creates the same one twice.
  */
 export function applyBootstrapManifest(world: World, machine: SimMachine): void {
   const token = machine.join.secrets.bootstrapToken;

@@ -24,7 +24,7 @@ export interface ConfigurationOptions {
   readonly hostname: string;
   /** The URL of the Kubernetes API. Defaults to one that does not resolve. */
   readonly endpoint?: string;
-  /** Defaults to `simulated`. */
+  /** The cluster name in the config. Defaults to `simulated`. */
   readonly clusterName?: string;
   /** The port of kube-apiserver on a control plane. It is written to the config only if it is not 6443. */
   readonly apiServerPort?: number | undefined;
@@ -34,7 +34,7 @@ export interface ConfigurationOptions {
 }
 
 /**
- * Generates a machine config in the layout of `talosctl gen config`, with a comment that must survive every change. The
+ * Generates a machine config as `talosctl gen config` does, plus a YAML comment that Ichor's edits must preserve. The
  * text is cached, because all simulated clusters with the same bundle start with the same configs.
  */
 export function writeConfiguration(options: ConfigurationOptions): string {
@@ -106,7 +106,8 @@ const ENDPOINT = 'https://cluster.simulated:6443';
 const USUAL_PORT = 6443;
 
 /**
- * kube-apiserver does not start with only KubeAPIServerConfig. It also needs authentication and authorizer documents.
+ * The machine config documents that set kube-apiserver's port. They include authentication and authorizers, because
+ * kube-apiserver does not start with KubeAPIServerConfig alone.
  */
 function apiServerDocuments(port: number): string[][] {
   return [

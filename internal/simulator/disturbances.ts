@@ -3,7 +3,7 @@ import { prints } from './material.ts';
 import { storeConfiguration } from './transitions.ts';
 import type { World } from './world.ts';
 
-/** Faults that can be injected into a simulated cluster and ended. The fault search and the lab both use them. */
+/** Faults that can be injected into a simulated cluster and ended. Simulation tests and the lab both use them. */
 
 /** Cuts a running node off the network, or reconnects it. */
 export function setCutOff(world: World, machine: SimMachine, isCutOff: boolean): void {
@@ -33,7 +33,7 @@ export function startEtcd(world: World, machine: SimMachine): void {
 
 const COMMENT = '# somebody was here\n';
 
-/** Whether {@link editConfiguration} has left its comment. */
+/** Whether a node's config starts with the YAML comment that {@link editConfiguration} adds. */
 export function isEdited({ config }: SimMachine): boolean {
   return config.startsWith(COMMENT);
 }

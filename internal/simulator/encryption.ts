@@ -38,7 +38,7 @@ const LEGACY_FIELDS = [
   { provider: 'aescbc', name: 'key1', field: /^ +aescbcEncryptionSecret: ["']?([\w+/=]+)/m },
 ];
 
-/** The rules of a machine config, read independently of the product's own parser. */
+/** Reads the encryption-at-rest rules of a machine config, independently of Ichor's own config parser. */
 export const storageRulesOf = once((config): readonly StorageRule[] => {
   const document = config.split(/^---.*$/m).find((text) => /^kind: ["']?KubeEtcdEncryptionConfig/m.test(text));
   if (document !== undefined) return rulesOfDocument(document);

@@ -15,12 +15,15 @@ export function etcdEntries(world: World): EtcdEntry[] {
   }));
 }
 
-/** A snapshot of the simulated etcd, with a member's history and free pages. The same world can restore it. */
+/**
+ * Takes a snapshot of the simulated etcd, including the old revisions and free pages in `member`'s database. Only the
+ * same simulated cluster can restore it.
+ */
 export function etcdSnapshot(world: World, storageVersion: string, member?: SimMachine): Buffer {
   const live = etcdEntries(world);
   const { history = [], freed = [] } = member === undefined ? {} : databaseOf(world, member);
   const liveKeys = new Set(live.map(({ key }) => key));
-  // The model has no deletion records, so the revisions of a deleted key go to the free pages at once.
+  // Put the old revisions of deleted keys in the free pages, because the simulator does not model etcd's tombstones.
   const [kept, deleted] = [true, false].map((isLive) => history.filter(({ key }) => liveKeys.has(key) === isLive));
   return restorable(world, (index) =>
     snapshotOf(`${storageVersion}.0`, [...(kept ?? []), ...live], [...freed, ...(deleted ?? [])], index),

@@ -7,11 +7,12 @@ import { planeOf, Refusal } from './talos-answers.ts';
 import type { World } from './world.ts';
 
 /**
- * Snapshots contain only placeholders, so each world keeps a restore function for each of its snapshots, by SHA-256.
+ * For each simulated cluster, the function that restores each of its snapshots, by the snapshot's SHA-256. The
+ * snapshots themselves contain only placeholder values.
  */
 const taken = new WeakMap<World, Map<string, () => void>>();
 
-/** Creates a snapshot with a unique index, and records the current objects so that it can be restored. */
+/** Creates an etcd snapshot with a unique log index, and saves the current Kubernetes objects for restoring it. */
 export function restorable(world: World, create: (index: number) => Buffer): Buffer {
   const known = taken.get(world) ?? new Map<string, () => void>();
   const snapshot = create(known.size + 1);

@@ -12,7 +12,7 @@ const FLAG_BRANCH = 0x01;
 const FLAG_LEAF = 0x02;
 const FLAG_META = 0x04;
 const FLAG_FREELIST = 0x10;
-/** Marks a value of a leaf page that is a bucket. */
+/** The bbolt flag for a leaf page entry whose value is a bucket. */
 const BUCKET = 0x01;
 const ELEMENT_BYTES = 16;
 const ROOT_PAGE = 3n;

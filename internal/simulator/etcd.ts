@@ -57,7 +57,10 @@ export function createEtcd(options: {
   readonly planes: () => readonly SimMachine[];
 }): SimEtcd {
   const { clock, planes } = options;
-  /** The open connections, by the nodes at both ends. Each holds the instance numbers of the two etcd processes. */
+  /**
+   * The open connections between members, by the nodes at both ends. Each value holds the start counters of the two
+   * etcd processes, so that a restart invalidates the connection.
+   */
   const links = new Map<SimMachine, Map<SimMachine, readonly [number, number]>>();
   let electing = false;
   let made = 0;
@@ -97,7 +100,7 @@ export function createEtcd(options: {
     linkOneWay(a, b);
     linkOneWay(b, a);
   };
-  // Counts the voters without allocating an array, because this runs for every call of every observation.
+  // Returns the size of a majority of voters. It avoids allocating an array, because it runs very often.
   const quorum = (): number => {
     let count = 0;
     for (const member of etcd.members) if (!member.learner) count += 1;

@@ -3,7 +3,10 @@ import type { VirtualClock } from './virtual-clock.ts';
 
 const starts = new WeakMap<VirtualClock, number>();
 
-/** Records the true time at the start of a simulation. Later jumps of the wall clock affect only Ichor's host. */
+/**
+ * Records when a simulation started. Nodes count time from this point, so later jumps of the wall clock affect only
+ * Ichor's host.
+ */
 export function startTrueTime(clock: VirtualClock): void {
   starts.set(clock, clock.now() - clock.monotonic());
 }

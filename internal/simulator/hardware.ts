@@ -34,7 +34,7 @@ export function servesUntimely(machine: SimMachine, now: number): boolean {
   return machine.boot > 1 && machine.hardware.wrongClockMs !== undefined && !hasTime(machine, now);
 }
 
-/** The specs of the resources that show the hardware, by type. They are never cached. */
+/** Builds the specs of the Talos resources that report disk, upgrade and time sync state, by type. Never cached. */
 export const HARDWARE_RESOURCES: Readonly<Record<string, (hardware: Hardware, version: string) => unknown>> = {
   'VolumeStatuses.block.talos.dev': ({ stateError }) => ({
     phase: stateError === undefined ? 'ready' : 'failed',

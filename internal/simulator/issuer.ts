@@ -26,8 +26,8 @@ export interface Holder {
 }
 
 /**
- * Provides the certificates of a simulation. The fault search uses one leaf for each CA, and a lab uses those that its
- * servers present.
+ * Provides the certificates of a simulation. In-memory tests use one leaf certificate for each CA, and a lab uses those
+ * that its servers present.
  */
 export interface Issuer {
   /** The certificate that a CA issued to a node, as the node's Talos resources show it. */
@@ -40,6 +40,6 @@ export interface Issuer {
     machine: { readonly name: string; readonly address: string; readonly role: 'controlplane' | 'worker' },
     config: string,
   ): Promise<void>;
-  /** Reads the config fields other than CAs. Absent if they never change, as in the fault search. */
+  /** Reads the config fields other than CAs. Absent in simulations where those fields never change. */
   otherInputs?(config: string): OtherInputs;
 }

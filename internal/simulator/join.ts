@@ -18,11 +18,13 @@ export interface LoadedJoin {
 export interface Apid {
   /** Counts restarts. */
   restarts: number;
-  /** Milliseconds since the epoch; undefined for the process that started with the boot. */
+  /** When apid last restarted, in milliseconds since the epoch. Undefined if it has not restarted since the boot. */
   restartedAt: number | undefined;
-  /** `no-certificate`: a worker booted, and no trustd has accepted its token since. */
+  /**
+   * Whether apid is serving. `no-certificate` means that no trustd has accepted this worker's token since it booted.
+   */
   state: 'serving' | 'restarting' | 'no-certificate';
-  /** The Restart call fails, as it does where containerd cannot read the task's metrics. */
+  /** Whether the Talos Restart call fails for apid, as it does if containerd cannot read the task's metrics. */
   failsToRestart: boolean;
 }
 
@@ -75,7 +77,10 @@ export function discoveredBy(world: World, machine: SimMachine): SimMachine[] {
   return world.machines().filter((each) => shares('cluster-identity', machine, each));
 }
 
-/** Whether traffic passes between two nodes. KubeSpan routes it into a dead tunnel while their identities differ. */
+/**
+ * Whether two nodes can reach each other. If both use KubeSpan, they must have the same cluster identity and have
+ * joined the mesh.
+ */
 export function isRouted(a: SimMachine, b: SimMachine, now: number): boolean {
   if (a === b || !a.join.hasKubeSpan || !b.join.hasKubeSpan) return true;
   return shares('cluster-identity', a, b) && now >= Math.max(a.meshJoinedAt, b.meshJoinedAt);

@@ -23,7 +23,7 @@ export function answer(
   request: ApiRequest,
   view: View = plainView(world),
 ): ApiReply {
-  // Test the cheap prefix first, because nearly every path starts with /api.
+  // Handle health checks. The prefix test saves the regex match for most paths, which start with /api.
   if (!request.path.startsWith('/api') && HEALTH.test(request.path)) return health(world, machine, request);
   if (!reachesEtcd(world, machine)) return failure(500, 'InternalError', 'etcdserver: request timed out');
   const keyed = reviewBootstrapToken(world, machine, request) ?? answerWithKeys(world, machine, request);

@@ -6,8 +6,9 @@ import type { World } from './world.ts';
 export const SERVER_TLS_BOOTSTRAP = 'serverTLSBootstrap: true';
 
 /**
- * Connects Talos to a running kubelet, for the status of its static pods. Talos trusts a self-signed serving certificate
- * and the issuing CA, but no accepted CA. A kubelet keeps a signed certificate until the CA that signed it is dropped.
+ * Simulates Talos connecting to a kubelet to read static pod status. This works if the kubelet's serving certificate is
+ * self-signed or from the issuing Kubernetes CA, but not if its CA is only in `acceptedCAs`. The kubelet requests a new
+ * certificate only once it no longer trusts the CA of its current one.
  */
 export function connectToKubelet(world: World, machine: SimMachine): void {
   const { kubelet } = machine;
@@ -18,7 +19,9 @@ export function connectToKubelet(world: World, machine: SimMachine): void {
   if (isSigned && kubelet.servingIssuer === undefined) requestCertificate(world, machine, kubelet.instance);
 }
 
-/** The request needs a client certificate. An approver approves it at once. */
+/**
+ * Simulates a kubelet's CSR for a serving certificate. It is approved at once if the kubelet has a client certificate.
+ */
 function requestCertificate(world: World, machine: SimMachine, instance: number): void {
   const { kubelet } = machine;
   later(world, machine, [1_000, 3_000], () => {

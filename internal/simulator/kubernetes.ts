@@ -12,19 +12,19 @@ import { isApiServerReady, servingIssuer } from './transitions.ts';
 import { createWorkloads, type Workloads } from './workloads.ts';
 import type { World } from './world.ts';
 
-/** `kube-system/extension-apiserver-authentication`: what every API server adds its CAs to. */
+/** The ConfigMap `kube-system/extension-apiserver-authentication`, to which every API server adds its CAs. */
 export interface AuthenticationMap {
   readonly uid: string;
   requestheader: readonly Certificate[];
   client: readonly Certificate[];
-  /** Milliseconds since the epoch. */
+  /** When the ConfigMap was created, in milliseconds since the epoch. */
   readonly createdAt: number;
 }
 
 /** A client certificate that was issued to a kubelet. */
 export interface SignedRequest {
   readonly machine: string;
-  /** Milliseconds since the epoch. */
+  /** When the certificate was issued, in milliseconds since the epoch. */
   readonly at: number;
   readonly certificate: Certificate;
 }
@@ -37,7 +37,7 @@ export interface SimKubernetes {
   /** The annotation that Ichor sets on `kube-root-ca.crt` when it writes the root CA bundle there, by namespace. */
   readonly bundledAt: Map<string, string>;
   authentication: AuthenticationMap | undefined;
-  /** The namespaces that clients created or changed. Any other has the cluster's creation time. */
+  /** The state of the namespaces that clients created or changed. The others count as created with the cluster. */
   readonly namespaces: Map<string, NamespaceState>;
   /** The objects that clients wrote and that do not affect the simulation. */
   readonly storage: Storage;

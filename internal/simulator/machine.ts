@@ -13,31 +13,37 @@ export interface Running {
   /** When this instance started; milliseconds since the epoch. */
   startedAt: number;
   isRunning: boolean;
-  /** When it becomes ready, in virtual milliseconds. Infinity while it is not running. */
+  /** When the process becomes ready, in virtual milliseconds. Infinity while it is not running. */
   readyAt: number;
 }
 
 /** The kubelet, with the CAs that it loaded at startup and the certificates that it presents. */
 export interface Kubelet extends Running {
   trust: readonly Fingerprint[];
-  /** The CA of its client certificate, which survives restarts and reboots. Undefined while it is requesting one. */
+  /** The CA of the kubelet's client certificate, which survives reboots. Undefined while one is being requested. */
   clientIssuer: Fingerprint | undefined;
-  /** Its self-signed serving certificate in PEM; only a lab makes one. */
+  /** The kubelet's self-signed serving certificate, in PEM. Only a lab creates one. */
   servingCertificate?: string;
-  /** CA of its serving certificate, if that is signed and not self-signed. */
+  /** The CA that signed the kubelet's serving certificate. Undefined if that certificate is self-signed. */
   servingIssuer: Fingerprint | undefined;
-  /** Whether Talos has the status of its static pods. */
+  /** Whether Talos can read static pod status from this kubelet. */
   hasPodStatus: boolean;
-  /** The API server that KubePrism gave it; kept until that process ends, even if it refuses every request. */
+  /**
+   * The API server process that KubePrism connected this kubelet to. The kubelet stays with that process until it
+   * exits, even if it refuses every request.
+   */
   upstream: { readonly name: string; readonly instance: number } | undefined;
 }
 
 /** kube-apiserver. It loads its etcd CAs, keys and port at startup, and reloads its other files when they change. */
 export interface ApiServer extends Running {
-  /** Identifies its pod by the `instance` number of the pod's first process. Undefined while there is no pod. */
+  /** Identifies the API server's pod by the start counter of its first process. Undefined while there is no pod. */
   pod: number | undefined;
   etcdPool: readonly Fingerprint[];
-  /** The instance of the etcd process that it is connected to. An open connection is never verified again. */
+  /**
+   * The start counter of the etcd process that this API server is connected to. Certificates are not verified again
+   * while that connection is open.
+   */
   etcdLink: number | undefined;
   /** The keys for encryption at rest. New values are encrypted with the first one. */
   storageKeys: readonly StorageKey[];
@@ -48,17 +54,17 @@ export interface ApiServer extends Running {
    * keys again does not cause a second restart.
    */
   dueKeys?: readonly StorageKey[] | undefined;
-  /** The last instance that could list every Secret. */
+  /** The start counter (`instance`) of the last API server process that could list every Secret. */
   syncedInstance?: number;
   /** While Talos cannot update the API server's key files, the config from which they were last written. */
   staleKeyFiles?: string | undefined;
-  /** The machine config that it started with. */
+  /** The machine config that this API server started with. */
   config: string;
-  /** The keys with which it signs and verifies service-account tokens. */
+  /** The keys with which this API server signs and verifies service-account tokens. */
   tokenKeys: MachineConfigView['serviceAccount'];
-  /** The port that it listens on. */
+  /** The port that this API server listens on. */
   port: number;
-  /** Whether it accepts connections but never responds, not even to health checks, until it is restarted or thawed. */
+  /** Whether the API server is hung: it accepts connections but never responds, until it is restarted or unfrozen. */
   isFrozen: boolean;
 }
 
@@ -72,11 +78,11 @@ export interface EtcdProcess extends Running {
   pool: readonly Fingerprint[];
   /** The trusted CA that expires last. When it expires, the simulator also drops etcd's open connections. */
   lastToExpire: Certificate | undefined;
-  /** The image, arguments and subnets that it started with. Undefined in simulations where only CAs change. */
+  /** The image, arguments and subnets that etcd started with. Undefined in simulations where only CAs change. */
   startedWith: string | undefined;
 }
 
-/** What only control planes run. */
+/** The processes and state that only a control plane has. */
 export interface Plane {
   readonly apiServer: ApiServer;
   readonly controllerManager: ControllerManager;
@@ -96,7 +102,7 @@ export interface NodeState {
   bootId: string;
   ready: 'True' | 'False' | 'Unknown';
   leaseAt: number;
-  /** `leaseAt` in virtual time, which does not jump. */
+  /** When the kubelet last renewed its Lease, on the simulation's monotonic clock. `leaseAt` is the wall-clock time. */
   beatAt: number;
   unschedulable: boolean;
   /** Whether someone other than Ichor wants the Node cordoned. No API exposes this. */
@@ -113,18 +119,18 @@ export interface NodeState {
   createdAt: number;
 }
 
-/** One machine of a simulated world. */
+/** One machine of a simulated cluster. */
 export interface SimMachine {
   readonly name: string;
   readonly address: string;
   readonly role: 'controlplane' | 'worker';
-  /** Talos's version, `1.14.1`. */
+  /** The node's Talos version, such as `1.14.1`. */
   version: string;
   boot: number;
   bootId: string;
   /** When the Talos API came up in this boot, in milliseconds since the epoch. */
   upSince: number;
-  /** Whether its Talos API answers. */
+  /** Whether the node's Talos API responds. */
   isUp: boolean;
   /** Whether the node is running but unreachable. */
   isCutOff: boolean;
@@ -134,32 +140,32 @@ export interface SimMachine {
   persistent: string;
   /** The config that the node was created with. */
   readonly born: string;
-  /** Nothing can be written to its STATE partition. */
+  /** Whether the node's STATE partition is full, so that nothing can be written to it. */
   isStateFull: boolean;
   readonly hardware: Hardware;
-  /** How far its clock is ahead of the true time. Negative if it is behind. */
+  /** How far the node's clock is ahead of the true time. Negative if it is behind. */
   clockAheadMs: number;
   /** The virtual time from which apid's certificate is valid: the time of signing, by the signer's clock. */
   apiValidFrom: number;
   /** Cancels the pending rollback of a config applied in try mode. Undefined if there is none. */
   endTrial: (() => void) | undefined;
   view: MachineConfigView;
-  /** The CAs that its Talos controllers have loaded from the config. */
+  /** The CAs that the node's Talos controllers have loaded from its config. */
   taken: Material;
-  /** The other config fields that they have loaded. Undefined in simulations where only CAs change. */
+  /** The config fields other than CAs that Talos has loaded. Undefined in simulations where only CAs change. */
   others: OtherInputs | undefined;
   /** The issuer of apid's certificate, and the CAs that apid accepts. A worker gets both from trustd. */
   api: { issuer: Fingerprint; accepted: readonly Certificate[] };
   readonly apid: Apid;
   join: LoadedJoin;
-  /** Virtual time from which its KubeSpan tunnels work. */
+  /** The virtual time from which the node's KubeSpan tunnels work. */
   meshJoinedAt: number;
-  /** COSI versions by type; they start again with every boot. */
+  /** The versions of the node's Talos resources, by type. They are reset at every boot. */
   readonly versions: Map<string, bigint>;
-  /** Increases whenever a resource version changes. */
+  /** A counter that increases whenever the version of any Talos resource on this node changes. */
   revision: number;
   readonly kubelet: Kubelet;
-  /** Its kubelet registers nowhere (`skipNodeRegistration`). */
+  /** Whether the kubelet runs without registering a Node (`skipNodeRegistration`). */
   readonly isStandalone: boolean;
   readonly plane: Plane | undefined;
   node: NodeState | undefined;
@@ -180,18 +186,18 @@ export interface MachineSeed {
   readonly version: string;
   readonly config: string;
   readonly now: number;
-  /** Virtual milliseconds since the start. */
+  /** When the node is created, in virtual milliseconds since the simulation started. */
   readonly elapsed: number;
   readonly uid: string;
   /** The node's position in order of creation. It keeps boot and process numbers distinct between nodes. */
   readonly number: number;
-  /** Whether it joins with an empty disk, and so has no Node, kubelet certificate or etcd member. */
+  /** Whether the machine joins with an empty disk, and so has no Node, kubelet certificate or etcd member. */
   readonly isNew: boolean;
-  /** Whether its kubelet runs only static pods and does not register a Node. */
+  /** Whether the kubelet runs only static pods and does not register a Node. */
   readonly isStandalone: boolean;
 }
 
-/** The gap between the boot and process counters of nodes. Each added node counts from its own multiple of this. */
+/** Each added node starts its boot and process counters at its own multiple of this, to keep them distinct. */
 const APART = 1_000;
 
 /** Creates a node. An existing node is already running with its config loaded, and a new one has yet to boot. */

@@ -4,13 +4,13 @@ import type { Certificate, Fingerprint } from '../../pkg/pki/index.ts';
 /** The CAs that Talos's controllers derive from a config, in the order in which its resources list them. */
 export interface Material {
   readonly talos: { readonly issuing: Certificate | undefined; readonly accepted: readonly Certificate[] };
-  /** Set only on control planes, as are the next two fields. */
+  /** The issuing and accepted Kubernetes CAs. Undefined on workers, as are `aggregator` and `etcd`. */
   readonly kubernetes: CaMaterial | undefined;
   readonly aggregator: CaMaterial | undefined;
   readonly etcd: EtcdMaterial | undefined;
-  /** What the kubelet trusts. */
+  /** The CAs that the kubelet trusts. */
   readonly kubelet: readonly Certificate[];
-  /** Changes whenever KubernetesRootSecrets would. A change restarts the static pods. */
+  /** The inputs of Talos's KubernetesRootSecrets, serialized for comparison. A change restarts the static pods. */
   readonly kubernetesKey: string;
   /** The port of kube-apiserver, which is an argument of its static pod. */
   readonly apiServerPort: number | undefined;
@@ -22,11 +22,11 @@ export interface OtherInputs {
   readonly talos: string;
   /** The extra SANs of the node. */
   readonly machineNames: string;
-  /** Everything else that KubernetesRootSecrets holds. */
+  /** The remaining config fields from which Talos builds its KubernetesRootSecrets resource. */
   readonly kubernetes: string;
   /** The extra SANs of the API server, including the cluster endpoint. */
   readonly apiServerNames: string;
-  /** What the kubelet is started with. */
+  /** The config fields that the kubelet is started with. */
   readonly kubelet: string;
   /** Image, arguments and subnets of etcd. */
   readonly etcd: string;
@@ -49,9 +49,7 @@ export interface EtcdMaterial {
   readonly signer: Fingerprint | undefined;
 }
 
-/**
- * Reads the CAs of a config, in the order in which this Talos version lists them. The result is cached for each view.
- */
+/** Reads the CAs of a parsed config, in the order in which this Talos version lists them. The result is cached. */
 export function materialOf(view: MachineConfigView, minor: number): Material {
   const known = materials.get(view);
   if (known?.minor === minor) return known.material;

@@ -9,7 +9,7 @@ import type { World } from './world.ts';
 
 /** Talos retries joining etcd after three to four seconds (`buildInitialCluster`). */
 const ASK_AGAIN: Span = [3_000, 4_000];
-/** From the start of a learner until it has caught up with a small database. */
+/** How long a new etcd learner takes to catch up with a small database. */
 const CATCH_UP: Span = [1_000, 3_000];
 /** How often an operator, or a reset, retries a request that etcd refused. */
 const INSIST_MS = 5_000;

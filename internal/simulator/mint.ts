@@ -16,21 +16,22 @@ import type { CertificatesOfKey } from '../../pkg/talos/index.ts';
 import type { Issuer } from './issuer.ts';
 import type { VirtualClock } from './virtual-clock.ts';
 
-/** When a simulated world begins unless its scenario says otherwise: 2026-11-05T12:00:00Z. */
+/** The default start time of a simulation: 2026-11-05T12:00:00Z. */
 export const WORLD_START = Date.UTC(2026, 10, 5, 12);
 
 const DAY_MS = 86_400_000;
 
 /**
  * Real CAs and leaf certificates that are created once and shared by all simulations in a process, because signing
- * would otherwise dominate their run time. Leaves are cached by CA and subject. No trace hash depends on their bytes.
+ * would otherwise dominate their run time. Leaves are cached by CA and subject. Their random bytes never reach a
+ * simulation's event trace, so runs stay reproducible.
  */
 export interface Mint extends Issuer {
   /** The start time of the simulations that use these certificates, in milliseconds since the epoch. */
   readonly startsAt: number;
   /**
-   * Returns a generation of a CA. A run replaces generation 0 with generation 1, and the others are for earlier
-   * rotations.
+   * Returns one of the pre-generated CAs for a target. A simulated rotation replaces generation 0 with generation 1,
+   * and the other generations stand for CAs of earlier rotations.
    */
   ca(target: CaTarget, generation: number): CertificateAndKey;
   /** The single leaf of a CA, which every node uses as both server and client certificate. */
@@ -39,26 +40,26 @@ export interface Mint extends Issuer {
   leaf(ca: Fingerprint): CertificateAndKey;
   /** Like `issueLeaf`, but returns a cached certificate if there is one. */
   issue(ca: CertificateAndKey, profile: LeafProfile, clock: VirtualClock): Promise<CertificateAndKey>;
-  /** Finds which of this mint's CAs signed a certificate. */
+  /** Finds which of the pre-generated CAs signed a certificate. */
   issuerOf(certificate: Certificate): Fingerprint | undefined;
   /** The initial bundle of every simulated cluster. It never changes. */
   bundle(): BundleDocument;
 }
 
-/** Overrides for the dates and generations of a mint's CAs. */
+/** Overrides for the dates of the pre-generated CAs, and for which of them clusters start with. */
 export interface MintOptions {
-  /** {@link WORLD_START} unless given. */
+  /** When the simulations start, in milliseconds since the epoch. Defaults to {@link WORLD_START}. */
   readonly startsAt?: number;
   /** When a CA was created. Defaults to a day before the start. Each CA is valid for 3,650 days. */
   readonly madeAt?: (target: CaTarget, generation: number) => number | undefined;
-  /** The generation that clusters start with. Defaults to 0. */
+  /** The index of the pre-generated CA that clusters start with for a target. Defaults to 0. */
   readonly bornWith?: (target: CaTarget) => number;
 }
 
-/** Creates a mint with `generations` generations of every CA. */
+/** Pre-generates the certificates that simulations share, with `generations` CAs for each CA target. */
 export async function createMint(generations = 3, options: MintOptions = {}): Promise<Mint> {
   const { startsAt = WORLD_START, madeAt, bornWith } = options;
-  // Leaves are signed once, even by an expired CA. `issue` checks the CA's expiry each time it returns a leaf.
+  // Options for cached leaves: long-lived, and signed even by an expired CA. `issue` checks CA expiry on each call.
   const lasting = { now: startsAt, validityMs: 3_000 * DAY_MS, anySigner: true };
   const cas = new Map<CaTarget, CertificateAndKey[]>();
   const leaves = new Map<Fingerprint, CertificateAndKey>();
@@ -102,7 +103,7 @@ export async function createMint(generations = 3, options: MintOptions = {}): Pr
     pair: (ca) => found(pairs.get(ca), 'leaf'),
     leaf: (ca) => found(leaves.get(ca), 'leaf'),
     async issue(ca, profile, clock) {
-      // Run the real `issueLeaf`, so that the product, and not the cache, decides whether an expired CA may sign.
+      // For an expired CA, bypass the cache and call Ichor's real `issueLeaf`, which decides whether the CA may sign.
       if (ca.certificate.notAfter <= profile.now) await clock.hold(issueLeaf(ca, profile));
       const key = JSON.stringify([ca.certificate.fingerprint, profile.subject, profile.usages]);
       const kept = stock.get(key);

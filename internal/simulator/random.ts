@@ -2,7 +2,7 @@
  * One stream of random numbers. Each purpose has its own, so that adding a fault does not change other random values.
  */
 export interface Random {
-  /** From 0 up to, not including, 1. */
+  /** Returns a random number that is at least 0 and less than 1. */
   next(): number;
   /** A whole number from `low` to `high`, both included. */
   between(low: number, high: number): number;
@@ -14,7 +14,7 @@ export interface Random {
 /** Creates a named random stream. The same seed and name give the same numbers on every host. */
 export function createRandom(seed: number, stream: string): Random {
   let state = hashOf(`${seed}/${stream}`);
-  // mulberry32: 32 bits of state, exact in doubles.
+  // The mulberry32 random number generator. Its 32-bit state is represented exactly in a JavaScript number.
   function next(): number {
     state = (state + 0x6d2b79f5) >>> 0;
     let mixed = Math.imul(state ^ (state >>> 15), state | 1);

@@ -41,7 +41,9 @@ function withKey(certificate: Certificate | undefined): CertificatesOfKey | unde
   return { certificates: [certificate], keyFingerprint: certificate.publicKeyFingerprint };
 }
 
-/** The status of the files that a control plane wrote from a resource. It includes that resource's version. */
+/**
+ * Builds the Talos status resource that reports which version of resource `from` a control plane has written to disk.
+ */
 function written(machine: SimMachine, name: string, from: string): SimResource | undefined {
   if (machine.plane === undefined) return undefined;
   const etcdCas = writtenEtcdCas(machine);

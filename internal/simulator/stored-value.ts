@@ -9,7 +9,7 @@ const OBJECT = Buffer.from('k8s\0\n\x0c\n\x02v1\x12\x06Secret');
 export function storedValue(etcdKey: string, { provider, name, secret }: StorageKey): Buffer {
   if (provider === 'identity') return OBJECT;
   if (provider === 'kms') return Buffer.from(`k8s:enc:kms:v2:${name}:`);
-  // A test may make up a key that no config holds, with any text as its secret.
+  // Decode the key. Tests may use any text as a key, so one of an invalid length is replaced by its hash below.
   const given = Buffer.from(secret, 'base64');
   const isValid = given.length === 32 || (provider !== 'secretbox' && [16, 24].includes(given.length));
   const body = encrypt(provider, isValid ? given : hash('sha256', secret, 'buffer'), etcdKey);

@@ -18,8 +18,8 @@ import { withoutStack } from './without-stack.ts';
 import type { World } from './world.ts';
 
 /**
- * A simulated node's responses to Talos API calls, independent of the transport. The fault search calls them in
- * process, and the lab serves them over gRPC.
+ * A simulated node's responses to Talos API calls, independent of the transport. Simulation tests call these functions
+ * directly, and the lab serves them over gRPC.
  */
 
 /** A node rejected a call without changing anything. */
@@ -142,10 +142,10 @@ export function configurationOf(
   return { config: machine.persistent, version: version ?? 1n };
 }
 
-/** The names under which the versions of the two configs are tracked. */
+/** The keys under which a node tracks the resource versions of its active and persistent configs. */
 const CONFIGURATIONS = { active: 'MachineConfig/active', persistent: 'MachineConfig/persistent' } as const;
 
-/** The control plane of a machine. @throws {Refusal} `unsupported` on a worker */
+/** Returns a node's control plane processes and state. @throws {Refusal} `unsupported` on a worker */
 export function planeOf(machine: SimMachine, call: string): NonNullable<SimMachine['plane']> {
   if (machine.plane !== undefined) return machine.plane;
   throw refusal('unsupported', `${call} is only available on control plane nodes`);
@@ -160,7 +160,7 @@ function servingEtcd(world: World, machine: SimMachine, call: string): void {
 /** Handles the EtcdMemberList call. @throws {Refusal} */
 export function etcdMembers(world: World, machine: SimMachine): readonly EtcdMember[] {
   servingEtcd(world, machine, 'EtcdMemberList');
-  // A membership change replaces the array, so it can serve as the cache key.
+  // Cache the reply by the identity of the members array, which is replaced on every membership change.
   const { members } = world.etcd;
   return membersOf(members, { members });
 }
@@ -220,10 +220,10 @@ export function memberIdOf(world: World, name: string): EtcdMember['id'] {
 /** The current state of a Talos service. */
 export interface ServiceFact {
   readonly id: string;
-  /** Changes when the service's process is replaced. */
+  /** Identifies the service's process. It changes when the process is replaced. */
   readonly instance: number;
   readonly isRunning: boolean;
-  /** Undefined where Talos has no check for it. */
+  /** Whether the service is healthy. Undefined if Talos has no health check for it. */
   readonly isHealthy: boolean | undefined;
 }
 

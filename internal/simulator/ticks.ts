@@ -2,7 +2,7 @@ import type { SimMachine } from './machine.ts';
 import { electVirtualIp } from './virtual-ip.ts';
 import type { World } from './world.ts';
 
-/** Kubelets renew their Leases every 10 s. All these intervals are scaled by the simulation's pace. */
+/** How often kubelets renew their Leases. This interval and the two below are multiplied by `timing.pace`. */
 const LEASE_TICK_MS = 10_000;
 const CONTROL_TICK_MS = 2_000;
 const PUBLISH_TICK_MS = 60_000;

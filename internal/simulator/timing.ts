@@ -51,8 +51,8 @@ export const MEASURED: Timing = {
 };
 
 /**
- * Shorter durations for exhaustive fault searches. A search depends only on the order of events, and its cost grows
- * with the number of observations.
+ * Shorter durations for exhaustive fault-injection runs. Their results depend only on the order of events, and shorter
+ * waits mean that Ichor polls the cluster fewer times, so they finish sooner.
  */
 export const BRISK: Partial<Timing> = {
   staticPodPoll: [500, 3_000],

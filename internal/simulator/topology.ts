@@ -93,7 +93,7 @@ function leaveNodeBehind(world: World, { name, address, role, version, node }: S
   world.strayNodes.set(name, { name, address, role, version, node: { ...node, ready: 'Unknown' } });
 }
 
-/** A machine joins under a new name, with the current config of another machine of its role. */
+/** Adds a node with this name, using the saved config of a running node that has the same role. */
 export function join(world: World, role: SimMachine['role'], name: string): void {
   const model = world.machines().find((each) => each.role === role && each.isUp);
   if (model !== undefined) addNode(world, { name, role, config: model.persistent });

@@ -67,7 +67,10 @@ function activate(world: World, machine: SimMachine, config: string): void {
   });
 }
 
-/** Handles a CA that cannot issue certificates. The controllers keep their current ones, as Talos's do. */
+/**
+ * Returns an error handler for a config whose CA cannot issue certificates. It only logs the error, because a Talos
+ * node keeps its current certificates in that case.
+ */
 function unlearned(world: World, machine: SimMachine): (error: unknown) => void {
   return (error) =>
     world.trace(`${machine.name} keeps its material: ${error instanceof Error ? error.message : error}`);
@@ -115,7 +118,7 @@ export function takeUp(world: World, machine: SimMachine): void {
     applyBootstrapManifest(world, machine);
     restartStaticPods(world, machine);
   }
-  // A real node restarts only kube-apiserver for a port change.
+  // Restart all static pods if the API server's port changed. A real node restarts only kube-apiserver.
   if (before.apiServerPort !== next.apiServerPort) restartStaticPods(world, machine);
   if (etcdKey(before) !== etcdKey(next)) {
     bump(machine, 'EtcdRoot');
@@ -160,7 +163,7 @@ function etcdKey({ etcd }: SimMachine['taken']): string {
   return etcd === undefined ? '' : `${prints(etcd.bundle).join()} ${etcd.signer}`;
 }
 
-/** apid's certificate: a control plane signs its own, a worker asks the trustd of any control plane. */
+/** Renews apid's certificate. A control plane signs its own, and a worker asks trustd on any control plane. */
 function renewApi(world: World, machine: SimMachine): void {
   const { issuing, accepted } = machine.taken.talos;
   if (issuing !== undefined) {
@@ -220,7 +223,7 @@ export function restartKubelet(world: World, machine: SimMachine): void {
   });
 }
 
-/** A kubelet without a client certificate asks with its bootstrap token; the leading controller manager signs. */
+/** Requests a kubelet's client certificate with its bootstrap token. The leading controller manager signs it. */
 function askForCertificate(world: World, machine: SimMachine): void {
   later(world, machine, [1_000, 3_000], () => {
     const { kubelet } = machine;
@@ -277,7 +280,7 @@ function stopPods({ plane, podsReady }: SimMachine): void {
 
 function startPods(world: World, machine: SimMachine): void {
   const { plane } = machine;
-  // A boot and a config applied during it can both request the pods. The kubelet starts them only once.
+  // Do nothing if the static pods already exist. A boot and a config applied during that boot may both call this.
   if (plane === undefined || plane.apiServer.pod !== undefined) return;
   if (!machine.kubelet.isRunning) {
     later(world, machine, [1_000, 1_000], () => startPods(world, machine));

@@ -20,7 +20,7 @@ interface Due {
   readonly at: number;
   readonly order: number;
   readonly act: () => void;
-  /** Whether the event wakes a sleeper, which must get to run before the next event. */
+  /** Whether this event ends a `sleep()`. If so, the clock lets the code that awaits it run before the next event. */
   readonly wakes: boolean;
 }
 

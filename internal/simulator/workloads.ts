@@ -9,19 +9,20 @@ export interface SimPod {
   readonly uid: string;
   readonly app: string;
   readonly owner: 'Deployment' | 'DaemonSet';
-  /** The node that it runs on. Undefined while it is unscheduled. */
+  /** The node that the pod runs on. Undefined while the pod is unscheduled. */
   node: string | undefined;
   startedAt: number;
   /**
-   * The `restartedAt` of the template that it was created from. Rollouts compare this value instead of using a clock.
+   * The `restartedAt` annotation of the template that the pod was created from. A rollout finds outdated pods by this
+   * value instead of by their age.
    */
   readonly template?: number | undefined;
   /** The `restartedAt` annotation that a client set on the pod itself. */
   markedAt?: number | undefined;
   leaving: boolean;
-  /** When it started terminating, in milliseconds since the epoch. */
+  /** When the pod started terminating, in milliseconds since the epoch. */
   leavingAt?: number;
-  /** Since when it has been in a crash loop. */
+  /** When the pod entered a crash loop. */
   failedAt?: number;
 }
 
@@ -30,11 +31,11 @@ export interface BudgetState {
   readonly name: string;
   readonly uid: string;
   readonly generation: number;
-  /** In milliseconds since the epoch. Undefined for a budget that was created with the cluster. */
+  /** When the budget was created, in milliseconds since the epoch. Undefined if it was created with the cluster. */
   readonly createdAt: number | undefined;
 }
 
-/** A Deployment with its budget. */
+/** A simulated Deployment and its PodDisruptionBudget. */
 export interface SimDeployment {
   readonly namespace: string;
   readonly name: string;
@@ -42,9 +43,9 @@ export interface SimDeployment {
   /** Pods that must stay up; undefined without a budget. */
   minAvailable: number | undefined;
   budget: BudgetState;
-  /** Whether its pods exit once no API server accepts the token that they started with. */
+  /** Whether the Deployment's pods exit once no API server accepts the token that they started with. */
   exitsOn401?: boolean;
-  /** Its pods need a host port, so a node takes one of them. The others stay Pending. */
+  /** Whether the Deployment's pods need a host port. Each node then fits only one, and any extra pods stay Pending. */
   hostPort?: boolean;
   readonly on: 'controlplane' | 'worker' | 'any';
   generation: number;
@@ -224,7 +225,7 @@ export function createWorkloads(): Workloads {
     daemonsGeneration: 1,
     mirrors: new Map(),
     begin(world) {
-      // A single node has nowhere to move pods to, so a budget would block every drain forever.
+      // Remove the disruption budgets in a single-node cluster, where they would block every drain forever.
       if (world.machines().length === 1) for (const each of workloads.deployments) each.minAvailable = undefined;
       for (const deployment of workloads.deployments) {
         for (let index = 0; index < deployment.replicas; index += 1) place(world, deployment);

@@ -12,14 +12,14 @@ import { startTicks } from './ticks.ts';
 import { MEASURED, type Timing } from './timing.ts';
 import { createVirtualClock, type VirtualClock } from './virtual-clock.ts';
 
-/** The options of a simulated cluster for the fault search. */
+/** The options for creating an in-memory cluster for fault-injection tests. */
 export interface WorldOptions {
   readonly seed: number;
   readonly controlPlanes: number;
   readonly workers: number;
-  /** 1.14.1 unless given. */
+  /** The Talos version of every node. Defaults to 1.14.1. */
   readonly talosVersion?: string;
-  /** `typed` unless given; versions before 1.14 know only `legacy`. */
+  /** The machine config format. Defaults to `typed`, but Talos versions before 1.14 support only `legacy`. */
   readonly shape?: GeneratedShape;
   readonly timing?: Partial<Timing>;
   /** Ports of every machine that this host cannot reach, as behind a firewall. */
@@ -47,21 +47,21 @@ export interface Placement {
   readonly role: 'controlplane' | 'worker';
   readonly address: string;
   readonly config: string;
-  /** Its kubelet does not register: there is no Node for it. */
+  /** Whether the kubelet runs without registering a Node (`skipNodeRegistration`). */
   readonly isStandalone?: boolean;
 }
 
-/** The inputs of a simulated cluster, whether for the fault search or a lab. */
+/** The inputs of a simulated cluster, whether for fault-injection tests or a lab. */
 export interface Foundation<M extends Issuer> {
   readonly seed: number;
   readonly clock: VirtualClock;
   readonly mint: M;
   readonly bundle: SecretsBundle;
   readonly placements: readonly Placement[];
-  /** Version of Talos on every machine, `1.14.1`. */
+  /** The Talos version of every node, such as `1.14.1`. */
   readonly version: string;
   readonly timing: Timing;
-  /** See {@link WorldOptions}. */
+  /** Ports that Ichor's host cannot reach on any node, as if behind a firewall. */
   readonly closedPorts?: readonly number[];
   /** Workers that only the other nodes can reach. */
   readonly firewalled?: readonly string[];
@@ -71,7 +71,7 @@ export interface Foundation<M extends Issuer> {
 
 /** One line of the simulation's event trace. It has names instead of key material, so it is the same on every host. */
 export interface TraceLine {
-  /** Virtual milliseconds since the start. */
+  /** When the event happened, in virtual milliseconds since the simulation started. */
   readonly at: number;
   readonly what: string;
 }
@@ -90,7 +90,7 @@ export interface World<M extends Issuer = Issuer> {
   readonly bundle: SecretsBundle;
   readonly etcd: SimEtcd;
   readonly kubernetes: SimKubernetes;
-  /** Control planes first, each group by name. */
+  /** Returns all nodes: control planes first, then workers, each sorted by name. */
   machines(): readonly SimMachine[];
   planes(): readonly SimMachine[];
   find(name: string): SimMachine | undefined;
@@ -111,12 +111,12 @@ export interface World<M extends Issuer = Issuer> {
   hash(): string;
 }
 
-/** The address of a node in the fault search. Nothing listens on it. */
+/** The IP address of a node in an in-memory cluster. Nothing listens on it. */
 function addressOf(role: 'controlplane' | 'worker', number: number): string {
   return `10.5.${role === 'controlplane' ? 0 : 1 + (number >> 8)}.${number & 255}`;
 }
 
-/** Creates a healthy, long-running cluster for the fault search, with CAs from the mint and a virtual clock. */
+/** Creates a healthy, long-running cluster for fault-injection tests, with pre-generated CAs and a virtual clock. */
 export function createWorld(options: WorldOptions): World<Mint> {
   const { mint } = options;
   const { bundle } = mint.bundle();
@@ -160,7 +160,7 @@ export function foundWorld<M extends Issuer>(foundation: Foundation<M>): World<M
   const { seed, clock, mint, bundle, version, onTrace } = foundation;
   startTrueTime(clock);
   const machines: SimMachine[] = [];
-  // These indexes are read many times in every observation, so they are rebuilt only when the set of nodes changes.
+  // Lookup tables of the nodes. They are read very often, so they are rebuilt only when the set of nodes changes.
   let controlPlanes: readonly SimMachine[] = [];
   let byName: ReadonlyMap<string, SimMachine> = new Map();
   let byAddress: ReadonlyMap<string, SimMachine> = new Map();

@@ -28,7 +28,7 @@ export interface ApplyOptions {
   readonly manager: string;
   /** Takes ownership of conflicting fields from their managers. */
   readonly force: boolean;
-  /** Milliseconds since the epoch. */
+  /** The current time, in milliseconds since the epoch. */
   readonly now: number;
 }
 

@@ -13,7 +13,7 @@ import { isDryRun } from './verbs.ts';
 
 /**
  * The objects whose encryption is modelled: the cluster's own Secrets, and whatever was stored through an API server.
- * Objects that are derived from the world's state, such as Nodes and Pods, have no stored form.
+ * Nodes, Pods and other objects that are computed from the simulation's state are not included.
  */
 export function storedObjects({ kubernetes }: World): StoredObject[] {
   const own = [...kubernetes.secrets].map(([name, key]) => ({
@@ -85,7 +85,9 @@ export function storeUnder(world: World, object: StoredObject): void {
   else if (resource === SECRETS) secrets.set(name, object.key);
 }
 
-/** Adds the Secrets `default/secret-0` and so on, by default under the first control plane's write key. */
+/**
+ * Adds the Secrets `default/secret-0` and so on, encrypted with `under` or else the first control plane's active key.
+ */
 export function addSecrets(world: World, count: number, under?: StorageKey): void {
   const [plane] = world.planes();
   const key = under ?? (plane && keysFor(plane, SECRETS)[0]) ?? IDENTITY;

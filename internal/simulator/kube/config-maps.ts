@@ -77,7 +77,7 @@ const authenticationOf = shared(
 const sizeOf = (object: KubeObject): number =>
   ['data', 'binaryData'].flatMap((field) => Object.keys((fieldOf(object, field) ?? {}) as object)).length;
 
-/** ConfigMaps. */
+/** The ConfigMap resource of the simulated API. */
 export const CONFIG_MAPS = stored({
   group: '',
   version: 'v1',
@@ -125,7 +125,7 @@ const ownSecret = once((name) => ({
   data: {},
 }));
 
-/** Secrets. `at-rest.ts` tracks the key that each is stored under. */
+/** The Secret resource of the simulated API. `at-rest.ts` tracks which key encrypts each Secret. */
 export const SECRETS = stored({
   group: '',
   version: 'v1',

@@ -22,7 +22,7 @@ export interface Change {
  * share one history, because revisions come from etcd.
  */
 export interface History extends View {
-  /** The newest version. */
+  /** Returns the latest cluster-wide resourceVersion. */
   latest(): number;
   /** The changes to a resource after a revision, oldest first. Undefined if that revision is too old. */
   since(resource: Resource, revision: number): readonly Change[] | undefined;
@@ -39,7 +39,7 @@ const FIRST_REVISION = 1_000;
 interface Seen {
   /** The object as the simulator returned it. Getting the identical object again means that it is unchanged. */
   readonly raw: KubeObject;
-  /** Its JSON without the resourceVersion. */
+  /** The object's JSON without its resourceVersion. */
   readonly text: string;
   readonly object: KubeObject;
 }
@@ -105,7 +105,7 @@ export function createHistory(world: World, options: { readonly remembered?: num
   }
 
   refresh();
-  // The initial objects are not changes.
+  // Discard the changes from the first refresh, so that watches do not report the initial objects as new.
   changes = [];
   forgotten = revision;
   return {

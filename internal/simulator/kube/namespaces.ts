@@ -9,7 +9,7 @@ import { stored } from './stored.ts';
 /** The stored state of a namespace. */
 export interface NamespaceState {
   readonly uid: string;
-  /** Milliseconds since the epoch. */
+  /** When the namespace was created, in milliseconds since the epoch. */
   readonly createdAt: number;
   labels: Readonly<Record<string, string>>;
   annotations: Readonly<Record<string, string>>;

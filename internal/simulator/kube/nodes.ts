@@ -8,7 +8,7 @@ import { invalid, type Resource, type Write } from './resource.ts';
 import { once, sharedByAll } from './shared.ts';
 import { uidOf } from './storage.ts';
 
-/** kube-controller-manager deletes the pods of a Node that has been gone for 40 s, and checks every 20 s. */
+/** How long pods outlive their deleted Node. kube-controller-manager waits 40 s, and checks every 20 s. */
 const POD_GC_MS = 60_000;
 
 /** The Kubernetes version of every simulated node. */
@@ -17,7 +17,7 @@ export const KUBERNETES_VERSION = 'v1.36.3';
 const CONTROL_PLANE_LABEL = 'node-role.kubernetes.io/control-plane';
 const UNSCHEDULABLE_TAINT = 'node.kubernetes.io/unschedulable';
 
-/** The inputs of a Node object. The kubelet's Lease is a separate object. */
+/** The state from which a Node object is built. It omits heartbeat times, which belong to the kubelet's Lease. */
 type NodeFacts = Pick<SimMachine, 'name' | 'address' | 'role' | 'version'> &
   Omit<NodeState, 'leaseAt' | 'beatAt' | 'isCordonForeign'>;
 
@@ -77,7 +77,7 @@ function labelsOf({ name, role }: Pick<SimMachine, 'name' | 'role'>): Record<str
 type Taint = NonNullable<NodeObject['spec']['taints']>[number];
 
 function taintsOf(node: Pick<NodeState, 'taints' | 'unschedulable'>): readonly Taint[] {
-  // The real node controller adds this taint shortly after the cordon. Here it appears immediately.
+  // Add the unschedulable taint as soon as a Node is cordoned. The real node controller adds it shortly afterwards.
   return node.unschedulable ? [...node.taints, { key: UNSCHEDULABLE_TAINT, effect: 'NoSchedule' }] : node.taints;
 }
 

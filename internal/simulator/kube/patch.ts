@@ -12,7 +12,7 @@ export function patched(before: unknown, patch: unknown, contentType: string): u
   return type === 'application/strategic-merge-patch+json' ? strategic(before, patch) : merged(before, patch);
 }
 
-/** RFC 7386. */
+/** Applies a JSON merge patch (RFC 7386). */
 function merged(before: unknown, patch: unknown): unknown {
   if (!isFields(patch)) return patch;
   const result: Record<string, unknown> = isFields(before) ? { ...before } : {};
@@ -77,7 +77,7 @@ interface Operation {
   readonly value?: unknown;
 }
 
-/** RFC 6902. */
+/** Applies a JSON patch (RFC 6902). */
 function jsonPatched(before: unknown, patch: unknown): unknown {
   if (!Array.isArray(patch)) throw new PatchError('a JSON patch is a list of operations');
   const root = { document: structuredClone(before) };

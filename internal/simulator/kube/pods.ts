@@ -141,9 +141,9 @@ interface PodFacts extends Omit<SimPod, 'leaving' | 'leavingAt' | 'failedAt'> {
   readonly failedAt: number | undefined;
   readonly leavingAt: number | undefined;
   readonly ready: boolean;
-  /** The index of its node's pod subnet. */
+  /** The index of the pod subnet on the pod's node. */
   readonly network: number;
-  /** The address of its node. Undefined if it is not scheduled. */
+  /** The address of the pod's node. Undefined if the pod is not scheduled. */
   readonly hostIP: string | undefined;
 }
 
@@ -287,7 +287,7 @@ export const PODS: Resource = {
     wide('Readiness Gates', () => '<none>'),
   ],
   list: podObjects,
-  // Only the restart annotation is stored.
+  // Store the pod's `restartedAt` annotation, and ignore the rest of the update.
   update(world, { before, after }) {
     const pod = simulated(world, before);
     if (pod !== undefined) pod.markedAt = parseTime(after.metadata.annotations?.['kubectl.kubernetes.io/restartedAt']);

@@ -12,7 +12,7 @@ export interface ApiRequest {
   readonly body: unknown;
   /** The media type of the body, which selects the kind of patch. Defaults to a merge patch. */
   readonly contentType?: string | undefined;
-  /** Defaults to an administrator. */
+  /** The user who sent the request. Defaults to an administrator. */
   readonly user?: ApiUser | undefined;
 }
 

@@ -8,7 +8,7 @@ export interface Column {
   readonly type: 'string' | 'integer';
   readonly isName?: boolean;
   readonly wide?: boolean;
-  /** `now` in milliseconds since the epoch. */
+  /** Returns the column's value for an object. `now` is in milliseconds since the epoch. */
   value(object: KubeObject, now: number): string | number;
 }
 
@@ -21,13 +21,13 @@ export interface Write {
 /** How an object is to be deleted. */
 export interface Removal {
   readonly object: KubeObject;
-  /** At once, with no grace period. */
+  /** Whether to delete the object at once, with no grace period. */
   readonly force: boolean;
 }
 
 /** One API resource: its names, how to list its objects, and how writes change the simulation. */
 export interface Resource {
-  /** Empty for the core group. */
+  /** The API group. Empty for the core group. */
   readonly group: string;
   readonly version: string;
   readonly plural: string;

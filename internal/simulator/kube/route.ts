@@ -5,7 +5,7 @@ import type { Resource } from './resource.ts';
 export interface Route {
   readonly resource: Resource;
   readonly namespace: string | undefined;
-  /** Undefined for the whole list. */
+  /** The object's name. Undefined if the path refers to a whole collection. */
   readonly name: string | undefined;
   readonly subresource: string | undefined;
 }
@@ -20,7 +20,7 @@ export function routeOf(path: string): Route | undefined {
   return route;
 }
 
-/** The size at which the route cache is cleared. Clients request the same few paths repeatedly. */
+/** The size at which the cache of parsed paths is cleared. Clients request the same few paths repeatedly. */
 const KEPT = 1_000;
 const routes = new Map<string, Route | undefined>();
 

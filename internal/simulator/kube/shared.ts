@@ -1,7 +1,7 @@
 /**
- * Memoizes an object for each owner, and rebuilds it only when an input changes. Objects are listed far more often than
- * they change. `build` sees only the inputs, which are compared by identity, so the result cannot go stale. The result
- * is deeply frozen, because callers share it.
+ * Memoizes `build`, because API objects are listed far more often than they change. One result is cached for each
+ * `owner`, such as a simulated node, until a field of `facts` changes by identity. `build` sees only `facts`, so the
+ * result cannot go stale. The result is deeply frozen, because callers share it.
  */
 export function shared<Facts extends object, Made extends object>(
   build: (facts: Facts) => Made,
@@ -17,8 +17,8 @@ export function shared<Facts extends object, Made extends object>(
 }
 
 /**
- * Like `shared`, for inputs that are plain values. Equal inputs give the same object for every owner in every
- * simulation. Runs of the fault search are mostly alike, and would otherwise each rebuild the same objects.
+ * Memoizes `build` like `shared`, but equal inputs give the same object across all simulations, which would otherwise
+ * each rebuild the same objects. The inputs must be JSON values.
  */
 export function sharedByAll<Facts extends object, Made extends object>(
   build: (facts: Facts) => Made,

@@ -13,9 +13,9 @@ export interface StoredObject {
 
 /** Stores the objects that clients wrote and that do not affect the simulation. They are kept unchanged. */
 export interface Storage {
-  /** Counts every write. */
+  /** A counter that increases with every write. */
   readonly revision: number;
-  /** How each object was last written through an API server, by etcd key. Includes objects deleted since. */
+  /** The encryption key with which each object was last written, by etcd key. Includes objects deleted since. */
   readonly atRest: Map<string, StoredObject>;
   list(resource: Resource): readonly KubeObject[];
   find(resource: Resource, namespace: string | undefined, name: string): KubeObject | undefined;
@@ -26,7 +26,7 @@ export interface Storage {
   clear(namespace: string): void;
 }
 
-/** Revisions begin where those of a cluster that has been up for a while would be. */
+/** The initial resourceVersion. It is high, to resemble a cluster that has been running for a while. */
 const FIRST_REVISION = 1_000;
 
 const NOTHING: readonly KubeObject[] = [];

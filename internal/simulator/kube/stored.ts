@@ -34,7 +34,7 @@ export function stored(options: StoredOptions): Resource {
     },
     create: put,
     update(world, { before, after }: Write) {
-      // A real cluster reverts changes to the objects that it manages within seconds.
+      // Store updates only to client-created objects. A real cluster reverts edits to its own objects within seconds.
       return isStored(world, before) ? put(world, after) : updateOwn?.(world, after);
     },
     remove(world, removal) {

@@ -114,7 +114,7 @@ interface DeleteOptions {
   readonly preconditions?: { readonly uid?: string; readonly resourceVersion?: string };
 }
 
-/** Deletes an object, or begins to. */
+/** Handles a DELETE request. An object with a grace period may still be terminating afterwards. */
 export function remove(target: Target): ApiReply {
   const { world, view, resource, namespace, name, request } = target;
   if (resource.remove === undefined) return notAllowed(resource, 'delete');

@@ -4,7 +4,7 @@ import type { Resource } from './resource.ts';
 
 /** Read access to the simulated objects, with the versions that preconditions are checked against. */
 export interface View {
-  /** To be called after a write, before anything is read again. */
+  /** Reloads the objects from the simulation. Call it after a write, before the next read. */
   refresh(): void;
   /** The cluster-wide resourceVersion. */
   revision(): string;
