@@ -2,7 +2,10 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Clock } from '../../pkg/clock/index.ts';
 
-/** One line of `audit.jsonl` (docs/reference/cluster-folder.md). It records an effect before or after it is sent. */
+/**
+ * One line of `audit.jsonl` (docs/reference/cluster-folder.md). Ichor writes one before and one after an action, such
+ * as a reboot.
+ */
 export interface AuditLine {
   readonly operation: string;
   readonly stage: string;
@@ -41,7 +44,7 @@ export interface AuditWait {
   readonly over: () => boolean;
 }
 
-/** How often the audit log is polled. It is short so that a kill can land between an entry and the end of its call. */
+/** How often the audit log is polled: often enough to kill ichor after it logs an action but before the action ends. */
 const LOOK_MS = 10;
 
 /** Waits for the first matching entry. Returns `undefined` if the process exits without writing one. */

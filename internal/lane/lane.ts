@@ -12,7 +12,7 @@ import { assertNoSecrets, reportText } from './report.ts';
 import { runLane } from './run.ts';
 import { STEPS } from './steps/index.ts';
 
-/** The exit code for each outcome of a run. */
+/** The exit code for each outcome of `ichor cluster verify`. */
 export const LANE_EXIT = { passed: 0, failed: 1, incomplete: 3 } as const satisfies Record<
   LaneReport['outcome'],
   number
@@ -36,7 +36,7 @@ export interface LaneRun
   readonly killController: string | undefined;
 }
 
-/** Runs the lane on a cluster. Returns the report and the files that it was written to. */
+/** Runs the test rotations on a cluster. Returns the report and the files that it was written to. */
 export async function laneOn(
   target: LaneTarget,
   run: LaneRun,

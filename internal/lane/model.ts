@@ -19,7 +19,7 @@ export type Outcome = 'passed' | 'failed' | 'not-done';
 export interface StepReport {
   readonly id: string;
   readonly title: string;
-  /** The items of the two hardware verification checklists that this step covers. */
+  /** The items that this step covers in the two checklists for testing on real hardware, such as `first list, 2`. */
   readonly stands: readonly string[];
   readonly outcome: Outcome;
   readonly why?: string;
@@ -62,7 +62,7 @@ export type ChangeEndpoints = (
 /** The cluster and tools that a step uses. */
 export interface LaneContext {
   readonly changeEndpoints: ChangeEndpoints;
-  /** Present if a controller runs the rotations. `kill` is absent if the user gave no command for it. */
+  /** The Ichor controller, if one runs the rotations. `kill` is undefined if the user gave no command to kill it. */
   readonly controller?: { readonly kill: (() => Promise<void>) | undefined } | undefined;
   /** Where the report and the snapshots go. */
   readonly reports: string;
@@ -90,7 +90,7 @@ export interface LaneMemory {
   etcdCa?: string;
 }
 
-/** One step of the lane. */
+/** One step of `ichor cluster verify`, such as a test rotation and its checks. */
 export interface Step {
   readonly id: string;
   readonly title: string;

@@ -6,7 +6,7 @@ export interface Machine {
   readonly name: string;
   readonly address: string;
   readonly role: 'controlplane' | 'worker';
-  /** Version of Talos, `v1.14.1`; `unknown` where it did not answer. */
+  /** The node's Talos version, such as `v1.14.1`, or `unknown` if the node did not respond. */
   readonly talos: string;
   readonly kubelet: string;
 }
@@ -41,15 +41,15 @@ export interface SecretTrial {
   readonly outcome: 'works' | 'refused' | 'unknown';
 }
 
-/** The secrets to try, and the bundle whose CAs the servers have now. */
+/** The bundle whose secrets are tried against the cluster's servers, and the bundle that the cluster uses now. */
 export interface Bundles {
   readonly tried: SecretsBundle;
   readonly current: SecretsBundle;
 }
 
 /**
- * The lane's reads of a cluster, and its few writes. A method with a `machine` argument queries that node. Every method
- * throws if it gets no response, and none retries.
+ * The cluster queries, and the few writes, that `ichor cluster verify` makes. A method with a `machine` argument
+ * queries that node. Every method throws if it gets no response, and none retries.
  */
 export interface Readings {
   nodes(): Promise<readonly NodeNow[]>;

@@ -53,8 +53,8 @@ function seconds(ms: number): string {
 }
 
 /**
- * Throws if a report contains key material. Reports are shared with others, so this runs before one is written, even
- * though the lane should never record a key.
+ * Throws if a report contains key material. No step should record a key, but reports are shared with others, so each is
+ * checked before it is written.
  */
 export function assertNoSecrets(text: string, secrets: readonly string[]): void {
   const found =

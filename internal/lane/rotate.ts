@@ -56,7 +56,7 @@ export async function checkEnd(context: LaneContext, checks: Checks, rotated: Ro
   await checkWhole(context, checks);
 }
 
-/** Whether an audit entry records that an effect was sent successfully. */
+/** Whether an audit entry records that the named action, such as `reboot`, was requested successfully. */
 export function isSent(line: AuditLine, effect: string): boolean {
   return line.effect === effect && line.phase === 'after' && line.outcome === 'ok';
 }

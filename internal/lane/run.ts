@@ -2,13 +2,13 @@ import { createChecks } from './checks.ts';
 import { type LaneContext, type LaneReport, NotDone, type Outcome, type Step, type StepReport } from './model.ts';
 import { messageOf } from './rotate.ts';
 
-/** How a lane is run. */
+/** The options for running the steps of `ichor cluster verify`. */
 export interface RunOptions {
   readonly context: LaneContext;
   readonly steps: readonly Step[];
   /** Version of the `ichor` under test. */
   readonly ichorVersion: string;
-  /** Asked before every step that disturbs the cluster. */
+  /** Asks whether a step may run. It is called before every step that disrupts the cluster. */
   readonly consent: (step: Step) => Promise<boolean>;
 }
 
@@ -51,7 +51,7 @@ function whyNot(step: Step, reports: readonly StepReport[]): string | undefined 
   if (step.disturbs !== undefined && failed !== undefined) {
     return `the step ${failed.id} failed; the cluster is left as it is for inspection`;
   }
-  // A failed step satisfies `needs`, because its results can still be inspected.
+  // Find a prerequisite step that did not run. One that failed counts as run, because it still left results.
   const missing = (step.needs ?? []).find((id) => (outcomes.get(id) ?? 'not-done') === 'not-done');
   return missing === undefined ? undefined : `the step ${missing} was skipped`;
 }

@@ -145,7 +145,7 @@ function createMembers() {
   };
 }
 
-/** Tracks the longest outage for each name, from the first observation that saw it to the last. */
+/** Tracks the longest outage of each named component, measured from the first to the last poll that found it down. */
 function createGaps() {
   const since = new Map<string, number>();
   const longest = new Map<string, number>();

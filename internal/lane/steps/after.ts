@@ -1,7 +1,7 @@
 import type { Step } from '../model.ts';
 import { checkWhole } from '../rotate.ts';
 
-/** Removes what the lane wrote to the cluster. */
+/** The cleanup step, which removes what `ichor cluster verify` wrote to the cluster. */
 export const after: Step = {
   id: 'after',
   title: 'Delete the test ConfigMap',

@@ -118,7 +118,7 @@ export const etcdAfter: Step = {
   },
 };
 
-/** This rotation does not change the backup key, so the current bundle must decrypt the earlier snapshot. */
+/** Checks that the current bundle decrypts the earlier snapshot, because an etcd CA rotation keeps the backup key. */
 async function checkSnapshotOfBefore(context: LaneContext, checks: Checks): Promise<void> {
   const { snapshot } = context.memory;
   if (snapshot === undefined) return;

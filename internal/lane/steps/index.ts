@@ -9,8 +9,8 @@ import { interrupted } from './interrupted.ts';
 import { machineOff } from './machine-off.ts';
 
 /**
- * The steps that cover both hardware verification checklists, ordered so that one cluster can run them all. The least
- * certain come first, and the cleanup is last.
+ * All steps of `ichor cluster verify`, ordered so that one cluster can run them all. Those most likely to fail on real
+ * hardware come first, and the cleanup is last.
  */
 export const STEPS: readonly Step[] = [
   before,

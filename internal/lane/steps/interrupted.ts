@@ -30,7 +30,8 @@ export const interrupted: Step = {
 
 /** Kills ichor twice around one reboot of an etcd CA rotation. Returns the name of the rebooted control plane. */
 async function killTwice(context: LaneContext, checks: Checks): Promise<string | undefined> {
-  // A controller keeps working between two CLI runs, so every run must search the audit log from this position.
+  // With a controller, search the audit log from this fixed position after every CLI restart. The controller keeps
+  // logging while the CLI is down, so those entries would otherwise be missed.
   const from = context.controller === undefined ? undefined : (await context.audit()).length;
   const first = await startAndAwait(context, from, (line) => line.effect === 'reboot' && line.phase === 'before');
   first.run.kill();
@@ -76,7 +77,7 @@ async function startAndAwait(
   fits: (line: AuditLine) => boolean,
 ): Promise<Awaited> {
   const seen = from ?? (await context.audit()).length;
-  // This step waits for the uncordon, and a single-node cluster is cordoned only with --drain always.
+  // Pass --drain always, because this step waits for an uncordon and a single node is not cordoned otherwise.
   const run = context.ichor.start([...rotateArgs(['etcd']), '--drain', 'always']);
   const { audit, clock } = context;
   return { run, line: await untilAudit({ audit, clock, seen, fits, over: () => run.isOver() }) };

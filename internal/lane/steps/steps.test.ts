@@ -220,7 +220,9 @@ describe('the `ichor cluster verify` step that rotates the aggregator CA', () =>
 });
 
 describe('the `ichor cluster verify` step that kills, resumes and then aborts a rotation', () => {
-  /** A fake ichor that resumes after being killed. The options make its deletion leave something behind. */
+  /**
+   * A fake ichor that resumes after being killed. The options make it clean up incompletely when a rotation is deleted.
+   */
   function resuming(options: { readonly loseDeletion?: boolean; readonly left?: string } = {}): Script {
     const trust = (world: LaneWorld, held: string[]) => {
       for (const machine of ['cp1', 'cp2', 'cp3']) world.trust[machine] = held;
@@ -374,7 +376,7 @@ describe('the `ichor cluster verify` step that powers off a control plane', () =
 });
 
 describe('the `ichor cluster verify` check that a rotation revoked an old secret', () => {
-  /** The check's findings, given the outcomes of the old secret before and after the rotation, and of the new one. */
+  /** Runs the check, given how a server answers the old secret before and after the rotation, and the new secret. */
   async function found(...outcomes) {
     const { context, world } = aLane(rotateEtcd);
     const trySecrets = async () => [{ target: 'etcd', where: 'etcd on cp1', outcome: outcomes.shift() }];
