@@ -7,7 +7,7 @@ import { start } from './stages.ts';
 import { askTracks } from './track.ts';
 
 /**
- * Aborts a deleted operation while that is still possible: every track undoes its work, and then the records are
+ * Aborts a deleted operation while that is still possible: its changes are undone, and then the rotation records are
  * removed. Past the point of no return, the status reports once that it is too late, and the operation continues.
  */
 export function aborted(context: Context): Decision | undefined {
@@ -22,8 +22,8 @@ export function aborted(context: Context): Decision | undefined {
   // A restored status may say Pending although nodes have changed. Nothing is rolled back in Pending, so first move to
   // the stage that the nodes have reached.
   if (status.stage === 'Pending' && stage !== 'Pending') return start(context);
-  // Tracks abort in reverse order. Only the key track can restore an API server that its change broke, and the CA track
-  // needs every API server.
+  // Abort in reverse order, so that the keys roll back before the CAs. The CA rollback needs every API server, and only
+  // the key rollback can restore one that a key change broke.
   const undoing = { ...context, tracks: context.tracks.toReversed() };
   return askTracks(undoing, (track) => track.abort(context)) ?? release(context, why);
 }

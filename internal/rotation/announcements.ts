@@ -1,14 +1,14 @@
 import type { OperationStage } from '../../api/v1alpha1/index.ts';
 import { type Decision, type Effect, machinesOf } from './decision.ts';
 
-/** A Kubernetes event that reports a decision. */
+/** A Kubernetes event that reports what Ichor does, or what blocks it. */
 export interface Announcement {
   /** The Node of one machine, or the `kube-system` namespace for an event about the whole cluster. */
   readonly regarding: { readonly kind: 'Node' | 'Namespace'; readonly name: string };
   readonly type: 'Normal' | 'Warning';
-  /** The reason of the decision. */
+  /** The reason code for Ichor's action or block. */
   readonly reason: string;
-  /** What was done, in CamelCase: the name of the effect, or `Wait`. */
+  /** What was done, in CamelCase: the name of the action, or `Wait`. */
   readonly action: string;
   readonly note: string;
 }
@@ -16,10 +16,10 @@ export interface Announcement {
 const CLUSTER: Announcement['regarding'] = { kind: 'Namespace', name: 'kube-system' };
 
 /**
- * The Kubernetes events for a decision and its result, for people who watch the cluster instead of Ichor. They report
- * changes to nodes, each stage, and what blocks the rotation. A wait that ends by itself gets no event.
+ * The Kubernetes events for one reconcile, for people who watch the cluster instead of Ichor. They report changes to
+ * nodes, each stage, and what blocks the rotation. A wait that ends by itself gets no event.
  *
- * @param stage the operation's stage after the effect
+ * @param stage the operation's stage after the action
  */
 export function announcementsOf(decision: Decision, stage: OperationStage): Announcement[] {
   const { reason, message } = decision;

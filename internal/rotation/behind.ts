@@ -16,8 +16,9 @@ import { talosSupportsKeys } from './keys/signer.ts';
 import { wrongExclusion } from './membership/exclusions.ts';
 import type { Observation } from './observation.ts';
 
-// A leak response can be planned while another operation runs. That operation restarts nodes and puts its own secrets
-// on them, so only the checks that it cannot affect apply here. The others run when the leak response starts.
+// The gates for a queued operation. A leak response can be planned while another operation runs. That operation
+// restarts nodes and puts its own secrets on them, so only the checks that it cannot affect apply here. The others run
+// when the leak response starts.
 
 const LASTING: readonly Gate[] = [
   wrongExclusion,

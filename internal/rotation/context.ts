@@ -50,13 +50,13 @@ export const DEFAULT_SETTINGS: Settings = {
   restartsAtOnce: 2,
 };
 
-/** What every decision is made from. */
+/** The input from which Ichor chooses an operation's next step. */
 export interface Context {
   readonly observation: Observation;
   readonly settings: Settings;
-  /** Rewriting counts as Issuing here, because the nodes have the same config in both. */
+  /** The operation's stage. Rewriting counts as Issuing here, because the nodes have the same config in both. */
   readonly stage: CaStage;
-  /** The state of the rollout and of its reboots, and that of the CA track. */
+  /** The stored progress of the config rollout, the reboots and the CA rotation. */
   readonly status: CaRotationStatus;
   readonly tracks: readonly Track[];
   /** The CAs that the operation replaces, if any. */
@@ -70,7 +70,7 @@ export interface Context {
   readonly rebooted?: string;
 }
 
-/** A step of a stage: a decision, or `undefined` when it has nothing left to do. */
+/** A step of a stage. It returns what to do next (act, wait or block), or `undefined` when it is finished. */
 export type Step = (context: Context) => Decision | undefined;
 
 /** A check before a disruptive step. It returns what blocks the step, or `undefined`. */

@@ -15,7 +15,7 @@ import { askTracks } from './track.ts';
 import { contextOf } from './tracks.ts';
 import { yieldToUpgrades } from './upgraders/wait.ts';
 
-/** The rules, in order. The first one that returns a decision wins. If none does, the current stage decides. */
+/** The rules that take precedence over the current stage's steps, in order. The first to return a result wins. */
 const RULES: readonly Step[] = [
   urgent,
   withdrawApprovals,
@@ -50,12 +50,12 @@ function over(context: Context): Decision {
   const { metadata, status } = context.observation.operation;
   const open = context.tracks
     .map((track) => track.record(context))
-    // Ignore a rotation record that another operation wrote, if its track replaces the bundle only after verification.
-    // That record may belong to a later operation.
+    // Ignore another operation's rotation record for secrets that reach the bundle only after verification. That record
+    // may belong to a later operation.
     .filter(({ exists, adoptedFrom, verification }) => exists && !(adoptedFrom && verification));
   const unsaved = open.filter(({ isSaved }) => !isSaved);
   if (unsaved.some(({ verification }) => verification === undefined)) {
-    // Someone restored an older bundle, so only the record has what the nodes use.
+    // Block, because someone restored an older bundle and only the rotation record has the nodes' secrets.
     const names = unsaved.flatMap(({ targets }) => targets).join(', ');
     return blockedBy({
       reason: 'BundleMismatch',

@@ -17,13 +17,13 @@ import type { Position } from './keys/route.ts';
 import type { RepairRecord } from './repair/model.ts';
 import type { RestartEffect } from './workloads/model.ts';
 
-/** What one apply changes. Each track has its own fields, and a track whose fields are absent changes nothing. */
+/** What one apply changes in a machine config. Secrets whose fields are absent stay unchanged. */
 export interface ConfigChange {
-  /** The config of the CAs. */
+  /** The stage whose CA settings the node gets. */
   readonly stage?: 'Accepting' | 'Issuing' | 'Dropping';
   /** The CAs to change, if not all of the operation's. */
   readonly targets?: readonly CaTarget[];
-  /** The config of the keys. */
+  /** The key rotation step whose keys the node gets. */
   readonly position?: Position;
   /** The join secrets to replace. */
   readonly join?: readonly JoinTarget[];
@@ -37,7 +37,7 @@ export interface ConfigChange {
   readonly tryMs?: number;
 }
 
-/** The effects that apply a machine config. */
+/** The actions that apply a machine config. */
 export type ConfigEffect =
   | ({ readonly kind: 'apply-config' | 'apply-keys'; readonly machine: string } & ConfigChange)
   /** Several workers at once, after the canary. */
@@ -52,12 +52,12 @@ const CONFIG_EFFECTS: Readonly<Record<ConfigEffect['kind'], true>> = {
   'revert-config': true,
 };
 
-/** Whether an effect applies a machine config. Such a call is recorded as in flight until its outcome is known. */
+/** Whether an action applies a machine config. Such a call is recorded as in flight until its outcome is known. */
 export function isConfigEffect(effect: Effect): effect is ConfigEffect {
   return effect.kind in CONFIG_EFFECTS;
 }
 
-/** The nodes that an effect is sent to. */
+/** The nodes that an action is sent to. */
 export function machinesOf(effect: Effect): readonly string[] {
   if ('machines' in effect) return effect.machines;
   return 'machine' in effect ? [effect.machine] : [];
@@ -106,8 +106,8 @@ export type Effect =
   | { readonly kind: 'abandon'; readonly uncordon: readonly string[]; readonly keepsRecord?: true };
 
 /**
- * Takes a kube-apiserver out of the `kubernetes` Service. The effect that ends the process follows in the same
- * reconcile.
+ * Takes a kube-apiserver out of the `kubernetes` Service. The apply, restart or reboot that ends its process follows in
+ * the same reconcile.
  */
 export interface ApiServerStop {
   readonly kind: 'stop-api-server';
@@ -122,23 +122,28 @@ type Progress = CaRotationStatus & RepairStatus & JoinRotationStatus & Omit<KeyR
 /** Changes to the status; `undefined` removes a field. */
 export type StatusPatch = { readonly [K in keyof Progress]?: Progress[K] | undefined };
 
-/** A cause that Ichor waits for, and the time at which it blocks. */
+/** A fault that Ichor is waiting on, and the time at which the operation becomes blocked if the fault persists. */
 export type Wait = NonNullable<CaRotationStatus['waits']>[number];
 
-/** The result of `decide`. The status, events, metrics and the CLI all render this one value. */
+/**
+ * What an operation does next, as returned by `decide`. The status, events, metrics and the CLI all render this one
+ * value.
+ */
 export type Decision =
   | {
       readonly kind: 'act';
       readonly effect: Effect;
       readonly reason: Reason;
       readonly message: string;
-      /** Another try of a step that has failed or is late. It does not end a block. */
+      /**
+       * Set if the action retries a step that has failed or is late. A blocked operation stays blocked during a retry.
+       */
       readonly isRetry?: true;
-      /** Sent after `mark` is written, and before the effect. */
+      /** The kube-apiserver to stop just before the action, once the status changes in `mark` are stored. */
       readonly stop?: ApiServerStop;
-      /** Written durably before the effect. */
+      /** Status changes that are stored durably before the action runs. */
       readonly mark?: StatusPatch;
-      /** Written after the effect succeeded. */
+      /** Status changes that are stored after the action succeeds. */
       readonly after?: StatusPatch;
       readonly conditions?: readonly Omit<OperationCondition, 'lastTransitionTime'>[];
     }
@@ -157,10 +162,10 @@ export type Decision =
   | (Omit<Blocker, 'machines'> & { readonly kind: 'blocked'; readonly recheckAfterMs: number })
   | { readonly kind: 'done'; readonly reason: 'Completed' | 'Abandoning'; readonly message: string };
 
-/** The decision to perform an effect. */
+/** A result of `decide` that tells the engine to perform an action. */
 export type Act = Extract<Decision, { kind: 'act' }>;
 
-/** The decision to wait. */
+/** A result of `decide` that tells the engine to wait. */
 export type Waiting = Extract<Decision, { kind: 'wait' }>;
 
 /** Why a step may not be taken now. */
@@ -168,7 +173,7 @@ export interface Blocker {
   readonly reason: Reason;
   /** Names the machine, what was found and what was expected. */
   readonly message: string;
-  /** The nodes whose own readings cause the block. Absent if it also depends on anything else. */
+  /** The nodes whose state causes the block. Absent if the block also depends on anything else. */
   readonly machines?: readonly string[];
   /** Replaces the remedies that `remedies/table.ts` has for the reason. */
   readonly remedies?: Remedies;
@@ -182,18 +187,18 @@ export const RECHECK_MS = 1_500;
  */
 export const PROVING_RECHECK_MS = 500;
 
-/** How soon to observe again during a timed wait. It is also the longest interval between readings of all nodes. */
+/** How soon to observe again during a timed wait. It is also the longest interval between reads of all nodes. */
 export const SETTLE_RECHECK_MS = 5_000;
 
 /** How soon to observe again when the user has to act. */
 export const BLOCKED_RECHECK_MS = 30_000;
 
-/** The decision to perform an effect. */
+/** Builds the result that tells the engine to perform an action. */
 export function act(effect: Effect, reason: Reason, message: string, rest: Partial<Act> = {}): Act {
   return { kind: 'act', effect, reason, message, ...rest };
 }
 
-/** The decision to change only the status. */
+/** Builds an action that changes only the operation's status. */
 export function updateStatus(reason: Reason, message: string, mark: StatusPatch): Act {
   return act({ kind: 'update-status' }, reason, message, { mark });
 }
@@ -213,7 +218,7 @@ export function blockedBy({ reason, message, remedies }: Blocker): Decision {
   return { kind: 'blocked', reason, message, ...(remedies && { remedies }), recheckAfterMs: BLOCKED_RECHECK_MS };
 }
 
-/** Whether the decision retries the step that the operation is blocked on. A retry does not count as progress. */
+/** Whether the chosen action retries the step that the operation is blocked on. A retry does not count as progress. */
 export function retriesBlock({ phase, reason }: OperationStatus, decision: Decision): boolean {
   return decision.kind === 'act' && decision.isRetry === true && phase === 'Paused' && reason === decision.reason;
 }

@@ -47,7 +47,7 @@ export function unreadable(context: Context, what: string, { message }: { readon
   return hold(context, { reason: 'KubernetesUnknown', message: `${what}: ${message}` });
 }
 
-/** Waits until the cause, which is the reason and its nodes, has lasted for `limitMs`. Then it blocks. */
+/** Waits until the same reason has been reported for the same nodes for `limitMs`, and then blocks. */
 export function waitAtMost(
   context: Context,
   blocker: Blocker,
@@ -65,11 +65,12 @@ export function waitAtMost(
 }
 
 /**
- * The wait causes to store with a decision. They accumulate until there is progress, so alternating faults still block.
+ * The faults being waited on, with their deadlines, to store after this reconcile. They accumulate until there is
+ * progress, so alternating faults still block the operation.
  */
 export function waitsAfter(waits: readonly Wait[], decision: Decision, now: number): Wait[] {
   if (decision.kind === 'blocked') return waits.filter(({ until }) => Date.parse(until) <= now);
-  // A step that is repeated while its wait lasts is no progress.
+  // An action clears the deadlines, unless it is a retry or repeats the step that Ichor is waiting on.
   if (decision.kind === 'act')
     return waits.filter(({ cause }) => decision.isRetry || cause.split(' ')[0] === decision.reason);
   if (decision.kind !== 'wait' || decision.limit === undefined) return [];

@@ -1,7 +1,10 @@
 import { someNames } from './names.ts';
 import type { Probe } from './refusals.ts';
 
-/** The clause of a completion message that names the indirect checks; empty if there were none. */
+/**
+ * The clause of a completion message that names the endpoints that were verified only from what the nodes report. Empty
+ * if there were none.
+ */
 export function indirectChecks(refusals: readonly Probe[] = []): string {
   const places = refusals
     .filter(({ outcome }) => outcome === 'indirect')

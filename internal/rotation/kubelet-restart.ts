@@ -11,7 +11,8 @@ const RENDER_MS = 1_500;
 /**
  * Restarts the kubelet once after a change that replaces kube-apiserver, unless Talos does so itself. A running kubelet
  * polls for static pods every 20 s and gives the old API server, which no longer listens, 30 s to exit. A new kubelet
- * does neither. The restart is best effort and stops no workload, so a lost or late call needs no quiescence.
+ * does neither. The restart is best effort and stops no workload, so Ichor does not wait for a lost or late call to
+ * expire.
  */
 export function kubeletRestart(context: Context, machine: KnownMachine): Decision | undefined {
   const applied = lastApply(context, machine);

@@ -16,8 +16,8 @@ export interface HeldSecret {
 const SPLIT_MS = 7 * 86_400_000;
 
 /**
- * Infers what leaked from what the user replaces. Only join secrets means a worker's config; anything more means the
- * whole bundle.
+ * Infers what leaked from what the user replaces. If that is only join secrets, a worker's config leaked. Otherwise the
+ * whole bundle did.
  */
 export function leakedTargets(replaced: readonly Target[]): readonly Target[] {
   return replaced.every(isJoinTarget) ? JOIN_TARGETS : TARGETS;
@@ -49,7 +49,8 @@ export function isListed({ leaked, bundle }: LeakState, target: Target): boolean
  */
 export function continuedLeak(state: LeakState, targets: readonly Target[]): readonly Target[] | undefined {
   const unlisted = targets.filter((target) => !isListed(state, target));
-  // An abort keeps the new join secrets, so a retry replaces those again.
+  // This is a retry if all targets but join secrets are already listed as leaked. An abort keeps the new join secrets,
+  // so those are not on the list.
   if (unlisted.length < targets.length && unlisted.every(isJoinTarget)) return unlisted;
   const last = state.leaked.at(-1);
   if (last === undefined || state.now - Date.parse(last.listedAt) > SPLIT_MS) return undefined;

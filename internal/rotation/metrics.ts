@@ -17,8 +17,8 @@ interface Sample {
 }
 
 /**
- * Renders one reconcile as metrics in the Prometheus text format. They describe the decision as {@link explain} does.
- * They contain only the names of the operation and its stages, and nothing about keys.
+ * Renders one reconcile as metrics in the Prometheus text format. They describe the operation's state as {@link
+ * explain} does. They contain only the names of the operation and its stages, and nothing about keys.
  */
 export function metricsOf({ operation, decision, observation }: Look): string {
   const { metadata, status } = operation;

@@ -22,7 +22,7 @@ export interface Note {
 /** A text, a text with its hint, or nothing if the note does not apply. */
 export type Draft = string | readonly [text: string, hint: string] | false | undefined;
 
-/** The drafts that apply, as notes of one rank. */
+/** Turns these texts into plan notes of one rank, skipping the empty ones. */
 export function notes(rank: Rank, ...drafts: readonly Draft[]): Note[] {
   return drafts.flatMap((draft) => {
     if (!draft) return [];

@@ -108,9 +108,9 @@ export interface TalosReading extends SavedConfigReading {
   readonly apidStartedAt?: number;
   /** The kubelet uses serverTLSBootstrap, has dropped the old CA, and has no serving certificate from the new one. */
   readonly lacksServingCertificate?: true;
-  /** Control planes only. */
+  /** The state of the etcd service. Control planes only. */
   readonly etcdService?: ServiceReading;
-  /** Control planes from Talos 1.15. */
+  /** The state of Talos's own restart of etcd after a CA change. Only on control planes from Talos 1.15. */
   readonly etcdRestart?: EtcdRestartReading;
   readonly etcd?: Reading<EtcdReading>;
   /**
@@ -122,7 +122,7 @@ export interface TalosReading extends SavedConfigReading {
   readonly apiServerPods?: readonly string[];
   /** The `shutdown-delay-duration` of kube-apiserver, if the config sets one. */
   readonly shutdownDelayMs?: number;
-  /** Absent unless it is a control plane whose config has a Talos virtual IP. */
+  /** The node's Talos virtual IPs. Absent unless it is a control plane whose config has one. */
   readonly virtualIp?: VirtualIpReading;
   /** The cluster endpoint is this control plane's own address or name. */
   readonly isClusterEndpoint?: true;
@@ -165,7 +165,7 @@ export interface NodeReading {
 export interface ApiServerReading {
   readonly ready: boolean;
   readonly message: string;
-  /** This host has no route to the API server, so the reading comes from what the node and the cluster report. */
+  /** This host has no route to the API server, so this result comes from what the node and the cluster report. */
   readonly indirect?: boolean;
   /** How long this process has seen it ready. Set only if a control plane is the cluster endpoint. */
   readonly readyForMs?: number;
@@ -182,11 +182,11 @@ export interface MachineObservation {
   readonly talos: Reading<TalosReading>;
   /** `/readyz` of the kube-apiserver on this machine, over a new connection; control planes only. */
   readonly apiServer?: Reading<ApiServerReading>;
-  /** `value` is absent where Kubernetes has no Node for it. */
+  /** The machine's Node object. `value` is absent if it has none. */
   readonly node: Reading<NodeReading | undefined>;
-  /** Control planes only, and only in an operation that reboots them. */
+  /** What could go wrong in a reboot. Read only for control planes, in an operation that reboots them. */
   readonly rebootRisks?: Reading<RebootRisks>;
-  /** Read only if the operation replaces a join secret. */
+  /** The node's join secrets. Read only if the operation replaces one. */
   readonly join?: Reading<NodeJoin>;
   /**
    * The CAs of the certificates that etcd serves on 2379 and 2380 over new connections. Read when they determine
@@ -204,7 +204,7 @@ export interface UnlistedMachine {
   readonly answers: boolean;
 }
 
-/** Cluster-wide readings from the Kubernetes API. Each one is read only when a decision needs it. */
+/** Cluster-wide state from the Kubernetes API. Each field is read only when the operation needs it. */
 export interface KubernetesObservation {
   /** The ConfigMap from which extension API servers learn whom to trust. */
   readonly authentication?: Reading<AuthenticationReading>;
@@ -235,7 +235,7 @@ export interface ServingRequest {
   readonly node: string;
   readonly name: string;
   readonly state: string;
-  /** In whole seconds, as ms since the epoch. */
+  /** When the request was created, in ms since the epoch, accurate to a second. */
   readonly createdAt: number;
 }
 
@@ -261,7 +261,7 @@ export interface TalosAccessReading {
   readonly pods: readonly string[];
 }
 
-/** See `KubernetesObservation.authentication`. */
+/** The CAs in the extension-apiserver-authentication ConfigMap, if it exists. */
 export type AuthenticationReading =
   | { readonly present: false }
   | {
@@ -278,7 +278,10 @@ export interface RefusalProof {
   readonly target?: Target;
   /** For example `talos client certificate at 10.0.0.1:50000`. */
   readonly what: string;
-  /** `unreachable`: there was no connection. `indirect`: the same, but the node reports that the old material is gone. */
+  /**
+   * How the endpoint responded. `unreachable`: no connection. `indirect`: no connection, but the node reports that the
+   * old secret is gone.
+   */
   readonly outcome: 'refused' | 'accepted' | 'unreachable' | 'indirect' | 'unknown';
   readonly message: string;
 }
@@ -334,13 +337,13 @@ export interface Observation extends ClientObservation {
   readonly source?: Reading<SourceReading>;
   /** Set in a plan if another operation has changed nodes and must end before this one starts. */
   readonly isBehind?: boolean;
-  /** Absent if the cluster has no upgrade controller. */
+  /** The controllers that upgrade nodes by themselves. Absent if the cluster has none. */
   readonly upgraders?: readonly UpgraderReading[];
-  /** Read in Finalizing only. */
+  /** The results of trying the old credentials at each endpoint. Read in Finalizing only. */
   readonly refusals?: readonly RefusalProof[];
 }
 
-/** Which expensive parts of the next observation a decision will ask for. */
+/** Which expensive reads the next observation of the cluster must include. */
 export interface Needs {
   readonly etcdServed: boolean;
   readonly rebootRisks: boolean;

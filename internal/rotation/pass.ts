@@ -34,10 +34,10 @@ import {
 import { holdsVirtualIp } from './virtual-ip.ts';
 
 /**
- * The config rollout that all operations share. It brings every node to the current config of every track: control
- * planes one at a time, each verified before the next (Talos does not coordinate API server restarts), then one worker
- * as a canary, then the other workers in batches. It runs in every reconcile, so a node that is new, was replaced or
- * went back reopens the stage.
+ * The config rollout that all operations share. It brings every node to the current stage's config: control planes one
+ * at a time, each verified before the next (Talos does not coordinate API server restarts), then one worker as a
+ * canary, then the other workers in batches. It runs in every reconcile, so a node that is new, was replaced or went
+ * back reopens the stage.
  */
 export function pass(context: Context): Decision | undefined {
   const unknown = nodesApproved(context) ?? everyMachineKnown(context);
@@ -80,7 +80,7 @@ function passControlPlanes(context: Context): Decision | undefined {
 }
 
 /**
- * Blocks until a node has loaded its present config, if a track can check that, before it gets the next one. A restart
+ * Blocks until a node has loaded its present config, where Ichor can check that, before it gets the next one. A restart
  * for the present config may still be pending.
  */
 function unsettled(context: Context, machine: KnownMachine): Blocker | undefined {
@@ -138,7 +138,7 @@ function isAnyPlaneAlong(context: Context): boolean {
     .some((machine) => !isCutOff(context, machine));
 }
 
-/** One apply for each node, with the changes of every track in `part`. */
+/** Builds the action that sends each node all of its pending changes in one apply. `part` limits the secrets. */
 export function apply(context: Context, machines: readonly KnownMachine[], part: Context = context): Decision {
   const changes = machines.flatMap((machine) => changesFor(part, machine));
   const before = firstAnswer(changes, (change) => change.before?.(part));
@@ -193,8 +193,8 @@ export function remember(
       ? { kubeletStartedAt: new Date(kubelet.startedAt).toISOString() }
       : {}),
     ...(impact.isCutOff || startedTooEarly(context, machine) ? { leftBehind: true } : {}),
-    // A CA change that did not take effect is always sent again, so it needs no digest. Other tracks may withdraw their
-    // change, and then verify the node as it is.
+    // Record the config digest, which later shows whether the apply happened. A rotation of only CAs needs none,
+    // because it always resends a lost change. Other changes may be withdrawn, and the node is then verified as it is.
     ...(impact.changesCas && tracksOf(context.observation.operation.spec).length === 1 ? {} : { configDigest }),
     // A key change can follow this stage's reboot. Keep the fact that the node has rebooted for its CAs.
     ...(!impact.changesCas && hasRebooted(context, machine) && { rebooted: true }),

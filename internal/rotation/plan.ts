@@ -39,19 +39,19 @@ export interface Plan {
   readonly reboots: CaPlan['reboots'];
   readonly rebootsWorkers: boolean;
   readonly outages: readonly PlanOutage[];
-  /** Without the hand-off, the rewrites and the wait for tokens. */
+  /** The estimated duration, without the hand-off, rewriting stored objects and waiting for tokens to be renewed. */
   readonly aboutMs: number;
   readonly notes: readonly Note[];
   readonly pointOfNoReturn: { readonly stage: OperationStage; readonly why: string };
-  /** The details of each track. */
+  /** The detailed plans for each kind of secret, starting with the CAs. */
   readonly ca?: CaPlan;
   readonly keys?: KeyPlan;
   readonly join: readonly JoinTarget[];
-  /** Absent if Ichor generates the secrets. */
+  /** The supplied bundle to rotate to. Absent if Ichor generates the secrets. */
   readonly source?: SourceFacts | undefined;
 }
 
-/** Combines the facts of every track, from one observation of an operation that has not started. */
+/** Builds one plan for the CAs, keys and join secrets, from an observation of an operation that has not started. */
 export function planFor(observation: Observation, settings: Context['settings'], measured: Partial<Durations>): Plan {
   const context = contextOf(observation, settings);
   const { operation, machines } = context.observation;
@@ -60,7 +60,7 @@ export function planFor(observation: Observation, settings: Context['settings'],
   const keys = tracks.includes('keys') ? planKeys(keysOf(context)) : undefined;
   const join = tracks.includes('join') ? joinPlan(context) : undefined;
   const planes = controlPlanes(context).length;
-  // The tracks share their applies, so the one with the most restarts sets the number.
+  // CAs, keys and join secrets change in the same applies, so take the largest restart count instead of the sum.
   const joinRestarts = join && joinTrack.restartsApiServer(context) ? planes : 0;
   const restarts = Math.max(countRestarts(context), joinRestarts, keys?.apiServerRestarts ?? 0);
   const { atLeast = 0, atMost = 0 } = ca?.reboots ?? {};

@@ -18,7 +18,7 @@ import { indexesOf } from './keys/position.ts';
 import { POSITIONS } from './keys/route.ts';
 import { STEP_STAGES } from './keys/steps.ts';
 
-/** The stages that one node's config shows for the secrets of a track. Pending stands for an unchanged secret. */
+/** For each kind of secret, finds the stages that a node's config has reached. Pending means unchanged. */
 const STAGES_ON: Readonly<Record<TrackName, (context: Context, node: KnownMachine) => OperationStage[]>> = {
   ca: ({ targets }, { talos }) =>
     targets.map(({ name }) => OPERATION_STAGES.find((each) => each === talos.value.standing[name].stage) ?? 'Pending'),
@@ -85,7 +85,10 @@ export function caughtUp(context: Context): Decision | undefined {
   return act({ kind: 'enter-stage', stage }, 'StageProved', message);
 }
 
-/** For each track, whether a node holds the bundle's secrets and none of those that the operation meant to replace. */
+/**
+ * For each kind of secret, whether a node holds the bundle's secrets and none of those that the operation meant to
+ * replace.
+ */
 const IS_SETTLED: Readonly<Record<TrackName, (context: Context, node: KnownMachine) => boolean>> = {
   ca({ targets, status }, { talos }) {
     const held: unknown[] = Object.values(talos.value.pki).flat();

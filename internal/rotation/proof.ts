@@ -38,7 +38,7 @@ export function startedTooEarly(context: Context, machine: KnownMachine): boolea
   return appliedTo(context, machine)?.leftBehind === true && awaitsReboot(context, machine);
 }
 
-/** The mismatch, if Talos has rendered other secrets on a node than a track expects. */
+/** The mismatch, if Talos has rendered other secrets on a node than the operation expects. */
 export function unrendered(context: Context, machine: KnownMachine): string | undefined {
   return askTracks(context, (track) => track.unrendered(context, machine));
 }
@@ -79,7 +79,8 @@ export function unproved(context: Context, machine: KnownMachine): Blocker | und
  */
 function servingCertificatePending({ observation }: Context, { name, talos }: KnownMachine): Blocker {
   const reading = observation.kubernetes.servingRequests;
-  // Each kubelet process makes its own request, and approving an earlier one has no effect.
+  // Consider only the CSRs since the kubelet started. Each kubelet process makes its own, and approving an earlier one
+  // has no effect.
   const since = (talos.value.kubelet.startedAt ?? 0) - 1_000;
   const request = reading?.known
     ? reading.value.findLast(({ node, createdAt }) => node === name && createdAt >= since)

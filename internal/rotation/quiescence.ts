@@ -24,14 +24,15 @@ export function quiescence(context: Context): Decision | undefined {
 
 function settle(context: Context, call: InFlight): Decision | undefined {
   const { machines, repair } = context.observation;
-  // While Kubernetes is down, a repair knows a node only by its address.
+  // Find the node by name or, in a repair, by boot ID. While Kubernetes is down, a repair names nodes by address.
   const machine =
     machines.find((each) => each.name === call.machine) ??
     (repair && machines.filter(isKnown).find(({ talos }) => talos.value.bootId === call.bootID));
   const mayLand = mayStillLand(context, call);
   const known = machine !== undefined && isKnown(machine);
   const what = `the reply of ${call.machine} to ${call.call} was lost`;
-  // A proxying apid can reconnect and deliver the call to the next boot.
+  // Stop waiting once the call has expired or the node has rebooted. A reboot counts only for a direct call, because a
+  // proxying apid can reconnect and deliver the call to the next boot.
   if (known && (!mayLand || (call.via === undefined && machine.talos.value.bootId !== call.bootID))) {
     return forget(context, call, `${what}; it can no longer take effect`);
   }

@@ -25,7 +25,10 @@ export function startBlocker(observation: Observation, settings: Settings): Bloc
   );
 }
 
-/** The targets to leave out of a `Rotation` so that it can start. Each is tried together with those that were accepted. */
+/**
+ * The targets to leave out of a `Rotation` so that it can start. Targets are added one at a time, and one is refused if
+ * it blocks the start.
+ */
 export function refusedTargets(observation: Observation, settings: Settings): RefusedTarget[] {
   const { operation } = observation;
   const accepted: Target[] = [];

@@ -18,7 +18,7 @@ import { askTracks } from './track.ts';
 const ROLLOUT: readonly Step[] = [pass, roll, proved, settled];
 const ISSUING: readonly Step[] = [alongside, pass, rollUnlessServed, proved, settled];
 
-/** The steps of each stage. A stage ends when none of them returns a decision. */
+/** The steps of each stage. A stage ends when none of them has anything left to do. */
 const STEPS: Readonly<Record<OpenStage, readonly Step[]>> = {
   Pending: [preflight, prepared],
   Accepting: [alongside, ...ROLLOUT],
@@ -98,8 +98,8 @@ function settled(context: Context): Decision | undefined {
 }
 
 /**
- * Picks one of the tracks' decisions: a block, else an action, else a wait. Tracks are independent within a stage, so
- * one may act while another waits, but a block stops them all.
+ * Picks the most urgent next step: a block, else an action, else a wait. Within a stage, CAs, keys and join secrets are
+ * independent, so one may proceed while another waits, but a block stops them all.
  */
 function mostUrgent(decisions: readonly (Decision | undefined)[]): Decision | undefined {
   const ofKind = (kind: Decision['kind']): Decision | undefined => decisions.find((each) => each?.kind === kind);
@@ -112,15 +112,15 @@ function saved(context: Context): Decision | undefined {
   return isDue && records.some(({ isSaved }) => !isSaved) ? replaceBundle(context) : undefined;
 }
 
-/** The decision to write the new secrets of every track to the bundle, in one step. */
+/** Builds the action that writes all the new secrets to the bundle at once. */
 export function replaceBundle(context: Context): Decision {
   const names = context.tracks.flatMap((track) => track.record(context).targets).join(', ');
   return act({ kind: 'replace-bundle' }, 'ReplacingBundle', `replacing ${names} in the bundle`);
 }
 
 /**
- * Runs the rollout steps until every track has passed its last verification. A node that is lost after the last
- * verification does not block completion. A node that changes must be verified again.
+ * Runs the rollout steps until every kind of secret has passed its last verification. A node that is lost after the
+ * last verification does not block completion. A node that changes must be verified again.
  */
 function finalRollout(context: Context): Decision | undefined {
   const isVerified = context.tracks.every((track) => track.record(context).verification === 'passed');

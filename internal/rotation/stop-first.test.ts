@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { anObservation, NOW } from '../../test/builders/rotation.ts';
 import { decide } from './decide.ts';
 
-/** The next decision, with these fields in the reading of every control plane. */
+/** Runs `decide` with these fields added to the Talos state of every control plane. */
 function decideWith(fields, more = {}) {
   const status = { applied: [], ...more };
   const observation = anObservation({

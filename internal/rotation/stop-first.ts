@@ -8,7 +8,7 @@ import { awaitVirtualIp, movableAddresses, moveVirtualIp } from './virtual-ip.ts
 const STOP_TIMEOUT_MS = 10_000;
 
 /**
- * Adds a stop of the node's kube-apiserver to any decision that is about to end that process, so that the `kubernetes`
+ * Adds a stop of the node's kube-apiserver to any action that is about to end that process, so that the `kubernetes`
  * Service has stopped sending requests to it by then. See docs/adr/0005-a-new-api-server-is-required.md.
  */
 export function withStopFirst(context: Context, decision: Decision): Decision {
@@ -24,7 +24,7 @@ export function withStopFirst(context: Context, decision: Decision): Decision {
   const delayMs = Math.min(shutdownDelayMs, STOP_TIMEOUT_MS);
   const stop = { kind: 'stop-api-server', machine: machine.name, container, delayMs } as const;
   if (machine.talos.value.virtualIp === undefined) return { ...decision, stop };
-  // The kubelet restart moves the virtual IP. A stop just before it would end kube-apiserver before the move.
+  // Do not stop kube-apiserver first if this kubelet restart moves a virtual IP: it would be down before the move.
   if (decision.effect.kind === 'restart-kubelet')
     return movableAddresses(machine.talos.value).length > 0 ? decision : { ...decision, stop };
   return (
@@ -46,8 +46,8 @@ function awaitKubePrism(context: Context, machine: KnownMachine): Decision | und
   );
   const leftMs = KUBEPRISM_RETURN_MS - Math.max(...times);
   if (times.length === 0 || leftMs <= 0) return undefined;
-  // A new process has not measured how long the servers have been ready. That matters only just after Ichor restarted
-  // one.
+  // Wait only if Ichor changed a node recently. Otherwise, a newly started Ichor would wait needlessly, because it has
+  // not measured how long the API servers have been ready.
   if (context.status.applied.length === 0 || sinceLastChange(context) >= context.settings.graceMs) return undefined;
   const message = `${machine.name}: waiting for KubePrism to use another API server again, before this one stops`;
   return waitFor({ reason: 'ProvingMachine', message, machines: [machine.name] }, Math.min(leftMs, RECHECK_MS));
@@ -62,9 +62,11 @@ function endsApiServer({ effect, mark }: Act, machine: KnownMachine): boolean {
   if (effect.kind === 'reboot') return !hasLongShutdownDelay(machine);
   if (!isConfigEffect(effect) && effect.kind !== 'restart-kubelet') return false;
   const applied = mark?.applied?.find((each) => each.machine === machine.name);
-  // Without the pod on record, a container that the kubelet starts again would pass for the new API server.
+  // Stop kube-apiserver only if the status records its current pod. Otherwise, a container that the kubelet restarts in
+  // that pod would be mistaken for the new API server.
   if (applied?.apiServerPod === undefined || !machine.talos.value.apiServerPods?.includes(applied.apiServerPod))
     return false;
-  // When Talos restarts the kubelet, kube-apiserver gets no shutdown delay at all, so a stop gives it more time.
+  // A stop would cut a long shutdown delay short. Stop anyway if Talos restarts the kubelet, because kube-apiserver
+  // then gets no delay at all.
   return applied.kubeletStartedAt !== undefined || !hasLongShutdownDelay(machine);
 }

@@ -26,7 +26,7 @@ export function openStages(spec: OperationSpec, cas: readonly CaTarget[]): OpenS
   return OPERATION_STAGES.filter((stage) => stage !== 'Done').filter((stage) => isNeeded[stage] ?? true);
 }
 
-/** What each track does in each stage. */
+/** A summary of each stage, for each kind of secret and for a repair. */
 const SUMMARIES: Readonly<Record<TrackName, Summaries>> = {
   ca: {
     Accepting: 'trust the new CAs',

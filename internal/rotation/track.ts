@@ -16,13 +16,13 @@ import { etcdCasRestartApiServers } from './etcd-restart.ts';
 export interface Impact {
   readonly restartsApiServer: boolean;
   readonly restartsKubelet: boolean;
-  /** etcd and the open connections of apid keep the old CAs until they restart. */
+  /** Whether the apply changes CAs. etcd and the open connections of apid keep the old CAs until they restart. */
   readonly changesCas: boolean;
   /** The node cannot become healthy without the change, so the gates check only the others. */
   readonly isCutOff: boolean;
 }
 
-/** What one track has to change on one node. One apply carries the changes of all tracks. */
+/** A pending change to one kind of secret on one node. One apply carries all of the node's pending changes. */
 export interface Change extends Impact {
   readonly part: ConfigChange;
   readonly reason: Reason;
@@ -31,25 +31,25 @@ export interface Change extends Impact {
   readonly isLagging: boolean;
   /** A final step to run just before the apply. */
   readonly before?: Step;
-  /** Written before the apply. */
+  /** Returns the status changes to store before the apply. */
   readonly mark?: (nodes: readonly string[]) => StatusPatch;
 }
 
 /** A change that Talos loads only at boot. It is staged just before the node's reboot. */
 export interface BootChange {
-  /** Absent if the node's config already has it. */
+  /** The config change to stage. Absent if the node's config already has it. */
   readonly part?: ConfigChange;
   /** What the node loads, for messages. */
   readonly what: string;
   /** Why another reboot would not help. */
   readonly blocker: Blocker | undefined;
-  /** Written before the reboot. */
+  /** The status changes to store before the reboot. */
   readonly mark?: StatusPatch;
   /** The node does not work until it reboots, so it goes first and the gates check only the others. */
   readonly isDown?: boolean;
 }
 
-/** The state of the record in which a track keeps its new secrets until the bundle has them. */
+/** The state of a rotation record, which keeps new secrets until the bundle has them. */
 export interface RecordState {
   readonly targets: readonly Target[];
   readonly exists: boolean;
@@ -57,26 +57,36 @@ export interface RecordState {
   readonly adoptedFrom?: string | undefined;
   /** Whether the bundle holds the new secrets. */
   readonly isSaved: boolean;
-  /** Set if the bundle is replaced only after the last verification. Otherwise it is replaced as Finalizing starts. */
+  /**
+   * The state of the last verification, if the bundle is replaced only after it. Absent if the bundle is replaced as
+   * Finalizing starts.
+   */
   readonly verification?: 'pending' | 'passed';
-  /** Why it cannot be used: it is damaged, missing, or holds other secrets than this operation started with. */
+  /**
+   * Why the rotation record cannot be used: it is damaged, missing, or holds other secrets than this operation started
+   * with.
+   */
   readonly problem?: Blocker | undefined;
 }
 
 /**
- * One family of secrets. An operation is a list of tracks that share one lifecycle (decide.ts), one sequence of stages
- * (stages.ts) and one rollout (pass.ts). Every method is pure.
+ * A track is the logic for one kind of secret (CAs, keys or join secrets), or for a repair. An operation is a list of
+ * tracks that share one lifecycle (decide.ts), one sequence of stages (stages.ts) and one rollout (pass.ts). Every
+ * method is pure.
  */
 export interface Track {
   record(context: Context): RecordState;
-  /** Whether any of its changes replaces kube-apiserver. */
+  /** Whether changing these secrets replaces kube-apiserver. */
   restartsApiServer(context: Context): boolean;
 
-  /** Why the operation cannot start. Every track is asked before any of them stores a secret. */
+  /** Why the operation cannot start. This runs for every kind of secret before any new secret is stored. */
   preflight: Gate;
   /** Stores the new secrets, and does whatever else must precede the first apply. */
   prepare: Step;
-  /** The stage that the nodes' configs show. It is past Accepting only if the record was adopted or the status restored. */
+  /**
+   * The stage that the nodes' configs show. It is past Accepting only if an earlier operation's rotation record was
+   * reused, or the status was restored.
+   */
   reached?(context: Context): OperationStage;
   /** What to write when the operation enters a stage. */
   enter?(context: Context, stage: OperationStage): Pick<Act, 'reason' | 'message' | 'after'> | undefined;
@@ -87,22 +97,22 @@ export interface Track {
   alongside?: Step;
   /** Checks that the nodes' configs are ones that this operation can continue from. */
   inspect?: Step;
-  /** `undefined` if the node's config is current. */
+  /** The config change that the node needs next; `undefined` if its config is current. */
   change(context: Context, node: KnownMachine): Change | undefined;
   /** What the node gets with a reboot, after the rollout. */
   bootChange?(context: Context, node: KnownMachine): BootChange | undefined;
-  /** The part of the operation that workers get before the remaining control planes, if there is one now. */
+  /** The context narrowed to the secrets that workers must get now, before the remaining control planes, if any. */
   workersFirst?(context: Context): Context | undefined;
   /** What Talos has rendered on the node in place of the expected secrets. */
   unrendered(context: Context, node: KnownMachine): string | undefined;
   /** What the node's restarted processes use in place of the expected secrets. */
   unloaded?(context: Context, node: KnownMachine): string | undefined;
-  /** Builds the decision to wait for a node. Only the first track's method is used. */
+  /** Builds the wait for a node that is not verified yet. It is called only on the first entry of `context.tracks`. */
   awaitNode?(context: Context, blocker: Blocker): Decision;
-  /** Finds the cause of a wait or a block, where only this track can. */
+  /** Looks for a cause of a wait or a block that is specific to this kind of secret. */
   explain?(context: Context, decision: Decision): Decision;
 
-  /** Checked after the common gates, before a stage ends. */
+  /** Extra gates that run after the common ones, before a stage ends. */
   readonly stageGates: readonly Gate[];
   /** What else the stage needs once every node is verified: waits, probes, the rewrite. */
   settle: Step;
@@ -117,7 +127,7 @@ export interface Track {
   leftovers?(context: Context): readonly string[];
 }
 
-/** The first result that is not `undefined`, in the operation's order of tracks. */
+/** Calls `ask` for each kind of secret in the operation, and returns the first result that is not `undefined`. */
 export function askTracks<T>(context: Context, ask: (track: Track) => T | undefined): T | undefined {
   return firstAnswer(context.tracks, ask);
 }
@@ -127,7 +137,7 @@ export function changesFor(context: Context, node: KnownMachine): Change[] {
   return context.tracks.map((track) => track.change(context, node)).filter((change) => change !== undefined);
 }
 
-/** Whether the node's config lacks a change of any track. */
+/** Whether the node's config still needs any change. */
 export function isPending(context: Context, node: KnownMachine): boolean {
   return context.tracks.some((track) => track.change(context, node) !== undefined);
 }
@@ -156,12 +166,12 @@ export function rebootsControlPlanes(context: Context): boolean {
   return anyTarget(context, (target) => target.rolled) || planes.some((plane) => bootChangeFor(context, plane));
 }
 
-/** Whether any track replaces kube-apiserver. */
+/** Whether any of the operation's changes replaces kube-apiserver. */
 export function anyRestartsApiServer(context: Context): boolean {
   return context.tracks.some((track) => track.restartsApiServer(context)) || etcdCasRestartApiServers(context);
 }
 
-/** The context of an operation that has only this track. */
+/** Narrows a context to the one kind of secret that `track` handles. */
 export function alone(context: Context, track: Track): Context {
   return { ...context, tracks: [track], targets: [] };
 }

@@ -18,7 +18,7 @@ const TRACKS: Readonly<Record<TrackName, Track>> = {
   repair: repairTrack,
 };
 
-/** Derives what every decision is made from. */
+/** Builds, from an observation of the cluster, the input from which Ichor chooses an operation's next step. */
 export function contextOf(observation: Observation, settings: Settings = DEFAULT_SETTINGS): Context {
   const { spec, status } = observation.operation;
   const targets = descriptorsOf(targetsOf(observation));
@@ -35,7 +35,7 @@ export function contextOf(observation: Observation, settings: Settings = DEFAULT
   };
 }
 
-/** The key track's view of an observation. */
+/** Builds a key rotation's context from an observation of the cluster. */
 export function keyContextOf(observation: Observation, settings: Settings = DEFAULT_SETTINGS): KeyContext {
   return keysOf(contextOf(observation, settings));
 }

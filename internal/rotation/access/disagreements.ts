@@ -9,7 +9,7 @@ export interface Named {
 /** Who belongs to the cluster, according to each source. A source that could not be read is `undefined`. */
 export interface Membership {
   readonly nodes: readonly (Named & { readonly isControlPlane: boolean })[];
-  /** Empty if discovery is off. */
+  /** The machines that discovery lists. Empty if discovery is off. */
   readonly discovery: readonly Named[] | undefined;
   readonly etcd: readonly Named[] | undefined;
   /** Whether each node's own machine config is that of a control plane. */
@@ -32,7 +32,10 @@ export function disagreements({ nodes, discovery, etcd, configured }: Membership
   ];
 }
 
-/** Each machine in `other` matches at most one of `these`, so a second member with a known name is reported. */
+/**
+ * The machines in `these` that have no match in `other`, by address or name. Each machine in `other` matches only once,
+ * so a duplicate is reported.
+ */
 function missing(these: readonly Named[] | undefined, other: readonly Named[] | undefined): Named[] {
   if (these === undefined || other === undefined) return [];
   const left = new Set(other);

@@ -19,7 +19,7 @@ export interface NodeTrust
   readonly node: string;
 }
 
-/** Everything that a config trusts, with the target that it is trusted as. A key has no subject. */
+/** Every CA and service-account key that a machine config trusts, each with its target. Only CAs have a subject. */
 export function trustedBy(config: NodeTrust): { target: string; fingerprint: string; subject?: string }[] {
   const { talos, kubernetes, aggregator, etcd, serviceAccount } = config;
   const cas = {

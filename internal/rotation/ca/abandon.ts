@@ -27,8 +27,8 @@ import { caImpact, furthestConfig, issuingNewCa } from './behind.ts';
 import { mayHoldBundle, rootCaBundleRemoved } from './stages/root-ca-bundle.ts';
 
 /**
- * Removes the new CAs from the nodes and pods. If they come from another operation's rotation record, and this
- * operation is still in Pending, they stay.
+ * Removes the new CAs from the nodes and pods. The CAs stay if they come from another operation's rotation record and
+ * this operation is still in Pending.
  */
 export function rollBack(context: Context): Decision | undefined {
   if (context.stage === 'Pending' && context.observation.store.adoptedFrom !== undefined) return undefined;
@@ -53,13 +53,14 @@ const BUNDLE_LEFT =
 
 /** Rolls back one node and one stage at a time. A node that stays unreachable is named in the last message. */
 function takeBack(context: Context): Decision | undefined {
-  // Only the record says which CAs are new. It is missing if Ichor crashed just after removing it.
+  // Nothing can be rolled back without the rotation record, which alone says which CAs are new. The record is missing
+  // if Ichor crashed just after removing it.
   if (context.observation.store.material === undefined) return undefined;
   const restarting = awaitRestarts(context);
   if (restarting !== undefined) return askNodes(context, (node) => hurried(context, node)) ?? restarting;
   const machine = furthest(context) ?? strandedWorker(context);
   if (machine === undefined) {
-    // A node that cannot be read may have any config.
+    // Wait for nodes that still trust a new CA, and for unreadable nodes, which may have any config.
     const left = stillTrusting(context)?.blocker ?? everyMachineKnown(context);
     return left === undefined ? undefined : patiently(context, left);
   }
@@ -132,8 +133,8 @@ function reverting({ name }: KnownMachine, message: string): Blocker {
 }
 
 /**
- * Finds a node that has the old config and still trusts a new CA. The check is the one for the last stage of a rotation
- * from the new CA to the old one.
+ * Finds a node that has the old config and still trusts a new CA. It reuses the check of the Dropping stage, with the
+ * old and new CA swapped.
  */
 function stillTrusting(context: Context): { readonly machine: KnownMachine; readonly blocker: Blocker } | undefined {
   for (const machine of context.observation.machines.filter(isKnown)) {
@@ -207,7 +208,7 @@ function furthest(context: Context): KnownMachine | undefined {
   return most === 0 ? undefined : known.find((machine) => stageOf(machine) === most);
 }
 
-/** For each config that a node is rolled back to, the stage under which the apply is recorded. */
+/** Maps the config that a node is rolled back to onto the stage that the status records for that apply. */
 const STAGE_OF = { Before: 'Pending', Accepting: 'Accepting' } as const;
 
 /** Speeds up the replacement of kube-apiserver on a rolled-back node, as the rollout does on an updated one. */

@@ -33,7 +33,10 @@ export function mayStayPublished(context: Context): string[] {
   return [`${NAME} may still trust the new ones: when the cluster is healthy, run ichor config apply`];
 }
 
-/** Whether the ConfigMap holds a new CA. One that a control plane still accepts, such as the user's, does not count. */
+/**
+ * Whether extension-apiserver-authentication holds a new CA. A CA that a control plane still accepts, such as the
+ * user's, does not count.
+ */
 function holdsNewCa(context: Context): boolean {
   const reading = context.observation.kubernetes.authentication;
   if (!reading?.known || !reading.value.present) return false;

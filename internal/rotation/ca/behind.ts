@@ -30,7 +30,10 @@ export function caImpact(context: Context, machine: KnownMachine): Impact {
   };
 }
 
-/** The latest config that a node has for any CA. A CA that its owner had already accepted does not count. */
+/**
+ * The latest stage that a node's config has reached for any CA. Accepting does not count for a CA that the node
+ * accepted before the rotation.
+ */
 export function furthestConfig({ targets, material }: Context, machine: KnownMachine): (typeof CONFIG_STAGES)[number] {
   const stages = targets.map(({ name }) => {
     const { stage } = machine.talos.value.standing[name];

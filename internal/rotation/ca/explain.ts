@@ -15,10 +15,7 @@ import { isRefused } from '../queue.ts';
 import { USERS_TURN } from '../remedies/index.ts';
 import { openStages, stageSummary } from '../summaries.ts';
 
-/**
- * The state of an operation and its cause. This is the one description of a decision, which `ichor operation explain`
- * formats and prints.
- */
+/** The state of an operation and its cause, which `ichor operation explain` formats and prints. */
 export interface Explanation {
   readonly operation: string;
   readonly stage: OperationStage;
@@ -43,7 +40,7 @@ export interface Explanation {
   readonly history: OperationStatus['history'];
 }
 
-/** Explains an operation from its current decision, or from its stored status alone if there is no decision. */
+/** Explains an operation from the result of `decide`, or from its stored status alone if no result is given. */
 export function explain(operation: TalosOperation, decision?: Decision, found: readonly Remedy[] = []): Explanation {
   const { metadata, status } = operation;
   const { reason, message } = decision ?? said(operation);
@@ -97,7 +94,7 @@ function nextOf({ spec, status }: TalosOperation): Explanation['next'] {
     .map((stage) => ({ stage, summary: stageSummary(spec, stage) }));
 }
 
-/** What an effect does, in words. */
+/** Describes one of Ichor's actions in words. */
 export function wordsFor(effect: Effect): string {
   switch (effect.kind) {
     case 'write-record':

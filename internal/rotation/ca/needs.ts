@@ -4,14 +4,15 @@ import type { ReadingName } from './targets/descriptor.ts';
 import { descriptorsOf } from './targets/index.ts';
 
 /**
- * The CAs that an operation replaces. They come from the spec until the record is written, and then from the record.
+ * The CAs that an operation replaces. They come from the spec until the rotation record is written, and then from the
+ * record.
  */
 export function targetsOf({ operation, store }: Pick<Observation, 'operation' | 'store'>): CaTarget[] {
   if (!tracksOf(operation.spec).includes('ca')) return [];
   return sortCaTargets(store.material ? (Object.keys(store.material) as CaTarget[]) : caTargetsOf(operation.spec));
 }
 
-/** Which of the expensive reads of the cluster the next decision needs. */
+/** Which of the expensive reads of the cluster the next call of `decide` needs. */
 export function needsOf({ operation, store }: Pick<Observation, 'operation' | 'store'>): Needs {
   const { caRotation } = operation.status;
   const stage = operation.status.stage === 'Rewriting' ? 'Issuing' : operation.status.stage;
@@ -30,7 +31,7 @@ export function needsOf({ operation, store }: Pick<Observation, 'operation' | 's
     stalePods: isAsked('stalePods') && !(stage === 'Finalizing' && isBundleGone),
     talosAccess: isAsked('talosAccess'),
     controllerManager: isAsked('controllerManager'),
-    // A machine without a Node may join at any time, and would be cut off with the old CA.
+    // Look for machines without a Node: one may join at any time, and would lose access when the old CA is dropped.
     unlisted: stage !== 'Done' && (hasJoin || targets.some((target) => target.concerns === 'all')),
     draining: caRotation.etcdDraining,
     controlPlanePods: hasJoin || targets.length > 0 ? stage !== 'Done' : stage === 'Pending' || stage === 'Finalizing',

@@ -12,7 +12,7 @@ export interface Durations {
   readonly apiServerPauseMs: number;
   /** From an apply that restarts nothing until the node is verified. */
   readonly applyMs: number;
-  /** One batch of workers. */
+  /** The time to update one batch of workers. */
   readonly workerMs: number;
 }
 

@@ -16,7 +16,7 @@ import { talosAccessRenewed } from './stages/talos-access-renewed.ts';
 import { workloadsListed } from './stages/workloads-listed.ts';
 import { workloadsRestarted } from './stages/workloads-restarted.ts';
 
-/** What a settle step waits for, and roughly how long. */
+/** The plan's description of a wait at the end of a stage, and its rough duration. */
 export interface SettleText {
   readonly text: string;
   readonly ms: number;
@@ -31,7 +31,7 @@ const APID_MS = 30_000;
  */
 const PUBLICATION_MS = 20_000;
 
-/** Whether a settle step waits for anything in this stage of this rotation. */
+/** Whether the plan lists this end-of-stage step, which it does only if the step has something to wait for. */
 export function isPlanned({ observation }: Context, stage: CaStage, step: Step): boolean {
   const hasBundle = bundleInUse(observation) !== undefined;
   if (step === rootCaBundled || step === rootCaProjected || step === rootCaBundleRemoved) return hasBundle;
@@ -40,7 +40,7 @@ export function isPlanned({ observation }: Context, stage: CaStage, step: Step):
   return step !== workloadsListed && step !== oldRootCaWithdrawn;
 }
 
-/** The plan's description of one settle step of a target. */
+/** Describes, for the plan, what an end-of-stage step waits for and for how long. */
 export function settleText(step: Step, settings: Settings): SettleText {
   switch (step) {
     case aggregatorSettled:

@@ -67,7 +67,7 @@ function ownersCas(context: Context, target: TargetDescriptor): string[] {
   const { strays = [] } = context.observation.store;
   const ours = [...readings.map(target.issuing), material?.old.fingerprint, material?.new.fingerprint, ...strays];
   const found = new Set<Fingerprint>(readings.flatMap(target.accepted).filter((each) => !ours.includes(each)));
-  // The operation ahead of this one removes its extra CAs when it ends.
+  // Do not warn if another operation runs first: it removes its extra CAs when it ends.
   if (found.size === 0 || context.observation.isBehind) return [];
   return [
     `Besides the ${target.title}, nodes also trust ${[...found].map(short).join(', ')}. The rotation does not remove that trust.`,

@@ -36,15 +36,18 @@ export interface PlanStage {
   readonly summary: string;
   /** Whether the operation has completed this stage. */
   readonly done: boolean;
-  /** The changes that workers get before any node gets the rest. Absent if workers get all changes in one apply. */
+  /**
+   * The CAs that workers drop in a separate, earlier apply, and the batches of those workers. Absent if workers get all
+   * changes in one apply.
+   */
   readonly toldFirst?: { readonly titles: readonly string[]; readonly machines: readonly (readonly string[])[] };
   /** The batches of nodes, in the order in which they get the config. Empty if the stage applies no config. */
   readonly told: readonly (readonly string[])[];
   /** The control plane that is updated last regardless of the listed order, if there is one. */
   readonly last?: string;
-  /** Control planes that are rebooted, in order, except that the etcd leader of the moment goes last. */
+  /** Control planes that are rebooted, in order, except that whichever leads etcd at that time goes last. */
   readonly reboots: readonly string[];
-  /** Whether each of those reboots is skipped if a probe shows that it is not needed. */
+  /** Whether each of the reboots in `reboots` is skipped if a probe shows that it is not needed. */
   readonly rebootsSkippable: boolean;
   /**
    * The steps around each reboot, in order, if an evacuation hook is set. NODE is a placeholder for the Node's name.
@@ -56,7 +59,7 @@ export interface PlanStage {
   readonly aboutMs?: number;
 }
 
-/** The CA track's part of a plan. Its fields are the JSON of `rotate-ca`. */
+/** The part of a plan that covers the CAs. Its fields are the JSON output of `rotate-ca`. */
 export interface CaPlan {
   readonly targets: readonly { readonly name: CaTarget; readonly title: string }[];
   readonly controlPlanes: readonly string[];
@@ -150,7 +153,7 @@ function planStage(context: Context, name: Exclude<CaStage, 'Done'>, durations: 
 
 /**
  * How much of a stage's settle time overlaps with reboots, and so adds nothing to the estimate. The settle periods of
- * Accepting and Finalizing start before a round of reboots and pass during it.
+ * Accepting and Finalizing start before the control planes reboot, and run meanwhile.
  */
 function overlapMs(context: Context, name: CaStage, { rebootMs }: Durations): number {
   const overlaps = (name === 'Accepting' || name === 'Finalizing') && anyTarget(context, (target) => target.rolled);
@@ -167,7 +170,9 @@ function aroundReboot({ observation }: Context): Pick<PlanStage, 'aroundReboot'>
   return { aroundReboot: [...before, `${evacuationHook} readmit NODE`, 'uncordon'] };
 }
 
-/** The settle steps that no earlier stage has. A repeated step is already satisfied, so its time counts only once. */
+/**
+ * The end-of-stage steps that no earlier stage has. A repeated step is already satisfied, so its time counts only once.
+ */
 function newSettles(context: Context, name: CaStage): readonly Step[] {
   const settlesOf = (stage: CaStage) =>
     context.targets.flatMap((target) => target.settle[stage] ?? []).filter((step) => isPlanned(context, stage, step));
@@ -179,7 +184,10 @@ function newSettles(context: Context, name: CaStage): readonly Step[] {
   return [...new Set(settlesOf(name))].filter((step) => !earlier.has(step));
 }
 
-/** The order that `pass` uses: control planes one at a time, the canary, then the other workers in batches. */
+/**
+ * The order in which nodes get the config, as in `pass`: control planes one at a time, the canary, then the other
+ * workers in batches.
+ */
 function orderOf(context: Context, stage: CaStage): Pick<PlanStage, 'toldFirst' | 'told'> {
   const planes = controlPlanes(context).map((machine) => [machine.name]);
   const concerned = context.targets.filter((target) => target.concerns === 'all');

@@ -216,7 +216,7 @@ function effectOf(decision: Decision): Effect | undefined {
   return decision.kind === 'act' ? decision.effect : undefined;
 }
 
-/** The nodes that an effect disrupts. */
+/** The nodes that an action reconfigures or reboots. */
 function disturbed(effect: Effect | undefined): readonly string[] {
   if (effect?.kind === 'apply-config' || effect?.kind === 'revert-config' || effect?.kind === 'reboot') {
     return [effect.machine];

@@ -15,7 +15,7 @@ import { oldCredentialsRefused, outcome, quiet } from './stages/finalizing.ts';
 import { preflight, prepare, sameTargets } from './stages/pending.ts';
 import { descriptorsOf } from './targets/index.ts';
 
-/** The four certificate authorities. What differs between them is in `targets/`. */
+/** The rotation logic for the four CAs. What differs between them is in `targets/`. */
 export const caTrack: Track = {
   record(context) {
     const { material, adoptedFrom, bundleReplaced } = context.observation.store;
@@ -67,7 +67,7 @@ function change(context: Context, node: KnownMachine): Change | undefined {
     reason: 'ApplyingConfiguration',
     message: (nodes) =>
       `${nodes}: applying the ${stage} config${isPart ? ` for the ${targets.map(({ title }) => title).join(', the ')} only` : ''}`,
-    // The node's etcd and apid have not yet restarted with the CAs that this apply brings.
+    // Clear the recorded etcd and apid restarts of these nodes, because they predate the CAs in this apply.
     mark: (nodes) => ({
       etcdRestarted: etcdRestarted.filter((name) => !nodes.includes(name)),
       ...(apidRestarts && { apidRestarts: apidRestarts.filter(({ machine }) => !nodes.includes(machine)) }),

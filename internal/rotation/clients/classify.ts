@@ -20,7 +20,8 @@ export function timelineOf(operation: TalosOperation): Timeline {
   const talos = status.caRotation.certificates.find(({ name }) => name === MARKED_CA);
   const certificates = metadata.annotations[ISSUED_ANNOTATION]?.split(',') ?? [];
   const signingAt = status.keyRotation?.signingSince;
-  // If the time was not recorded, an earlier estimate is safe: it can turn "old" into "unknown", but never into "new".
+  // Estimate when Issuing began, in case that was not recorded. Too early is safe: a credential may then count as
+  // unknown instead of old, but never as new.
   const estimate = (status.stage === 'Issuing' && rolloutOf(status).stageStartedAt) || metadata.creationTimestamp;
   return {
     targets: targetsOfOperation(operation),
@@ -47,9 +48,10 @@ export function stateOf(use: Use, credentials: Activity['credentials'], timeline
   const { firstSeen = use.firstSeen, issuedAt } = credentials.get(use.credentialId) ?? {};
   if (timeline.issued.has(use.credentialId) || (issuedAt !== undefined && issuedAt >= signingAt)) return 'switched';
   if (target.isNamedByUser) return firstSeen < startedAt ? 'old' : 'unknown';
-  // Without an ID, a later request may have used another credential than an earlier one.
+  // Without a credential ID, judge by the latest request, because the caller may have changed credentials.
   const seenAt = use.credentialId === '' ? use.lastSeen : firstSeen;
-  // Older logs cannot show that a credential came from the hand-off.
+  // Older Talos and Kubernetes versions do not log enough to recognize a credential from the hand-off. Such a
+  // credential counts as old only if it was seen before the rotation started.
   const isUnidentified = use.user === UNKNOWN_ROLE || use.credential === 'unknown';
   return seenAt < (isUnidentified ? startedAt : issuingAt) ? 'old' : 'unknown';
 }

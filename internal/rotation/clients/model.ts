@@ -6,10 +6,13 @@ export interface Caller {
   /** The Kubernetes user, or the Talos roles. */
   readonly user: string;
   readonly credential: CredentialKind;
-  /** `X509SHA256=…` or `JTI=…`; on the Talos API, the mark of a certificate that Ichor issued. Empty if not logged. */
+  /**
+   * The credential's ID in the log: `X509SHA256=…` or `JTI=…`, or on the Talos API the subject organization of a
+   * certificate that Ichor issued. Empty if not logged.
+   */
   readonly credentialId: string;
   readonly agent: string;
-  /** Empty if not logged. */
+  /** The caller's address. Empty if not logged. */
   readonly address: string;
   /** Whether the caller is Ichor, Talos or a Kubernetes component. */
   readonly isOwn: boolean;

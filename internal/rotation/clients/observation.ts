@@ -3,12 +3,12 @@ import type { AccessChanges, AccessList } from '../access/model.ts';
 
 /** What an observation holds about clients and other access. A simulated cluster has none of it. */
 export interface ClientObservation {
-  /** From the last read of the logs, which runs in the background. */
+  /** The API clients found by the last read of the logs, which runs in the background. */
   readonly clients?: ClientsStatus | undefined;
-  /** Read before a rotation after a leak starts. */
+  /** The ways to access the cluster that do not come from the bundle. Read before a leak response starts. */
   readonly access?: AccessList | undefined;
-  /** Read when such a rotation ends. */
+  /** How `access` changed during a leak response. Read when the response ends. */
   readonly accessChanges?: AccessChanges | undefined;
-  /** Nodes that an earlier rotation after a leak did not confirm, and that lack a current secret. */
+  /** Nodes that lack a current secret, and that were not approved to receive secrets in an earlier leak response. */
   readonly unconfirmed?: readonly string[] | undefined;
 }

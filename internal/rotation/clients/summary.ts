@@ -36,7 +36,7 @@ export function summarize(activity: Activity, operation: TalosOperation): Client
   };
 }
 
-/** The part of a summary that is stored. */
+/** Cuts a summary's list of clients to the length that the status stores. */
 export function bounded(summary: ClientsStatus): ClientsStatus {
   return { ...summary, list: summary.list.slice(0, MAX_NAMED_CLIENTS) };
 }

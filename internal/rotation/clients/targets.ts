@@ -7,7 +7,10 @@ interface ClientTarget {
   readonly api: ClientApi;
   /** The kinds of credential that stop working when the secret is replaced. */
   readonly credentials: readonly CredentialKind[];
-  /** It also signs the server certificates, so every client of the API must trust the new one by Issuing. */
+  /**
+   * The secret is a CA that also signs the server certificates, so every client of the API must trust the new one by
+   * Issuing.
+   */
   readonly isServerCa?: true;
   /** The credential's ID is part of the user name, and the secret changes at the start of the rotation. */
   readonly isNamedByUser?: true;
@@ -20,7 +23,7 @@ const TARGETS: readonly ClientTarget[] = [
   { name: 'talos', api: 'talos', credentials: ['certificate'], isServerCa: true },
 ];
 
-/** The CA whose mark a new Talos client certificate carries. */
+/** The CA that Ichor identifies in the subject of each new Talos client certificate. */
 export const MARKED_CA = 'talos';
 
 /** Those of an operation's targets that concern clients. */

@@ -5,7 +5,7 @@ import type { Observation } from '../observation.ts';
 import { isWaived } from './model.ts';
 import { clientTargets } from './targets.ts';
 
-/** A log reading that is older than this is too stale to rely on. */
+/** How long the result of reading the logs can be relied on. */
 const STALE_MS = 300_000;
 
 const NAMES_IN_MESSAGE = 3;
@@ -36,7 +36,7 @@ function obstacle(observation: Input, next: OperationStage, quietMs: number): st
   const active = summary.list.filter(
     (client) =>
       leftAfter(client.lastOldUse) > 0 &&
-      // A token can only be replaced after Issuing.
+      // Wait for token users only before Dropping, because they cannot get a new token before Issuing.
       (next === 'Dropping' || hasCertificate(client)) &&
       !isWaived(client.name, operation.spec.waivedClients),
   );

@@ -43,7 +43,7 @@ function memberOn(machine: MachineObservation): Member | Blocker {
 function listsTheOthers({ where, etcd }: Member, ids: readonly string[], left: number): Blocker | undefined {
   const { memberId } = etcd;
   const strangers = etcd.members.filter((member) => !ids.includes(member.id));
-  // The members of control planes that this gate skips may be listed as voters or as learners.
+  // Ignore members that may belong to the control planes that this gate skips, whether voters or learners.
   const members = strangers.length <= left ? etcd.members.filter((each) => ids.includes(each.id)) : etcd.members;
   const learner = members.find((member) => member.learner);
   if (learner !== undefined)

@@ -21,7 +21,7 @@ describe('etcdIsWhole, the gate for etcd health,', () => {
     expect(whole({ controlPlanes })).toBeUndefined();
   });
 
-  /** Ways in which etcd is unhealthy. A row names a node only if that node's reading alone shows the fault. */
+  /** Ways in which etcd is unhealthy. A row names a node only if that node's own state alone shows the fault. */
   const sick: [string, MachineOptions, string, machine?: string][] = [
     [
       'an etcd that does not run',

@@ -5,7 +5,7 @@ import type { Context } from '../context.ts';
 import { firstAnswer } from '../context.ts';
 import type { Blocker } from '../decision.ts';
 
-/** Once nodes may have the new CAs, the record must exist and hold the CAs that the status names. */
+/** Once nodes may have the new CAs, the rotation record must exist and hold the CAs that the status names. */
 export function recordIsKept(context: Context): Blocker | undefined {
   if (!isAtLeast(context.stage, 'Accepting')) return undefined;
   const { material } = context.observation.store;

@@ -19,7 +19,7 @@ export const OUTCOMES = ['begun', 'abandoned', 'replaced', 'completed'] as const
 /** One change of a secret. It holds fingerprints only: for a CA, that of its certificate. */
 export interface SecretChange {
   readonly target: Target;
-  /** Absent if it is not known. */
+  /** The old value's fingerprint. Absent if it is not known. */
   readonly from?: string | undefined;
   readonly to: string;
   readonly outcome: (typeof OUTCOMES)[number];
@@ -101,7 +101,7 @@ export function changeId({ target, from, to, uid, operation }: SecretChange): st
   return [target, from, to, uid ?? operation].join(' ');
 }
 
-/** The union of several histories. Of two entries with the same outcome, the first one counts. */
+/** Merges several histories. For each change it keeps the entry that got furthest, or the first one on a tie. */
 export function mergeChanges(...histories: readonly History[]): SecretChange[] {
   const merged = new Map<string, SecretChange>();
   for (const change of histories.flat()) {

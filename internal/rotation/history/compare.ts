@@ -2,7 +2,7 @@ import type { Target } from '../../../api/v1alpha1/index.ts';
 import { type History, mergeChanges } from './changes.ts';
 import { type Relation, relation, replacementOf } from './order.ts';
 
-/** The value of a secret on a control plane, where it is not the store's. */
+/** A control plane's value of a secret that differs from the store's value. */
 export interface Difference {
   readonly value: string;
   /** Whether the value has leaked and a rotation has replaced it. */
@@ -18,7 +18,7 @@ export interface Comparison {
   readonly controlPlanes: number;
   /** How many control planes were read and have a value that the store holds. */
   readonly matching: number;
-  /** One for each control plane that has another value. */
+  /** One entry for each control plane whose value the store does not hold. */
   readonly differences: readonly Difference[];
 }
 

@@ -52,9 +52,9 @@ export function rotatedAt(history: History, target: Target, value: string): stri
 }
 
 /**
- * The changes that order the values of one secret. A value can come back into use, as after an interim rotation or with
- * a supplied key. That cancels the change that had replaced it. Dates are used only for this case, because hosts'
- * clocks differ.
+ * The recorded changes that show which of a secret's values is newer. A change is left out if its old value later came
+ * back into use, as after an interim rotation or with a supplied key. Dates are used only to detect that, because
+ * hosts' clocks differ.
  */
 function stepsOf(history: History, target: Target): SecretChange[] {
   const steps = history.filter(

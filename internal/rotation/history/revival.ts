@@ -3,7 +3,7 @@ import type { HeldSecret } from '../leaks.ts';
 import type { History } from './changes.ts';
 import { relation, replacementOf } from './order.ts';
 
-/** A secret that a node starts to issue or write with. */
+/** A change of the secret that a node signs or encrypts with. */
 export interface Switch {
   readonly target: Target;
   readonly from: string | undefined;
@@ -29,8 +29,8 @@ export function switchesOf(before: readonly HeldSecret[], after: readonly HeldSe
 }
 
 /**
- * Whether a switch brings back a replaced secret. `running` are the changes of the operation, which may be rolled back
- * until they are final. `undefined` if the history does not say.
+ * Whether a change on a node brings back a replaced secret. `running` are the changes of the operation, which may be
+ * rolled back until they are final. `undefined` if the history does not say.
  */
 export function isRevival(history: History, running: History, { target, from, to }: Switch): boolean | undefined {
   if (replacementOf(history, target, to) !== undefined) return true;

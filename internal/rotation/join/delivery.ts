@@ -12,9 +12,9 @@ type Observed = { readonly observation: Pick<Observation, 'machines' | 'operatio
 const MOST_BOOTS = 3;
 
 /**
- * The operation's join secrets that reach the nodes by this delivery method. If one node needs a special method, all
- * nodes use it. Otherwise, in a cluster of mixed versions, a worker would wait for a trustd that gets its token much
- * later.
+ * The operation's join secrets that reach the nodes by this delivery method. If one node needs a reboot or a trial for
+ * a secret, all nodes get it that way. Otherwise, in a cluster of mixed versions, a worker would wait for a trustd that
+ * gets its token much later.
  */
 export function delivered({ observation }: Observed, delivery: Delivery): JoinTarget[] {
   const special = specialDeliveries(observation.machines);
@@ -39,8 +39,8 @@ function specialDeliveries(machines: readonly MachineObservation[]): Partial<Rec
 }
 
 /**
- * The join secrets that a node still has to get by this delivery method. Before the record is written, every target
- * that the node has is due.
+ * The join secrets that a node still has to get by this delivery method. Before the rotation record is written, every
+ * target that the node has is due.
  */
 export function dueOn(
   context: Pick<Context, 'observation'>,
@@ -52,8 +52,8 @@ export function dueOn(
 }
 
 /**
- * What a node gets with its next reboot. A worker that boots without a trustd that accepts its token has no Talos API,
- * so the workers wait for the first control plane.
+ * The join secrets that a node gets with its next reboot. A worker that boots without a trustd that accepts its token
+ * has no Talos API, so the workers wait for the first control plane.
  */
 export function bootChange(context: Context, node: KnownMachine): BootChange | undefined {
   const targets = dueOn(context, node, 'reboot');

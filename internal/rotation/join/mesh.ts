@@ -110,7 +110,10 @@ function missingTunnel(
   return undefined;
 }
 
-/** Starts the trial. It precedes every other join change, so that an abort after a failed trial has nothing to finish. */
+/**
+ * Starts the trial of the new cluster identity. It runs before the tokens change, so that an abort after a failed trial
+ * has nothing to finish.
+ */
 export function startTrial(context: Context): Decision | undefined {
   const nodes = due(context).filter(isKnown);
   if (nodes.length === 0) return undefined;
@@ -155,7 +158,8 @@ export function superviseTrial(context: Context): Decision | undefined {
 }
 
 /**
- * Commits without waiting for calls in flight: a commit is safe to repeat, and every trial config has already arrived.
+ * Makes the trial of the new cluster identity permanent. It does not wait for calls in flight, because this apply is
+ * safe to repeat and every trial config has already arrived.
  */
 function commit(context: Context, nodes: readonly MachineObservation[]): Decision | undefined {
   if (nodes.length === 0) return undefined;

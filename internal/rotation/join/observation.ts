@@ -9,7 +9,10 @@ export interface NodeJoin {
   readonly usesKubeSpan: boolean;
   /** The KubeSpan state. Read only if the node uses KubeSpan and the cluster identity is a target. */
   readonly mesh?: MeshReading | undefined;
-  /** Its saved config differs from the running one only by this operation's own trial or staged token. */
+  /**
+   * Why the node's saved config differs from its running one, if this operation's trial or staged token is the only
+   * cause.
+   */
   readonly unsaved?: 'trial' | 'staged' | undefined;
 }
 
@@ -19,7 +22,10 @@ export interface MeshReading {
   readonly peers: readonly { readonly label: string; readonly isUp: boolean; readonly isCurrent: boolean }[];
   /** What its discovery client has just failed with, if anything. Read until the node has the new identity. */
   readonly discoveryError: Reading<string | undefined> | undefined;
-  /** An address of its Node or its etcd member in KubeSpan's IPv6 prefix, which follows from the cluster ID. */
+  /**
+   * The address of the node's Node object or etcd member, if it is in KubeSpan's IPv6 prefix. That prefix is derived
+   * from the cluster ID.
+   */
   readonly meshAddress: string | undefined;
 }
 

@@ -7,13 +7,13 @@ import { JOIN_DESCRIPTORS, type JoinDescriptor } from './targets.ts';
 
 type Observed = Pick<Context, 'observation'>;
 
-/** The join track's readings. */
+/** What was observed about the cluster's join secrets. */
 export function joinOf({ observation }: Observed): JoinObservation {
   if (observation.join === undefined) throw new TypeError('the join track needs an observation of the join secrets');
   return observation.join;
 }
 
-/** The record, if there is one that can be read. */
+/** The rotation record of the join secrets, if it exists and can be read. */
 export function recordOf(context: Observed): JoinRecord | undefined {
   const { record } = joinOf(context);
   return record.known ? record.value : undefined;
@@ -30,7 +30,7 @@ export function nodeJoin({ join }: MachineObservation): NodeJoin | undefined {
   return join?.known ? join.value : undefined;
 }
 
-/** The targets for which a node's config has the record's old value, or its new value, as requested. */
+/** The join secrets for which a node's config has the old or the new value, as `side` selects. */
 export function heldBy(context: Observed, node: MachineObservation, side: 'old' | 'new'): JoinTarget[] {
   const values = recordOf(context)?.[side] ?? {};
   const config = nodeJoin(node)?.config ?? {};
@@ -46,7 +46,10 @@ export function anyOf(targets: readonly JoinTarget[], has: (descriptor: JoinDesc
   return targets.some((target) => has(JOIN_DESCRIPTORS[target]));
 }
 
-/** Records old tokens that work again. Accepting ends only when they are refused. */
+/**
+ * Records in the status that these old tokens work again. That applies only after Accepting, which ended with all of
+ * them refused.
+ */
 export function noteReturned({ observation }: Observed, tokens: readonly JoinTarget[]): StatusPatch {
   const { stage, joinRotation } = observation.operation.status;
   if (tokens.length === 0 || !isAtLeast(stage, 'AwaitingCredentials')) return {};

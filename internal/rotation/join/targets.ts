@@ -17,7 +17,7 @@ export interface JoinDescriptor {
   readonly pairsWithTrustd: boolean;
   /** Whether it has a Secret in kube-system, which Talos creates and never deletes. */
   readonly hasSecret: boolean;
-  /** Set if the rollout's apply cannot change it on this node. */
+  /** How the secret reaches this node if an ordinary apply cannot change it: by a reboot or by a trial. */
   delivery?(node: KnownMachine, join: Pick<NodeJoin, 'usesKubeSpan'>): Delivery | undefined;
 }
 

@@ -97,7 +97,8 @@ function whyLost(context: Context): string | undefined {
   const { new: values } = record.value;
   const [held, wanted] = [Object.keys(values).join(', '), joinTargets(context.observation).join(', ')];
   if (held !== wanted) return `joinrotation.yaml belongs to a rotation of ${held}; rotate those targets to finish it`;
-  // Skip the comparison in Pending: no node has the secrets yet, and a missing joinrotation.yaml is created again.
+  // In Pending, do not compare the secrets with the status: no node has the secrets yet, and a missing
+  // joinrotation.yaml is created again.
   if (status.stage === 'Pending') return undefined;
   return (status.joinRotation?.secrets ?? []).every((each) => values[each.name] === each.new)
     ? undefined
@@ -170,7 +171,8 @@ function staysReplaced(context: Context): Decision | undefined {
   if ((everyMachineKnown(context) ?? everyNodeRead(context)) !== undefined) return undefined;
   const isReverted = context.observation.machines.some((node) => isKnown(node) && change(context, node) !== undefined);
   if (isReverted) return quiescence(context) ?? rebooting(context) ?? pass(context);
-  // A node with an old config recreates the old token's Secret. That shows only once its API server is back.
+  // Check the old tokens again. A node with an old config recreates the old token's Secret, which shows only once that
+  // node's API server is back.
   const { probes, hasOldSecret } = joinOf(context);
   const isDue =
     probes === undefined

@@ -10,8 +10,8 @@ import { anyOf, heldBy, joinOf, joinTargets, noteReturned } from './state.ts';
 import { JOIN_DESCRIPTORS } from './targets.ts';
 
 /**
- * Whether the next decision needs the probes. They are read at the end of Accepting, because an old token would obtain
- * certificates from the new CAs, and again at the end of the operation or of its abort.
+ * Whether it is time to try the old and new tokens on the control planes. That happens at the end of Accepting, because
+ * an old token would obtain certificates from the new CAs, and again at the end of the operation or of its abort.
  */
 export function needsProbes(observation: Observation): boolean {
   const { metadata, status } = observation.operation;
@@ -70,7 +70,7 @@ export function oldTokensRefused(context: Context): Decision | undefined {
   if (hasOldSecret?.value === true) return revoke(context);
   if (lacksNewSecret && sinceLastChange(context) > CREATION_MS)
     return act({ kind: 'create-bootstrap-secret' }, 'ProvingRefusal', 'creating the Secret of the new bootstrap token');
-  // An API server remembers a valid token for ten seconds.
+  // If an old token is still accepted, wait before blocking: an API server caches a valid token for ten seconds.
   const accepted = probes.find(({ outcome }) => outcome === 'accepted');
   const cached = accepted && hold(context, { reason: 'ProvingRefusal', message: `${accepted.what}: still accepted` });
   return cached?.kind === 'wait' ? cached : allRefused(context, probes);

@@ -13,15 +13,15 @@ export class KeyConflictError extends Error {
   override readonly name: string = 'KeyConflictError';
 }
 
-/** The encryption layout of one control plane. */
+/** The encryption config of one control plane. */
 export interface NodeLayout {
   readonly name: string;
   readonly layout: EncryptionLayout;
 }
 
 /**
- * Merges the control planes' layouts, which differ if a manual rotation was left unfinished. The result reads with
- * every key of every node and writes with a key that all of them have, so nodes can take it in any order.
+ * Merges the control planes' encryption configs, which differ if a manual rotation was left unfinished. The result
+ * reads with every key of every node and writes with a key that all of them have, so nodes can take it in any order.
  */
 export function adoptLayouts(found: readonly NodeLayout[]): EncryptionLayout {
   const nodes = withoutRemovedKeys(found);
@@ -96,12 +96,12 @@ export function includesCipher(list: readonly Cipher[], cipher: Cipher): boolean
   return list.map(cipherId).includes(cipherId(cipher));
 }
 
-/** Each cipher once, at its first position. */
+/** Removes duplicate ciphers, keeping the order of first appearance. */
 export function distinct(ciphers: readonly Cipher[]): Cipher[] {
   return [...new Map(ciphers.map((cipher) => [cipherId(cipher), cipher])).values()];
 }
 
-/** Every cipher of a layout, once. */
+/** Every distinct cipher in an encryption config. */
 export function ciphersOf(layout: EncryptionLayout): Cipher[] {
   return distinct(layout.flatMap(({ ciphers }) => ciphers));
 }

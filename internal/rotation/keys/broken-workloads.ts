@@ -12,10 +12,13 @@ import { swapsSigner } from './signer.ts';
 /** The entry of `status.keyRotation.evidence` that names the workloads that the rotation did not wait for. */
 const BROKEN_WORKLOADS_CHECK = 'Workloads that were not ready';
 
-/** The entry that names the other workloads whose pods still ran when the old key stopped working. */
+/**
+ * The name of the status entry that lists the remaining workloads whose pods still ran when the old key stopped
+ * working.
+ */
 const NOT_RESTARTED_CHECK = 'Workloads that were not restarted';
 
-/** The most pods that one effect deletes. */
+/** The most pods that Ichor deletes at once. */
 const MAX_DELETED_PODS = 20;
 
 /** A pod that has been unready for less than this may still be starting. */
@@ -37,14 +40,14 @@ export function unreadyWorkloads({ observation }: KeyContext, holders: readonly 
 }
 
 /**
- * Deletes failed pods after a key swap. A swap invalidates every token at once, and the kubelet keeps an invalid token
- * for up to 48 minutes. A pod that fails on 401 would stall its workload's rollout and exhaust its disruption budget.
- * Ready pods are restarted as usual.
+ * Deletes failed pods after the service-account key was replaced without an overlap. That invalidates every token at
+ * once, and the kubelet keeps an invalid token for up to 48 minutes. A pod that fails on 401 would stall its workload's
+ * rollout and exhaust its disruption budget. Ready pods are restarted as usual.
  */
 export function replaceFailedPods(context: KeyContext, holders: readonly TokenHolder[]): Decision | undefined {
   const policy = context.observation.operation.spec.restartWorkloads;
-  // A workload that is paused or uses OnDelete has no `restart`, `stalled` or `evict`, so its pods stay. A new pod
-  // could run a revision that its owner is holding back.
+  // Find a workload whose failed pods may be deleted. One that is paused or uses OnDelete never matches, because a new
+  // pod could run a template that its owner is holding back.
   const holder = holders.find(
     (each) => each.failed && (each.restart ?? each.stalled ?? each.evict) && isRestartedBy(policy, each),
   );

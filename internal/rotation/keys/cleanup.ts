@@ -16,7 +16,7 @@ export type Cleanup = NonNullable<KeyRotationStatus['cleanup']>;
  */
 const COMPACTION_SETTLE_MS = 3_000;
 
-/** The decision to start a cleanup. `why` explains it. */
+/** Builds the action that starts compacting and defragmenting etcd. `why` gives the cause for the message. */
 export function startCleanup({ observation, shared }: KeyContext, why: string, attempt: number = 1): Decision {
   const { generation } = observation.operation.metadata;
   const cleanup = { startedAt: timestamp(shared), generation, attempt, defragmented: [] };

@@ -22,7 +22,7 @@ import {
 /** A control plane whose config was read. */
 export type KeyNode = KnownMachine & { readonly keys: { readonly known: true; readonly value: NodeKeys } };
 
-/** What every key decision is made from. */
+/** The input from which Ichor chooses a key rotation's next step. */
 export interface KeyContext {
   readonly observation: KeyObservation;
   /** The context of the whole operation. */
@@ -35,7 +35,9 @@ export interface KeyContext {
   readonly nodes: readonly KeyNode[];
 }
 
-/** A decision, or `undefined` if this rule has nothing to do. */
+/**
+ * A rule of a key rotation. It returns what to do next (act, wait or block), or `undefined` if it has nothing to do.
+ */
 export type KeyRule = (context: KeyContext) => Decision | undefined;
 
 /** The key part of an operation's status, also before its first write. */
@@ -43,7 +45,10 @@ export function keyStatusOf({ spec, status }: TalosOperation): KeyRotationStatus
   return status.keyRotation ?? { targets: [...keyTargetsOf(spec.keyRotation)], applied: [], inFlight: [], history: [] };
 }
 
-/** The key track's view of a context. Workers hold neither key, so it has only the control planes. */
+/**
+ * Derives the key rotation's context from the operation's. It lists only control planes, because workers hold neither
+ * the encryption key nor the service-account key.
+ */
 export function keysOf(shared: Context): KeyContext {
   const known = views.get(shared);
   if (known !== undefined) return known;
@@ -72,7 +77,7 @@ function isRead(machine: KeyMachine): machine is KeyNode {
   return isKnown(machine) && machine.keys.known;
 }
 
-/** The decision to perform a key effect, with the effect's description as the message. */
+/** Tells the engine to perform a key rotation action, with the action's description as the message. */
 export function perform(effect: KeyEffect, reason: Reason, after: StatusPatch = {}): Act {
   return act(effect, reason, wordsForKeyEffect(effect), { after });
 }

@@ -1,8 +1,9 @@
-/** `talosctl gen config` writes a secretbox key only for these versions. For older ones it writes no key at all. */
+/** The `talosctl gen config` flag that a secretbox key needs. For older versions, talosctl writes no key at all. */
 export const SECRETBOX_CONTRACT = '--talos-version v1.3 or later';
 
 /**
- * For older versions, talosctl writes the key into a v1alpha1 field, which Talos refuses beside the patch's document.
+ * The `talosctl gen config` flag that the encryption patch needs. For older versions, talosctl writes the key into a
+ * v1alpha1 field, which Talos refuses together with the patch.
  */
 export const PATCH_CONTRACT = '--talos-version v1.14 or later';
 

@@ -1,16 +1,16 @@
 import type { KeyStep } from '../../../api/v1alpha1/index.ts';
 import type { Position } from './route.ts';
 
-/** The effects that only key rotations have. */
+/** The actions that only key rotations have. */
 export type KeyEffect =
-  /** Creates the new keys, or replaces the target during Accepting. */
+  /** Creates and stores the new keys. It runs again if the requested encryption key changes during Accepting. */
   | { readonly kind: 'write-key-record' }
   | { readonly kind: 'write-fixture' }
   | { readonly kind: 'remove-fixture' }
   /** Scans etcd and rehearses the rewrite, before any node changes. */
   | { readonly kind: 'check-storage' }
   | { readonly kind: 'find-unreadable' }
-  /** Without a route to etcd, checks whether the API servers have compacted it. */
+  /** Compacts etcd. If Ichor cannot connect to etcd, it checks whether the API servers have compacted it. */
   | { readonly kind: 'compact-etcd' }
   | { readonly kind: 'defragment-etcd'; readonly machine: string }
   | { readonly kind: 'verify-purge' }
@@ -18,10 +18,10 @@ export type KeyEffect =
   | { readonly kind: 'rewrite-objects'; readonly step: KeyStep }
   | { readonly kind: 'verify-tokens'; readonly step: KeyStep }
   | { readonly kind: 'verify-storage'; readonly step: KeyStep }
-  /** Confirms in etcd that no object needs the keys that this position removes, and keeps a copy of the old ones. */
+  /** Confirms in etcd that no object needs the keys that this step removes, and keeps a copy of the old ones. */
   | { readonly kind: 'release-keys'; readonly position: Position };
 
-/** What a key effect does, in words. */
+/** Describes a key rotation action in words. */
 export function wordsForKeyEffect(effect: KeyEffect): string {
   switch (effect.kind) {
     case 'write-key-record':
@@ -51,7 +51,7 @@ export function wordsForKeyEffect(effect: KeyEffect): string {
   }
 }
 
-/** What moving a node to each position does. */
+/** Describes the config change that each key rotation step makes on a node. */
 export const STEP_WORDS: Readonly<Record<Position, string>> = {
   Before: 'remove the new keys',
   Add: 'add the new keys for reading',

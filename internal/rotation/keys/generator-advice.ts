@@ -4,7 +4,9 @@ import { type Note, notes } from '../notes.ts';
 import { isPreSecretboxKey, PATCH_CONTRACT, SECRETBOX_CONTRACT } from './contract.ts';
 import { writerFor } from './resources.ts';
 
-/** What a rotation does to the encryption config that the owner's generator must reproduce. */
+/**
+ * How a rotation changes the encryption config. The user's tool for generating machine configs must match the result.
+ */
 export interface LayoutChange {
   readonly before: EncryptionLayout;
   readonly final: EncryptionLayout;
@@ -57,7 +59,10 @@ function shapeOf(layout: EncryptionLayout): string {
   return JSON.stringify(layout.map(({ resources, ciphers }) => [resources, ciphers.map(cipherLabel)]));
 }
 
-/** What to change in a generator after a completed rotation. It never advises removing a patch: the result may need it. */
+/**
+ * What the user must change, after a rotation, in the tool that generates their machine configs. It never advises
+ * removing a patch, because the new encryption config may need it.
+ */
 export function generatorSteps({ needsPatch, history, resources = ['secrets'] }: KeyRotationStatus): string[] {
   const { from, to } = history[0] ?? {};
   if (to === undefined) return [];

@@ -2,7 +2,7 @@ import type { EncryptionLayout } from '../../../pkg/machineconfig/index.ts';
 import { fitsLegacyFields } from '../../../pkg/machineconfig/return-fields.ts';
 import type { KeyContext } from './context.ts';
 
-/** The name of the status evidence that lists the retired keys that a rotation discarded. */
+/** The name of the status entry that lists the retired keys that a rotation discarded. */
 export const PRUNED_KEYS_CHECK = 'Pruning of retired keys';
 
 /** Warns that older snapshots may lose their key. */
@@ -13,7 +13,7 @@ export function pruningWarning({ spec: { keepRetiredKeys } }: KeyContext): strin
   );
 }
 
-/** Warns that a config that Talos 1.13 can load now will get a document that only later versions know. */
+/** Warns that the rotation adds machine config documents that Talos 1.13 cannot load, which prevents a downgrade. */
 export function rollbackWarning({ nodes }: KeyContext, final: EncryptionLayout): string | false {
   const isLegacy = nodes.some(
     ({ keys }) => keys.value.serviceAccount?.shape === 'legacy' && fitsLegacyFields(keys.value.layout),

@@ -7,7 +7,7 @@ import { clashes } from './adopt.ts';
 /** The only name that `talosctl gen config` gives a secretbox key. */
 export const TALOS_KEY_NAME = 'key2';
 
-/** The name for a key that has no predecessor to take one from. A key that is not alone in its rule needs a unique one. */
+/** The name for a new key that inherits none from an old key. It is unique if the encryption rule has other keys. */
 export function freshName(key: EncryptionKey, isAlone: boolean): string {
   return key.provider === 'secretbox' && isAlone ? TALOS_KEY_NAME : `key-${shortId(key)}`;
 }

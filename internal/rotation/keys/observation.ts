@@ -51,11 +51,11 @@ export interface KeyMachine extends MachineObservation {
 /** The encryption part of `keyrotation.yaml`. */
 export interface EncryptionPlan {
   readonly route: Route;
-  /** The `routeRequest` that it was planned for. */
+  /** The spec options that this plan was made for, as `routeRequest` encodes them. */
   readonly request: string;
-  /** Digests of the layouts that the nodes had at the start. */
+  /** Digests of the encryption configs that the nodes had at the start. */
   readonly origins: readonly string[];
-  /** Digests of the `Add` layouts of earlier targets. */
+  /** Digests of the `Add` step's encryption configs in earlier plans, from before the requested key changed. */
   readonly superseded: readonly string[];
 }
 

@@ -25,7 +25,9 @@ export const NOT_ROTATED: readonly string[] = [
   'the cluster secret',
 ];
 
-/** The key track's part of a plan. Its fields are the JSON of `rotate-key`. It holds no key. */
+/**
+ * The part of a plan that covers the keys. Its fields are the JSON output of `rotate-key`. It holds no key material.
+ */
 export interface KeyPlan {
   readonly targets: readonly KeyTarget[];
   readonly controlPlanes: readonly string[];
@@ -41,7 +43,7 @@ export interface KeyPlan {
   /** Set if the new service-account key replaces the old one without an overlap. */
   readonly swapsSigner?: true;
   readonly apiServerRestarts: number;
-  /** Without the rewrites and the wait for tokens. */
+  /** The estimated duration, without rewriting stored objects and waiting for tokens to be renewed. */
   readonly aboutMs: number;
   /** How long old tokens delay the rotation if no workload is restarted. */
   readonly tokenWaitMs: number;

@@ -10,7 +10,9 @@ export function positionsOf(record: Pick<KeyRecord, 'encryption'> | undefined): 
   return POSITIONS.slice(0, record?.encryption?.route.length ?? POSITIONS.indexOf('Remove') + 1);
 }
 
-/** Whether a node's config is that of a position. Positions can share a config, as when only a KMS key changes. */
+/**
+ * Whether a node has the key config of this rotation step. Steps can share a config, as when only a KMS key changes.
+ */
 export function isAt(context: KeyContext, { keys }: KeyNode, position: Position): boolean {
   const { record } = context;
   if (record === undefined) return false;
@@ -45,7 +47,10 @@ export function hasRemovedLeakedKeys(context: KeyContext): boolean {
   return context.observation.operation.spec.rotation?.compromised === true && context.nodes.some(hasRemoved);
 }
 
-/** The indexes in `POSITIONS` that a node's config matches. Empty if someone else changed its keys. */
+/**
+ * The rotation steps that a node's key config matches, as indexes in `POSITIONS`. Empty if someone else changed the
+ * node's keys.
+ */
 export function indexesOf(context: KeyContext, node: KeyNode): number[] {
   const found = positionsOf(context.record).flatMap((position, index) =>
     isAt(context, node, position) ? [index] : [],

@@ -21,7 +21,7 @@ import { swapsSigner, talosSupportsKeys } from './signer.ts';
 import { changesEncryption, changesSigner } from './targets.ts';
 import { isOlder, memberOf } from './versions.ts';
 
-/** A placeholder for the new key, used when a route is only checked or displayed. */
+/** A placeholder for the new key, used when the planned encryption configs are only checked or displayed. */
 export const PLACEHOLDER: NewKey['secret'] = Secret.of('encryption-key', Buffer.alloc(32).toString('base64'));
 
 /** Why the rotation cannot start. */
@@ -57,7 +57,8 @@ export function planEncryption(
   const earlier = record?.encryption;
   const before =
     earlier?.route[0] ?? adoptLayouts(nodes.map(({ name, keys }) => ({ name, layout: keys.value.layout })));
-  // A source bundle has a secretbox key, which talosctl would not put into the aescbc field.
+  // Switch from aescbc to secretbox when rotating to a supplied bundle. Its key is a secretbox key, which talosctl
+  // would not put into the aescbc field.
   const leavesAescbc = observation.operation.spec.rotation?.to && isPreSecretboxKey(writerFor(before, 'secrets'));
   const asked: KeyRotationSpec =
     leavesAescbc && spec.kms === undefined ? { ...spec, provider: spec.provider ?? 'secretbox' } : spec;

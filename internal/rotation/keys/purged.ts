@@ -3,14 +3,14 @@ import { cleanUp, startCleanup } from './cleanup.ts';
 import { type KeyContext, perform } from './context.ts';
 import { isRetryDue } from './retry.ts';
 
-/** The name of the purge's result in the evidence. */
+/** The name of the status entry that records the result of purging etcd's history. */
 export const PURGE_CHECK = 'Purge of the etcd history';
 
 /** What a rotation without the purge leaves behind. */
 export const HISTORY_REMAINS =
   'New etcd snapshots still hold the objects as they were stored before, in old revisions and free pages. To remove those, wait 15 minutes and run talosctl etcd defrag on one control plane at a time, or rotate again with --purge-history.';
 
-/** A member that was defragmented before it had finished compacting needs another attempt. */
+/** The most attempts at the purge. One fails if an etcd member is defragmented before it has finished compacting. */
 const ATTEMPTS = 3;
 const WHY = 'purging old revisions from etcd';
 
@@ -33,12 +33,12 @@ export function purged(context: KeyContext): Decision | undefined {
     : blockedBy({ reason: 'PurgeIncomplete', message: remaining });
 }
 
-/** The name of the evidence of the scan that precedes the removal of keys. */
+/** The name of the status entry that records the scan of etcd before keys are removed. */
 export function scanCheck(position: string): string {
   return `Scan of etcd before ${position}`;
 }
 
-/** The name of the evidence that the API servers accept or refuse tokens as a step requires. */
+/** The name of the status entry that records that the API servers accept or refuse tokens as a step requires. */
 export function tokensCheck(step: string): string {
   return `Tokens after ${step}`;
 }

@@ -25,7 +25,7 @@ export function writerFor(layout: EncryptionLayout, resource: string): Cipher {
   return ciphersFor(layout, resource)[0] ?? IDENTITY;
 }
 
-/** The entries of every rule that has a key. */
+/** The resources of every encryption rule that has a provider other than `identity`. */
 export function keyedResources(layout: EncryptionLayout): string[] {
   return layout
     .filter(({ ciphers }) => ciphers.some(({ provider }) => provider !== 'identity'))

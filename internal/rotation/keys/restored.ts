@@ -7,7 +7,7 @@ import { temporaryName } from './key-name.ts';
 import { keyedResources, writerFor } from './resources.ts';
 import { type NewKey, needsPatch } from './route.ts';
 
-/** The encryption that the store describes. */
+/** The cluster's current encryption config and key, according to the store. */
 export interface CurrentEncryption {
   readonly layout: EncryptionLayout;
   /** The key that writes Secrets. With a KMS, the bundle's key stands in for it. */
@@ -15,8 +15,8 @@ export interface CurrentEncryption {
 }
 
 /**
- * Combines a layout with the key that encrypts Secrets, falling back to the bundle's keys in `stored`. `undefined` for
- * a cluster that has no encryption key.
+ * Combines an encryption config with the key that encrypts Secrets, falling back to the bundle's keys in `stored`.
+ * `undefined` for a cluster that has no encryption key.
  */
 export function currentEncryption(
   layout: EncryptionLayout,
@@ -27,8 +27,9 @@ export function currentEncryption(
 }
 
 /**
- * Makes the layout for a restore write with the current key, so that an old one, which may have leaked, only reads. If
- * an old key has the same name, the current one takes the temporary name that a rotation to it would use.
+ * Changes the encryption config for an etcd restore so that the current key encrypts, and an old key, which may have
+ * leaked, only decrypts. If both have the same name, the current key takes the temporary name that a rotation would
+ * give it.
  */
 export function writingWithCurrent(layout: EncryptionLayout, current: CurrentEncryption): EncryptionLayout {
   const { key } = current;
@@ -57,7 +58,8 @@ export function rotationToCurrent({ layout }: CurrentEncryption): KeyRotationSpe
     purgeHistory: true,
   };
   if (isLocalKey(writer)) {
-    // A machine config allows key names that a spec does not. Omit such a name; `planRoute` takes it from the layout.
+    // A machine config allows key names that a spec does not. Omit such a name; `planRoute` takes it from the
+    // encryption config.
     const keyName = KeyRotationSpec.shape.keyName.safeParse(writer.name).data;
     return { ...common, provider: writer.provider, ...(keyName && { keyName }) };
   }
@@ -68,8 +70,8 @@ export function rotationToCurrent({ layout }: CurrentEncryption): KeyRotationSpe
 }
 
 /**
- * Like `rotationToCurrent`, for nodes with the layout `held`. If they have only current keys, just a key name is wrong.
- * There is then nothing to purge, and without a patch the key keeps the name that the nodes write with.
+ * Like `rotationToCurrent`, for nodes with the encryption config `held`. If they have only current keys, just a key
+ * name is wrong. There is then nothing to purge, and without a patch the key keeps the name that the nodes write with.
  */
 export function rotationFrom(held: EncryptionLayout, current: CurrentEncryption, hasPatch: boolean): KeyRotationSpec {
   const known = ciphersOf(current.layout).map(cipherFingerprint);

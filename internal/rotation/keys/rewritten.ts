@@ -9,7 +9,7 @@ import { lacksRoom, membersOf, sizesKnown, usageOf } from './room.ts';
 
 type Rewrite = NonNullable<KeyRotationStatus['rewrite']>;
 
-/** The name under which the evidence lists objects that changed in a rewrite. */
+/** The name of the status entry that lists the objects that Kubernetes admission changed while Ichor rewrote them. */
 export const CHANGED_OBJECTS_CHECK = 'Objects that admission changed';
 
 const FIRST_RETRY_MS = 15_000;

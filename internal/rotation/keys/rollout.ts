@@ -79,7 +79,7 @@ function changeOf(context: KeyContext, node: KeyNode, goal: Position): Change | 
   const previous = POSITIONS.indexOf(goal) - 1;
   const indexes = indexesOf(context, node);
   const isLagging = indexes.length > 0 && Math.max(...indexes) < previous;
-  // A node that is past the goal has removed the key that the previous position writes with.
+  // Skip the step before `goal` if any node is past `goal`: that node has removed the key that this step encrypts with.
   const isAnyAhead = context.nodes.some((other) => Math.min(...indexesOf(context, other)) > previous + 1);
   const position = (isLagging && !isAnyAhead && POSITIONS[previous]) || goal;
   const isSuperseded = indexes.includes(0) && !isAt(context, node, 'Before');
@@ -91,10 +91,12 @@ function changeOf(context: KeyContext, node: KeyNode, goal: Position): Change | 
     restartsKubelet: false,
     changesCas: false,
     isLagging,
-    // An API server that lacks a key in use, or that the new config has broken, only recovers through another config.
+    // Let the gates skip an API server that lacks a key in use, or that the new config has broken. Only another config
+    // can fix it.
     isCutOff: !isServing(node) && (isSuperseded || !indexes.includes(previous)),
     before: () => (position === goal ? release(context, goal) : undefined),
-    // A lagging node writes with an earlier key, so no scan from before its repair counts.
+    // Clear the verification results. For a lagging node, also discard the last scan of etcd, because the node has been
+    // encrypting with an earlier key.
     mark: () => ({
       ...UNVERIFIED,
       ...(isLagging && { scannedAt: undefined }),

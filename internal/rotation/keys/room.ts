@@ -3,9 +3,9 @@ import type { KeyNode } from './context.ts';
 
 /** The size of one etcd member's database. */
 export interface Database {
-  /** The file, which is what the quota limits. Only a defragmentation shrinks it. */
+  /** The size of the database file, which is what the quota limits. Only a defragmentation shrinks it. */
   readonly bytes: number;
-  /** Without the free pages that a compaction leaves for new writes. */
+  /** The size without the free pages that a compaction leaves for new writes. */
   readonly inUseBytes: number;
   readonly quotaBytes: number;
 }
@@ -18,7 +18,7 @@ const LEAST_ROOM = 0.02;
 /** A rotation does not start if more than this fraction of the etcd quota is in use. */
 const MOST_AT_START = 0.8;
 
-/** How much can be written, even if no free page can be reused. */
+/** How many bytes a rewrite may add to an etcd member's database, even if no free page can be reused. */
 function roomIn({ bytes, inUseBytes, quotaBytes }: Database): number {
   return Math.min(MOST_IN_USE * quotaBytes - inUseBytes, LARGEST_FILE * quotaBytes - bytes);
 }
@@ -71,7 +71,7 @@ export interface RewriteLoad {
   /** Whether Ichor can compact etcd itself. */
   readonly hasRoute: boolean;
   readonly compactionSeconds: number;
-  /** A StorageVersionMigration cannot be paused. */
+  /** Whether the rewrite can be paused. A StorageVersionMigration cannot. */
   readonly canPause: boolean;
 }
 

@@ -7,30 +7,33 @@ import { isPreSecretboxKey } from './contract.ts';
 import { freshName, predecessorIn, TALOS_KEY_NAME, temporaryName } from './key-name.ts';
 import { ciphersFor, ruleFor, selectRules, writerFor } from './resources.ts';
 
-/** The config before the rotation, or that of one of its steps. */
+/** How far a node's key config has got: `Before` the rotation, or at one of its steps. */
 export type Position = 'Before' | KeyStep;
 
-/** All positions, in order. */
+/** `Before`, followed by the steps of a key rotation in order. */
 export const POSITIONS: readonly Position[] = ['Before', ...KEY_STEPS];
 
-/** The encryption layout at each of `POSITIONS`. It ends after `Remove` if the new key needs no temporary name. */
+/**
+ * The encryption configs that a rotation passes through, one for each of `POSITIONS`. The list ends after `Remove` if
+ * the new key needs no temporary name.
+ */
 export type Route = readonly EncryptionLayout[];
 
-/** The key material that a route is planned with. */
+/** The key material from which a rotation's encryption configs are planned. */
 export interface NewKey {
   readonly secret: EncryptionKey['secret'];
   /** Extra keys that every API server keeps for reading. */
   readonly readKeys: readonly EncryptionKey[];
-  /** The layout whose key names the rotation ends on. Defaults to that of the nodes. */
+  /** The encryption config from which the final key names are taken. Defaults to the nodes' config. */
   readonly namedAs?: EncryptionLayout;
 }
 
-/** The layout at a position, or the final one if the route ends earlier. */
+/** The encryption config at a step, or the final config if the rotation ends before that step. */
 export function layoutAt(route: Route, position: Position): EncryptionLayout {
   return route[POSITIONS.indexOf(position)] ?? finalLayout(route);
 }
 
-/** The layout that the rotation leaves behind. */
+/** The encryption config at the end of the rotation. */
 export function finalLayout(route: Route): EncryptionLayout {
   return route.at(-1) ?? [];
 }
@@ -40,14 +43,14 @@ export function isRemoval(position: Position | undefined): boolean {
   return position === 'Remove' || position === 'RemoveTemporaryName';
 }
 
-/** The keys of one layout that another lacks. */
+/** The keys of one encryption config that another lacks. */
 export function keysLost(from: EncryptionLayout, to: EncryptionLayout): Cipher[] {
   return ciphersOf(from).filter((cipher) => cipher.provider !== 'identity' && !includesCipher(ciphersOf(to), cipher));
 }
 
 /**
- * Whether a config that talosctl generates from the bundle alone would lack a key or a rule of this layout. `hasAescbc`
- * says that the bundle holds its key in the aescbc field.
+ * Whether a config that talosctl generates from the bundle alone would lack a key or a rule of this encryption config.
+ * `hasAescbc` says that the bundle holds its key in the aescbc field.
  */
 export function needsPatch(layout: EncryptionLayout, hasAescbc: boolean = false): boolean {
   const keys = ciphersOf(layout).filter(({ provider }) => provider !== 'identity');
@@ -57,7 +60,7 @@ export function needsPatch(layout: EncryptionLayout, hasAescbc: boolean = false)
   return !isGenerated || layout.some(({ resources }) => resources.join() !== 'secrets');
 }
 
-/** The parts of a spec that determine the route, as comparable text. */
+/** The parts of a spec that determine the planned encryption configs, as comparable text. */
 export function routeRequest({
   provider,
   kms,
@@ -78,8 +81,8 @@ export function routeRequest({
 }
 
 /**
- * Plans every layout of a rotation. Nodes at two neighbouring positions can always read what the other writes. If an
- * old key has the new key's name, the new key first takes a temporary one (docs/adr/0012-temporary-key-name.md).
+ * Plans the encryption config of every step. Nodes one step apart can always read what the other writes. If an old key
+ * has the new key's name, the new key first takes a temporary one (docs/adr/0012-temporary-key-name.md).
  *
  * @throws {KeyConflictError}
  */
@@ -94,7 +97,8 @@ export function planRoute(before: EncryptionLayout, spec: KeyRotationSpec, key: 
     );
   }
   const rules = selectRules(before, spec.resources ?? []);
-  // The rule for Secrets gets the KMS name without a suffix, because the next rotation reads the provider from it.
+  // Find the rule for Secrets. It gets the KMS provider's name without a suffix, because the next rotation reads the
+  // provider from that rule.
   const home = rules.findIndex(({ resources }) => resources === ruleFor(rules, 'secrets')?.resources);
   const finals = rules.map(({ resources: [resource = ''], ciphers }, index): Cipher => {
     if (index === home) return target;
@@ -138,9 +142,10 @@ function targetOf(layout: EncryptionLayout, spec: KeyRotationSpec, key: NewKey):
   return successorIn(ciphersFor(layout, 'secrets'), spec, key) ?? { ...fresh, name };
 }
 
-/** The new key under the name and provider of a rule's write key, unless the request needs others. */
+/** Gives the new key the name and provider of the key that it replaces. `undefined` if the request rules that out. */
 function successorIn(ciphers: readonly Cipher[], spec: KeyRotationSpec, key: NewKey): Cipher | undefined {
-  // Old keys that stay on the nodes keep their names. In `namedAs`, they already have names of their own.
+  // The new key inherits no name if old keys stay on the nodes, because they keep theirs. With `namedAs`, the read-only
+  // keys already have other names.
   const keepsOthers = Boolean(spec.retainKeys) || (key.readKeys.length > 0 && key.namedAs === undefined);
   const old = keepsOthers || spec.keyName !== undefined ? undefined : predecessorIn(ciphers, spec);
   return old && { ...old, secret: key.secret };
@@ -157,7 +162,7 @@ function kmsOf(current: Cipher, { kms, keyName, keyFrom }: KeyRotationSpec): Cip
   throw new KeyConflictError('the provider kms needs the name and endpoint of a plugin');
 }
 
-/** Kubernetes allows a KMS provider's name only once in the whole config. */
+/** Gives a KMS provider a separate name for this rule, because Kubernetes allows each name only once in the config. */
 function ownKmsName(kms: Extract<Cipher, { provider: 'kms' }>, rule: number): Cipher {
   return { ...kms, name: `${kms.name}-rule${rule}` };
 }

@@ -33,7 +33,7 @@ export function swapsSigner(context: KeyContext): boolean {
   return singleKeyMember(context) !== undefined;
 }
 
-/** The state of the service-account keys at a position. */
+/** Which service-account key signs, and whether the other is accepted, at this step of the rotation. */
 export function signerStage(context: KeyContext, position: Position): SignerStage {
   if (position === 'Before' && context.record?.signerWasAccepted) return 'Accepting';
   return (swapsSigner(context) ? SWAP : OVERLAP)[position];

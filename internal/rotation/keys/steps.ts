@@ -47,7 +47,7 @@ const FINAL_RULES: readonly KeyRule[] = [rewritten, purged];
 export function settleStep(context: KeyContext): Decision | undefined {
   const { step, shared, status, observation } = context;
   const { stage } = observation.operation.status;
-  // The rules that follow the switch to the new keys run in a later stage, not in Issuing.
+  // In Issuing, skip the work that follows the switch to the new keys (`Promote`). It runs in a later stage.
   const rules = step === 'Promote' && stage === 'Issuing' ? [] : AFTER_ROLLOUT[step];
   const decision = firstOf([converged, ...rules], context);
   if (decision !== undefined) return decision;
@@ -83,7 +83,7 @@ export function followNodes(context: KeyContext): Decision | undefined {
   const step = stepOfNodes(context);
   if (step === context.step) return undefined;
   const { shared, observation } = context;
-  // A stage is entered only if the nodes show it for every track.
+  // Take the earliest stage that the nodes have reached for any kind of secret in this operation.
   const reached = shared.tracks.flatMap((track) => track.reached?.(shared) ?? []);
   const stage = OPERATION_STAGES.find((each) => reached.includes(each)) ?? 'Accepting';
   if (step === undefined || (step !== 'Add' && !isAtLeast(stage, 'Issuing') && !isAtLeast(shared.stage, 'Issuing'))) {
@@ -96,7 +96,7 @@ export function followNodes(context: KeyContext): Decision | undefined {
     : { ...moving, effect: { kind: 'enter-stage', stage } };
 }
 
-/** The status for the start of a step. A removal keeps the result of the rewrite that preceded it. */
+/** The status changes at the start of a step. A step that removes keys keeps the result of the preceding rewrite. */
 export function startOf(step: KeyStep): StatusPatch {
   return { ...UNVERIFIED, step, scannedAt: undefined, ...(!isRemoval(step) && { rewrite: undefined }) };
 }
@@ -118,7 +118,8 @@ export function stepOfNodes(context: KeyContext): KeyStep | undefined {
   const furthest = Math.max(...indexes.map((each) => Math.min(...each)));
   const recorded = POSITIONS.indexOf(context.step);
   const stepAt = (index: number): KeyStep | undefined => KEY_STEPS[index - 1];
-  // Every node has the old keys again, as when the only one is restored, so objects may need them.
+  // Go back to `Promote` if every control plane has the old keys again, as when the only control plane was restored.
+  // Stored objects may need those keys.
   const removal = POSITIONS.indexOf('Remove');
   if (recorded > removal && indexes.length > 0 && Math.max(...indexes.flat()) < removal) return 'Promote';
   const isFirstRemoval = stepAt(Math.max(furthest, recorded)) === 'Remove';

@@ -20,7 +20,7 @@ import { enterStage, followNodes, STEP_STAGES, settleStep, stepOfNodes } from '.
 import { storageChecked, withUnreadableNamed } from './storage-checked.ts';
 import { versionsKept } from './versions.ts';
 
-/** The etcd encryption key and the service-account key. Their configs are the steps in `steps.ts`. */
+/** The rotation logic for the etcd encryption key and the service-account key. Its steps are in `steps.ts`. */
 export const keyTrack: Track = {
   ...rolloutTo(({ step }) => step),
   record: (context) => recordState(keysOf(context)),
@@ -40,7 +40,7 @@ export const keyTrack: Track = {
   abort: asStep((keys) => revert(keys) ?? removeFixture(keys, 'Abandoning')),
 };
 
-/** The same rollout with the config from before the operation as its goal. */
+/** Like `keyTrack`, but rolls the nodes back to the keys that they had before the operation. */
 const revertingTrack: Track = { ...keyTrack, ...rolloutTo(() => 'Before'), inspect: () => undefined };
 
 function asStep(rule: KeyRule): Step {

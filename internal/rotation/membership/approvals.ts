@@ -58,7 +58,7 @@ function withdrawn(operation: Pick<TalosOperation, 'spec' | 'status'>): string[]
   return [...(operation.spec.excludeNodes ?? []), ...pendingRetirements(operation).map(({ name }) => name)];
 }
 
-/** The change that removes those nodes from the approvals in the spec, if it lists any of them. */
+/** The spec change that removes excluded and retiring nodes from the approved nodes. `undefined` if it lists none. */
 export function withdrawnFromSpec(
   operation: Pick<TalosOperation, 'spec' | 'status'>,
 ): Pick<OperationSpec, 'rotation'> | undefined {
@@ -68,7 +68,7 @@ export function withdrawnFromSpec(
   return nodes?.length === rotation?.nodes?.length ? undefined : { rotation: { ...rotation, nodes } };
 }
 
-/** Removes those nodes from the approvals in the status. */
+/** Removes excluded and retiring nodes from the status's list of nodes that may receive secrets. */
 export function withdrawApprovals({ observation: { operation } }: Context): Decision | undefined {
   const { approvedNodes = [] } = operation.status.caRotation;
   const names = withdrawn(operation).filter((name) => approvedNodes.some((each) => each.name === name));

@@ -5,34 +5,37 @@ import { isApproved } from './approvals.ts';
 import { leftOutNote } from './exclusions.ts';
 import { concernsWorkers, isExcluded, unlistedWorkers } from './participation.ts';
 
-/** Decides for an observation, without the workers that are set aside. */
+/** Chooses an operation's next step, ignoring the workers that it does not wait for, such as excluded ones. */
 type Decide = (observation: Observation) => Decision;
 
 /**
- * Extends a decision to the excluded workers. For each one that may receive secrets, it works out what the operation
- * would do if that worker were not excluded. Ichor applies a change to such a worker and waits briefly for it, but the
- * worker never delays the operation otherwise. Before a stage ends, the status records the workers that are behind.
+ * Chooses the next step, and updates excluded workers where possible. For each excluded worker that may receive
+ * secrets, it works out what the operation would do if that worker were not excluded. Ichor applies a change to such a
+ * worker and waits briefly for it, but the worker never delays the operation otherwise. Before a stage ends, the status
+ * records the workers that are behind.
  */
 export function withExcludedWorkers(observation: Observation, settings: Settings, decide: Decide): Decision {
   const { operation, machines, strayNodes = [] } = observation;
   const decision = decide(observation);
   const excluded = machines.filter((machine) => isExcluded(operation, machine));
   const recorded = operation.status.caRotation.leftOutNodes ?? [];
-  // Nodes without an address and machines without a Node get no change, but may still hold the secrets.
+  // Also report excluded Nodes without an address and machines without a Node. Ichor cannot update them, but they may
+  // hold the secrets.
   const others = [...strayNodes.filter(({ stray }) => stray === 'no-address'), ...unlistedWorkers(observation)];
   const skipped = others.filter((each) => isExcluded(operation, each));
   if (excluded.length + skipped.length + recorded.length === 0 || !concernsWorkers(operation)) return decision;
 
   const leftOut = skipped.map(({ name }) => name);
   for (const worker of excluded) {
-    // Decide even for an unreachable worker, which may be restarting after Ichor's last change.
+    // Work out the next step as if this worker were not excluded. Do so even if it is unreachable, because it may be
+    // restarting after Ichor's last change.
     const own = isApproved(observation, worker) ? decide(including(observation, worker)) : undefined;
     if (own === undefined) {
       leftOut.push(worker.name);
       continue;
     }
     if (isWorthTaking(own, worker, { observation, settings })) return own;
-    // With nothing left to do for the others, a status update can only be about this worker.
+    // Perform a status update if the other nodes have finished the stage, because it can only be about this worker.
     if (own.kind === 'act' && own.effect.kind === 'update-status' && endsStage(decision)) return own;
     if (!worker.talos.known || !endsStage(own)) leftOut.push(worker.name);
   }
@@ -70,7 +73,8 @@ function isWorthTaking(
   { observation, settings }: { readonly observation: Observation; readonly settings: Settings },
 ): boolean {
   const { reason, caRotation } = observation.operation.status;
-  // After a failed call the other nodes go first, so that a worker that refuses every config cannot stop them.
+  // Act on this worker unless the last call failed. The other nodes then go first, so that a worker that refuses every
+  // config cannot stop them.
   if (decision.kind === 'act') return machinesOf(decision.effect).includes(name) && reason !== 'CallFailed';
   const changedAt = [
     caRotation.applied.find(({ machine }) => machine === name)?.appliedAt,

@@ -21,7 +21,7 @@ export interface NamedNode {
   readonly address?: string | undefined;
 }
 
-/** Every node of an observation that has a name to exclude. */
+/** Every observed Node and machine that a name in `excludeNodes` could refer to. */
 export function excludable(observation: Observation): NamedNode[] {
   const others = [...(observation.strayNodes ?? []), ...unlistedWorkers(observation)];
   return [...others.map(({ name }) => ({ name })), ...observation.machines];
@@ -52,7 +52,10 @@ export function invalidExclusion(
   return undefined;
 }
 
-/** Checks `excludeNodes` at the start. Later an excluded Node may have been deleted, so only an address is an error. */
+/**
+ * Checks the names in `excludeNodes`. After the start, an excluded Node may have been deleted, so the only error is
+ * then an address given in place of a name.
+ */
 export function wrongExclusion({ observation, stage, setAside: aside = [] }: Context): Blocker | undefined {
   const { operation, machinesIncomplete } = observation;
   const nodes = [...aside, ...excludable(observation)];
@@ -105,7 +108,7 @@ function exclusionWarning(operation: Operation, names: readonly string[]): strin
   return `Excluded: ${someNames(names, 20)}. Ichor does not wait for such a node, and ${update}. One that misses the rotation ${loss}. To bring it back: ${recoverySteps([operation], names)}.`;
 }
 
-/** The plan's warnings about the workers that are set aside. */
+/** The plan's warnings about the workers that the operation will not wait for. */
 export function setAsideWarnings(observation: Pick<Observation, 'operation' | 'machines'>): string[] {
   const names = setAside(observation).map(({ name }) => name);
   if (names.length === 0) return [];

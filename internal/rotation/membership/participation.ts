@@ -12,11 +12,11 @@ type Operation = Pick<TalosOperation, 'spec' | 'status'>;
 /** A Node object that has no machine of its own. */
 export interface StrayNode extends Pick<MachineObservation, 'name' | 'role'> {
   readonly stray: 'no-address' | 'left-behind';
-  /** For a Node that was left behind: its address, and the Node that has this address now. */
+  /** The newer Node that has taken over this Node's address, and that address. */
   readonly successor?: { readonly name: string; readonly address: string };
 }
 
-/** A machine or a stray Node. */
+/** A machine, or a Node object that has no machine. */
 export type Node = Pick<MachineObservation, 'name' | 'role'> & Partial<Pick<StrayNode, 'stray'>>;
 
 /**
@@ -62,7 +62,10 @@ export function isDispensable(operation: Operation, node: Node): boolean {
   return participation === 'excluded' || participation === 'unconcerned';
 }
 
-/** The machines without a Node that answer. Each counts as a worker: the etcd gate finds a control plane by its member. */
+/**
+ * The reachable machines that have no Node. All count as workers, because the etcd gate detects a control plane by its
+ * etcd member.
+ */
 export function unlistedWorkers({ unlisted }: Pick<Observation, 'unlisted'>): (UnlistedMachine & Node)[] {
   const found = unlisted?.known ? unlisted.value.filter(({ answers }) => answers) : [];
   return found.map((each) => ({ ...each, role: 'worker' }));
@@ -70,12 +73,12 @@ export function unlistedWorkers({ unlisted }: Pick<Observation, 'unlisted'>): (U
 
 type Listed = Pick<Observation, 'operation' | 'machines'>;
 
-/** The workers that no gate waits for: those that are excluded, and unconcerned ones that are unreachable. */
+/** The workers that no gate waits for: those that are excluded, and unreachable ones that hold none of the targets. */
 export function setAside({ operation, machines }: Listed): MachineObservation[] {
   return machines.filter((each) => (each.talos.known ? isExcluded : isDispensable)(operation, each));
 }
 
-/** The observation without the workers that are set aside. Tracks and gates see only this. */
+/** The observation without the workers that the operation does not wait for. Steps and gates see only this. */
 export function withoutSetAside<T extends Listed>(observation: T): T {
   const aside = setAside(observation);
   if (aside.length === 0) return observation;

@@ -11,7 +11,10 @@ export function retireRequests({ spec, status }: Operation): readonly RetireRequ
   return [...requests, ...others.map((name) => ({ name, memberID: startedAs(name) }))];
 }
 
-/** Whether a request was carried out. That happens once, so a replacement with the same name is safe. */
+/**
+ * Whether a control plane was already retired as requested. Each request runs once, so a replacement with the same name
+ * is not removed.
+ */
 export function isFulfilled({ status }: Operation, { name, memberID }: RetireRequest): boolean {
   const retired = status.caRotation.retiredNodes ?? [];
   return retired.some((each) => each.name === name && (memberID === undefined || each.memberID === memberID));

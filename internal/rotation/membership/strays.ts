@@ -26,7 +26,7 @@ export function successorsOf(claims: readonly AddressClaim[]): Map<string, Addre
   return successors;
 }
 
-/** The stray Nodes that block an operation. */
+/** The Node objects without a machine that block an operation. */
 export function blockingStrays(
   operation: Pick<TalosOperation, 'spec' | 'status'>,
   strays: readonly StrayNode[] = [],
@@ -34,7 +34,7 @@ export function blockingStrays(
   return strays.filter((each) => !isDispensable(operation, each));
 }
 
-/** Why a Node is stray, as a clause that follows the Node's name in a message. */
+/** Why a Node has no machine, as a clause that follows the Node's name in a message. */
 export function strayProblem({ successor }: StrayNode): string {
   return successor === undefined
     ? 'has no address'
@@ -43,7 +43,7 @@ export function strayProblem({ successor }: StrayNode): string {
 
 const NAMED = 5;
 
-/** Names stray Nodes with their causes; `undefined` if there are none. */
+/** Names the Nodes that have no machine, each with the cause; `undefined` if there are none. */
 export function describeStrays(strays: readonly StrayNode[]): string | undefined {
   const unaddressed = strays.filter(({ stray }) => stray === 'no-address').map(({ name }) => name);
   const left = strays.filter(({ stray }) => stray === 'left-behind');

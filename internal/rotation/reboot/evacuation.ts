@@ -48,7 +48,7 @@ function ask(context: Context, machine: string, call: Call): Decision | undefine
   const pauseMs = needsSomebody ? BLOCKED_RECHECK_MS : HOOK_RETRY_MS;
   const leftMs = isHeard ? pauseMs - elapsedSince(context, answer.at) : 0;
   if (leftMs > 0) return needsSomebody ? blockedBy(blocker) : waitOut(blocker, leftMs);
-  // Once this is stored, the node is readmitted later, whatever the hook answers.
+  // Record the call in the status first, so that the node's storage is readmitted later, whatever the hook answers.
   const mark = { ...(call === 'evacuate' && { etcdDraining: machine }), evacuation: asked };
   return act({ kind: call, machine }, blocker.reason, blocker.message, {
     mark,

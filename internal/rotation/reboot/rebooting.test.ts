@@ -325,7 +325,7 @@ describe('a control plane that is back from a reboot that Ichor requested', () =
       'its Node last reported Ready before its reboot',
       { node: { ...OURS, bootId: 'boot-1' } },
       'cp2 is back; Node cp2 last reported Ready before its reboot; expected its kubelet to report boot boot-2',
-      // The Node is read from the API servers, so the wait is not limited to cp2's readings.
+      // Expect no `watch` list: the Node comes from the API servers, so watching only cp2 would not be enough.
       {},
     ],
     [

@@ -81,7 +81,7 @@ function wasAskedAgain({ status }: Context): boolean {
   return status.etcdRebootSince === undefined || status.etcdRestartedAt !== status.etcdRebootSince;
 }
 
-/** Repeats a request that had no effect, behind the same gates as the first. */
+/** Handles a node whose boot ID has not changed: waits, then repeats the reboot request if the same gates pass. */
 function sameBoot(context: Context, machine: KnownMachine): Decision {
   const message = `${machine.name} still reports boot ${context.status.etcdRebootBootID}`;
   if (isOverdue(context) && wasAskedAgain(context)) {
@@ -113,7 +113,7 @@ function sameBoot(context: Context, machine: KnownMachine): Decision {
   return act(rebootEffect(context, machine), 'RebootingEtcd', `${message}; requesting the reboot again`, { mark });
 }
 
-/** Also watches the node that rebooted, because it may go down again. */
+/** Adds the rebooted node to the nodes that a wait watches, because it may go down again. */
 function withRebooted({ name }: KnownMachine, blocker: Blocker): Blocker {
   const { machines } = blocker;
   return machines === undefined || machines.includes(name) ? blocker : { ...blocker, machines: [name, ...machines] };
@@ -135,7 +135,7 @@ function back(context: Context, machine: KnownMachine): Decision {
   }
   const restart = kubeletRestartAfterBoot(context, machine);
   if (restart !== undefined) return restart;
-  // A node that is cut off gets its config only after this step, so waiting for it would never end.
+  // The gates skip nodes that need their next config to become healthy, because they get it only after this step.
   const blocker = firstOf(AFTER_REBOOT, withoutCutOff(context));
   if (blocker !== undefined) {
     const message = `${machine.name} is back; ${blocker.message}`;

@@ -47,7 +47,7 @@ export const NOT_DRAINING: StatusPatch = {
 /**
  * Reboots nodes one at a time: evacuate, cordon, drain, give up leadership, record the reboot in the status, reboot.
  * Control planes need it to load the stage's etcd certificates, because Talos does not restart etcd for them. Any node
- * may need it for a track's boot change, and one reboot serves both.
+ * may need it for a secret that Talos loads only at boot, and one reboot serves both.
  */
 export function roll(context: Context): Decision | undefined {
   return rollOf(context, controlPlanes(context));
@@ -78,7 +78,7 @@ export function rollOf(context: Context, among: readonly MachineObservation[]): 
     waiting.find((machine) => machine.name === context.status.evacuation?.machine) ??
     // Workers reboot while the remaining control planes still accept their old token.
     waiting.find((machine) => machine.role === 'worker') ??
-    // The etcd leader reboots last, so that a round of reboots causes only one election.
+    // The etcd leader reboots last, so that the reboots cause only one election.
     waiting.find((machine) => !isLeader(machine) && !holdsVirtualIp(machine)) ??
     waiting.find((machine) => !isLeader(machine)) ??
     waiting[0];
@@ -118,7 +118,7 @@ export function releaseEffect(machine: MachineObservation | undefined): Effect {
 
 function prepare(context: Context, machine: KnownMachine): Decision | undefined {
   const { name } = machine;
-  // Storage moves before the pods do, even if someone else cordoned the node.
+  // Run the hook that moves storage off the node before draining it, even if someone else cordoned the node.
   const storage = evacuate(context, name);
   if (storage !== undefined) return storage;
   // Without a drain, skip the cordon too. It would keep an in-cluster controller from being scheduled after the reboot.
@@ -131,7 +131,7 @@ function prepare(context: Context, machine: KnownMachine): Decision | undefined 
     });
   if (context.status.etcdDraining !== name || context.status.drainStartedAt === undefined)
     return updateStatus('DrainingControlPlane', `${name}: already cordoned; draining it`, mark);
-  // Pods never leave a node that is not Ready.
+  // Skip the drain of a node that is down until it reboots, because pods never leave a node that is not Ready.
   const isStranded = node?.ready !== true && bootChangeFor(context, machine)?.isDown === true;
   return (isStranded ? undefined : drain(context, name)) ?? forfeit(context, machine);
 }
@@ -147,11 +147,12 @@ function drain(context: Context, name: string): Decision | undefined {
   const pods = reading.value.length === 1 ? '1 pod' : `${reading.value.length} pods`;
   const message = `${name}: ${pods} to evict, including ${pod}${heldBy === undefined ? '' : `, held by ${heldBy}`}${isLate ? '; expected it to be empty by now' : ''}`;
   const blocker: Blocker = { reason: 'DrainingControlPlane', message };
-  // A disruption budget that refuses an eviction now may allow it later.
+  // Retry the evictions at intervals, because a disruption budget that refuses one now may allow it later.
   if (elapsedSince(context, context.status.drainTriedAt) < (isLate ? BLOCKED_RECHECK_MS : DRAIN_RETRY_MS)) {
     return isLate ? blockedBy(blocker) : waitFor(blocker);
   }
-  // The cutoff is one second after the newest pod was created, because creation times have only whole seconds.
+  // Limit the drain to the pods that exist at its first attempt. The cutoff is one second after the newest was created,
+  // because creation times have only whole seconds.
   const newest = Math.max(...reading.value.map(({ createdAt = 0 }) => createdAt));
   const { drainCutoff = new Date(newest + 1_000).toISOString() } = context.status;
   const mark = { drainTriedAt: timestamp(context), drainCutoff };
@@ -169,7 +170,7 @@ function forfeit(context: Context, machine: KnownMachine): Decision | undefined 
   });
 }
 
-/** The effect that reboots a node, with the change that it needs a reboot for. */
+/** The action that reboots a node, with the change that it needs a reboot for. */
 export function rebootEffect(context: Context, machine: KnownMachine): Effect {
   const staged = bootChangeFor(context, machine)?.part;
   return { kind: 'reboot', machine: machine.name, ...(staged && { staged }) };

@@ -76,7 +76,7 @@ export const ADVISERS: Readonly<Partial<Record<Reason, Adviser>>> = {
   PausedByUser: () => [run('Resume the operation.', ['operation', 'resume'], { field: 'spec.paused', value: false })],
   WaitingApproval: forApproval,
 
-  // A cause to fix, or an option that skips it.
+  // Reasons for which the user can either fix the cause or set an option to continue anyway.
   AwaitingClients: fixOr(
     'Give the clients new credentials; ichor cluster clients shows who has switched. To continue without one, run ichor operation resume --waive-client NAME.',
     'Stop waiting for clients. Those with old credentials will lose access.',
@@ -131,7 +131,7 @@ export const ADVISERS: Readonly<Partial<Record<Reason, Adviser>>> = {
     NO_RESTARTS,
   ),
 
-  // Nothing to do.
+  // Reasons that need nothing from the user.
   Abandoning: progress,
   ApplyingConfiguration: progress,
   AwaitingTokens: progress,

@@ -33,7 +33,7 @@ function observe(nodes, { record = {}, status = {}, client = [OLD.kubernetes] } 
   return { ...observation, repair, operation: { ...operation, status: { ...operation.status, repair: { restored } } } };
 }
 
-/** The decision after the repair has brought its record up to date. */
+/** Runs `decide` for a repair whose stored state is already up to date with the nodes. */
 function decide(nodes, given = {}) {
   const observation = observe(nodes, given);
   return decideAny({

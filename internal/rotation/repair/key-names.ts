@@ -11,29 +11,29 @@ import { ruleFor } from '../keys/resources.ts';
 /** A control plane that writes Secrets with the current key. */
 export interface NamingPlane {
   readonly name: string;
-  /** That key under each name that the node has for it. The first one writes. */
+  /** The current key under each name that the node has for it. The first entry encrypts. */
   readonly keys: readonly EncryptionKey[];
   readonly isReady: boolean;
-  /** Before Talos 1.14, a key's name is fixed. */
+  /** Whether the node's config can give the key another name. Before Talos 1.14, it cannot. */
   readonly canRename: boolean;
-  /** It also has a key that the store does not know, and that a key rotation would replace. */
+  /** Whether the node also has a key that the store does not know, and that a key rotation would replace. */
   readonly hasOwnKeys: boolean;
 }
 
 /** What is known about the names of the current key. */
 export interface Naming {
   readonly planes: readonly NamingPlane[];
-  /** The names in the encryption patch. A bundle alone has none. */
+  /** The current key under each name in the store's encryption patch. Empty if there is no patch. */
   readonly stored: readonly EncryptionKey[];
-  /** The names in etcd, the commonest first. Read only if no API server can read the Secrets. */
+  /** The key names that objects in etcd use, the commonest first. Read only if no API server can read the Secrets. */
   readonly inEtcd: readonly EncryptionKey[];
 }
 
 /** The names that a repair gives the current key. */
 export interface KeyNames {
-  /** What every control plane needs, the write key first. */
+  /** The key under every name that each control plane needs. The first entry encrypts. */
   readonly all: readonly EncryptionKey[];
-  /** The control planes that lack one of those, or write with another. */
+  /** The control planes that lack a name in `all`, or do not encrypt with its first entry. */
   readonly lacking: readonly string[];
   /** The control planes with a key name that can be removed only after the objects are rewritten. */
   readonly withOtherNames: readonly string[];
@@ -49,7 +49,8 @@ export function keyNamesOf({ planes, stored, inEtcd }: Naming): KeyNames | undef
   const wanted = stored[0] ?? commonestWriter(ready) ?? inEtcd[0] ?? commonestWriter(planes);
   if (wanted === undefined || planes.length === 0) return undefined;
   const writers = distinct(planes.flatMap(({ keys }) => keys.slice(0, 1))).filter(isLocalKey);
-  // Control planes that work and agree keep their write key: none of them could read the new name yet.
+  // Keep encrypting under the present name if all control planes use it and any is ready. None of them could read the
+  // new name yet.
   const writer = (ready.length > 0 && writers.length === 1 && writers[0]) || wanted;
   const all = distinct([writer, wanted, ...stored, ...planes.flatMap(({ keys }) => keys), ...inEtcd]).filter(
     isLocalKey,
@@ -96,8 +97,8 @@ function labelsOf(keys: readonly EncryptionKey[]): string {
 }
 
 /**
- * A layout with the current key under all of these names, in the rule for Secrets and in every rule with the same write
- * key.
+ * An encryption config with the current key under all of these names, in the rule for Secrets and in every rule with
+ * the same write key.
  */
 export function withKeyNames(layout: EncryptionLayout, names: readonly EncryptionKey[]): EncryptionLayout {
   const home = ruleFor(layout, 'secrets');

@@ -7,8 +7,8 @@ import { repairOf, type Seen } from './model.ts';
 export const AUTHENTICATION = 'kube-system/extension-apiserver-authentication';
 
 /**
- * The CAs in that ConfigMap that are revoked, or that no control plane accepts. API servers never remove one, so a
- * restored snapshot keeps the CAs of its time, whether or not the store has a record of them.
+ * The CAs in extension-apiserver-authentication that are revoked, or that no control plane accepts. API servers never
+ * remove one, so a restored snapshot keeps the CAs of its time, whether or not the store has a record of them.
  */
 export function oldPublishedCas(seen: Seen): { readonly target: CaTarget; readonly fingerprint: string }[] {
   const { machines, kubernetes } = seen.observation;
@@ -28,7 +28,7 @@ export function oldPublishedCas(seen: Seen): { readonly target: CaTarget; readon
 
 /** Fingerprints of encryption keys and KMS providers. In a config's list, the one that writes is first. */
 export interface KeyLists {
-  /** By control plane. */
+  /** The key fingerprints in each control plane's config, by node name. */
   readonly nodes: ReadonlyMap<string, readonly string[]>;
   readonly current: readonly string[];
   readonly retired: readonly string[];

@@ -2,7 +2,7 @@ import type { CaTarget, JoinTarget, KeyTarget, Target } from '../../../api/v1alp
 import type { Observation, Reading } from '../observation.ts';
 import type { KeyNames } from './key-names.ts';
 
-/** The owner of the cordons that `config apply` set before a repair was an operation. */
+/** The owner name on cordons from earlier releases, in which `config apply` repaired nodes without an operation. */
 export const LEGACY_OWNER = 'config-apply';
 
 /**
@@ -12,9 +12,12 @@ export const LEGACY_OWNER = 'config-apply';
 export interface RepairRecord {
   /** The CAs of rotations that earlier releases aborted, by fingerprint. The history now records those. */
   readonly abandoned: readonly string[];
-  /** Boots whose etcd may have loaded a revoked CA. etcd reads its trusted CAs only when it starts. */
+  /** The boot IDs of nodes whose etcd may have loaded a revoked CA. etcd reads its trusted CAs only when it starts. */
   readonly rebootRequired: readonly string[];
-  /** Boots that used a revoked etcd CA. If etcd started with it, the node stays down with the right config. */
+  /**
+   * The boot IDs of nodes that used a revoked etcd CA. If etcd started with that CA, it stays down until a reboot, even
+   * with the right config.
+   */
   readonly rebootIfDown: readonly string[];
   /** IDs of replaced bootstrap tokens whose Secrets are still to be deleted. */
   readonly staleTokenIds: readonly string[];
@@ -39,12 +42,12 @@ export interface SecretDrift extends Drift {
   readonly target: KeyTarget | JoinTarget;
   /** The fingerprint of the node's value, or of each of its encryption keys. */
   readonly found: readonly string[];
-  /** For a bootstrap token, the ID of the node's. Talos has created a Secret for it. */
+  /** The ID of the node's bootstrap token, if that is what drifted. Talos has created a Secret for that token. */
   readonly bootstrapTokenId: string | undefined;
   readonly hasKubeSpan: boolean;
 }
 
-/** What the repair track adds to an observation. */
+/** The extra state that Ichor observes for a repair. */
 export interface RepairObservation {
   readonly record: RepairRecord;
   /** CAs that no node should trust, by fingerprint. */
@@ -68,7 +71,10 @@ export interface RepairObservation {
   readonly oldTokenIds?: Reading<readonly string[]> | undefined;
   /** Control planes with a retired key or key name that objects may need. A key rotation removes it, not the repair. */
   readonly withOldKeys?: readonly string[];
-  /** Absent while a control plane has a retired key that objects may need. */
+  /**
+   * The names that the repair gives the current encryption key. Absent while a control plane has a retired key that
+   * objects may need.
+   */
   readonly keyNames?: KeyNames | undefined;
 }
 
@@ -77,7 +83,7 @@ export interface Seen {
   readonly observation: Observation;
 }
 
-/** The repair track's readings. */
+/** The repair's part of an observation. Throws if the operation is not a repair. */
 export function repairOf({ observation }: Seen): RepairObservation {
   if (observation.repair === undefined) throw new Error('the observation is not that of a repair');
   return observation.repair;

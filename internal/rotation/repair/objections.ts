@@ -69,7 +69,7 @@ function holdsRevokedQuorum(context: Context, machine: KnownMachine): boolean {
   const onCurrent = context.observation.machines
     .filter(isKnown)
     .filter(({ talos }) => talos.value.pki.etcdTrusted[0] === repairOf(context).current.etcd);
-  // Without a list of Nodes, two endpoints may be the same machine.
+  // Count distinct boot IDs, because without a list of Nodes two endpoints may be the same machine.
   return new Set(onCurrent.map(({ talos }) => talos.value.bootId)).size * 2 <= etcd.value.members.length;
 }
 

@@ -58,7 +58,8 @@ export function change(context: Context, node: KnownMachine): Change | undefined
   const isDown = isCutOffByDrift(context, node);
   const isPartial = !isDown && usesRevoked(context, node, RESTARTS_NOTHING);
   const cas = isPartial ? RESTARTS_NOTHING : [...new Set(revokedOn(context, node).map(({ target }) => target))];
-  // A worker needs the current Talos token to get a certificate. The bootstrap token restarts the kubelet.
+  // A partial repair includes the Talos token, which a worker needs to get a certificate. It leaves out the bootstrap
+  // token, which restarts the kubelet.
   const join = staleOn(context, node, JOIN_TARGETS).filter(
     (target) => !isPartial || !JOIN_DESCRIPTORS[target].restartsKubernetes,
   );
@@ -91,7 +92,8 @@ export function change(context: Context, node: KnownMachine): Change | undefined
     // apply happened.
     changesCas: false,
     isLagging: false,
-    // An API server that cannot decrypt the stored Secrets never becomes ready, and nor does a node outside the mesh.
+    // Let the gates skip a node that cannot become ready without this repair, such as one that cannot decrypt the
+    // stored Secrets or is outside the KubeSpan mesh.
     isCutOff: isDown || (changesEncryption(keys) && !servesEtcdAndApi(node)) || isOutsideMesh(context, node, join),
     mark: () => ({ restored: [...others, entry] }),
   };

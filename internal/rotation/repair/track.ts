@@ -142,7 +142,7 @@ function rebootDown(context: Context): Decision | undefined {
 function bootChange(context: Context, node: KnownMachine): BootChange | undefined {
   if (node.role === 'worker' || context.observation.operation.spec.repair?.skipReboots) return undefined;
   const due = needingReboot(context);
-  // A node whose config still has the CA would load it again.
+  // Do not reboot a node whose config still has the revoked etcd CA, because it would load that CA again.
   if (!due.includes(node) || node.talos.value.standing.etcd.stage === 'Foreign') return undefined;
   const down = due.filter((each) => !servesEtcdAndApi(each));
   const isMinority = down.length === 1 || down.length * 2 < controlPlanes(context).length;

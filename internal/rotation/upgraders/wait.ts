@@ -10,8 +10,8 @@ import type { UpgraderReading } from './model.ts';
 const UPGRADE_LIMIT_MS = 3_600_000;
 
 /**
- * The start of the command that suspends or resumes tuppr. It sets this field manager because Flux keeps its fields,
- * but removes those of kubectl's default managers.
+ * The start of the command that suspends or resumes the tuppr upgrade controller. Flux keeps fields that this field
+ * manager sets, but removes those of kubectl's default managers.
  */
 const ANNOTATE =
   'kubectl annotate talosupgrades,kubernetesupgrades --all --field-manager=flux-client-side-apply tuppr.home-operations.com/suspend';

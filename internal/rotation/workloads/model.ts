@@ -8,9 +8,9 @@ export interface StaleWorkload {
   readonly pods: number;
   /** Whether a rollout can restart it (Deployment, StatefulSet, DaemonSet). */
   readonly restartable: boolean;
-  /** Set for services that other pods or kubelets depend on. */
+  /** The workload's role, if other pods or kubelets depend on it. */
   readonly system?: 'network' | 'dns' | 'csr-approver';
-  /** Set while its pods are being replaced. */
+  /** The workload's unfinished rollout, while its pods are being replaced. */
   readonly restart?: RolloutReading;
   /** Why it cannot be restarted now, in one clause. */
   readonly heldBy?: string;

@@ -4,7 +4,7 @@ import { type Note, notes } from '../notes.ts';
 import { isRestartedBy, type StaleWorkload } from './model.ts';
 import { heldText } from './restart.ts';
 
-/** What a rotation does that the workload options can affect. */
+/** The facts about a rotation that determine whether its options for workloads have any effect. */
 export interface WorkloadEffects {
   readonly changesRootCa: boolean;
   readonly changesSigner: boolean;

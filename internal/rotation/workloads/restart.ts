@@ -6,7 +6,7 @@ import { isRestartedBy, type StaleWorkload, sharesBudget } from './model.ts';
 
 /** A change that running pods don't pick up by themselves. */
 export interface RestartRound {
-  /** In restart order. */
+  /** The workloads whose pods started before the change, in restart order. */
   readonly stale: readonly StaleWorkload[];
   /** Since when new pods get the change. */
   readonly changedAt: string | undefined;
@@ -15,7 +15,7 @@ export interface RestartRound {
   readonly symptom: string;
 }
 
-/** The next step of a round, or the workloads that Ichor cannot restart once no step is left. */
+/** The next step in restarting workloads or, once no step is left, the workloads that Ichor cannot restart. */
 export interface RestartProgress {
   readonly decision?: Decision;
   readonly held: readonly StaleWorkload[];
@@ -54,12 +54,15 @@ function stepOf({ reason, symptom }: RestartRound, { owner, pods, evict, replace
   if (replacements) return { kind: 'act', effect, reason, message: `${owner}: marking its new pods as restarted` };
   const why = evict?.why ?? 'its rollout was undone or has stalled';
   const action = evict ? `${why}, so Ichor evicts ${evict.name}` : 'restarting it';
-  // This round may continue a restart that another change began.
+  // Omit a count of zero stale pods, which occurs when Ichor continues a restart that another change began.
   const found = pods > 0 ? `${counted(pods, 'pod')} ${symptom}; ` : '';
   return { kind: 'act', effect, reason, message: `${owner}: ${found}${action}` };
 }
 
-/** A rollout that Ichor did not request may be stuck, for example on a node that is off, so its state is shown. */
+/**
+ * Names a workload that is rolling out. If Ichor did not request the rollout, adds its state, because it may be stuck,
+ * for example on a node that is off.
+ */
 function rollingText({ owner, restart }: StaleWorkload): string {
   return restart === undefined || restart.since !== undefined
     ? owner

@@ -5,15 +5,15 @@ import { unproved } from '../../proof.ts';
 import { isBehind } from '../behind.ts';
 
 /**
- * Starts the targets' settle steps early, so that their waits overlap with the rest of the stage. Only actions are
- * taken here, and only in a healthy cluster. The same steps run again, with their waits, before the stage ends.
+ * Starts some end-of-stage steps early, so that their waits overlap with the rest of the stage. It acts only in a
+ * healthy cluster, and never waits. The same steps run again, with their waits, before the stage ends.
  */
 export function alongside(context: Context): Decision | undefined {
   for (const target of context.targets.filter((each) => !issuesWithStray(context, each))) {
     for (const step of target.alongside?.[context.stage] ?? []) {
       const decision = step(context);
       if (decision === undefined) continue;
-      // A target's later steps depend on its earlier ones.
+      // If this step has to wait, skip the target's later steps, which depend on it.
       if (decision.kind !== 'act') break;
       return firstOf(BEFORE_CHANGE, context) === undefined ? decision : undefined;
     }

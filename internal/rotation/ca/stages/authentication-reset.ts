@@ -56,7 +56,8 @@ function whatIsWrong(context: Context, reading: AuthenticationReading): string |
     const expected = context.material[target.name]?.new.fingerprint;
     if (target.published === undefined || expected === undefined) continue;
     const found = reading[target.published];
-    // Additional CAs that the user's config accepts belong in the ConfigMap. A reset would never remove them.
+    // Allow every CA that a control plane accepts, including the user's own. Recreating the ConfigMap would not remove
+    // those.
     const allowed = new Set(
       controlPlanes(context)
         .filter(isKnown)

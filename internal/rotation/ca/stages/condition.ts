@@ -8,7 +8,7 @@ export function conditionOf(context: Context, type: OperationCondition['type']):
   return context.observation.operation.status.conditions.find((condition) => condition.type === type);
 }
 
-/** The decision to set a condition. */
+/** Builds the action that sets a condition in the operation's status. */
 export function setCondition(type: OperationCondition['type'], isTrue: boolean, about: Blocker): Decision {
   const { reason, message } = about;
   const condition = { type, status: isTrue ? 'True' : 'False', reason, message } as const;

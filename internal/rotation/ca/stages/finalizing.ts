@@ -16,8 +16,8 @@ export function oldCredentialsRefused(context: Context): Decision | undefined {
 }
 
 /**
- * Waits for a process that lost the lock in this stage. It may still be rewriting kube-root-ca.crt, and its writes must
- * end before the operation does.
+ * After taking over from another Ichor process in this stage, waits until that process can no longer be writing
+ * kube-root-ca.crt. Its writes must end before the operation does.
  */
 export function quiet({ observation: { now, watchedSince }, settings, status }: Context): Decision | undefined {
   const hasTakenOver = watchedSince > Date.parse(status.stageStartedAt ?? '');

@@ -6,7 +6,10 @@ import { gatesOfStart } from '../../gates/index.ts';
 import { hold } from '../../hold.ts';
 import { adoption } from '../../quiescence.ts';
 
-/** Why the CAs cannot be rotated. Once the record exists, the targets are fixed and nodes may have changed. */
+/**
+ * Why the CA rotation cannot start. The check is skipped once the rotation record exists, because the targets are then
+ * fixed and nodes may have changed.
+ */
 export function preflight(context: Context): Blocker | undefined {
   return context.observation.store.material === undefined ? firstOf(gatesOfStart(context), context) : undefined;
 }
@@ -26,7 +29,7 @@ export function prepare(context: Context): Decision | undefined {
   return blocker === undefined ? adoption(context, adoptedFrom) : hold(context, blocker);
 }
 
-/** Why the record of an earlier rotation cannot be adopted. */
+/** Refuses to resume from an earlier operation's rotation record if it holds other CAs than the spec requests. */
 export function sameTargets({ observation, targets }: Context): Blocker | undefined {
   const { spec } = observation.operation;
   const held = targets.map(({ name }) => name).join(', ');

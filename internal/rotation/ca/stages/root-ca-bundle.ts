@@ -44,7 +44,7 @@ function withdrawnAt({ spec, status }: TalosOperation): string | undefined {
   return spec.rotation?.compromised && (state === 'Removing' || state === 'Removed') ? changedAt : undefined;
 }
 
-/** The time from which new pods get their final CAs, in namespaces without the root CA bundle. */
+/** The time from which new pods get only the new Kubernetes CA, in namespaces without the root CA bundle. */
 export function rootCaFinalAt(operation: TalosOperation): string | undefined {
   const published = operation.status.conditions.find(
     (each) => each.type === 'RootCaPublished' && each.status === 'True',
@@ -77,8 +77,8 @@ export function rootCaBundled(context: Context): Decision | undefined {
 }
 
 /**
- * Like `rootCaBundled`, but runs before the stage's other work. A steady flow of new namespaces must not starve that
- * work.
+ * Runs `rootCaBundled` before the stage's other work. Writes to new namespaces are rate-limited, so that they cannot
+ * starve that work.
  */
 export function rootCaBundledEarly(context: Context): Decision | undefined {
   const bundle = bundleInUse(context.observation);

@@ -25,7 +25,8 @@ export function rootCaPublished(context: Context): Decision | undefined {
     : `kube-root-ca.crt is not ${expected} in ${stale.length} of ${total} namespaces: ${someNames(stale)}`;
   // The condition records the time of publication. Pods that started before it have read the old CA.
   const wasPublished = conditionOf(context, 'RootCaPublished')?.status === 'True';
-  // A newly created namespace does not reset the condition, or workloads would be restarted repeatedly.
+  // Set the condition once every namespace has the new CA, and clear it only if kube-system loses that CA. Clearing it
+  // for each new namespace would restart workloads repeatedly.
   if (published ? !wasPublished : wasPublished && stale.includes(OLDEST_NAMESPACE))
     return setCondition('RootCaPublished', published, { reason: 'PublishingRootCA', message });
   if (published) return undefined;

@@ -7,8 +7,8 @@ import { someNames } from '../../names.ts';
 const NAMED_PODS = 3;
 
 /**
- * Waits until Talos has renewed the Secrets of `talos.dev` ServiceAccounts. It can miss one (siderolabs/talos#11569),
- * whose programs would lose access in Dropping.
+ * Waits until Talos has renewed the Secrets of `talos.dev` ServiceAccounts. Talos can miss a Secret
+ * (siderolabs/talos#11569), and the programs that use it would lose access in Dropping.
  */
 export function talosAccessRenewed(context: Context): Decision | undefined {
   const reading = context.observation.kubernetes.talosAccess;

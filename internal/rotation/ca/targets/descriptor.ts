@@ -4,7 +4,7 @@ import type { Step } from '../../context.ts';
 import type { Note } from '../../notes.ts';
 import type { Needs, PkiReading, TargetMaterial } from '../../observation.ts';
 
-/** A reading that is made only when a target asks for it. */
+/** The name of something that Ichor reads from the cluster only when a target needs it. */
 export type ReadingName = keyof Pick<
   Needs,
   'etcdServed' | 'authentication' | 'rootCa' | 'rootCaBundle' | 'stalePods' | 'talosAccess' | 'controllerManager'
@@ -55,7 +55,9 @@ export interface TargetDescriptor {
   readonly prove: (input: ProofInput) => string | undefined;
   /** The steps that must also complete in each stage, once every node is verified. */
   readonly settle: Readonly<Partial<Record<CaStage, readonly Step[]>>>;
-  /** Settle steps that may start before every node is verified, to overlap with the rollout and the reboots. */
+  /**
+   * The steps of `settle` that may start before every node is verified, to overlap with the rollout and the reboots.
+   */
   readonly alongside?: Readonly<Partial<Record<CaStage, readonly Step[]>>>;
 }
 

@@ -14,7 +14,8 @@ export const talos: TargetDescriptor = {
   rolled: false,
   workersDropFirst: false,
   prove: (input) =>
-    // A worker that joined with the final config accepts the old CA for as long as trustd does.
+    // Skip apid's accepted CAs on a worker that joined with the final config: it accepts the old CA for as long as
+    // trustd does.
     (input.role === 'worker' && input.isAhead ? undefined : proveAccepted('apid', input.pki.talosAccepted, input)) ??
     (input.role === 'controlplane' ? proveIssuing('the Talos API', input.pki.talosIssuing, input) : undefined) ??
     proveIssuing("apid's certificate", input.pki.apidIssuer, input) ??
