@@ -1,6 +1,6 @@
 import { importsOf, type Source } from './sources.ts';
 
-/** The use cases and every layer below them. */
+/** The folders of the use-case layer (`internal/operations`) and of every layer below it. */
 const USE_CASES = [
   'internal/operations',
   'internal/engine',
@@ -96,7 +96,7 @@ export function layerViolations(sources: readonly Source[]): string[] {
       violations.push(`${source.path}: belongs to no layer; add its folder to LAYERS in test/architecture/layers.ts`);
       continue;
     }
-    // Tests may use anything that their layer and the test folder offer.
+    // A test file may import test helpers and test-only packages, besides what its layer allows.
     const isTest = source.path.endsWith('.test.ts');
     const allowed = [
       ...(LAYERS[layer] ?? []),

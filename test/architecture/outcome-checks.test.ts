@@ -4,13 +4,14 @@ import { importsOf, readSources, withoutComments } from './sources.ts';
 const FOLDER = 'test/simulation/harness/outcomes/';
 
 /**
- * The harness files that a check may import: what Ichor sent, and the store. All others know the scenario or its
- * faults.
+ * The harness files that a simulation's outcome check may import. They show only what Ichor sent and stored, whereas
+ * the other files would reveal the scenario or its injected faults.
  */
 const ALLOWED = ['call-log', 'wire', 'store', 'foreign-cordon'].map((name) => `test/simulation/ports/${name}.ts`);
 
 /**
- * Identifiers that would reveal who caused a fault. The trace (`lines`) is one, because it lists every injected event.
+ * Identifiers that outcome checks must not use, because they reveal who caused a fault. One is `lines`, the
+ * simulation's trace, which lists every injected event.
  */
 const BLAME = /\b(scenario|happenings?|happened|ambush|budget|needsBudget|fired|faults|isDamaged|lines)\b/g;
 

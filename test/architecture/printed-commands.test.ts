@@ -7,7 +7,10 @@ import { readSources, withoutComments } from './sources.ts';
 const MENTION = /(?<![\w./-])ichor (?=[a-z])|[cC]ommandFor\([^'`()]*['`]/g;
 const VALUE = 'VALUE';
 
-/** The words after a mention, up to the end of its sentence or string. An interpolation becomes a placeholder. */
+/**
+ * Splits the text after `ichor ` into words, up to the end of the sentence or string literal. An interpolated value
+ * becomes a placeholder.
+ */
 function wordsAt(text) {
   const [line] = text
     .replaceAll(/\$\{selection\}/g, ` --dir ${VALUE}`)

@@ -23,7 +23,7 @@ function bareClient(): MachineServiceClient {
       Buffer.from(toPkcs8(credentials.key).expose()),
       Buffer.from(credentials.certificate.pem),
     ),
-    // Otherwise clients of one address share a connection.
+    // Give each client its own connection. By default, grpc-js clients of one address share a connection.
     { 'grpc.use_local_subchannel_pool': 1 },
   );
 }

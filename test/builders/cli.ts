@@ -41,10 +41,10 @@ export interface CliOptions {
   readonly env?: Readonly<Record<string, string>>;
   readonly directory?: string;
   readonly home?: string;
-  /** Milliseconds since the epoch. */
+  /** The time at which the command's clock starts, in milliseconds since the epoch. */
   readonly now?: number;
   readonly interrupted?: AbortSignal;
-  /** How `--log` opens its file; nothing is written without it. */
+  /** Opens the file that `--log` names. If this function is omitted, no log is written. */
   readonly openLog?: CliEnvironment['openLog'];
 }
 
@@ -71,7 +71,7 @@ export function aCliEnvironment(options: CliOptions = {}) {
   const nowhere = (): never => {
     throw new Error('the test opened a connection that it did not expect');
   };
-  // Like a pipe, it can be read only once.
+  // The command's standard input. Like a pipe, it can be read only once.
   const piped = [Buffer.from(options.stdin ?? '')];
   const clock = createManualClock(options.now);
   const environment: CliEnvironment = {

@@ -23,7 +23,7 @@ export interface LaneWorld {
   trail: AuditLine[];
   /** Resolves after the cluster has been observed this many more times. */
   looks(times?: number): Promise<void>;
-  /** Writes one effect to the audit trail, with an entry before and an entry after `work`. */
+  /** Logs one action, such as a reboot, in the audit trail, with one entry before `work` and one after it. */
   effect(line: Pick<AuditLine, 'stage' | 'effect' | 'machine'>, work?: () => Promise<void> | void): Promise<void>;
 }
 
@@ -37,7 +37,10 @@ export interface ScriptRun {
   alive(): Promise<void>;
 }
 
-/** Builds the context for a lane step, with an in-memory cluster of three control planes and a worker. */
+/**
+ * Builds the context for a step of `internal/lane`, which verifies rotations from outside. Its cluster is in memory,
+ * with three control planes and a worker.
+ */
 export function aLane(
   script: Script,
   overrides: Partial<LaneContext> = {},

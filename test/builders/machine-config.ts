@@ -69,7 +69,7 @@ export interface WritingStyle {
   readonly list: 'block' | 'flow';
   /** Whether to write `[]` if there are no third-party CAs to accept. */
   readonly hasEmptyLists: boolean;
-  /** The typed documents come first. */
+  /** Whether the typed config documents come before the legacy v1alpha1 document. */
   readonly isReversed: boolean;
 }
 
@@ -87,10 +87,10 @@ export const PLAIN_STYLE: WritingStyle = {
   isReversed: false,
 };
 
-/** What a configuration is made of. */
+/** Options for a test machine config. */
 export interface MachineConfigOptions {
   readonly role?: 'controlplane' | 'worker';
-  /** `mixed` puts the Kubernetes CA in a typed document and everything else in the legacy one. */
+  /** The config format. `mixed` puts the Kubernetes CA in a typed document, and the rest in the v1alpha1 document. */
   readonly shape?: 'legacy' | 'typed' | 'mixed';
   readonly material: ClusterMaterial;
   readonly style?: Partial<WritingStyle>;

@@ -129,7 +129,7 @@ function controlPlaneReading(name: string, options: MachineOptions): Partial<Tal
   };
 }
 
-/** A cache of PKI readings. The key is the list of targets, which all nodes of a cluster share. */
+/** Caches the results of `pkiAt` by the list of rotated targets, which all nodes of a cluster share. */
 const KNOWN_PKI = new WeakMap<readonly CaTarget[], Map<string, PkiReading>>();
 
 /** The PKI that a machine runs with at a stage. */

@@ -3,10 +3,7 @@ import { parseAllDocuments } from 'yaml';
 // biome-ignore lint/suspicious/noExplicitAny: a test reads whatever fields it names
 export type Fields = any;
 
-/**
- * Parses the documents of a machine config as plain YAML. The legacy document has the key `old`, and the others their
- * kind.
- */
+/** Parses a machine config's YAML documents, and indexes them by `kind`. The legacy v1alpha1 one is under `old`. */
 export function documentsOf(config: string): Record<string, Fields> {
   const all = parseAllDocuments(config, { intAsBigInt: true }).map((document) => document.toJS() as Fields);
   return Object.fromEntries(all.map((each) => [each.kind ?? 'old', each]));

@@ -165,8 +165,8 @@ export function anObservation(options: ObservationOptions = {}): Observation {
 }
 
 /**
- * The status entry for a stage that was applied to a node. The default is ten minutes ago, in `boot-0`, with
- * `container-0`.
+ * Builds the status entry which records that a stage's config was applied to a node. By default that was ten minutes
+ * ago, with boot ID `boot-0` and kube-apiserver container `container-0`.
  */
 export function wasTold(
   machine: string,

@@ -26,9 +26,9 @@ export interface TalosServerOptions {
   readonly cas?: readonly CertificateAndKey[];
   /** The server certificate to use instead of one that the first CA signs. */
   readonly served?: CertificateAndKey;
-  /** Default true; false is a machine in maintenance mode. */
+  /** Whether clients need a certificate (default true). False imitates a node in maintenance mode. */
   readonly demandsClientCertificate?: boolean;
-  /** Default: a free one. */
+  /** The port to listen on. Defaults to a free port. */
   readonly port?: number;
 }
 
@@ -72,7 +72,7 @@ export function aServerLeaf(
   });
 }
 
-/** Starts a machine on 127.0.0.1, over grpc-js with mutual TLS. */
+/** Starts a fake Talos API server on 127.0.0.1, using grpc-js with mutual TLS. */
 export async function aTalosServer(options: TalosServerOptions = {}): Promise<TalosServer> {
   const cas = options.cas ?? [await aTalosCa()];
   const signer = firstOf(cas);

@@ -52,8 +52,8 @@ describeReal('a rotation of a 1+1 cluster with external clients', NEEDS, () => {
     await using clients = await startClients(cluster, await newToken());
     const { admin, talos, token, forgotten } = clients.names;
     const listed: ClientList = JSON.parse(await ichor('cluster clients -o json'));
-    // The test cluster's own talosctl and kubectl have the same client names as `admin` and `talos`. KubePrism may send
-    // a kubelet through the load balancer, whose address is not the node's.
+    // Ignore kubelets that KubePrism sent through the load balancer, because they appear under its address. The
+    // harness's own talosctl and kubectl need no filter: they have the same client names as `talos` and `admin`.
     const isBalanced = ({ user, address }) =>
       user.startsWith('system:node:') && address === new URL(cluster.endpoint).hostname;
     expect(new Set(listed.clients.filter((client) => !isBalanced(client)).map(({ name }) => name))).toEqual(
@@ -123,7 +123,10 @@ async function plantAccess(cluster: TalosCluster): Promise<string> {
   return certificate.fingerprint.slice(0, 16);
 }
 
-/** Four clients that call every few seconds: kubectl, talosctl, kubectl with a token, and one that never switches. */
+/**
+ * Starts four clients that call the cluster every few seconds: kubectl, talosctl, kubectl with a token, and one that
+ * never switches to the new credentials.
+ */
 async function startClients(cluster: TalosCluster, firstToken: string) {
   const { address } = cluster.machine('cp1');
   const source = address.replace(/\d+$/, '1');

@@ -17,7 +17,7 @@ import { startIchor } from './ichor-process.ts';
 import { credentialsIn } from './kubeconfig-credentials.ts';
 import { describePods, installChart, killPod, NAMESPACE } from './self-hosted.ts';
 
-/** The TalosCluster that the examples name. */
+/** The name of the TalosCluster in the manifests of `docs/examples`. */
 const NAME = 'prod';
 const LEASE = `/apis/coordination.k8s.io/v1/namespaces/${NAMESPACE}/leases/ichor-${NAME}`;
 
@@ -56,10 +56,10 @@ export async function rotateWithController(
   const { metadata } = parse(readFileSync(file, 'utf8'));
   const path = `/apis/ichor.maesh.dev/v1alpha1/namespaces/${NAMESPACE}/talosoperations/${metadata.name}`;
   await installChart(cluster, {
-    // On the control planes, the controller has to drain and reboot its own nodes.
+    // Run the controller on the control planes, so that it has to drain and reboot its own nodes.
     nodeSelector: { 'node-role.kubernetes.io/control-plane': '' },
-    // The first kill comes after a reboot is recorded in the status, but before it is sent. By default, the next
-    // replica would wait five minutes to retry it.
+    // Retry a reboot sooner than the default five minutes. The failpoint below kills the leader after it has recorded a
+    // reboot in the status but before it has sent it, so the next replica must retry.
     extraArgs: ['--reboot-retry=45s', ...extraArgs],
     extraEnv: [{ name: 'ICHOR_FAILPOINT', value: 'before-first-reboot' }],
   });

@@ -12,7 +12,7 @@ const DEADLINE_MS = 10_000;
  */
 export async function raiseNoSpace(options: {
   readonly address: string;
-  /** Sixteen hexadecimal digits. */
+  /** The etcd member's ID, as sixteen hexadecimal digits. */
   readonly memberId: string;
   readonly bundle: SecretsBundle;
 }): Promise<void> {

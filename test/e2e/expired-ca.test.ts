@@ -88,7 +88,7 @@ describeReal('a cluster with an expired CA', { tools: RIG_TOOLS, root: true, lin
     const config = await regenerateConfiguration(cluster.directory);
     succeeded('talosctl apply-config', await cluster.talosctl(['apply-config', '--file', config]));
     await expired();
-    // Open connections outlive the CA, so the cluster works until etcd restarts.
+    // Power-cycle the node to restart etcd. Until then, open connections keep working despite the expired CA.
     const [plane] = cluster.controlPlanes;
     await plane.powerOff();
     await plane.powerOn();

@@ -16,7 +16,7 @@ const UNATTENDED = '--yes --follow --settle 2s';
 
 const NO_IDENTITY = 'cluster: {discovery: {enabled: false}, id: {$patch: delete}, secret: {$patch: delete}}';
 
-/** Talos requires host DNS in a container, but talosctl generates the setting only for later versions. */
+/** A patch that enables host DNS. Talos needs it in a container, but talosctl omits it from older config versions. */
 const HOST_DNS = 'machine: {features: {hostDNS: {enabled: true, forwardKubeDNSToHost: true}}}';
 
 const AESGCM_KEY = btoa('g'.repeat(32));
@@ -34,7 +34,7 @@ config:
         - aesgcm: {keys: [{name: mine, secret: "${AESGCM_KEY}"}]}
 `;
 
-/** A 1+0 cluster with one Secret, and an empty directory to import it into. */
+/** Starts a single-node cluster with one Secret, and creates an empty directory to import the cluster into. */
 async function aCluster(stack: AsyncDisposableStack, options: Partial<ClusterOptions>) {
   const cluster = stack.use(await talosCluster({ controlPlanes: 1, workers: 0, ...options }));
   const { path } = stack.use(await folderOf({}));
@@ -55,7 +55,7 @@ async function aCluster(stack: AsyncDisposableStack, options: Partial<ClusterOpt
     for (const name of names) await copyFile(join(path, name), join(cluster.directory, name));
   }
 
-  /** Applies a config, which must keep every secret and every stored object. */
+  /** Applies a machine config, and checks that it preserves the cluster's secrets and stored objects. */
   async function expectToApply(file: string): Promise<void> {
     const [running, generated] = [await config(), await readFile(file, 'utf8')];
     // Leave the cluster identity out of the comparison, because the running config may have none.

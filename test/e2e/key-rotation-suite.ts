@@ -22,7 +22,7 @@ const SECRETS = 2_000;
 const NAMESPACE = 'key-rotation';
 const SECRETS_PATH = `/api/v1/namespaces/${NAMESPACE}/secrets`;
 
-/** The process is killed as soon as its audit log has such an entry. The first kill leaves an apply in flight. */
+/** The audit entries at which the test kills Ichor. The first kill interrupts a config apply. */
 const KILLS: readonly Pick<AuditEntry, 'stage' | 'effect' | 'phase'>[] = [
   { stage: 'Accepting', effect: 'apply-keys', phase: 'before' },
   { stage: 'Issuing', effect: 'restart-kubelet', phase: 'after' },
@@ -74,7 +74,8 @@ export function keyRotationSuite(cluster: () => TalosCluster): void {
       const file = await regenerateConfiguration(cluster().directory);
       const generated = encryptionDocumentIn(await readFile(file, 'utf8'));
       for (const { address: node } of cluster().controlPlanes) {
-        // Identical rules cause no restart, so the API servers queried below are in effect running the generated rules.
+        // Check that the running encryption rules equal the generated ones. Applying identical rules restarts nothing,
+        // so this check is what makes the reads below a test of the generated rules.
         const running = await cluster().talosctl(['get', 'machineconfig', 'v1alpha1', '-o', 'jsonpath={.spec}'], {
           node,
         });
@@ -102,11 +103,11 @@ export function keyRotationSuite(cluster: () => TalosCluster): void {
 
 /** Runs the key rotation, and kills and restarts Ichor at each point in `KILLS`. Returns the output of all runs. */
 async function rotateWithKills(home: string): Promise<string> {
-  // --settle bounds the wait for the tokens of pods that no rollout replaces.
+  // A short --settle limits how long Ichor waits for new tokens in the pods that it cannot restart.
   const args = ['cluster', 'rotate-key', '--all', '--yes', '--restart-workloads', '--settle', '1s', '--dir', home];
   function start(): IchorProcess {
     const ichor = startIchor(args, { home });
-    // A blocked rotation never exits, so its progress must be in the log before the test times out.
+    // Print Ichor's progress live, because a blocked rotation never exits and the test would time out silently.
     ichor.child.stderr?.on('data', (chunk: Buffer) => process.stderr.write(chunk));
     onTestFinished(() => ichor.kill9());
     return ichor;

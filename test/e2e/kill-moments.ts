@@ -16,8 +16,8 @@ export function momentText(moment: Moment): string {
 }
 
 /**
- * Starts `ichor`, and sends SIGKILL as soon as this run reaches the moment. Throws with the end of the output if
- * `ichor` exits first.
+ * Starts `ichor`, and sends SIGKILL as soon as the rotation reaches the given point. If `ichor` exits first, throws
+ * with the end of its output.
  */
 export async function runUntilKilled(directory: string, args: readonly string[], moment: Moment): Promise<void> {
   const seen = readAudit(directory).length;

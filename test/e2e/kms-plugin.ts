@@ -15,7 +15,7 @@ function keyOf(id: string): Buffer {
   return createHmac('sha256', root).update(id).digest();
 }
 
-/** The fields of the reply, numbered from 1. */
+/** Handles one KMS call, and returns the protobuf fields of the reply in order, starting with field 1. */
 function answer(path: string | undefined, request: Buffer): (string | Buffer)[] {
   const id = `${name}-${version}`;
   if (path === '/v2.KeyManagementService/Status') return ['v2', 'ok', id];

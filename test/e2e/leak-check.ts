@@ -96,7 +96,7 @@ export async function holdApidConnection({ address }: RigMachine, secretsYaml: s
       connection.call(VERSION).then(
         (next) => next === 0,
         (error: Error) => {
-          // A connection that only hangs has not been closed.
+          // Throw on a timeout, because a call that hangs does not show that the connection was closed.
           if (error.name === 'AbortError') throw error;
           return false;
         },
@@ -146,7 +146,7 @@ async function tryTrustd(address: string, token: string): Promise<Answer> {
   return { works: status === 3, answer: `gRPC status ${status}` };
 }
 
-/** The claims of a real token, signed with the leaked key. */
+/** Builds a service-account token that has the claims of a real one and is signed with the leaked key. */
 async function forgeToken(cluster: TalosCluster, base64: string): Promise<string> {
   const real = succeeded('kubectl create token', await cluster.kubectl(['create', 'token', 'default']));
   const key = createPrivateKey(pemOf(base64));
@@ -189,7 +189,10 @@ async function trySnapshot(cluster: TalosCluster, { address }: RigMachine, bundl
   return { works: opened.length > 0, answer: `opens ${opened.length} of ${values.length} values` };
 }
 
-/** A 24-byte nonce, a 16-byte tag, then the ciphertext, which starts 32 bytes into the key stream. */
+/**
+ * Decrypts the start of a secretbox value. The value is a 24-byte nonce, a 16-byte tag and the ciphertext, which starts
+ * 32 bytes into the key stream.
+ */
 function secretboxStart(key: Buffer, body: Buffer): Uint8Array {
   return xsalsa20(key, body.subarray(0, 24), Buffer.concat([Buffer.alloc(32), body.subarray(40)])).subarray(32);
 }

@@ -36,7 +36,7 @@ export async function clientCertificate(ca: { crt: string; key: string }, subjec
 
 /** One HTTP/2 connection, which is never reopened. */
 export interface GrpcConnection extends Disposable {
-  /** The gRPC status of a call. Rejects with the connection's error if there is none. */
+  /** Makes a call and returns its gRPC status. If no status arrives, rejects with the connection's error. */
   call(path: string, message?: Uint8Array, metadata?: Record<string, string>): Promise<number>;
 }
 

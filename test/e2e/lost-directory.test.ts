@@ -61,7 +61,8 @@ describeReal('a cluster directory deleted in mid-rotation', { tools: RIG_TOOLS, 
     const following = followKubeconfig(kubeconfig, traffic);
     stack.defer(() => clearInterval(following));
 
-    // One control plane then issues and encrypts with the new secrets, and the other two with the leaked ones.
+    // Kill the rotation after its first apply in Issuing. That leaves one control plane issuing and encrypting with the
+    // new secrets, and the other two with the leaked ones.
     const first = start(`cluster rotate --all --compromised --dir ${path} ${UNATTENDED}`);
     const isSplit = ({ stage, effect, phase }) => stage === 'Issuing' && effect === 'apply-config' && phase === 'after';
     await untilAudit(path, first, 0, isSplit);
@@ -75,7 +76,8 @@ describeReal('a cluster directory deleted in mid-rotation', { tools: RIG_TOOLS, 
     const imported = await run(`cluster import --dir ${path} --talosconfig ${talosconfig}`);
     const between = await readFile(join(path, 'secrets.yaml'), 'utf8');
     const advised = `${/^ {2}ichor (.*)$/m.exec(imported)[1]} ${UNATTENDED}`;
-    // The API server that the last apply restarted is not ready yet, and a rotation starts only in a healthy cluster.
+    // Retry the command that Ichor advised. A rotation starts only in a healthy cluster, and one API server is still
+    // restarting after the last config apply.
     const ended = await waitFor(
       'the advised command to be accepted',
       300_000,

@@ -34,11 +34,11 @@ export interface ObservedRotation {
 export interface RotationRequest {
   readonly cluster: TalosCluster;
   readonly directory: string;
-  /** `rotate-ca` unless given. */
+  /** The `ichor cluster` subcommand to run. Defaults to `rotate-ca`. */
   readonly command?: string;
   /** Arguments after `cluster rotate-ca`: targets and options. */
   readonly args: readonly string[];
-  /** When an attempt of a client counts as failed, in milliseconds; the traffic's own default unless given. */
+  /** The timeout for one attempt of a test client, in milliseconds. Defaults to that of the traffic generator. */
   readonly attemptMs?: number;
   /** The path of the `ichor` program to run. The default is built from the current sources. */
   readonly program?: string;
@@ -113,7 +113,7 @@ function watchUsage({ child }: IchorProcess) {
       cpuMs = (Number(fields[11]) + Number(fields[12])) * 10;
       peakRssBytes = Math.max(peakRssBytes, Number(fields[21]) * 4096);
     } catch {
-      // The process has exited, so keep the last reading.
+      // The process has exited, so keep the last CPU and memory figures.
     }
   };
   const timer = setInterval(read, 250);

@@ -45,7 +45,7 @@ describeReal('a 3+1 cluster with pods, kube-proxy and a firewall', NEEDS, () => 
     expect(restarts[0]?.message).toContain('kube-system/DaemonSet/kube-proxy');
     expect(new Set(restarts.map(({ stage }) => stage))).toEqual(new Set(['Accepting']));
 
-    // Only a kube-proxy that still watches the API learns of a new Service.
+    // Create a Service, which works only if kube-proxy still watches the API after the rotation.
     const ports = ['--port=80', `--target-port=${CLIENT_PORTS.once}`];
     const address = await kubectl(
       '-n',

@@ -102,7 +102,8 @@ describeReal('ichor cluster rotate --to', { tools: RIG_TOOLS, root: true, linux:
     expect(differingTargets(bundle, (await openBundle(Buffer.from(next), { path: source })).bundle)).toEqual([]);
     expect(await readFile(source, 'utf8')).toBe(next);
     expect(workingSecrets(await tryLeakedSecrets(cluster, next))).toEqual(NINE_SECRETS);
-    // Without --purge-history, a snapshot may still hold revisions under the old key.
+    // Of the old secrets, only the encryption key may still work: without --purge-history, etcd can keep old revisions
+    // that were encrypted with it.
     const working = workingSecrets(await tryLeakedSecrets(cluster, old));
     expect(working.filter((secret) => secret !== 'etcd-encryption')).toEqual([]);
   });

@@ -78,7 +78,7 @@ describeReal(
             readEtcd({ ...active.etcd, prefix: `/registry/secrets/default/${name}` }),
           );
           if (entry === undefined) throw new Error(`${name} is not in the Active's etcd`);
-          // The earlier ciphertexts are copied again, as a replicator that lags would do.
+          // Copy this encrypted Secret to the Standby, and all earlier ones again, as a lagging replicator would.
           for (const [each, ciphertext] of copied.set(name, entry)) {
             await put(standby, ciphertext);
             expect(await standby.kubectl(`get secret ${each} -o jsonpath={.data.value}`)).toBe(btoa(each));

@@ -16,9 +16,9 @@ import { toolPath } from '../tools/tools.ts';
 export interface ClientTrial {
   /** `https://host:port` */
   readonly server: string;
-  /** Signs the client certificate that is tried; a leaf is made for the trial and thrown away. */
+  /** The CA that signs a temporary client certificate for this attempt. */
   readonly signer: CertificateAndKey;
-  /** What the client trusts. */
+  /** The CA that the client trusts to verify the server. */
   readonly serverCa: Certificate;
 }
 
@@ -76,7 +76,7 @@ async function withEtcdFiles<T>(
     'client.key': toPkcs8(leaf.key).expose(),
   });
   const file = (name: string): string => join(folder.path, name);
-  // Awaited here: leaving the block removes the files.
+  // The `await` is needed, because the certificate files are removed when this function returns.
   return await work([`--cacert=${file('ca.crt')}`, `--cert=${file('client.crt')}`, `--key=${file('client.key')}`]);
 }
 

@@ -31,7 +31,7 @@ describeReal(
     function start(args) {
       process.stderr.write(`$ ichor ${args.join(' ')}\n`);
       const ichor = startIchor([...args, '--dir', directory.path], { home: directory.path });
-      // A blocked rotation never exits, so its progress must be in the log before the test times out.
+      // Print Ichor's progress live, because a blocked rotation never exits and the test would time out silently.
       for (const stream of [ichor.child.stdout, ichor.child.stderr])
         stream.on('data', (chunk) => process.stderr.write(chunk));
       stack.defer(() => ichor.kill9());
@@ -99,7 +99,8 @@ describeReal(
       const lost = cluster.machine(applied.machine);
       await lost.powerOff();
       await replaceAsAdvised(lost);
-      // After a leak the replacement needs approval, and the command that gives it needs the directory's lock.
+      // In a leak response, the replacement node needs approval. Stop the running Ichor before approving the node,
+      // because both commands need the directory's lock.
       const approve = await advised(new RegExp(`--approve-node ${lost.name}`));
       first.child.kill('SIGINT');
       await first.ended;

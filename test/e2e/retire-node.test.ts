@@ -14,7 +14,7 @@ describeReal('a key rotation during which a control plane is permanently lost', 
     await cluster.kubectl(['create', 'secret', 'generic', 'kept', '--from-literal', 'value=kept']);
     function ichor(line: string): IchorProcess {
       const started = startIchor([...line.split(' '), '--yes', '--dir', directory.path], { home: directory.path });
-      // A blocked rotation never exits, so its progress must be in the log before the test times out.
+      // Print Ichor's progress live, because a blocked rotation never exits and the test would time out silently.
       started.child.stderr?.on('data', (chunk: Buffer) => process.stderr.write(chunk));
       onTestFinished(() => started.kill9());
       return started;

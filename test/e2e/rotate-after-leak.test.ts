@@ -17,7 +17,7 @@ import { credentialsIn } from './kubeconfig-credentials.ts';
 import { leak } from './leak.ts';
 import { followKubeconfig } from './observed-rotation.ts';
 
-/** The process is killed as soon as its audit log has such an entry. The second kill leaves an apply in flight. */
+/** The audit entries at which the test kills Ichor. The second kill interrupts a config apply. */
 const KILLS = [
   { stage: 'Pending', effect: 'write-join-record', phase: 'after' },
   { stage: 'Accepting', effect: 'apply-config', phase: 'before', machine: 'w1' },

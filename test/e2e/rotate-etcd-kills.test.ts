@@ -21,22 +21,22 @@ import { credentialsIn } from './kubeconfig-credentials.ts';
 const NEEDS = { tools: ['machined', 'talosctl', 'kubectl', 'etcdctl'], root: true, linux: true };
 
 /**
- * The points at which the process is killed, one of each kind, in rotation order. For most of them,
- * `rotate-kills.test.ts` kills the process on the other side of the same step.
+ * The points at which Ichor is killed, one of each kind, in rotation order. Where this test kills it before a step,
+ * `rotate-kills.test.ts` mostly kills it after that step, and vice versa.
  */
 const MOMENTS: readonly Moment[] = [
   // The new keys are stored, but no node has them yet.
   { entry: { effect: 'write-record', phase: 'after' } },
   // After this kill, Ichor cannot know whether the config was applied.
   { entry: { effect: 'apply-config', phase: 'before', stage: 'Accepting' } },
-  // Each step of a rolling reboot.
+  // Kill Ichor at each step of a rolling reboot.
   { entry: { effect: 'cordon', phase: 'after', stage: 'Accepting' } },
   { entry: { effect: 'reboot', phase: 'after', stage: 'Accepting' } },
   { entry: { effect: 'uncordon', phase: 'before', stage: 'Accepting' } },
   { entry: { effect: 'apply-config', phase: 'after', stage: 'Issuing' } },
   { entry: { effect: 'reboot', phase: 'after', stage: 'Dropping' } },
   { entry: { effect: 'replace-bundle', phase: 'before' } },
-  // This matches the next step, whether the previous kill came before or after the bundle was replaced.
+  // Kill after any Finalizing step, because the previous kill may land before or after the bundle is replaced.
   { entry: { phase: 'after', stage: 'Finalizing' } },
   { entry: { effect: 'complete', phase: 'before' } },
 ];

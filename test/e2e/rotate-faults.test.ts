@@ -27,8 +27,8 @@ import { type RunningRotation, startRotation } from './running-rotation.ts';
 const NEEDS = { tools: ['machined', 'talosctl', 'kubectl', 'etcdctl'], root: true, linux: true };
 
 /**
- * A test may have to wait for a reboot, for its fault to take effect, and for an observation 30 s after the fault is
- * fixed.
+ * A long test timeout. A test may wait for a reboot, for its injected fault to take effect, and for Ichor's next check
+ * 30 s after the fault is fixed.
  */
 const PATIENT = { timeout: 900_000 };
 

@@ -25,8 +25,8 @@ import { followKubeconfig } from './observed-rotation.ts';
 const NEEDS = { tools: ['machined', 'talosctl', 'kubectl', 'etcdctl'], root: true, linux: true };
 
 /**
- * The points at which the process is killed, in rotation order: in each stage, at each step of a rolling reboot,
- * between the reboot marker and the reboot, in the hand-off, while the bundle is replaced, and up to the last step.
+ * The points at which Ichor is killed, in rotation order: in each stage, at each step of a rolling reboot, between
+ * recording a reboot and requesting it, in the hand-off, while the bundle is replaced, and up to the last step.
  */
 const MOMENTS: readonly Moment[] = [
   { entry: { effect: 'write-record', phase: 'before' } },
@@ -57,7 +57,7 @@ const MOMENTS: readonly Moment[] = [
   { entry: { effect: 'enter-stage', phase: 'after', stage: 'Dropping' } },
   { entry: { effect: 'replace-bundle', phase: 'before' } },
   { file: /^secrets\.previous-/ },
-  // This matches the next step, whether the previous kill came before or after the bundle was replaced.
+  // Kill after any Finalizing step, because the previous kill may land before or after the bundle is replaced.
   { entry: { phase: 'after', stage: 'Finalizing' } },
   { entry: { effect: 'enter-stage', phase: 'before', stage: 'Finalizing' } },
   { entry: { effect: 'complete', phase: 'before' } },
@@ -101,8 +101,8 @@ describeReal('a rotation of four CAs on a 3+1 cluster, with the process killed r
     expectNothingLeft(directory.path);
     const boots = cluster.machines.map((machine) => machine.boots() - (before.boots[machine.name] ?? 0));
     expect(boots).toEqual([2, 2, 2, 0]);
-    // One reboot is requested twice. After a kill between its marker and its call, Ichor cannot know whether it was
-    // sent.
+    // Allow one request more than the six reboots. If Ichor is killed after recording a reboot but before requesting
+    // it, the next run cannot know whether the request was sent, and repeats it.
     const asked = readAudit(directory.path).filter((entry) => entry.effect === 'reboot' && entry.phase === 'before');
     expect(asked.length).toBeLessThanOrEqual(7);
     const report = await traffic.stop();

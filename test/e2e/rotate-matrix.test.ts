@@ -17,7 +17,7 @@ import { observeRotation } from './observed-rotation.ts';
 
 const NEEDS = { tools: ['machined', 'talosctl', 'kubectl', 'etcdctl'], root: true, linux: true };
 
-/** Every shape of the configuration, with the targets that it can rotate. */
+/** The machine config formats to test, each with its Talos config version and the CAs to rotate. */
 const SHAPES = [
   { shape: 'typed', contract: 'v1.14', targets: CA_TARGETS },
   { shape: 'legacy', contract: 'v1.13', targets: CA_TARGETS },

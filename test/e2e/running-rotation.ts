@@ -5,7 +5,7 @@ import { run, tail } from '../support/run.ts';
 import { type IchorProcess, readAudit, startIchor, untilAudit } from './ichor-process.ts';
 import { fits } from './kill-moments.ts';
 
-/** Effects that change a machine. */
+/** The audit trail's names for the actions that change a node. */
 const TOUCHING = new Set(['apply-config', 'apply-configs', 'cordon', 'drain', 'forfeit-leadership', 'reboot']);
 
 const EXPLAIN_EVERY_MS = 1_000;

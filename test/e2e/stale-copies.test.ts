@@ -54,7 +54,8 @@ describeReal('stale copies of a cluster directory (1+1 nodes)', { tools: RIG_TOO
     await ichor('cluster status --check', 'check-failed', atHandOff);
     await ichor('config apply --yes', 'refused', atHandOff);
     await ichor('operation abort --yes', 'refused', atHandOff);
-    // The directory copy from the hand-off has the new secrets, so it verifies the stages again and catches up.
+    // The copy of the directory that was made at the hand-off has the new secrets. Resuming from that copy therefore
+    // only verifies the stages again and finishes.
     await ichor(`${ROTATE} --follow`, 'ok', atHandOff);
 
     expect(await digests()).toEqual(rotated);

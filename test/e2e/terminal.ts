@@ -1,7 +1,10 @@
 import { expect } from 'vitest';
 import { type IchorProcess, startIchor } from './ichor-process.ts';
 
-/** Runs ichor commands on a cluster directory and shows their output. The stack kills what is still running. */
+/**
+ * Returns helpers that run `ichor` on a cluster directory and show its output. Disposing of `stack` kills any command
+ * that is still running.
+ */
 export function terminalIn(directory: string, stack: AsyncDisposableStack) {
   function start(line: string): IchorProcess {
     const args = line.split(' ');

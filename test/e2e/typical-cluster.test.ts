@@ -122,7 +122,7 @@ describeReal(
     beforeAll(async () => {
       oldBundle = await p384Bundle();
       const kubeconfig = (): string => join(directory?.path ?? clusterDirectory(NAME), 'kubeconfig');
-      // Talos does not call the cluster healthy before the kubelets have their certificates.
+      // Start the CSR approver first, because the cluster is not healthy until the kubelets have their certificates.
       stack.use(runOperator(kubeconfig, csrApprover));
       const patches = { all: [SERVER_TLS_BOOTSTRAP], controlPlane: [KUBE_PROXY_PATCH, ...key1Patches(oldBundle)] };
       cluster = stack.use(

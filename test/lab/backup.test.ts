@@ -163,7 +163,8 @@ describe('ichor etcd backup', () => {
     await store.replaceBundle(bundleFingerprint(bundle), { join: newJoinSecrets(['cluster-identity']) });
     await store.settlePrevious('Remove');
     await store.releaseLock();
-    // The backup is saved directly: the shared lab still has the old identity, so the command would refuse this store.
+    // Save the backup without the CLI, which would refuse because the store has a new cluster identity and the shared
+    // lab still has the old one.
     const layout = [{ resources: ['secrets'], ciphers: [parseEncryptionKey('secretbox', 'key2', key), IDENTITY] }];
     const source = {
       node: 'cp1',

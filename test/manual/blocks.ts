@@ -5,14 +5,17 @@ const BLOCK = /(<!-- output: ([\w-]+) -->\n```text\n)([\s\S]*?)(```\n)/g;
 
 const COLUMNS = 80;
 
-/** Output by the name of its block. */
+/** Command output, by the name of the documentation code block that shows it. */
 export type Outputs = Readonly<Record<string, string>>;
 
 export function blockNames(page: string): string[] {
   return [...page.matchAll(BLOCK)].map(([, , name]) => name ?? '');
 }
 
-/** The page with these outputs. A block stays as it is if it differs only in what changes from run to run. */
+/**
+ * Fills a documentation page's code blocks with these command outputs. A block is kept if it differs only in values
+ * that change on every run.
+ */
 export function withOutputs(page: string, outputs: Outputs): string {
   return page.replaceAll(BLOCK, (block, start: string, name: string, current: string, end: string) => {
     const output = outputs[name];
@@ -26,7 +29,7 @@ function isWrapped(text: string): boolean {
   return onTerminal(text) === text;
 }
 
-/** Hides fingerprints, times, counts and layout. */
+/** Masks fingerprints, times, counts and spacing, so that the output of two runs can be compared. */
 export function masked(text: string): string {
   return text
     .replaceAll(/\s+/g, ' ')

@@ -7,7 +7,7 @@ import { openTerminal, ROOT } from './terminal.ts';
 
 interface Generated {
   readonly stored: string;
-  /** The page with the output of this run. */
+  /** The documentation page's text, updated with the command output of this run. */
   readonly fresh: string;
   readonly png?: Uint8Array;
 }

@@ -13,7 +13,7 @@ if (chosen.length === 0) throw new Error(`choose from ${SCENARIOS.map(({ page })
 const tools = chosen.flatMap((scenario) => scenario.tools ?? []);
 await ensureTools(tools);
 
-// A lab mostly waits, so the pages run together.
+// Generate all pages concurrently, because their labs spend most of the time waiting.
 await Promise.all(
   chosen.map(async (scenario) => {
     try {

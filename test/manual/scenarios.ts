@@ -8,9 +8,9 @@ import type { Terminal } from './terminal.ts';
 /** A scenario runs the commands of one documentation page on a lab, and returns the output for the page's blocks. */
 export interface Scenario {
   readonly page: string;
-  /** The real components that it needs. */
+  /** The programs that the scenario needs, such as etcd or kubectl. */
   readonly tools?: readonly string[];
-  /** The file that shows the web UI in the state that `follow` leaves. */
+  /** The path for a screenshot of the web UI, which is taken after `follow` has run. */
   readonly screenshot?: string;
   readonly follow: (terminal: Terminal) => Promise<Outputs>;
 }
@@ -102,7 +102,10 @@ async function block(terminal: Terminal): Promise<Outputs> {
   return { explain: excerpt(explained, [/^state /]) };
 }
 
-/** The controller runs as a process beside a real API server, so this skips the chart and `--merge`. */
+/**
+ * Runs the commands of the controller guide. It skips the Helm chart and `--merge`, because here the controller is a
+ * local process beside a real API server.
+ */
 async function controller(terminal: Terminal): Promise<Outputs> {
   await using server = await startManagementCluster();
   await using _replica = await startReplica(server.kubeconfig, ['--settle', '1s']);

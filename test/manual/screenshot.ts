@@ -7,7 +7,10 @@ import { builtIchor } from '../support/built-ichor.ts';
 import { output } from '../support/run.ts';
 import { masked } from './blocks.ts';
 
-/** The comment above a screenshot. It changes with the labels in the picture, so a stale picture fails the nightly test. */
+/**
+ * Matches the digest in the HTML comment above a screenshot. The digest covers the labels in the picture, so a stale
+ * picture fails the nightly test.
+ */
 const DIGEST = /(?<=<!-- screenshot: )\w+(?= -->)/;
 
 /** The parts of the page that are the same in every run. */
@@ -18,7 +21,7 @@ export function withDigest(page: string, digest: string): string {
   return page.replace(DIGEST, digest);
 }
 
-/** Photographs the page of a rotation that has stopped at its hand-off. The digest covers its labels and the version. */
+/** Takes a screenshot of the web UI at a rotation's hand-off, with a digest of its labels and Ichor's version. */
 export async function takeScreenshot(directory: string): Promise<{ png: Uint8Array; digest: string }> {
   const program = await builtIchor({ withUi: true });
   await using stack = new AsyncDisposableStack();

@@ -172,7 +172,7 @@ describeReal('the Helm chart', { programs: ['helm', 'promtool'] }, () => {
 
   it('has alerts that fire only on their own condition, without duplicates when two replicas report the metrics', async () => {
     const { spec } = (await render(...EVERYTHING)).get('PrometheusRule');
-    // Each case is a namespace, numbered from 0.
+    // Each test case of an alert gets its own `namespace` label, numbered from 0.
     const tests = Object.entries(ALERTS).map(([alert, cases]) => ({
       interval: '250s',
       input_series: cases.flatMap((series, number) =>

@@ -4,15 +4,15 @@ import type { Facts, RecordedEnd, RecordedStep, Recording, WatchedRecording } fr
 /**
  * Lists the differences between a replay and a recording, one sentence each. It compares:
  *
- * - every effect by stage, kind and machine, in one order over all machines: the engine's order is fixed (within a
- *   group by name, one worker first and then batches of workers, each of which is one effect);
- * - whether kube-apiserver was stopped before the effect;
+ * - every action by stage, kind and machine, in one order over all machines: the engine's order is fixed (within a
+ *   group by name, one worker first and then batches of workers, each of which is one action);
+ * - whether kube-apiserver was stopped before the action;
  * - what each apply and each reboot changed on its node;
  * - which CAs the node then stored, served and accepted;
- * - the final state: bundle, boots, Nodes, configurations, facts and what Kubernetes publishes.
+ * - the final state: bundle, boots, Nodes, configurations, PKI values and what Kubernetes publishes.
  *
- * Facts in the recording's `lacks` are not compared. Any other unknown fact (`?`) is a difference.
- * A recording made only from an audit trail has no node data, so only the order of effects is compared.
+ * PKI values in the recording's `lacks` are not compared. Any other unknown value (`?`) is a difference.
+ * A recording made only from an audit trail has no node data, so only the order of actions is compared.
  *
  * What may differ, and why:
  *
@@ -28,7 +28,7 @@ import type { Facts, RecordedEnd, RecordedStep, Recording, WatchedRecording } fr
  * - which control plane drops the old Kubernetes CA last: it is the kube-controller-manager leader, which is arbitrary;
  * - how long a kubelet waits for a client certificate of the new CA (nobody signs while that leader restarts): its
  *   issuer is compared once it has one;
- * - what a worker's apid serves and accepts between two effects on that worker, where there are several control planes:
+ * - what a worker's apid serves and accepts between two actions on that worker, where there are several control planes:
  *   it gets a new certificate whenever a kube-apiserver stops or returns, from any trustd, which may not have the
  *   stage's config yet. The final state is still compared;
  * - restarts of kube-controller-manager and kube-scheduler without kube-apiserver: both exit when they cannot renew
@@ -50,14 +50,18 @@ export function differences(recorded: Recording, replayed: WatchedRecording): st
 }
 
 /**
- * The name of the fact for the issuer of a kubelet's client certificate, and its value while there is no certificate.
+ * The key under which a recording stores the issuer of a kubelet's client certificate, and the value that means "no
+ * certificate".
  */
 const [SHOWN, NONE] = ['kubelet shows', '-'];
 
-/** Facts about a worker's apid that depend on which control plane's trustd answered. */
+/** The recorded values of a worker's apid that depend on which control plane's trustd signed its certificate. */
 const BY_SOME_TRUSTD: readonly string[] = ['apid certificate', 'apid accepted', 'apid serves', 'apid takes'];
 
-/** Removes the facts that are nondeterministic until the rotation ends. */
+/**
+ * Removes the workers' apid values from a recording with several control planes, because they vary from run to run
+ * until the rotation ends.
+ */
 function withoutChance<T extends Pick<Recording, 'machines' | 'before' | 'steps'>>(recording: T): T {
   const planes = planesOf(recording.machines);
   if (planes.length < 2) return recording;
@@ -87,13 +91,13 @@ function clusterOf({ talosVersion, shape, machines, options }: Recording): Facts
   };
 }
 
-/** Effects that depend on cluster state that recordings do not capture. */
+/** Engine actions that are not compared, because they depend on cluster state that recordings do not capture. */
 const BY_CHANCE: readonly string[] = ['drain', 'forfeit-leadership', 'update-status'];
 const BY_WORKLOADS: readonly string[] = ['publish-root-ca-bundle', 'restart-workload'];
 const BY_TIMING: readonly string[] = ['restart-kubelet'];
 
 function isCompared({ effect, outcome }: RecordedStep): boolean {
-  // A refused effect changed nothing in the cluster, so it is not compared.
+  // A refused action changed nothing in the cluster, so it is not compared.
   return ![...BY_CHANCE, ...BY_WORKLOADS, ...BY_TIMING].includes(effect) && outcome !== 'refused';
 }
 
@@ -101,7 +105,7 @@ function nameOf({ stage, effect, machine }: RecordedStep): string {
   return `${effect}${machine === undefined ? '' : ` ${machine}`} in ${stage}`;
 }
 
-/** Reports only the first difference in the order of effects, because later ones follow from it. */
+/** Compares the order of Ichor's actions. Reports only the first difference, because later ones follow from it. */
 function orderDifferences(recorded: Recording, replayed: Recording): string[] {
   const names = ({ steps, machines }: Recording): string[] =>
     whoeverLeads(rollsByName(resetInFinalizing(steps.filter(isCompared))), planesOf(machines)).map(
@@ -191,7 +195,7 @@ function effectDifferences(recorded: readonly RecordedStep[], replayed: readonly
   return recorded.flatMap((step) => {
     if (step.moved === undefined) return [];
     const index = left.findIndex((each) => each.moved !== undefined && nameOf(each) === nameOf(step));
-    // A missing step is reported by the comparison of the order.
+    // Skip a step that the replay lacks, because `orderDifferences` reports it.
     const [same] = index < 0 ? [] : left.splice(index, 1);
     if (same === undefined) return [];
     const wasWaiting = waiting.delete(step.machine);

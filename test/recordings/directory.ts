@@ -15,8 +15,8 @@ import { type Recording, writeRecording } from './recording.ts';
 const FOLDER = 'ICHOR_RECORDINGS';
 
 /**
- * The polling interval, short enough to observe a node between two effects. Each observation makes about thirty small
- * calls.
+ * The polling interval, short enough to observe a node between two of Ichor's changes to it. Each observation makes
+ * about thirty small calls.
  */
 const TICK_MS = 1_000;
 
@@ -26,7 +26,7 @@ export interface DirectoryRecorder extends Disposable {
   finish(): Promise<string>;
 }
 
-/** What is recorded. */
+/** The cluster whose rotation is to be recorded. */
 export interface DirectoryRotation {
   /** The cluster directory, with secrets.yaml, talosconfig and the files that `ichor` writes. */
   readonly directory: string;
@@ -74,7 +74,7 @@ export async function recordIfAsked(rotation: DirectoryRotation): Promise<Direct
   };
 }
 
-/** For example `3+1-all-typed-1.14.1`. */
+/** Names a recording by node counts, targets, config format and Talos version, as in `3+1-all-typed-1.14.1`. */
 function nameOf({ machines, options, shape, talosVersion }: Recording): string {
   const planes = machines.filter(({ role }) => role === 'controlplane').length;
   const targets = options.targets.length === 4 ? 'all' : options.targets.join('-');

@@ -17,13 +17,13 @@ import {
 import type { Facts } from './recording.ts';
 import type { Roles } from './roles.ts';
 
-/** The value of a fact that could not be read, because the server was not listening or timed out. */
+/** The placeholder for a value that could not be read, because the server was not listening or timed out. */
 export const UNKNOWN = '?';
 
 /** The file with the kubelet's client certificate and key. */
 const KUBELET_CLIENT_FILE = '/var/lib/kubelet/pki/kubelet-client-current.pem';
 
-/** The dependencies for reading facts from a node. */
+/** The dependencies for probing which CAs a node serves and accepts. */
 export interface FactMeans {
   readonly connections: Connections;
   readonly issueLeaf: IssueLeaf;
@@ -31,7 +31,7 @@ export interface FactMeans {
   readonly roles: Roles;
 }
 
-/** Reads the CAs in a node's resources and files, and labels each with its role. */
+/** Reads the CAs in a node's resources and files, and labels each as `old` or `new`. */
 export async function readHeld(client: TalosMachine, role: 'controlplane' | 'worker', roles: Roles): Promise<Facts> {
   const list = (target: CaTarget, certificates: readonly Certificate[] | undefined): string =>
     roles.list(

@@ -9,7 +9,7 @@ export interface OfTheCluster extends Pick<Recording, 'talosVersion' | 'shape'> 
 }
 
 /**
- * Builds a recording of the last rotation in a cluster directory, even if no observer watched it. The order of effects
+ * Builds a recording of the last rotation in a cluster directory, even if no observer watched it. The order of actions
  * comes from the audit trail, and the targets from the operation.
  *
  * @throws {UnfinishedError} if the last operation did not finish, or there is none
@@ -32,7 +32,7 @@ export async function recordingFromTrail(directory: string, known: OfTheCluster)
     provenance: { cluster: known.cluster, date: metadata.creationTimestamp.slice(0, 10) },
     talosVersion: known.talosVersion,
     shape: known.shape,
-    // List the nodes that the last stage was applied to. Only control planes have an API server.
+    // List the nodes that the last stage was applied to. A node counts as a control plane if it has an API server.
     machines: status.caRotation.applied
       .map(({ machine, apiServerInstance }) => ({
         name: machine,

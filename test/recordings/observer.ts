@@ -33,7 +33,7 @@ export interface Sight {
   readonly until: number;
   /** What changed since the previous observation. */
   readonly moved: readonly string[];
-  /** A fact that could not be read keeps its value from the previous observation. */
+  /** The CAs that the node stores, serves and accepts. An unreadable value is kept from the previous observation. */
   readonly facts: Facts;
 }
 
@@ -49,7 +49,7 @@ export interface Observer {
   close(): void;
 }
 
-/** How long a node is observed on every tick after an effect or a change. */
+/** How long a node is polled at the fastest rate after Ichor acts on it or its state changes. */
 const RESTLESS_MS = 30_000;
 /** The interval between observations of an idle node. */
 const AT_REST_MS = 10_000;

@@ -1,12 +1,12 @@
 import { z } from 'zod';
 import { CA_STAGES, CA_TARGETS } from '../../api/v1alpha1/index.ts';
 
-/** Facts about a node's PKI, by name. Each value names the CAs involved: `old`, `new`, `old new`, or `-` for none. */
+/** The CAs in each part of a node's PKI, such as `apid serves`: `old`, `new`, `old new`, or `-` for none. */
 const Facts = z.record(z.string(), z.string());
 
-/** One effect of the engine, and what it changed on its node. */
+/** One action that Ichor took, such as a config apply or a reboot, and what it changed on the node. */
 const Step = z.strictObject({
-  /** Seconds since the first effect. */
+  /** When this step started, in seconds since the rotation's first step. */
   at: z.number(),
   stage: z.enum(CA_STAGES),
   effect: z.string(),
@@ -15,14 +15,14 @@ const Step = z.strictObject({
   outcome: z.enum(['ok', 'refused', 'unknown']),
   /** The number of consecutive attempts. It is absent if there was only one. */
   tries: z.int().optional(),
-  /** Set if kube-apiserver was stopped just before this effect. */
+  /** Whether Ichor stopped kube-apiserver just before this step. */
   stopsFirst: z.literal(true).optional(),
   /**
-   * The resources that were updated and the static pods and services that restarted, until the next effect of this kind
-   * on the same node. A reboot is recorded as just `boot`, because it restarts everything.
+   * The resources that were updated and the static pods and services that restarted, until the node's next config
+   * change or reboot. A reboot is recorded as just `boot`, because it restarts everything.
    */
   moved: z.array(z.string()).optional(),
-  /** The facts that changed between this effect and the next one on the same node. */
+  /** The node's PKI values that changed between this step and the node's next config change or reboot. */
   became: Facts.optional(),
 });
 
@@ -51,7 +51,7 @@ const End = z.strictObject({
   }),
 });
 
-/** See {@link Recording}. */
+/** The schema of a {@link Recording}. */
 const Recording_ = z.strictObject({
   /** Where the recording was made, for human readers. */
   provenance: z.strictObject({ cluster: z.enum(['real', 'lab', 'simulated']), date: z.iso.date() }),
@@ -62,32 +62,29 @@ const Recording_ = z.strictObject({
   options: z.strictObject({
     targets: z.array(z.enum(CA_TARGETS)),
     restartWorkloads: z.enum(['Never', 'Rolling', 'System', 'Wait']),
-    /** Absent in recordings from releases without the root CA bundle, which are replayed with `Skip`. */
+    /**
+     * Whether the root CA bundle was published. Recordings from before that feature omit this and replay with `Skip`.
+     */
     rootCaBundle: z.enum(['Publish', 'Skip']).optional(),
     previousBundle: z.enum(['Archive', 'Remove']),
   }),
-  /**
-   * The facts that the recorder could not read, each with the reason. They are recorded as `?` and are not compared.
-   */
+  /** The PKI values that the recorder could not read, each with the reason. They appear as `?` and are not compared. */
   lacks: z.record(z.string(), z.string()).optional(),
-  /**
-   * The facts of every node before the first effect. A recording made from an audit trail has no node data and omits
-   * this.
-   */
+  /** Each node's PKI before Ichor changed it. Absent if the recording was made only from an audit trail. */
   before: z.record(z.string(), Facts).optional(),
-  /** What changed on a node before the first effect on it. It is empty unless something else changed the node. */
+  /** What changed on each node before Ichor first acted on it. It is empty unless something else changed the node. */
   beforehand: z.record(z.string(), z.array(z.string())).optional(),
   steps: z.array(Step),
   end: End.optional(),
 });
 
 /**
- * A record of one rotation: its effects in order, what each changed, and the final state. It holds only names and roles
- * (`old`, `new`), and no certificates, fingerprints or keys.
+ * A recording of one rotation: Ichor's actions in order, what each changed, and the final state. It refers to CAs only
+ * as `old` and `new`, and holds no certificates, fingerprints or keys.
  */
 export type Recording = z.infer<typeof Recording_>;
 
-/** One effect of the engine, and what it changed on its node. */
+/** One action that Ichor took, such as a config apply or a reboot, and what it changed on the node. */
 export type RecordedStep = z.infer<typeof Step>;
 
 /** The state of the cluster at the end of a recorded rotation. */
@@ -98,7 +95,7 @@ export type WatchedRecording = Recording & {
   readonly [Part in 'before' | 'beforehand' | 'end']: NonNullable<Recording[Part]>;
 };
 
-/** Facts about a node's PKI, by name. Each value names the CAs involved, such as `old new`. */
+/** The CAs in each part of a node's PKI. For example, `apid accepted` may be `old new`. */
 export type Facts = Readonly<z.infer<typeof Facts>>;
 
 /** Parses a recording. If it is invalid, the error names the file and the field. */

@@ -6,13 +6,13 @@ import type { Certificate, CertificateAndKey, Fingerprint } from '../../pkg/pki/
 /** Whether a CA is the old or the new one in a rotation. */
 export type Role = 'old' | 'new';
 
-/** Maps CAs to the roles that a recording stores instead of fingerprints. */
+/** Maps CAs to the labels `old` and `new`, which a recording stores instead of fingerprints. */
 export interface Roles {
   /** The CAs of a target that are known, the old one first. */
   of(target: CaTarget): readonly (readonly [Role, CertificateAndKey])[];
   /** Formats a list of CAs in order, such as `old new`. An empty list is `-`, and an unknown CA is `other`. */
   list(target: CaTarget, fingerprints: readonly Fingerprint[]): string;
-  /** Returns the role of the CA that signed this certificate. */
+  /** Returns the label, such as `old` or `new`, of the CA that signed this certificate. */
   signer(target: CaTarget, leaf: Certificate | undefined): string;
   /** Learns the new CAs from a rotation record. A later call does not replace CAs that are already known. */
   learn(record: RotationRecord): void;

@@ -1,23 +1,23 @@
 import type { AuditEntry } from '../../internal/engine/index.ts';
 import type { RecordedStep } from './recording.ts';
 
-/** One effect, as recorded in the audit trail. */
+/** One action that Ichor took, such as a config apply or a reboot, as read from the audit trail. */
 export interface TrailStep extends Omit<RecordedStep, 'moved' | 'became'> {
   /** When it was first tried, milliseconds since the epoch. */
   readonly begunAt: number;
 }
 
-/** Effects that change what a node runs. All changes on the node until the next such effect are attributed to it. */
+/** The actions that change what a node runs. Every change seen on a node is attributed to the latest such action. */
 const MOVING: readonly string[] = ['apply-config', 'apply-configs', 'reboot', 'revert-config'];
 
-/** Whether changes on the step's node are attributed to this step. */
+/** Whether a step changes a node's config or reboots it, and so explains the changes that follow on that node. */
 export function isMoving({ effect, machine }: Pick<TrailStep, 'effect' | 'machine'>): boolean {
   return machine !== undefined && MOVING.includes(effect);
 }
 
 /**
- * Lists the effects of one operation in order, from the audit trail that every real rotation leaves. Consecutive
- * attempts at one effect become one step, and an effect on several nodes becomes one step per node. An effect without
+ * Lists the actions of one operation in order, from the audit trail that every real rotation leaves. Consecutive
+ * attempts at one action become one step, and an action on several nodes becomes one step per node. An action without
  * an `after` entry has an unknown outcome, because the process died during the call.
  */
 export function stepsOf(entries: readonly AuditEntry[], operation: string): TrailStep[] {
@@ -31,7 +31,7 @@ export function stepsOf(entries: readonly AuditEntry[], operation: string): Trai
       if (isSame) steps[steps.length - 1] = { ...last, outcome: entry.outcome ?? 'unknown' };
       continue;
     }
-    // An effect that is repeated after it succeeded, such as the next round of a drain, is a separate step.
+    // An action that is repeated after it succeeded, such as the next round of a drain, is a separate step.
     if (isSame && last.outcome !== 'ok') steps[steps.length - 1] = { ...last, tries: (last.tries ?? 1) + 1 };
     else steps.push(begun(entry, Date.parse(first.time)));
   }
@@ -51,7 +51,7 @@ function withStopsFolded(steps: readonly Tried[]): Tried[] {
 
 type Tried = TrailStep & Pick<AuditEntry, 'machines'>;
 
-/** Two entries with the same key are about the same effect. */
+/** Builds a key that is equal for all audit entries about the same action, stage and nodes. */
 function keyOf({ stage, effect, machine, machines }: Omit<Tried, 'at' | 'begunAt' | 'outcome'> | AuditEntry): string {
   return JSON.stringify([stage, effect, machine, machines]);
 }

@@ -2,15 +2,15 @@ import type { Sight } from './observer.ts';
 import type { Facts, RecordedStep, WatchedRecording } from './recording.ts';
 import { isMoving, type TrailStep } from './trail.ts';
 
-/** The observations of the nodes, attributed to the effects that caused them. */
+/** The changes seen on the nodes, grouped by the config apply or reboot that caused them. */
 export type Told = Pick<WatchedRecording, 'before' | 'beforehand' | 'steps'>;
 
 /**
- * Attributes each change between two observations of a node to the last effect that had started on that node. This
- * works because the engine verifies each effect before it starts the next. An effect's facts come from the last
- * observation that ended before the next effect on that node.
+ * Attributes each change between two observations of a node to the last action that had started on that node. This
+ * works because the engine verifies each action before it starts the next. An action's PKI values come from the last
+ * observation that ended before the next action on that node.
  *
- * @throws Error if an effect has no observation of its own, because its results are then unknown
+ * @throws Error if an action has no observation of its own, because its results are then unknown
  */
 export function tell(steps: readonly TrailStep[], sights: ReadonlyMap<string, readonly Sight[]>): Told {
   const windows = new Map<TrailStep, Pick<RecordedStep, 'moved' | 'became'>>();

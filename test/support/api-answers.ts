@@ -4,7 +4,10 @@ import { startIchor } from '../e2e/ichor-process.ts';
 
 const PATIENT = { timeout: 120_000, interval: 250 };
 
-/** Calls a release's unary routes of `ichor ui` on a lab, through a rotation that it aborts. Returns each JSON answer. */
+/**
+ * Calls the unary RPCs of a release's `ichor ui` while starting and aborting a rotation on a lab. Returns each JSON
+ * response.
+ */
 export async function apiAnswers(program: string, { directory, commit }) {
   const ui = startIchor(['ui', '--dir', directory, '--settle', '1s'], { home: directory, program });
   try {

@@ -20,7 +20,7 @@ export function apiClient(
   );
 }
 
-/** Calls every route of the service with the same request, and returns the name of each status code. */
+/** Calls every RPC of RotationService with the same request, and returns the name of each status code. */
 export async function callEveryRoute(api: Api, request: object): Promise<Record<string, string>> {
   const codes: Record<string, string> = {};
   for (const { localName } of RotationService.methods) {

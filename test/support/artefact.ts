@@ -9,7 +9,7 @@ import { type LockOwner, lock } from './lock.ts';
 export interface Artefact {
   /** A path below the cache, such as `tools/etcd`. */
   readonly name: string;
-  /** Changes with everything that goes into the artefact. */
+  /** The cache key, which must change whenever an input of the build changes. */
   readonly key: string;
   /** Builds the file or directory `out`. Partial output is discarded if this fails. */
   make(out: string): Promise<void>;

@@ -22,7 +22,7 @@ const SOURCES = [
  * Returns the path of the built `ichor`. `build.ts` builds it from the current sources, once for each version of them.
  */
 export async function builtIchor({ withUi = false }: { readonly withUi?: boolean } = {}): Promise<string> {
-  // A cache has one build lock, and this build must not wait for the Go builds.
+  // Use a separate cache directory, and so a separate build lock, to avoid waiting for the Go builds.
   const folder = await ensureArtefact(join(cacheDirectory(), 'product'), {
     name: withUi ? 'ichor-with-ui' : 'ichor',
     key: sourceKey(withUi ? [...SOURCES, 'ui'] : SOURCES),

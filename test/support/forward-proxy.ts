@@ -9,7 +9,7 @@ export interface ForwardProxy extends Disposable {
   readonly targets: readonly string[];
 }
 
-/** With `login` (`user:password`), HTTP clients must authenticate. */
+/** Starts an HTTP CONNECT and SOCKS5 proxy. With `login` (`user:password`), HTTP clients must authenticate. */
 export async function forwardProxy(login?: string): Promise<ForwardProxy> {
   const targets: string[] = [];
   const clients = new Set<Socket>();

@@ -3,7 +3,7 @@ import { type Say, sayOnStderr } from './clock-lines.ts';
 
 const SIGNALS = ['SIGINT', 'SIGTERM'] as const;
 
-/** Under `npm run`, one Ctrl-C arrives twice: once from the terminal, and once forwarded by npm. */
+/** Signals within this time count as one. Under `npm run`, a Ctrl-C arrives from both the terminal and npm. */
 const SAME_SIGNAL_MS = 1_000;
 
 /** Tracks resources that must be cleaned up before the program exits, even if a signal interrupts it. */

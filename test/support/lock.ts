@@ -52,8 +52,8 @@ export function tryLock(directory: string, purpose: string): Lock | LockOwner {
     if (owner !== undefined && isAlive(directory, last, owner)) return owner;
     const mine = last + 1;
     if (!create(directory, mine, JSON.stringify(ownerNow(purpose)))) continue;
-    // Lower-numbered files are removed, so a very late link can succeed. It holds the lock only if no higher number
-    // exists.
+    // This process holds the lock only if its file has the highest number. Creating the file is not enough, because a
+    // slow process can recreate an old number whose file was removed.
     if (highest(directory) === mine) return held(directory, mine);
     rmSync(join(directory, String(mine)), { force: true });
   }
@@ -174,8 +174,8 @@ function isAlive(directory: string, number: number, owner: LockOwner): boolean {
 function startOf(pid: number): string | undefined {
   if (process.platform === 'linux') {
     const stat = readText(`/proc/${pid}/stat`);
-    // The process name in parentheses can contain any character, and field 22 is counted from the start of the line. A
-    // zombie is not alive.
+    // Split after the process name, which can contain any character. That puts the state (Z for a zombie) at index 0,
+    // and the start time (field 22) at index 19.
     const fields = stat?.slice(stat.lastIndexOf(')') + 2).split(' ');
     return fields === undefined || fields[0] === 'Z' ? undefined : fields[19];
   }

@@ -6,7 +6,7 @@ import { connect as connectTcp, createServer, type Socket } from 'node:net';
  */
 const DELAY_MS = 1_000;
 
-/** What the proxy does with the request, which is the third burst that the client sends. */
+/** The fault that the proxy injects into a call: none, losing the server's reply, or dropping the request. */
 export type Fault = 'none' | 'lose-reply' | 'drop-request';
 
 /** A proxy in front of one server. */

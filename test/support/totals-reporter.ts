@@ -30,7 +30,7 @@ export function countTotals(modules: readonly TestModule[], unhandled: number): 
 export default class TotalsReporter implements Reporter {
   onTestRunEnd(modules: readonly TestModule[], unhandled: readonly unknown[]): void {
     const { passed, failed, skipped } = countTotals(modules, unhandled.length);
-    // After the other reporters have written their summary.
+    // Print at exit, so that the totals come after the other reporters' summaries.
     process.once('exit', () => process.stdout.write(`\n${passed} passed, ${failed} failed, ${skipped} skipped\n`));
   }
 }

@@ -12,7 +12,7 @@ import { waitFor } from './wait.ts';
 const ADD_ONS = ['coredns', 'metrics-server'];
 const COREDNS_PATCH = 'apiVersion: v1alpha1\nkind: KubeCoreDNSConfig\nenabled: true\n';
 
-/** A cluster with kube-proxy, Talos's own CoreDNS deployment and metrics-server. Builds the two if they are missing. */
+/** Starts a cluster with kube-proxy, Talos's CoreDNS and metrics-server. Builds the last two unless cached. */
 export async function clusterWithAddOns(options: ClusterOptions): Promise<TalosCluster> {
   await ensureTools([...RIG_TOOLS, ...ADD_ONS]);
   const patches = { controlPlane: [KUBE_PROXY_PATCH, COREDNS_PATCH] };

@@ -34,9 +34,9 @@ export interface ClusterOptions {
   readonly images?: readonly string[];
   /** The cluster's name: up to ten lower-case letters and digits. Defaults to an unused name. */
   readonly name?: string;
-  /** IP:PORT of the Kubernetes endpoint: a control plane's own, or any other address of the network; default: the gateway. */
+  /** Returns the Kubernetes endpoint's IP:PORT, anywhere in the subnet 10.77.INDEX.0/24. Defaults to the gateway. */
   readonly endpoint?: (index: number) => string;
-  /** Makes the endpoint a Talos virtual IP, 10.77.N.100. Needs the contract v1.12 or later. */
+  /** Makes the Kubernetes endpoint a Talos virtual IP, 10.77.N.100. Needs `contract` to be v1.12 or later. */
   readonly virtualIp?: boolean;
   /** Hides the config file on STATE from the Talos API, as an installed Talos does from 1.12. */
   readonly hidesState?: boolean;

@@ -31,7 +31,10 @@ export async function createMachine(record: ClusterRecord, name: string, number:
   await createVolumes(record, directory, number);
 }
 
-/** Talos reads its first config from the environment. Later boots find the one that it saved in /system/state. */
+/**
+ * Writes the machine config that Talos gets through its environment at first boot. Later boots use the copy that Talos
+ * saved in /system/state.
+ */
 export async function writeUserData(directory: string, configFile: string): Promise<void> {
   await writeFile(join(directory, 'userdata'), (await readFile(configFile)).toString('base64'), { mode: 0o600 });
 }

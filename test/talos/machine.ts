@@ -29,7 +29,7 @@ export interface RigMachine {
   readonly role: MachineRole;
   /** The machine's position in the cluster, counted from 1 with the control planes first. */
   readonly number: number;
-  /** Whether it has power. A machine whose boot is held back, or that Talos shut down, may be on or off. */
+  /** Whether the machine is powered on, meaning that any of its processes runs. Talos itself may not be running. */
   isOn(): boolean;
   /** The ID of the current or last boot, as Talos and Kubernetes report it. */
   bootId(): string;

@@ -50,7 +50,7 @@ export const csrApprover: Operator = async (client) => {
 
 const GROUP = 'test.ichor.dev';
 
-/** The kind that owns the pod of `storageOperator`. */
+/** The CRD of the custom resource that owns the pod which `storageOperator` creates. */
 export const STORAGE_CRD: object = {
   apiVersion: 'apiextensions.k8s.io/v1',
   kind: 'CustomResourceDefinition',
@@ -66,12 +66,12 @@ export const STORAGE_CRD: object = {
 /** The name of the storage operator's pod and of its PodDisruptionBudget. */
 export const STORAGE_NAME = 'instance-manager';
 
-/** How long the storage operator waits before it deletes its budget, so that a drain is refused first. */
+/** How long the storage operator keeps its PodDisruptionBudget after a cordon, so that a drain is refused first. */
 const LIFT_AFTER_MS = 8_000;
 
 /**
- * Keeps a pod on a node under a budget that allows no eviction, as Longhorn does. It deletes the budget once the node is
- * cordoned, and restores both afterwards.
+ * Imitates Longhorn: keeps a pod on a node, under a PodDisruptionBudget that allows no eviction. It deletes the budget
+ * once the node is cordoned, and restores the pod and the budget after the uncordon.
  */
 export function storageOperator(namespace: string, node: string, onLift: () => void): Operator {
   const labels = { 'longhorn.io/component': 'instance-manager' };
@@ -95,7 +95,7 @@ export function storageOperator(namespace: string, node: string, onLift: () => v
       metadata: { ...metadata, ownerReferences: [{ ...kind, name: STORAGE_NAME, uid, controller: true }] },
       spec: {
         nodeName: node,
-        // Ichor cannot restart this pod, and would wait an hour for the kubelet to renew its token.
+        // Mount no token. Ichor cannot restart this pod, so it would wait an hour for the kubelet to renew one.
         automountServiceAccountToken: false,
         containers: [{ name: 'web', image: 'ichor/web:1' }],
       },

@@ -18,7 +18,7 @@ export interface ClusterRecord {
   readonly contract: Contract;
   /** The version of Kubernetes, such as 1.37.2. */
   readonly kubernetes: string;
-  /** Where its files are. */
+  /** The directory with the cluster's files. */
   readonly directory: string;
   /** IP:PORT of the Kubernetes endpoint. */
   readonly endpoint: string;
@@ -28,7 +28,7 @@ export interface ClusterRecord {
   readonly virtualIp?: boolean;
   /** The shared root file system that its machines boot from. */
   readonly rootfs: string;
-  /** Set if the machine is a VM. */
+  /** The kernel, initramfs and programs for the VM. Present only if the cluster's node is a QEMU guest. */
   readonly vm?: VmParts;
   /** Directories that the image registry serves. */
   readonly images: readonly string[];

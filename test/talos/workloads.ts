@@ -76,7 +76,10 @@ export async function deployWorkloads(cluster: TalosCluster): Promise<Workloads>
   return workloads;
 }
 
-/** Deploys one client for each route to the API, with the time between its requests. The Service needs kube-proxy. */
+/**
+ * Deploys two Kubernetes API clients with these request intervals. One connects through KubePrism, and the other
+ * through the `kubernetes` Service, which needs kube-proxy.
+ */
 export function deployRouteClients(
   cluster: TalosCluster,
   intervalsMs: Readonly<Record<keyof typeof ROUTE_PORTS, number>>,

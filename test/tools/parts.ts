@@ -12,9 +12,9 @@ export interface Part {
   readonly versionOf?: string;
   /** Build tags. */
   readonly tags?: string;
-  /** Built from the edited copy of the Talos source (`talos-source.ts`). */
+  /** Whether the program is built from the edited copy of the Talos source (`talos-source.ts`). */
   readonly fromTalosSource?: boolean;
-  /** Taken from conda-forge's Kubernetes, unless `ICHOR_KUBERNETES=source`. */
+  /** Whether the program comes from conda-forge's Kubernetes package. `ICHOR_KUBERNETES=source` overrides this. */
   readonly packaged?: boolean;
   /** Runs on Linux only, as a part of the cluster in `test/talos`. */
   readonly linuxOnly?: boolean;

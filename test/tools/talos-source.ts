@@ -49,7 +49,7 @@ export const GO_ENV = { CGO_ENABLED: '0', GOWORK: 'off', GOFLAGS: '-buildvcs=fal
 export async function copyTalosSource(folder: string, out: string): Promise<void> {
   const pins = `${folder}-source`;
   const module = 'github.com/siderolabs/talos';
-  // Checked against go.sum by the go command.
+  // Download the Talos module. The go command verifies it against go.sum.
   await output('go', ['mod', 'download', module], { cwd: pins, env: GO_ENV });
   const source = (await output('go', ['list', '-m', '-f', '{{.Dir}}', module], { cwd: pins, env: GO_ENV })).trim();
   await cp(folder, out, { recursive: true });

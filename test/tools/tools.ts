@@ -64,7 +64,7 @@ function supplyOf(part: Part): Supply | { reason: string } {
   return part.packaged && !usesKubernetesSource() ? fromPackage(part) : fromSource(part);
 }
 
-/** The directories of ready-made programs that the environment names. */
+/** The directories of prebuilt programs that ICHOR_TOOLS and KUBEBUILDER_ASSETS list. */
 function readyMade(): string[] {
   return [process.env.ICHOR_TOOLS, process.env.KUBEBUILDER_ASSETS].flatMap(
     (value) => value?.split(delimiter).filter((directory) => directory !== '') ?? [],

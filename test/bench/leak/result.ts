@@ -3,7 +3,7 @@ import type { Outage, TrafficReport } from '../../talos/traffic.ts';
 /** What the clients outside the cluster saw of one rotation. */
 export interface ClientFigures extends Pick<TrafficReport, 'requests' | 'failed' | 'retried' | 'longestStallMs'> {
   readonly lostWrites: number;
-  /** Moments at which no API server answered. */
+  /** The outages during which no API server answered. */
   readonly allDown: Outage;
 }
 

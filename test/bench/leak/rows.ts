@@ -20,7 +20,7 @@ interface Row {
   /** The arguments of `ichor cluster rotate`. Without them, talosctl rotates. */
   readonly args?: readonly string[];
   readonly commit?: string;
-  /** A change to the source, to measure an alternative. */
+  /** An edit to Ichor's source code, to measure an alternative implementation. */
   readonly edit?: SourceEdit;
   /** Whether to send 50 requests a second through the Service, and apply `docs/examples/graceful-api-server.yaml`. */
   readonly isBusy?: boolean;

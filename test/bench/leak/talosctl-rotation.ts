@@ -65,7 +65,7 @@ interface Following {
   readonly until: Promise<unknown>;
 }
 
-/** Gives the traffic a new kubeconfig as soon as the first control plane issues one with another CA. */
+/** Switches the test clients to a new kubeconfig as soon as the first control plane issues one with another CA. */
 async function followKubeconfig(
   cluster: TalosCluster,
   newTalosconfig: string,

@@ -61,7 +61,8 @@ function print(method: string, { seconds, cpuSeconds, megabytes }: Measured, ser
   process.stdout.write(`| ${[method, count, ...cells].join(' | ')} |\n`);
 }
 
-// The controller manager exits if the API server restarts before it has started.
+// Wait until kube-controller-manager has created the default ServiceAccount, because it exits if the API server
+// restarts during its startup.
 while (
   (await listAll(plane.client(), { path: '/api/v1/namespaces/default/serviceaccounts', doing: 'list' })).items
     .length === 0
@@ -74,7 +75,7 @@ process.stdout.write(
 );
 for (const method of methods) {
   await promoteNewKey();
-  // The controller manager backs off while the API server restarts, which must not count against the migration.
+  // Warm up first, so that the timing excludes kube-controller-manager's backoff after the API server restart.
   if (method === 'migration') await measure('warm-up');
   const before = usageOf(server.process).cpuSeconds;
   print(method, await measure(method), usageOf(server.process).cpuSeconds - before);

@@ -1,4 +1,4 @@
-// One measured client, in its own process so that its memory and CPU time are its own.
+// Runs one method of the rewrite benchmark in a separate process, to measure its memory and CPU time alone.
 import { readFile } from 'node:fs/promises';
 import { createSystemClock } from '../../../pkg/clock/index.ts';
 import { takeCensus } from '../../../pkg/etcd/index.ts';

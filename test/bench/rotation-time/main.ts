@@ -29,7 +29,7 @@ interface Run {
   readonly program?: string;
 }
 
-/** Shortens the settle time. It is the same in both rotations, so it would pull the ratio of their times towards 1. */
+/** Flags that shorten the settle time. Both compared rotations wait that long, which would hide their difference. */
 const NO_SETTLE = ['--settle', '1s'];
 
 const [subject, reference]: readonly [Run, Run] =

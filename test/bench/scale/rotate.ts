@@ -18,7 +18,7 @@ const self = createProcess('scale');
 const counts: Counts = { talosCalls: 0, kubernetesCalls: 0, podsListed: 0, peakConnections: 0 };
 const names = world.machines().map(({ name }) => name);
 const connections = underLoad(createSimConnections(world, self, faults), names, counts);
-// Unlike in the fault search, the engine parses and renders every configuration itself.
+// This engine parses and renders every machine config itself, unlike the one in the fault-injection simulations.
 const engine = createEngine({
   ports: { clock, connections, store: store.open(self, faults) },
   newCa: async (target) => mint.ca(target, 1),

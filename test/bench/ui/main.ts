@@ -36,7 +36,7 @@ async function inBatches(names: readonly string[], create: (name: string) => Pro
   for (let at = 0; at < names.length; at += 10) await Promise.all(names.slice(at, at + 10).map(create));
 }
 
-/** Resolves in the frame after the one that shows the text. */
+/** Waits until the browser has painted the text, which is one animation frame after the page first contains it. */
 function painted(page: Page, text: string): Promise<unknown> {
   return page.evaluate(`new Promise(function check(done) {
     requestAnimationFrame(document.body.textContent.includes(${JSON.stringify(text)}) ? done : () => check(done));
@@ -74,7 +74,7 @@ await using watching = await browser.newPage({ ignoreHTTPSErrors: true });
 await watching.goto(ui.url + operationPath);
 await painted(watching, 'of 500 nodes');
 await measure('a change on screen, 500 nodes', 21, async (index) => {
-  // Spreads the changes over the server's polling interval.
+  // Delay each status update differently, to spread the updates over the UI server's polling interval.
   await setTimeout(index * 10);
   const message = `change ${index}.`;
   return timed(async () => {

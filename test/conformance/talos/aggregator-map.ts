@@ -45,11 +45,11 @@ export function aggregatorMapConformance(subject: () => Subject): void {
     });
 
     it('keeps the old CA even after every API server has dropped that CA', async () => {
-      // This is the last suite on this cluster, so it can skip the intermediate stages.
+      // Go straight to Dropping. Skipping stages is harmless here, because no later suite uses this cluster.
       await Promise.all(subject().controlPlanes.map((machine) => restart(machine, 'Dropping')));
       await using api = await apiServerOf(subject().first);
 
-      // Each API server writes the ConfigMap once a minute.
+      // Wait until every API server has written the ConfigMap again, which each does once a minute.
       await new Promise((resolve) => setTimeout(resolve, 70_000));
       expect(await held(api.client)).toEqual(both());
     });

@@ -138,7 +138,7 @@ export function callsConformance(subject: () => Subject): void {
 
       expect((await first.get(MACHINE_TYPE))?.spec.role).toBe('controlplane');
       expect((await first.get(NODENAME))?.spec.nodename).toBe(first.name);
-      // A static pod may not be ready for a moment on a busy host.
+      // Poll, because a static pod may be briefly unready on a busy host.
       await expect
         .poll(async () => (await first.get(MACHINE_STATUS))?.spec, PATIENT_POLL)
         .toEqual({ stage: 'running', ready: true, unmet: [] });

@@ -122,7 +122,7 @@ export function faultsConformance(subject: () => Subject): void {
       expect(await persistent(first)).toBeUndefined();
       await podsReady(first);
       await first.apply({ config, mode: 'NO_REBOOT' });
-      // A node, and especially its kubelet, keeps changing for a while after a boot.
+      // Wait for the node to settle, because it keeps changing for a while after a boot, especially its kubelet.
       await atRest(first, PKI_KINDS, 20_000);
       expect(await first.bootId({ fresh: true })).toBe(after);
     });

@@ -97,8 +97,8 @@ export function keysConformance(subject: () => Subject): void {
         (await file('kube-apiserver/service-account.pub')).endsWith(broken),
       );
       await first.apply({ config, mode: 'NO_REBOOT' });
-      // An apply returns before the node's controllers have reconciled, and the root secrets are unreadable until they
-      // have.
+      // Wait until Talos has restored the file. The apply returns before Talos's controllers have reconciled, and the
+      // node's root secrets are unreadable until then.
       await until('the file is what it was', 60_000, async () => {
         return !(await file('kube-apiserver/service-account.pub')).endsWith(broken);
       });

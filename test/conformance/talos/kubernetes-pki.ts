@@ -22,7 +22,7 @@ const PODS_AND_KUBELET = [...KUBERNETES_CHAIN, 'KubeletSecrets', ...ALWAYS, ...S
 const RESTARTING = { expected: PODS_AND_KUBELET, quietMs: POD_QUIET_MS };
 const KUBERNETES_KINDS = ['kubernetes-aggregator', 'service-account', 'etcd-encryption', 'kubernetes'] as const;
 
-/** Tests accepting only a new aggregator CA. It can run before `kubernetesStagesConformance`. */
+/** Tests the Accepting stage for the aggregator CA alone. It can run before `kubernetesStagesConformance`. */
 export function aggregatorAloneConformance(subject: () => Subject, changes: StagedChanges): void {
   describe('changing one Kubernetes secret', PATIENT, () => {
     const facts = factsOf(subject, changes);

@@ -86,7 +86,10 @@ export interface Footprint {
   readonly services: Readonly<Record<string, number>>;
 }
 
-/** Reads the footprint of one node. Resource kinds that the node lacks are `undefined`. */
+/**
+ * Reads a node's resource versions, static pod containers and service start times. Resource kinds that the node lacks
+ * are `undefined`.
+ */
 export async function footprint(
   machine: TalosMachine,
   kinds: Readonly<Record<string, ResourceKind<unknown>>>,
@@ -142,7 +145,7 @@ export async function staticPods(machine: TalosMachine): Promise<Record<string, 
   );
 }
 
-/** Lists the differences between two footprints, sorted: resource versions, then `pod:`, then `service:`. */
+/** Lists what differs between two states of a node, sorted: resources, then `pod:` and `service:` entries. */
 export function moved(before: Footprint, after: Footprint): string[] {
   const differing = (prefix: string, a: Readonly<Record<string, unknown>>, b: Readonly<Record<string, unknown>>) =>
     [...new Set([...Object.keys(a), ...Object.keys(b)])]
@@ -213,7 +216,7 @@ export function withoutLostLeases(names: readonly string[], expected: readonly s
   return names.filter((name) => expected.includes(name) || !LEASE_HOLDERS.includes(name));
 }
 
-/** Waits until a node has not changed for a while, and returns its footprint. */
+/** Waits until a node's resources, static pods and services have not changed for a while, and returns their state. */
 export async function atRest(
   machine: TalosMachine,
   kinds: Readonly<Record<string, ResourceKind<unknown>>>,

@@ -11,7 +11,7 @@ export interface TargetMachine {
 
 /** A healthy cluster whose nodes serve the Talos API. The suite cannot tell whether it is real or simulated. */
 export interface TalosTarget {
-  /** Control planes first. */
+  /** The cluster's nodes, with the control planes first. */
   readonly machines: readonly TargetMachine[];
   /** The secrets that the cluster was created with. */
   readonly bundle: SecretsBundle;
@@ -22,7 +22,7 @@ export interface TalosTarget {
 /** The clients and data that the suites use, created once the target is running. */
 export interface Subject {
   readonly target: TalosTarget;
-  /** A client of that machine, with trust and credentials of the target; closed when the suite ends. */
+  /** Returns an admin Talos client for the named node. It is closed when the suite ends. */
   machine(name: string): TalosMachine;
   readonly controlPlanes: readonly TalosMachine[];
   readonly workers: readonly TalosMachine[];

@@ -69,7 +69,7 @@ export function workerPkiConformance(subject: () => Subject): void {
       await until('it has asked a control plane for another leaf', 120_000, async () => {
         return (await worker().get(API_CERTIFICATES))?.metadata.version !== before;
       });
-      // No control plane accepts the new CA yet.
+      // The worker still trusts only the old CA, because no control plane accepts the new one yet.
       expect(await accepted()).toEqual(prints([ca.old.certificate]));
     });
 
@@ -77,7 +77,7 @@ export function workerPkiConformance(subject: () => Subject): void {
       const ca = caOf(change);
       for (const machine of subject().controlPlanes) await bring(machine, change, 'Accepting');
       const { config } = await worker().configuration('active');
-      // The worker requests a certificate only every half day, unless an input of the request changes.
+      // Change the worker's CA to make it request a certificate now. Otherwise it does so only every half day.
       await bring(worker(), change, 'Issuing');
       await until('apid of the worker accepts both', 120_000, async () => {
         const list = (await accepted()) ?? [];

@@ -10,7 +10,7 @@ const TIMES = /^rotate-\S+.* so far, about .* left$/;
 
 describe.skipIf(!HAS_PSEUDO_TERMINAL).each([80, 120])('a terminal of %i columns', { timeout: 900_000 }, (columns) => {
   async function aLab(stack) {
-    // A path of an ordinary length, because every printed command contains it.
+    // Keep the home path to an ordinary length, because it appears in every command that Ichor prints.
     const home = stack.use(await mkdtempDisposable('/tmp/ichor-')).path;
     const directory = join(home, 'lab');
     const lab = stack.use(await startLab({ ...LAB, directory }));

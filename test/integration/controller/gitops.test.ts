@@ -80,7 +80,7 @@ describeReal('the controller beside a GitOps tool', { tools: MANAGEMENT_TOOLS },
     expect(replaced).toHaveLength(6);
     expect([exported.filter((value) => !config(value)).length, replaced.filter(config).length]).toEqual([0, 0]);
 
-    // Once git holds the export, the controller has nothing left to report.
+    // Sync the exported bundle as if it had been committed to git, which must clear both stale-bundle conditions.
     await stack.disposeAsync();
     await sync({ 'secrets.yaml': bytes.toString('base64') });
     await untilCondition('BundleSecretStale', 'SecretCurrent');

@@ -116,7 +116,8 @@ describeReal('a controller with two replicas', { tools: MANAGEMENT_TOOLS }, () =
   it.concurrent("keeps a cluster's keys if its TalosCluster is deleted past the point of no return", async () => {
     await using lab = await startManagedLab(server);
     const { operations, store } = lab;
-    // Store the rotation record in advance, so that the hand-off token is known before the operation exists.
+    // Store the rotation record in advance, so that the test knows the new CA's fingerprint, which acknowledges the
+    // hand-off, before the operation exists.
     const kubernetes = await createCa('kubernetes', { now: Date.now(), backdateMs: 300_000 });
     const record = createRotationRecord((await store.readState()).bundle, { kubernetes });
     await lab.secrets.patch('lab-bundle', { stringData: { 'rotation.yaml': writeRotationRecord(record) } });

@@ -52,7 +52,7 @@ describeReal('a user with the role ichor-operator', NEEDS, () => {
     };
   }
 
-  /** Lets a schedule rotate up to its hand-off, and returns every value that the bundle Secret then holds. */
+  /** Runs a scheduled rotation up to its hand-off, and returns every value that the bundle Secret then holds. */
   async function leakDuringSchedule({ managed, namespace }) {
     await objectsOf(server.client, ROTATION_POLICY, namespace).create('often', {
       spec: { clusters: { names: ['prod'] }, certificateAuthorities: { maxAge: '1s' } },

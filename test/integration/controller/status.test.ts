@@ -85,7 +85,8 @@ describeReal('the status of a TalosCluster', { tools: MANAGEMENT_TOOLS }, () => 
   it.concurrent('reports drift after a key was rotated elsewhere, until the bundle Secret is updated', async () => {
     await using lab = await startManagedLab(server, ONE_NODE);
     const { directory } = lab.lab;
-    // Leaves unexported keys in the recovery Secret, so that an unknown bundle is not trusted at once.
+    // Rotate a key first. That leaves unexported keys in the controller's recovery Secret, so the controller does not
+    // immediately trust a bundle that it has not seen before.
     await lab.apply('keys', { ...KEYS, keyRotation: { targets: ['service-account'], oldTokens: 'Invalidate' } });
     await lab.until('keys', { phase: 'Completed' });
     await eventually(async () => expect(await lab.store.leaseHolder()).toBeUndefined());

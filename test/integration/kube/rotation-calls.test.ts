@@ -303,7 +303,7 @@ describeReal("Ichor's Kubernetes client code, on a real control plane", { tools:
         (error: unknown) => error,
       );
 
-    // A webhook takes effect a moment after it is created.
+    // Poll, because a webhook takes effect only a moment after it is created.
     await expect
       .poll(() => made('closed'), LONG)
       .toMatchObject({ kind: 'webhook', outcome: 'not-done', transient: true });

@@ -76,7 +76,7 @@ describe('the evacuation hook of a rotation, on a lab', () => {
   const asked = (): Asked[] => lines(at('asked'));
   const calls = () => asked().map(({ call }) => call);
 
-  /** Returns the effects of a stage in order, with consecutive duplicates removed. */
+  /** Lists a stage's reboot-related actions from the audit trail, in order and without consecutive duplicates. */
   function effects(stage: string, operation: string): string[] {
     const trail = lines(join(directory, 'audit.jsonl')).filter((each) => each.operation === operation);
     const done = trail.filter((each) => each.stage === stage && each.phase === 'before').map((each) => each.effect);

@@ -7,7 +7,7 @@ it('rotates a cluster through one forwarded Talos port and one forwarded Kuberne
   const talos = await forwardPort(addressOf('cp1'), 50_000);
   const kubernetes = await forwardPort(addressOf('cp2'), 6443);
   edit('talosconfig', /endpoints:(\n +- .*)+/, `endpoints: ["${talos}"]`);
-  // An API server that cannot be probed counts as ready only once it has run for a while.
+  // Retry the dry run, because Ichor counts an API server that it cannot probe as ready only after some uptime.
   await expect
     .poll(() => rotate(EVERYTHING, '--dry-run', '--k8s-endpoint', kubernetes, '-o', 'json'), {
       timeout: 120_000,

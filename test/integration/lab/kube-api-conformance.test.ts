@@ -14,7 +14,7 @@ interface Asked {
   readonly accept?: string | undefined;
   /** Extra request headers, such as those for impersonation. */
   readonly headers?: Readonly<Record<string, string | readonly string[]>>;
-  /** Set if the lab's message is shorter than the real one. Everything but the message is still compared. */
+  /** Excludes the response's message from the comparison, for requests where the lab's is shorter than the real one. */
   readonly isTerse?: true;
 }
 
@@ -336,7 +336,7 @@ const VOLATILE = [
 
 function drop(key: string, value: unknown): unknown {
   if (VOLATILE.includes(key)) return undefined;
-  // kube-root-ca.crt is there only with a controller manager.
+  // Leave kube-root-ca.crt out of lists, because it exists only where kube-controller-manager runs.
   if (key === 'items' && Array.isArray(value)) return value.filter((item) => item.metadata.name !== 'kube-root-ca.crt');
   if (key === 'message' && typeof value === 'string') return value.replace(/(in record) \([-\w]+\)/g, '$1 (…)');
   return value;

@@ -61,8 +61,8 @@ describeReal(
     afterAll(() => plane[Symbol.asyncDispose]());
 
     /**
-     * Runs `use` against an API server with the config that Talos would give it in a stage: the document's `config`,
-     * with the type filled in.
+     * Runs `use` against an API server with the EncryptionConfiguration that Talos would write at this stage: the
+     * `config` field of the Talos encryption document, plus `apiVersion` and `kind`.
      */
     async function withServer(stage: RenderStage, use: (client: KubeClient) => Promise<void>): Promise<void> {
       const rendered = changes.reduce(

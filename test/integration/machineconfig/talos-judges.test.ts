@@ -29,7 +29,7 @@ const ROLES = ['controlplane', 'worker'] as const;
 /** The targets that cannot be rotated with the legacy config fields, and so not before Talos 1.14. */
 const NEEDS_TYPED: readonly Target[] = ['etcd-encryption', 'service-account'];
 
-/** One rendered config, for a combination of contract, role, targets and stage. */
+/** One rendered machine config, for a combination of Talos config version, node role, targets and stage. */
 interface Rendering {
   readonly name: string;
   readonly path: string;
@@ -129,7 +129,7 @@ describeReal('rendered configs, checked by Talos', { tools: ['talosctl', 'config
   });
 
   it('`talosctl validate` accepts the config for every contract, role, target and stage', async () => {
-    // 11 contracts and versions, 2 roles, 7 sets of targets, 3 stages, less what was refused.
+    // 11 pairs of config and Talos version x 2 roles x 7 sets of targets x 3 stages, minus those that Ichor refused.
     expect(renderings.length).toBe(11 * 2 * 7 * 3 - refused.length);
     const faults: string[] = [];
     const queue = [...new Map(renderings.map((each) => [each.text, each])).values()];
@@ -228,7 +228,7 @@ function meaningFaults(judgement: Judgement, { role, stage, text }: Rendering, c
   const signs = [!isWorker, !isWorker];
   const onControlPlane = <T>(value: T) => (isWorker ? undefined : value);
   const facts: Readonly<Record<Target, readonly [found: unknown, expected: unknown][]>> = {
-    // A worker's CA has no key; Talos's accessor gives the list as written, apart from the CA.
+    // A worker has no CA key. Talos reports the accepted CAs as written, without adding the issuing CA.
     talos: [
       [
         [talos.issuing, talos.accepted, talos.hasKey, talos.fits],

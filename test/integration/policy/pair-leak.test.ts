@@ -16,7 +16,10 @@ async function requestRevision({ server }, active, revision: number): Promise<vo
   await active.policy.until({ pair: { revision, phase: 'WaitingApproval', standby: 'Prepared' } });
 }
 
-/** Both sides have completed the revision, hold none of the `leaked` keys, and the Standby reads the Active's data. */
+/**
+ * Checks that both clusters have completed this key revision and hold none of the `leaked` keys, and that the Standby
+ * can read the Active's data.
+ */
 async function expectRecovered(active, standby, revision: number, leaked): Promise<void> {
   for (const side of [active, standby]) {
     await side.policy.until({ revision, state: 'UpToDate' });

@@ -18,7 +18,10 @@ export interface Pair {
   replicate(name: string): Promise<string>;
 }
 
-/** Follows the guide through two revisions. Only the output of `ichor seed export` passes between the sides. */
+/**
+ * Rotates a pair's encryption key twice, as the guide describes. The two clusters exchange only the output of `ichor
+ * seed export`.
+ */
 export async function runPair(server: ManagementCluster, pair: Pair): Promise<void> {
   const secretsOf = ({ namespace }: KubernetesStore) => objectsOf(server.client, SECRET, namespace);
   const root = { data: { 'root-key': randomBytes(32).toString('base64') } };
@@ -31,7 +34,7 @@ export async function runPair(server: ManagementCluster, pair: Pair): Promise<vo
   const standby = await applyPolicy(server, pair.standby, await exampleSpec('policy-pair'));
   let exchanged = '';
 
-  /** Waits until one side's export reports a phase, and imports that on the other. */
+  /** Waits until the seed bundle that `from` exports reports this phase, and imports it into `to`. */
   async function carry(from: AppliedPolicy, to: AppliedPolicy, revision: number, phase: string): Promise<void> {
     await from.until({ pair: { revision, phase } });
     const file = join(server.plane.directory, 'seeds.yaml');
@@ -45,7 +48,7 @@ export async function runPair(server: ManagementCluster, pair: Pair): Promise<vo
     sayOnStderr(`revision ${revision} is ${phase} on the ${from === active ? 'Active' : 'Standby'}`);
   }
 
-  // Revision 1: a wrong derivation root on the Standby is detected, and then the user approves manually.
+  // First key rotation: Ichor detects a wrong root key on the Standby, and then the user approves manually.
   await carry(active, standby, 1, 'WaitingApproval');
   expect((await active.ichor('policy approve keys')).stderr).toContain('has not reported');
   await carry(standby, active, 1, 'Failed');
@@ -63,7 +66,7 @@ export async function runPair(server: ManagementCluster, pair: Pair): Promise<vo
   await carry(standby, active, 1, 'Active');
   expect(await pair.replicate('before')).toMatch(/^r1-/);
 
-  // Revision 2: the approval timer expired long ago, but the Active still waits for the Standby.
+  // Second key rotation: the approval timer expired long ago, but the Active still waits for the Standby.
   await active.patch({
     etcdEncryption: { interval: '1s', deterministic: { activationPolicy: 'timed-approval', approvalDelay: '1s' } },
   });

@@ -24,8 +24,8 @@ export function setRole({ lab: { world } }, role: 'Active' | 'Standby'): void {
 }
 
 /**
- * Starts two labs at revision 1, each with a policy in its own namespace. East is the Active. Their seed bundles are
- * synced continuously, as the guide describes.
+ * Starts a pair of labs at key revision 1, each with a policy in its own namespace. The lab `east` is the Active. Their
+ * seed bundles are synced continuously, as the guide describes.
  */
 export async function startSyncedPair() {
   await using stack = new AsyncDisposableStack();
@@ -77,7 +77,7 @@ async function sideOf(server, managed) {
   return {
     ...managed,
     policy,
-    /** Runs the built program on this side's cluster. */
+    /** Runs the built `ichor` against this cluster of the pair. */
     async ichor(line: string) {
       const at = ['--kubeconfig', server.kubeconfig, '-n', managed.store.namespace, '--cluster', managed.store.name];
       const child = startIchor([...line.split(' '), ...at], { home, program });
@@ -97,14 +97,14 @@ async function carry(server, from, to, errors: string[]): Promise<void> {
   if (code === 4) errors.push(stderr);
 }
 
-/** Approves a revision on the Active as soon as the Standby is Prepared. */
+/** Approves a revision of the pair's encryption key on the Active, as soon as the Standby reports Prepared. */
 export async function approve({ policy }, revision: number): Promise<void> {
   await policy.until({ state: 'Waiting', pair: { revision, phase: 'WaitingApproval', standby: 'Prepared' } });
   expect(await policy.ichor(`policy approve keys --revision ${revision}`)).toMatchObject({ stderr: '', code: 0 });
   sayOnStderr(`approved revision ${revision}`);
 }
 
-/** Returns the keys that a side's running API server has loaded, starting with its write key. */
+/** Returns the encryption keys that a cluster's running API server has loaded, starting with its write key. */
 export function keysOn({ lab: { world } }) {
   return world.planes()[0].plane.apiServer.storageKeys;
 }

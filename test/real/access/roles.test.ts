@@ -34,7 +34,10 @@ function isAllowed(request: Promise<unknown>): Promise<boolean> {
   );
 }
 
-/** The packaged Kubernetes is too old for the MutatingAdmissionPolicy. */
+/**
+ * Whether the MutatingAdmissionPolicy that fills in user names can be tested. It needs the Kubernetes that is built
+ * from source, because the packaged one is too old.
+ */
 const FILLS_IN_NAMES = usesKubernetesSource();
 
 describeReal("the chart's roles", { tools: [...MANAGEMENT_TOOLS, 'kubectl'], programs: ['helm'] }, () => {

@@ -50,6 +50,7 @@ export async function createObjects(client: KubeClient, namespace: string): Prom
 }
 
 /**
+ * The users whose permissions are tested. Three of them have roles that are not from the chart:
  * - `editor` has every ordinary verb on every resource, and nothing else.
  * - `keyholder` is an editor who can read Secrets.
  * - `admin` is a cluster administrator.

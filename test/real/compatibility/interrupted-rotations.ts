@@ -14,7 +14,7 @@ const ROTATE = 'cluster rotate-ca --all --yes --settle 1s --previous-bundle remo
 const ROTATE_KEYS = 'cluster rotate-key --all --yes --settle 1s --restart-workloads';
 const ROTATE_ALL = 'cluster rotate --all --compromised --yes --follow --settle 1s';
 
-/** The stages at which a release is killed, each with the effect that it has just finished. */
+/** The points at which an older Ichor release is killed: a stage, and the action that it has just finished. */
 const STOPS = {
   cas: [
     ['Pending', 'write-record'],
@@ -50,7 +50,8 @@ const INTERRUPTED: Record<Release, Rotation[]> = {
 };
 
 /**
- * `npm run test:real` runs one case for each stored format: the oldest CA and key records, and the newest combined one.
+ * The cases that `npm run test:real` runs, one for each format of rotation record: the oldest for CAs, the oldest for
+ * keys, and the newest for both.
  */
 const SAMPLE = ['fa625ab cas Accepting', '049db94 keys Rewriting', '746c4618 all Dropping'];
 

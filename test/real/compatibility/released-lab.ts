@@ -5,7 +5,7 @@ import { folderOf } from '../../support/folder.ts';
 import { checkOutRelease } from '../../support/released-ichor.ts';
 import { output, run } from '../../support/run.ts';
 
-/** The program that is built from this tree. */
+/** The path of the `ichor` that is built from the current sources. */
 export const CURRENT = await buildIchor();
 
 /** Builds a release before the suite's tests and removes it after them. Gives the paths of its source and program. */
@@ -18,7 +18,7 @@ export function releaseForSuite(commit: string) {
   return { tree: () => release.path, released: () => join(release.path, 'dist', 'ichor.js') };
 }
 
-/** A lab that this program and a released one can both be run on. */
+/** Starts a lab on which both the current `ichor` and an older release can run. */
 export async function aLab() {
   const home = await folderOf({});
   const directory = join(home.path, 'lab');

@@ -33,7 +33,7 @@ const COMMANDS_SINCE = {
     'operation list',
   ],
   '6e3ba07f': [['cluster rotate --to missing.yaml --dry-run', 6], 'cluster status --metrics-file ../status.prom'],
-  // The partial response to a leak above has left findings.
+  // Expect exit code 11 (check failed), because the leak response above replaced only one secret.
   '746c4618': [['cluster status --check', 11]],
 };
 

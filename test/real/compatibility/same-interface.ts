@@ -25,7 +25,7 @@ const PRINT_INTERFACE = `
 
 async function interfaceOf(cwd: string) {
   const printed = await output(process.execPath, ['--input-type=module', '--eval', PRINT_INTERFACE], { cwd });
-  // Read from the text, so that exported types count too.
+  // Find the exports in the source text, because importing the modules would miss exported types.
   const exported = globSync('{api,pkg}/*/index.ts', { cwd }).flatMap((file) =>
     [...readFileSync(join(cwd, file), 'utf8').matchAll(/(\w+)\s*(?:,\n|, | \})/g)]
       .filter(({ input, index }) => input.lastIndexOf('{', index) > input.lastIndexOf('}', index))

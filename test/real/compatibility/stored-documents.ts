@@ -8,7 +8,7 @@ import { bundleIn } from '../../e2e/end-state.ts';
 import { startIchor, untilAudit } from '../../e2e/ichor-process.ts';
 import { aLab, CURRENT } from './released-lab.ts';
 
-/** Tests that the current program resumes from the documents that releases have stored since 6e3ba07f. */
+/** Tests that the current `ichor` resumes from the state files that releases since 6e3ba07f write to the store. */
 export function storedDocuments(released: () => string): void {
   it.concurrent('finishes a single-secret leak response during which an older release was killed', async () => {
     await using lab = await aLab();

@@ -38,7 +38,7 @@ describeReal('a TalosOperation of the type repair', { tools: MANAGEMENT_TOOLS },
     await managed.acknowledge('rotate');
     await managed.until('rotate', { phase: 'Completed' });
     storeConfiguration(world, plane, planeConfig, { staged: false });
-    // Talos renders a config a moment after it is stored.
+    // Wait for the reverted config to take effect, which happens a moment after the node stores it.
     await setTimeout(3_000);
     await managed.apply('untrusted', repair);
     await managed.until('untrusted', { stage: 'Accepting', reason: 'MachineUntrusted' });

@@ -76,7 +76,8 @@ export function createSecrets(client: KubeClient, prefix: string, count: number,
 }
 
 /**
- * Runs the slices of a rewrite until it is done. The progress passes through JSON, as it does in an operation's status.
+ * Calls `slice`, which rewrites a batch of encrypted objects, until all are done. Between calls, the progress passes
+ * through JSON, as it does in an operation's status.
  */
 export async function toTheEnd(
   slice: (progress: RewriteProgress | undefined) => Promise<RewriteProgress>,
@@ -97,7 +98,7 @@ export async function* snapshotOf({
   await rm(file);
 }
 
-/** Puts mutual TLS in front of the plane's etcd, which listens without it. */
+/** Starts a mutual TLS proxy in front of the test control plane's etcd, which itself listens without TLS. */
 export async function etcdOverTls(plane: ControlPlane): Promise<ReadEtcdOptions & Disposable> {
   const host = '127.0.0.1';
   const { kubernetesCa: ca, admin: credentials } = plane;

@@ -12,7 +12,7 @@ import { startStorageSteps } from './storage-steps.ts';
 const PROVIDERS = ['secretbox', 'aescbc', 'aesgcm'] as const;
 const RESOURCES = ['secrets', 'configmaps', 'serviceaccounts'];
 
-/** A layout with one provider for each resource, and keys that are all named key2. */
+/** Builds encryption rules with a different provider for each resource, and new keys that are all named key2. */
 function newLayout() {
   return PROVIDERS.map((provider, index) => ({
     resources: [RESOURCES[index]],
@@ -28,7 +28,7 @@ describeReal('objects written under retired keys', { tools: DATA_TOOLS }, () => 
     const read = (path: string) => steps.client().request({ method: 'GET', path: `${path}/late`, doing: 'read' });
     const written = [];
     {
-      // This API server also needs the current keys for reading, or it would never become ready.
+      // Start an API server that writes with the retired keys. It needs the current keys too, to become ready.
       const both = retired.map((rule, index) => ({ ...rule, ciphers: [...rule.ciphers, ...current[index].ciphers] }));
       await using reverted = await serverWith(steps.plane, layoutValues(both));
       for (const path of paths)
@@ -37,7 +37,7 @@ describeReal('objects written under retired keys', { tools: DATA_TOOLS }, () => 
     for (const path of paths) await expect(read(path)).rejects.toMatchObject({ status: 500 });
     const actor = await steps.actor();
     expect(describeUnreadable(await scan(actor))?.match(/a retired key \S+ [^;]*\/late/g)).toHaveLength(3);
-    // An API server that starts now stays unready until the repair.
+    // An API server that starts now stays unready until the unreadable objects are re-encrypted.
     let isReady = false;
     const restarted = serverWith(steps.plane, layoutValues(current)).then(() => {
       isReady = true;

@@ -45,7 +45,7 @@ describeReal('restoring a backup', { tools: [...DATA_TOOLS, 'etcdutl', 'talosctl
       from = backup.path;
     }
 
-    // Changes the store as each rotation would. Every key has the same name.
+    // Update the store as ten rotations of the encryption key would. Every key has the same name.
     let key = layout[0]?.ciphers[0] as EncryptionKey;
     for (let rotation = 1; rotation <= 10; rotation += 1) {
       await retireKeys(store, [key], { now: Date.now(), operation: `rotation-${rotation}` });

@@ -43,7 +43,7 @@ function version(name: string, fields: string[], storage = false, served = true)
   return { name, served, storage, schema: { openAPIV3Schema: { type: 'object', properties: { spec } } } };
 }
 
-/** Defines a resource, and creates the object `one` with both fields through its first version. */
+/** Creates a CRD, and an object named `one` in its first version, with the fields `retention` and `size`. */
 async function define(client: KubeClient, kind: string, versions: ReturnType<typeof version>[], conversion?: object) {
   const plural = `${kind.toLowerCase()}s`;
   await post(client, CRDS, {
@@ -91,7 +91,10 @@ async function serveWebhooks({ plane }: Steps) {
   return { at, close: () => server.close() };
 }
 
-/** Every object that the API server does not update by itself, with custom resources as they were created. */
+/**
+ * Reads all objects except those that the API server updates by itself, such as Leases. Custom resources are read in
+ * the version in which they were created.
+ */
 async function everyObject(client: KubeClient): Promise<Record<string, object>> {
   const objects = {};
   for (const resource of await resolveResources(client, ['*.*'])) {

@@ -25,8 +25,8 @@ export async function etcdStatus(
 }
 
 /**
- * Runs the key rotation's real rules and effects against a real etcd and kube-apiserver. Only Talos is replaced:
- * etcdctl answers its etcd calls, and a restart with another flag stands in for a config apply.
+ * Runs Ichor's key rotation steps against a real etcd and kube-apiserver. Only Talos is faked: etcdctl answers its etcd
+ * calls, and restarting kube-apiserver with another flag stands in for a config apply.
  */
 export async function startStorageSteps(route: Route, quotaBytes: number) {
   const plane = await startControlPlane({ apiServers: 0, etcdFlags: [`--quota-backend-bytes=${quotaBytes}`] });
@@ -99,7 +99,7 @@ export async function startStorageSteps(route: Route, quotaBytes: number) {
       await restartWith(layoutAt(route, position));
       state.status = patched(state.status, { step: position, rewrite: undefined, storageVerifiedAt: undefined });
     },
-    /** Carries out the decisions of one key rotation rule until it has nothing left to do, or is blocked. */
+    /** Runs the actions that `rule`, one part of the key rotation logic, chooses until it is done or blocked. */
     async follow(rule: KeyRule): Promise<Decision | undefined> {
       for (;;) {
         const current = await actor();

@@ -35,7 +35,7 @@ function decrypted(input: Uint8Array, { env }: Pick<SopsUser, 'env'>, type = 'ya
   return output('sops', ['decrypt', '--input-type', 'yaml', '--output-type', type], { env, input });
 }
 
-/** A file without the parts that every encryption changes. */
+/** Returns a SOPS file's text without the parts that change on every encryption, such as ciphertexts. */
 function outline(bytes: Uint8Array): string {
   return Buffer.from(bytes)
     .toString()

@@ -95,7 +95,7 @@ describeReal('a RotationPolicy', { tools: MANAGEMENT_TOOLS }, () => {
     expect((await policy.ichor('policy status')).stdout).toMatch(/^lab +1 +UpToDate/m);
     expect(replica.log() + JSON.stringify([await policy.read(), await operations.list()])).not.toContain(key);
 
-    // A refused operation is a finding for as long as it exists.
+    // The cluster reports NeedsAttention until the refused operation is deleted.
     await managed.untilCondition('Ready', 'NeedsAttention');
     await operations.delete('rejected');
 
@@ -108,7 +108,8 @@ describeReal('a RotationPolicy', { tools: MANAGEMENT_TOOLS }, () => {
     await managed.untilCondition('BundleSecretStale', 'SecretReverted');
     await managed.untilCondition('Ready', 'Healthy');
     expect((await secrets.get('lab-export'))?.data).toEqual(exported);
-    // Deleting the namespace would delete the policy's export too, so that export does not remove the finalizer.
+    // The recovery Secret keeps its finalizer although the policy exported the bundle, because deleting the namespace
+    // would delete that export too.
     expect((await secrets.get('lab.recovery'))?.metadata).toMatchObject({ finalizers: [UNEXPORTED_KEYS_FINALIZER] });
   }, 600_000);
 });

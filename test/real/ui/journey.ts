@@ -72,7 +72,7 @@ export async function finish(
   const { report } = JSON.parse(await readFile(json, 'utf8'));
   expect(report.requestedBy).toContain(user);
   expect(report.signedBy.fingerprint).toBe(report.replaced[0].new);
-  // apid and kubelet on both nodes; trustd and kube-apiserver on the control plane.
+  // Six services refused the old credentials: apid and kubelet on both nodes, trustd and kube-apiserver on one.
   expect(report.rejected).toHaveLength(6);
   expect(report.userActions).toContainEqual({
     time: expect.any(String),

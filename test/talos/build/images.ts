@@ -29,7 +29,7 @@ const BUSYBOX_LINKS =
 export async function ensureSystemImages(debian: string, release: Release): Promise<string> {
   const busybox = ['bin/busybox', 'usr/bin/busybox'].map((path) => join(debian, path)).find(existsSync);
   if (busybox === undefined) throw new Error(`no busybox in ${debian}`);
-  // The packaged programs need the loader, and the kubelet the C library too.
+  // The prebuilt Kubernetes programs need the dynamic loader, and the kubelet also needs the C library.
   const libraries = await librariesOf(debian, 'c dl pthread resolv');
   const images = [...systemImages(busybox, release, libraries), await kubeProxyImage(debian, release)];
   return ensureImages('talos/images', images, busybox);

@@ -87,8 +87,8 @@ async function assemble(root: string, debian: string, source: string, release: R
   await writeFile(join(root, 'usr/etc/in-container'), 'true\n');
   for (const [path, name] of Object.entries(PROGRAMS)) await copyFile(release.program(name), join(root, path));
   await copyTalosFiles(root, source);
-  // Pods get a bridge inside their machine. Talos keeps /etc/cni on a tmpfs,
-  // empty at boot, so the runtime is pointed at a directory of ours.
+  // Install a CNI config that gives pods a bridge inside their machine. It goes in /opt/cni, because Talos keeps
+  // /etc/cni on a tmpfs that is empty at boot.
   await copyFile(join(CONFIG, 'cni.conflist'), join(root, 'opt/cni/net.d/10-rig.conflist'));
   await copyFile(join(CONFIG, 'cni.part'), join(root, 'etc/cri/conf.d/15-rig.part'));
   await copyRunc(root, debian);
@@ -107,7 +107,7 @@ async function copyTalosFiles(root: string, source: string): Promise<void> {
   await cp(join(machinery, 'version/os-release'), join(root, 'etc/os-release'));
 }
 
-/** Debian's runc behind our wrapper, with the libraries that it is linked to. */
+/** Copies Debian's runc and its libraries into the root file system. It is named `runc.real`, behind our wrapper. */
 async function copyRunc(root: string, debian: string): Promise<void> {
   await copyFile(join(debian, 'usr/sbin/runc'), join(root, 'usr/bin/runc.real'));
   for (const library of [/^libseccomp\.so\.2$/, /^libc\.so\.6$/, /^ld-linux-.*\.so\.\d$/]) {

@@ -62,14 +62,18 @@ function kernelCommandLine(network: ClusterNetwork, { name, address }: RigMachin
     'selinux=0 apparmor=0 slab_nomerge mitigations=off',
     // The kubelet requires this, and Talos's own kernel has it built in.
     'oops=panic',
-    // Talos checks the first value, and the kernel uses the last. Page table isolation is very slow under emulation.
+    // Disable page table isolation, which is very slow under emulation. Talos requires `pti=on` but checks only the
+    // first value, while the kernel uses the last.
     'pti=on pti=off',
     // There is no default route, so the guest reaches only the cluster's network. The last fields are DNS and NTP.
     `ip=${address}:::255.255.255.0:${name}:eth0:off:${gateway}::${gateway}`,
   ].join(' ');
 }
 
-/** Software emulation, because CI hosts have no KVM. Westmere is the cheapest processor to emulate that has AES. */
+/**
+ * Builds the QEMU command line. It uses software emulation, because CI hosts have no KVM, and a Westmere CPU, which is
+ * the cheapest one to emulate that has AES.
+ */
 function qemu(parts: VmParts, { disk, commandLine, tap }: Record<'disk' | 'commandLine' | 'tap', string>): string[] {
   return [
     ...packaged(parts.packages, 'usr/bin/qemu-system-x86_64'),
