@@ -16,6 +16,6 @@ if (problem === undefined) {
   await import('./start.ts');
 } else {
   process.stderr.write(`error: ${problem}\n`);
-  // This is `EXIT_CODES.usage`. That module is not imported until the runtime is known to be supported.
+  // Exit with the usage code. `EXIT_CODES` is not imported here, because this runtime may be unable to load it.
   process.exitCode = 2;
 }

@@ -27,7 +27,7 @@ export async function readBundleInput({ environment }: Invocation, option: strin
   return { bytes, path, file };
 }
 
-/** Takes the bundle out of an input, and asks for a passphrase if it needs one. */
+/** Extracts the bundle from a file or a pipe, and prompts for a passphrase if decrypting it requires one. */
 export async function openBundleInput(
   invocation: Invocation,
   { bytes, path }: BundleInput,

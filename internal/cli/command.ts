@@ -55,7 +55,7 @@ export interface Command {
   /** Another name for the last word of the path. */
   readonly alias?: string;
   readonly summary: string;
-  /** Printed below the options. */
+  /** Additional help text, printed below the list of options. */
   readonly details?: string;
   /** The positional argument, such as `[NAME]` or `<NAME>`, and its description. */
   readonly argument?: ArgumentSpec;

@@ -35,7 +35,7 @@ function takesValue({ flags }: OptionSpec): boolean {
 
 function bashScript(commands: readonly Command[]): string {
   const first = [...new Set(commands.map(({ path }) => path[0])), 'help'].join(' ');
-  // Longest first: the first pattern that matches wins.
+  // List the parent commands longest first, because bash uses the first `case` pattern that matches.
   const groups = [...new Set(commands.flatMap(({ path }) => groupsOf(path)))].sort((a, b) => b.length - a.length);
   const verbs = groups.map((group) => `    "${group} "*) words="${verbsOf(commands, group).join(' ')}" ;;`);
   const options = commands.map(({ path, options: specs, argument }) => {

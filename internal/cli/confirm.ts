@@ -6,8 +6,8 @@ import { flag, type Invocation } from './command.ts';
 import type { OpenedTarget } from './open-target.ts';
 
 /**
- * `Cluster prod (https://192.0.2.1:6443)`: how every plan and prompt starts. Without a view, or if no control plane
- * responds, it shows the stored name and Talos endpoints.
+ * Builds the heading of every plan and prompt, such as `Cluster prod (https://192.0.2.1:6443)`. If `view` is absent or
+ * no control plane responds, the heading has the stored name and Talos endpoints.
  */
 export async function clusterHeading(target: OpenedTarget, view?: ClusterView): Promise<string> {
   const { name, endpoint } = (await view?.identity().catch(() => undefined)) ?? (await storedIdentity(target));

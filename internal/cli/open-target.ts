@@ -49,7 +49,7 @@ export async function openTarget(invocation: Invocation, how: TargetOptions): Pr
   }
 }
 
-/** Errors: `usage` if any of these options is set. `why` completes the sentence that starts with its flag. */
+/** Throws a `usage` error if one of the named options is set. The message is the option's flag followed by `why`. */
 export function refuseOptions(options: OptionValues, names: readonly string[], why: string): void {
   const given = names.find((name) => options[name] !== undefined);
   if (given === undefined) return;
@@ -122,7 +122,7 @@ function acceptedSelection(invocation: Suggesting, target: OpenedTarget, words: 
   const isNamed = ({ path, alias }: Command): boolean =>
     [path, [...path.slice(0, -1), alias]].some((name) => `${words} `.startsWith(`${name.join(' ')} `));
   const accepted = invocation.commands.find(isNamed)?.options.flatMap(({ flags }) => flags.split(/[ ,]+/));
-  // The selection is a list of flags, each followed by its value.
+  // The list alternates flags and values. Keep only the pairs whose flag the suggested command accepts.
   return [...selectionOf(invocation, target), ...recipientOption(target, words)].filter(
     (_, index, all) => accepted?.includes(all[index - (index % 2)] ?? '') ?? true,
   );

@@ -4,7 +4,7 @@ import { createSystemClock } from '../../pkg/clock/index.ts';
 import type { CliEnvironment, TextSink } from './environment.ts';
 import { exitCode } from './exit-codes.ts';
 
-/** Defined by the build, and undefined when running from source. */
+/** Ichor's version. The build defines it, so it is undefined when running from source. */
 declare const ICHOR_VERSION: string | undefined;
 
 /** The environment of this process: its streams, its terminal, real sockets and real directories. */

@@ -129,7 +129,7 @@ describe('the ichor command line', () => {
   it('offers --output on every command that prints a result', async () => {
     const without = COMMANDS.filter(({ options }) => !options.some(({ flags }) => flags === '-o, --output <format>'));
 
-    // These print no result, or a signed document that has its own --format.
+    // The commands without --output print no result, or a signed report that has its own --format.
     assert.deepEqual(
       without.map(({ path }) => path.join(' ')),
       ['operation report', 'controller', 'lab shell', 'ui'],

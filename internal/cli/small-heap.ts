@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 
-/** What is needed of `process`. */
+/** The parts of `process` that are needed to re-execute the command. */
 export type Host = Pick<NodeJS.Process, 'argv' | 'env' | 'execArgv' | 'execPath'> & {
   readonly execve?: (file: string, args: readonly string[], env: NodeJS.ProcessEnv) => void;
 };
@@ -28,7 +28,9 @@ export const SMALL_HEAP_FLAGS = [
   '--expose-gc',
 ];
 
-/** Without these, glibc keeps the memory of freed buffers, in one pool for each thread. Other C libraries ignore them. */
+/**
+ * Environment variables that stop glibc from keeping freed memory in a pool per thread. Other C libraries ignore them.
+ */
 const SMALL_MALLOC = { MALLOC_ARENA_MAX: '1', MALLOC_MMAP_THRESHOLD_: '131072' };
 
 /**

@@ -1,7 +1,7 @@
 import type { TalosOperation } from '../../api/v1alpha1/index.ts';
 import { type StaleWorkloads, staleWorkloadsOf } from '../operations/stale-workloads.ts';
 
-/** Names each stale workload with the command that restarts it. */
+/** Lists the workloads that may not have loaded the new Kubernetes CA, each as the command that restarts it. */
 export function staleWorkloadLines(stale: StaleWorkloads | undefined): string[] {
   if (stale === undefined) return [];
   const more = stale.total - stale.items.length;

@@ -14,8 +14,8 @@ export type Attachments = ReadonlyMap<string, string>;
 
 const KEYS = 'PRIVATE KEY ATTACHMENTS';
 /**
- * The history has a block of its own. Earlier releases reject an unknown file name in the block of keys, but ignore a
- * block with another label.
+ * The label of the comment block that holds the cluster's history in an export. The block is separate, because earlier
+ * releases reject an unknown file name in the block of keys, but ignore a block with another label.
  */
 const HISTORY = 'HISTORY';
 

@@ -22,14 +22,14 @@ const NeededKey = KeyReference.extend({ kmsKeyId: z.string().optional(), objects
 /** An encryption key that objects in a backup are stored under. */
 export type NeededKey = z.infer<typeof NeededKey>;
 
-/** One etcd backup. It holds no key, and a copy lies beside the snapshot. */
+/** The catalog entry of one etcd backup. It holds no secret key, and is also saved beside the snapshot. */
 export const Backup = z.object({
   name: z.string(),
   /** Where the encrypted snapshot was written. */
   path: z.string(),
   takenAt: z.string(),
   node: z.string(),
-  /** What the node ran. Absent in backups of earlier releases, or if it could not be read. */
+  /** The node's Talos version. Absent in backups of earlier releases, or if it could not be read. */
   talosVersion: z.string().optional(),
   kubernetesVersion: z.string().optional(),
   /** Size and SHA-256 of the snapshot before encryption. */

@@ -10,7 +10,10 @@ export const BACKUP_KEYS_DOCUMENT = 'retired-backup-keys.yaml';
 
 const Hex = z.string().regex(/^[0-9a-f]{64}$/);
 
-/** Oldest first. Neither value reveals `cluster.id` or `cluster.secret`. */
+/**
+ * The retired backup keys, oldest first, each with a hash of its cluster ID. Neither value reveals `cluster.id` or
+ * `cluster.secret`.
+ */
 const BackupKeys = z.object({ keys: z.array(z.object({ key: Hex, clusterIdSha256: Hex })) });
 
 type Entry = z.infer<typeof BackupKeys>['keys'][number];

@@ -9,34 +9,34 @@ import { readExport } from './read-export.ts';
 /** The bundle file of a store. */
 export interface BundleFile {
   read(): Promise<BundleDocument>;
-  /** Removes its attachments. */
+  /** Removes the files that an export embedded in the bundle file. */
   detach(): Promise<void>;
 }
 
-/** The documents of a store, together with those that are attached to its bundle. */
+/** A store's YAML files, merged with those embedded in its bundle file if that file is an export. */
 export interface BundleDocuments extends DocumentStore {
-  /** The stored documents alone, without those attached to the bundle. */
+  /** Only the store's own YAML files, without those embedded in the bundle file. */
   readonly stored: DocumentStore;
-  /** Stores the attached documents and removes them from the bundle file. Call it before the bundle is replaced. */
+  /** Moves the files embedded in the bundle file into the store. Call it before the bundle is replaced. */
   takeAttachments(): Promise<void>;
 }
 
 /**
- * Combines a store's documents with those attached to its bundle file, which a user may replace with an export at any
- * time. Reads merge both sets and write nothing. The bundle file changes only when a write contradicts its attachments,
- * which would otherwise undo that write.
+ * Combines a store's YAML files with those embedded in its bundle file, which a user may replace with an export at any
+ * time. Reads merge both sets and write nothing. The bundle file changes only when a write contradicts its embedded
+ * files, which would otherwise undo that write.
  */
 export function bundleDocuments(files: DocumentStore, file: BundleFile): BundleDocuments {
   const readBundle = (): Promise<BundleDocument | undefined> =>
     file.read().catch((error: unknown) => {
-      // Ignored here, because any caller that needs the bundle reports this error.
+      // Treat an unreadable bundle as absent. Any caller that needs the bundle itself reports the error.
       if (error instanceof BundleError || error instanceof StoreError || isKubeError(error, 'forbidden'))
         return undefined;
       throw error;
     });
   const stored = withOwnPatch(files, readBundle);
 
-  /** The bundle, if it has attachments that may affect this document. */
+  /** Returns the bundle file if it is an export whose embedded files may affect the stored file `name`. */
   async function exportFor(name?: string): Promise<BundleDocument | undefined> {
     if (name !== undefined && !EXPORTED_DOCUMENTS.includes(name)) return undefined;
     const document = await readBundle();
@@ -45,7 +45,7 @@ export function bundleDocuments(files: DocumentStore, file: BundleFile): BundleD
     return documents.size + rotation.size > 0 ? document : undefined;
   }
 
-  /** The content of the document `name` after its stored `text` is merged with the bundle's attachments. */
+  /** The content of the file `name` after its stored `text` is merged with the files embedded in the bundle file. */
   async function merged(document: BundleDocument, name: string, text: string | undefined): Promise<string | undefined> {
     const texts = new Map(text === undefined ? [] : [[name, text]]);
     const draft: DocumentStore = {

@@ -89,8 +89,8 @@ async function inEvidence(store: DocumentStore, existing: readonly string[]): Pr
 }
 
 /**
- * Infers undated changes from the archived bundles and retired keys, for secrets that no dated change mentions. These
- * count as older than the current bundle, unless it has been reverted to one of them.
+ * Reconstructs undated history entries for the archived secrets and retired keys that `dated` does not mention. Each
+ * counts as replaced by the current secret, unless the bundle has been reverted to an archived or retired value.
  */
 async function inKeptSecrets(
   store: HistoryStore,
@@ -119,7 +119,7 @@ async function inKeptSecrets(
       ),
     ),
     ...(keys.includes(current['etcd-encryption'] ?? '') ? [] : older('etcd-encryption', keys)),
-    // Earlier releases did not store which CA each one was.
+    // List each abandoned CA under every CA target, because earlier releases did not store which target it was for.
     ...CA_TARGETS.flatMap((target) => abandoned.map((ca) => undated(target, undefined, ca, 'abandoned'))),
   ];
 }

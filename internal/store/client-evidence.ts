@@ -8,7 +8,7 @@ import { readTyped, writeTyped } from './typed-document.ts';
 const Kind = z.enum(ACCESS_KINDS);
 const Items = z.array(z.object({ kind: Kind, name: z.string(), detail: z.string() })).readonly();
 
-/** What the evidence of an operation holds about clients and other access. */
+/** The fields of a completed operation's stored results that describe API clients and changes of access. */
 export const CLIENT_EVIDENCE_FIELDS = {
   /** The clients that used an old or unknown credential after the start. */
   oldCredentialUse: z

@@ -27,7 +27,7 @@ export const Changes: z.ZodType<SecretChange[]> = z.array(
   }),
 );
 
-/** The part of an operation's evidence that shows that it ran. */
+/** The minimal record that an operation completed: its name, completion time and targets. */
 const StoredCompletion = z.object({ operation: z.string(), completedAt: z.string(), targets: z.array(z.string()) });
 export type StoredCompletion = z.infer<typeof StoredCompletion>;
 
@@ -36,13 +36,13 @@ const ClusterHistory = z.object({
   changes: Changes.default([]),
   /** True once `changes` includes those reconstructed from the store's other files. Earlier releases recorded none. */
   recalled: z.boolean().optional(),
-  /** The fingerprints of the bundle that the store's documents were written for, and the UID of its TalosCluster. */
+  /** Identifies the cluster that the store's files were written for: its secrets' fingerprints and TalosCluster UID. */
   owner: z.object({ secrets: z.record(z.string(), z.string().optional()), cluster: z.string().optional() }).optional(),
-  /** Newest first. */
+  /** The changes of the encryption key, newest first. */
   keyChanges: z.array(KeyChange).default([]),
-  /** The boots in which etcd loaded the CA of a rotation that was then aborted. */
+  /** The IDs of the node boots in which etcd loaded the new CA of a rotation that was then aborted. */
   staleBoots: z.array(z.string()).default([]),
-  /** The operations whose evidence was deleted by the retention limit, newest first. */
+  /** The completed operations whose `evidence-*.yaml` file was deleted by the retention limit, newest first. */
   completions: z.array(StoredCompletion).default([]),
 });
 export type ClusterHistory = z.infer<typeof ClusterHistory>;
@@ -74,7 +74,7 @@ export function addChanges(
   }));
 }
 
-/** The stored proof that an operation of this name completed on the cluster. */
+/** Reads when the named operation completed and what it rotated, even if the operation has since been deleted. */
 export async function readCompletion(store: DocumentStore, operation: string): Promise<StoredCompletion | undefined> {
   const evidence = await readEvidence(store, operation);
   if (evidence !== undefined) return storedCompletionOf(evidence);

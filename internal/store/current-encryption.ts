@@ -4,7 +4,7 @@ import type { DocumentStore } from './documents.ts';
 import { StoreError } from './error.ts';
 import { readCurrentKeys, readCurrentLayout } from './retired-keys.ts';
 
-/** The encryption that the bundle and its patch describe. Errors: `missing` if they hold no key. */
+/** Reads the etcd encryption settings from the bundle and `encryption-patch.yaml`. Errors: `missing` without a key. */
 export async function readCurrentEncryption(
   store: Pick<DocumentStore, 'readDocument'>,
   bundle: SecretsBundle,

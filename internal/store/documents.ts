@@ -6,7 +6,7 @@ export const KEY_RECORD_DOCUMENT = 'keyrotation.yaml';
 /** The record of the join secret rotation in progress. */
 export const JOIN_RECORD_DOCUMENT = 'joinrotation.yaml';
 
-/** The documents that are stored beside the bundle, because they hold the only copy of a new secret. */
+/** The rotation record files that are stored beside the bundle, because they hold the only copy of a new secret. */
 export const RECORD_DOCUMENTS: readonly string[] = [JOIN_RECORD_DOCUMENT, KEY_RECORD_DOCUMENT];
 
 /** The config patch that regenerated machine configs need when the bundle cannot describe the cluster's encryption. */
@@ -33,7 +33,7 @@ export interface DocumentStore {
   writeDocument(name: string, text: string, options?: WriteCondition): Promise<void>;
   /** Removes a document, if it exists. */
   removeDocument(name: string): Promise<void>;
-  /** Sorted by name. */
+  /** Lists the names of the stored YAML files, sorted. */
   listDocuments(): Promise<readonly string[]>;
 }
 

@@ -9,7 +9,7 @@ const Evidence = z.object({
   uid: z.string(),
   type: z.string(),
   requestedBy: z.string().optional(),
-  /** Who or what let it pass the hand-off and the approval, one sentence each. */
+  /** Who or what acknowledged the operation's hand-off and approved its new key, one sentence each. */
   confirmations: z.array(z.string()).optional(),
   startedAt: z.string(),
   completedAt: z.string(),
@@ -17,7 +17,7 @@ const Evidence = z.object({
   nodes: z.array(
     z.object({ name: z.string(), role: z.string(), talos: z.string().optional(), kubernetes: z.string().optional() }),
   ),
-  /** Each attempt to use an old credential. `outcome` is that of a RefusalProof. */
+  /** Each attempt to use an old credential. `outcome` says whether the cluster refused it (see `RefusalProof`). */
   probes: z.array(
     z.object({ target: z.string().optional(), what: z.string(), outcome: z.string(), message: z.string() }),
   ),

@@ -1,7 +1,7 @@
-// Public.
+// The public exports of this package.
 export type { ClusterAccess } from './access.ts';
 export { type EmbeddedStore, type EmbeddedStoreOptions, openEmbeddedStore } from './directory/embedded-store.ts';
-// Internal: for tests and the simulator.
+// The next line's exports are internal, for tests and the simulator.
 export { createNodeFileSystem, type FileFacts, type StoreFileSystem } from './directory/file-system.ts';
 export { keepOutOfGit } from './directory/git-guard.ts';
 export {

@@ -19,10 +19,10 @@ import { readTyped } from './typed-document.ts';
 
 /** The new keys of a rotation, and how the encryption key gets onto the nodes. */
 export interface KeyMaterial {
-  /** What goes into the bundle at the end. */
+  /** The new keys, which are written to the bundle when the rotation ends. */
   readonly keys: KeyRotationRecord['targets'];
   readonly encryption: EncryptionPlan | undefined;
-  /** See {@link KeyRotationRecord}. */
+  /** True if the control planes already accepted the new service-account key before the rotation started. */
   readonly signerWasAccepted?: true | undefined;
 }
 
@@ -84,7 +84,7 @@ function planOf({ plan }: KeyRotationRecord): EncryptionPlan {
   return { ...rest, route: route.map((rules) => layoutFrom(rules, KEY_RECORD_DOCUMENT)) };
 }
 
-/** The text of the record for an operation's UID. */
+/** Builds the text of `keyrotation.yaml` for the operation with this UID. */
 export function keyRecordText(
   bundle: SecretsBundle,
   { keys, encryption, signerWasAccepted }: KeyMaterial,
@@ -113,7 +113,7 @@ export async function readSuppliedKey(store: DocumentStore, name: string): Promi
   };
 }
 
-/** The uid of the operation that wrote the key or the join record. Works on a record that is otherwise damaged. */
+/** The UID of the operation that wrote `keyrotation.yaml` or `joinrotation.yaml`, even if the file is damaged. */
 export async function readRecordOwner(store: Pick<DocumentStore, 'readDocument'>): Promise<string | undefined> {
   const text = (await store.readDocument(KEY_RECORD_DOCUMENT)) ?? (await store.readDocument(JOIN_RECORD_DOCUMENT));
   return text?.match(/^operation: "?([\w-]+)/m)?.[1];

@@ -16,17 +16,15 @@ import { readKeyRecord } from './key-record.ts';
 import { readKeptOptions, readPartialRotation } from './source-bundle.ts';
 import { readTyped } from './typed-document.ts';
 
-/**
- * The document that describes a rotation whose store was lost. An import writes it if the nodes are in mid-rotation.
- */
+/** The file that describes a rotation whose store was lost. An import writes it if the nodes are in mid-rotation. */
 export const LOST_ROTATION_DOCUMENT = 'lost-rotation.yaml';
 
 /**
- * A rotation whose store is gone. The imported bundle has one secret for each target. The other ones that nodes still
- * use or trust are strays, and the next rotation of that target removes them together with the bundle's.
+ * A rotation whose store is gone. Nodes may still use or trust secrets besides those in the imported bundle. The next
+ * rotation of a target removes these leftover secrets together with the bundle's.
  */
 export interface LostRotation extends Readonly<KeptOptions> {
-  /** What must be rotated before the cluster is clean. */
+  /** The targets that must be rotated again to remove the lost rotation's leftover secrets. */
   readonly targets: readonly Target[];
   readonly compromised: boolean;
   /** The uids of the lost operations. Their claim, cordons and test Secrets pass to this store. */
@@ -65,9 +63,9 @@ export async function readLostRotation(store: Pick<DocumentStore, 'readDocument'
 }
 
 /**
- * Reads `lost-rotation.yaml`, and drops from its leftover secrets those that the bundle or a rotation record now holds.
- * A rotation to the same source bundle brings those secrets back, and must not remove them. If a rotation to part of a
- * source bundle has run since, that source replaces the lost rotation's.
+ * Reads `lost-rotation.yaml`, without the leftover secrets that the bundle or a rotation record now holds: a rotation
+ * to the same `--to` bundle installs those again, and must not remove them. If a partial `--to` rotation has run since,
+ * its `--to` bundle replaces the lost rotation's in the result.
  */
 export async function readStraysFor(
   store: DocumentStore,
@@ -92,12 +90,12 @@ export async function readStraysFor(
   return { ...lost, ...(to && { to }), strays: Object.fromEntries(strays), certificates };
 }
 
-/** The text of the document. */
+/** Serializes a lost rotation as the text of `lost-rotation.yaml`. */
 export function lostRotationText(lost: LostRotation): string {
   return stringify({ ...lost, certificates: mapCas(lost.certificates, ({ pem }) => pem) }, { lineWidth: 0 });
 }
 
-/** Records that these targets have been rotated since, and removes the document after the last one. Idempotent. */
+/** Removes the rotated targets from `lost-rotation.yaml`, and deletes the file when none remain. Idempotent. */
 export async function markReplaced(store: DocumentStore, lost: LostRotation, done: readonly Target[]): Promise<void> {
   const isOpen = (target: string): boolean => !done.some((each) => each === target);
   const open = <T extends object>(byTarget: T): Partial<T> =>
@@ -109,7 +107,7 @@ export async function markReplaced(store: DocumentStore, lost: LostRotation, don
 }
 
 /**
- * After a leak, stops recommending the source bundle of a rotation whose store was lost, unless that rotation was
+ * After a leak, stops recommending the `--to` bundle of a rotation whose store was lost, unless that rotation was
  * itself a response to a leak. Idempotent.
  */
 export async function forgetLostSource(store: DocumentStore): Promise<void> {

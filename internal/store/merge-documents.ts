@@ -13,8 +13,8 @@ import { addRetiredKeys, RETIRED_KEYS_DOCUMENT, readRetiredKeys } from './retire
 type Merge = (store: DocumentStore, source: DocumentStore, bundle: SecretsBundle) => Promise<void>;
 
 /**
- * For each document, the function that merges an export's version into a store and writes only that document. The
- * retired keys come first, because they receive the keys of the encryption patch that the merge discards.
+ * For each exported file, the function that merges it into the store's file of that name and writes nothing else. The
+ * retired keys come first, so that the keys of an encryption patch are saved before the merge discards that patch.
  */
 const MERGES: Readonly<Record<string, Merge>> = {
   async [RETIRED_KEYS_DOCUMENT](store, source, bundle) {
@@ -40,12 +40,12 @@ const MERGES: Readonly<Record<string, Merge>> = {
   },
 };
 
-/** The documents that are exported with the bundle. */
+/** The names of the store's files that are exported with the bundle. */
 export const EXPORTED_DOCUMENTS: readonly string[] = Object.keys(MERGES);
 
 /**
- * Adds the documents of an export to those of a store that holds `bundle`. Every route into a store uses this. Neither
- * side loses a key or a backup. Idempotent. `names` limits the documents that are written.
+ * Merges the files embedded in an export into a store that holds `bundle`, keeping every key and backup of both. Every
+ * way of loading an export uses this. Idempotent. `names` limits the files that are written.
  */
 export async function mergeDocuments(
   store: DocumentStore,
@@ -57,7 +57,7 @@ export async function mergeDocuments(
   for (const name of names) await MERGES[name]?.(store, source, bundle);
 }
 
-/** Reads the documents that are exported with the bundle. The exported history holds only the given changes. */
+/** Reads the store's files that are exported with the bundle. The exported history holds only the given changes. */
 export async function readExportedDocuments(store: DocumentStore, changes: History): Promise<Map<string, string>> {
   const found = new Map<string, string>();
   for (const name of EXPORTED_DOCUMENTS.filter((each) => each !== HISTORY_DOCUMENT)) {

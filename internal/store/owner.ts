@@ -10,7 +10,7 @@ import { keysInPatch } from './patch-choice.ts';
 import { readExport } from './read-export.ts';
 import { addRetiredKeys, bundleEncryptionKeys, readRetiredKeys } from './retired-keys.ts';
 
-/** Records that the documents of a store belong to this bundle. `cluster` is the UID of its TalosCluster. */
+/** Records that a store's files belong to this bundle. `cluster` is the UID of its TalosCluster. */
 export function recordOwner(store: DocumentStore, bundle: SecretsBundle, cluster?: string): Promise<void> {
   const secrets = secretFingerprints(bundle);
   return updateHistory(store, ({ owner }) => ({ owner: { ...owner, secrets, ...(cluster && { cluster }) } }));
@@ -18,8 +18,8 @@ export function recordOwner(store: DocumentStore, bundle: SecretsBundle, cluster
 
 /**
  * Whether a bundle belongs to the cluster whose secrets had the fingerprints in `owner`: they share a secret, or the
- * history links them. `documents` are the bundle's attachments. Those from an earlier release have no history, so it
- * also counts if they list that cluster's encryption key as retired.
+ * history links them. `documents` are the files embedded in the bundle file. Those from an earlier release have no
+ * history, so it also counts if they list that cluster's encryption key as retired.
  */
 export async function isConnected(
   owner: Values,
@@ -40,8 +40,9 @@ export async function isConnected(
 }
 
 /**
- * Hides an encryption patch that was written for another cluster, as after a cluster is created again in the same place.
- * It counts again if its bundle returns. If a rotation overwrites it first, its keys join the retired ones.
+ * Wraps a store to hide an `encryption-patch.yaml` that belongs to another cluster, as after a cluster is recreated
+ * with the same store. The patch reappears if its own bundle is restored. If a rotation overwrites the patch first, its
+ * keys are kept as retired keys.
  */
 export function withOwnPatch(
   store: DocumentStore,

@@ -8,9 +8,9 @@ import { bundleEncryptionKeys, DISPLACED, patchRules, type RetiredKey, readRepla
 type Reader = Pick<DocumentStore, 'readDocument'>;
 
 /**
- * Chooses between the encryption patches of an export and a store. A patch loses if the other side has replaced its
- * key, unless the bundle holds that key. Otherwise the export's patch wins. `displaced` lists the keys that only the
- * losing patch has.
+ * Chooses between the encryption patches of an export and a store. It prefers a patch whose key has not been replaced,
+ * then one whose key the bundle holds, then the one from the export. A patch that meets neither of the first two
+ * conditions is never chosen. `displaced` lists the keys that only the discarded patches have.
  */
 export async function choosePatch(
   store: Reader,
@@ -36,7 +36,7 @@ export async function choosePatch(
   return { text, displaced: displaced.filter((key) => !kept.includes(cipherFingerprint(key))) };
 }
 
-/** The keys of a patch, as they are retired when another one displaces it. */
+/** Lists the keys of an encryption patch as retired keys, to keep them when another patch replaces it. */
 export function keysInPatch(text: string | undefined): RetiredKey[] {
   const keys = patchRules(text ?? '').flatMap(({ ciphers }) => ciphers.filter(isLocalKey));
   return keys.map(({ provider, name, secret }) => ({ provider, name, secret, ...DISPLACED }));

@@ -23,12 +23,12 @@ import { mergeDocuments } from './merge-documents.ts';
 
 /** What a bundle file holds. A file that is not an export has no attachments. */
 export interface ExportContent {
-  /** The decrypted file without its attachments. */
+  /** The decrypted bundle file, without the files that an export embeds in it. */
   readonly plain: Uint8Array;
   readonly documents: Attachments;
   /** The records of a rotation that was in progress, and the bundle that it had replaced. */
   readonly rotation: Attachments;
-  /** Those records hold new secrets that the bundle lacks. */
+  /** Whether the export's rotation records hold new secrets that its bundle lacks. */
   readonly hasNewSecrets: boolean;
 }
 
@@ -46,7 +46,7 @@ export function isUnfinished({ documents, rotation }: ExportContent): boolean {
   return rotation.size > 0 || documents.has(LOST_ROTATION_DOCUMENT);
 }
 
-/** Adds the encryption patch that an import read from a config. One that is attached already stays. */
+/** Adds the encryption patch that an import read from a machine config, unless `documents` already has one. */
 export function withEncryptionPatch(documents: Attachments, patch: string | undefined): Attachments {
   return patch === undefined ? documents : new Map([[ENCRYPTION_PATCH_DOCUMENT, patch], ...documents]);
 }
@@ -70,7 +70,7 @@ function isPending([name, text]: readonly [string, string], bundle: SecretsBundl
   try {
     return Object.values(standings[name]?.() ?? {}).includes('pending');
   } catch (error) {
-    // The bundle has been rotated since the record was attached.
+    // Ignore a rotation record that no longer matches the bundle, which has been rotated since the export.
     if (error instanceof BundleError) return false;
     throw error;
   }

@@ -7,8 +7,8 @@ import type { DocumentStore } from './documents.ts';
 import { StoreError } from './error.ts';
 
 /**
- * The document in which repairs keep their state. It holds no secret and is not encrypted: an abort must work for a
- * user who cannot encrypt for every recipient.
+ * The file in which repairs keep their state. It holds no secret and is not encrypted: an abort must work for a user
+ * who cannot encrypt for every recipient.
  */
 export const REPAIR_DOCUMENT = 'config-apply.yaml';
 

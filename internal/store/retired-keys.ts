@@ -26,7 +26,9 @@ export interface RetiredKey extends EncryptionKey {
   readonly operation: string;
 }
 
-/** Marks a key of an encryption patch that another patch displaced. Nothing is known of its age. */
+/**
+ * The placeholder operation and date of a key that was retired because its encryption patch was replaced by another.
+ */
 export const DISPLACED = { operation: ENCRYPTION_PATCH_DOCUMENT, retiredAt: new Date(0).toISOString() } as const;
 
 const RetiredKeys = z.object({
@@ -53,7 +55,9 @@ export async function readCurrentKeys(store: Reader, bundle: SecretsBundle): Pro
   ];
 }
 
-/** The layout of a config that is generated from the bundle, with the encryption patch if there is one. */
+/**
+ * The etcd encryption rules of a machine config generated from the bundle and, if there is one, the encryption patch.
+ */
 export async function readCurrentLayout(store: Reader, bundle: SecretsBundle): Promise<EncryptionLayout> {
   const rules = await readPatchRules(store);
   return rules.length > 0 ? rules : [{ resources: ['secrets'], ciphers: [...bundleEncryptionKeys(bundle), IDENTITY] }];

@@ -11,25 +11,25 @@ type Reader = Pick<DocumentStore, 'readDocument'>;
 const COPY = /^source-[0-9a-f]{16}\.yaml$/;
 const PARTIAL_DOCUMENT = 'partial-rotation.yaml';
 
-/** What is left to do after a rotation to only a part of a source bundle. It holds no secrets. */
+/** The targets that remain after a rotation installed only some secrets of a `--to` bundle. It holds no secrets. */
 const PartialRotation = z.object({
   source: z.string(),
   fingerprint: z.string(),
   remaining: z.array(z.enum(TARGETS)),
-  /** The fingerprint of the cluster's bundle at that time. */
+  /** The fingerprint of the cluster's bundle when the partial rotation ended. */
   bundle: z.string(),
 });
 export type PartialRotation = z.infer<typeof PartialRotation>;
 
 /**
- * The stored form of a partial rotation. After an abort or without a source bundle, it holds only the options for the
+ * The stored form of a partial rotation. After an abort or without a `--to` bundle, it holds only the options for the
  * next rotation.
  */
 const Document = PartialRotation.partial()
   .required({ bundle: true })
   .extend({
     ...KeptOptions.shape,
-    /** The secrets of the source that an interim rotation took off the nodes. They may return. */
+    /** The targets whose secret from the `--to` bundle was temporarily replaced, and may be installed again. */
     setAside: z.array(z.enum(TARGETS)).optional(),
   });
 
@@ -37,27 +37,27 @@ function copyOf(fingerprint: string): string {
   return `source-${fingerprint.slice(0, 16)}.yaml`;
 }
 
-/** Copies a source bundle into the store, so that the operation no longer depends on the source. Idempotent. */
+/** Copies the `--to` bundle into the store, so that the operation no longer depends on the original. Idempotent. */
 export function saveSourceBundle(store: DocumentStore, bundle: SecretsBundle): Promise<void> {
   const path = copyOf(secretsFingerprint(bundle));
   return store.writeDocument(path, Buffer.from(bundleFromParts(bundle, { path }).expose()).toString('utf8'));
 }
 
 /**
- * Reads the store's copy of the source bundle with this fingerprint. Errors: `missing`, `malformed` if the copy holds
+ * Reads the store's copy of the `--to` bundle with this fingerprint. Errors: `missing`, `malformed` if the copy holds
  * other secrets, or `BundleError`.
  */
 export async function readSourceBundle(store: Reader, fingerprint: string): Promise<SecretsBundle> {
   const path = copyOf(fingerprint);
   const text = await store.readDocument(path);
   if (text === undefined) throw new StoreError('missing', path, 'the copy of the source bundle is missing');
-  // A copy is never encrypted a second time. Opening a SOPS file would contact the key servers that it names.
+  // Accept only plain text, which is what Ichor saved. Opening a SOPS file would contact the key servers that it names.
   const { bundle } = await openPlainBundle(Buffer.from(text), { path });
   if (secretsFingerprint(bundle) === fingerprint) return bundle;
   throw new StoreError('malformed', path, 'does not hold the source bundle that this operation names');
 }
 
-/** Removes the copies that none of these operations needs. */
+/** Removes the stored copies of `--to` bundles that none of these operations needs. */
 export async function removeSourceBundles(store: DocumentStore, open: readonly TalosOperation[]): Promise<void> {
   const needed = open.map(({ spec }) => copyOf(spec.rotation?.to?.fingerprint ?? ''));
   for (const name of await store.listDocuments()) {
@@ -65,7 +65,7 @@ export async function removeSourceBundles(store: DocumentStore, open: readonly T
   }
 }
 
-/** Records the options that the next rotation must keep, and the secrets in which the bundle differs from a source. */
+/** Records the options that the next rotation inherits, and the targets that still differ from the `--to` bundle. */
 export async function notePartialRotation(
   store: DocumentStore,
   bundle: SecretsBundle,
@@ -90,7 +90,7 @@ export async function readPartialRotation(store: Reader, bundle: SecretsBundle):
 }
 
 /**
- * The source bundle and excluded nodes that the next rotation inherits from a partial or aborted one. Empty once the
+ * The `--to` bundle and excluded nodes that the next rotation inherits from a partial or aborted one. Empty once the
  * bundle has changed again.
  */
 export async function readKeptOptions(store: Reader, bundle: SecretsBundle): Promise<KeptOptions> {
@@ -103,7 +103,7 @@ export async function readKeptOptions(store: Reader, bundle: SecretsBundle): Pro
   return { ...(to && { to }), ...(excludeNodes && { excludeNodes }) };
 }
 
-/** The secrets of this source that the cluster has used before, and may use again. */
+/** The targets whose secret in this `--to` bundle the cluster has used before, and is allowed to use again. */
 export async function readSetAside(store: Reader, source: SecretsBundle): Promise<Target[]> {
   const stored = await readTyped(store, PARTIAL_DOCUMENT, Document);
   return (stored?.fingerprint === secretsFingerprint(source) && stored.setAside) || [];

@@ -79,8 +79,8 @@ export interface ClusterStore extends DocumentStore {
   /** Reads a consistent set of the bundle, the rotation record and the previous bundle. */
   readState(): Promise<ClusterState>;
   /**
-   * Writes the record and reads it back to verify it. Fails with `exists` if a different record is stored. Needs the
-   * lock.
+   * Writes the CA rotation record and reads it back to verify it. Fails with `exists` if a different record is stored.
+   * Needs the lock.
    */
   writeRecord(record: RotationRecord): Promise<void>;
   /** Removes the CA rotation record. Idempotent. Needs the lock. */
@@ -92,14 +92,14 @@ export interface ClusterStore extends DocumentStore {
    */
   replaceBundle(expected: string, replacements: BundleReplacements): Promise<void>;
   /**
-   * Archives the kept bundle, encrypted, or removes it. Removing a Talos CA also revokes the earlier archives, which may
-   * hold it too. Idempotent. Needs the lock.
+   * Archives the bundle that a rotation replaced, encrypted, or removes it. Removing an old Talos CA also marks the
+   * earlier archives as untrusted, because they may hold that CA too. Idempotent. Needs the lock.
    */
   settlePrevious(choice: OperationSpec['previousBundle']): Promise<void>;
   /** The archived bundles that can be decrypted. */
   readArchive(): Promise<readonly SecretsBundle[]>;
 
-  /** Sorted by name. */
+  /** Lists the cluster's operations, sorted by name. */
   listOperations(): Promise<readonly TalosOperation[]>;
   readOperation(name: string): Promise<TalosOperation | undefined>;
   /** The operations that `listOperations` leaves out, because they are invalid or will never run. */
@@ -108,7 +108,7 @@ export interface ClusterStore extends DocumentStore {
   lockOwner?(): Promise<LockOwner | undefined>;
   /** When the holder of a TalosCluster's Lease last renewed it. */
   leaseRenewedAt?(): Promise<number | undefined>;
-  /** Errors: `exists`. */
+  /** Stores a new operation. Errors: `exists` if the name is taken. */
   createOperation(operation: NewOperation): Promise<TalosOperation>;
   /**
    * Writes the change if the stored operation still has the resource version and UID of `operation`, and returns the
@@ -130,8 +130,8 @@ export interface ClusterStore extends DocumentStore {
   readAudit(): Promise<{ readonly entries: readonly AuditEntry[]; readonly torn: number }>;
 
   readCredential(name: CredentialName): Promise<string | undefined>;
-  /** Errors: `missing`. */
+  /** Reads the text of the cluster's talosconfig. Errors: `missing`. */
   readTalosconfig(): Promise<string>;
-  /** For a store whose users keep their credentials elsewhere: records when those expire. */
+  /** Records when the admin credentials expire. Only a store that does not hold the user's credentials has this. */
   noteAdminExpiry?(seen: readonly AdminExpiry[]): Promise<void>;
 }

@@ -44,7 +44,7 @@ export interface SecretsBundle {
 export type BundleReplacements = {
   readonly [Target in CaTarget]?: CertificateAndKey;
 } & {
-  /** The provider must be secretbox or aescbc, the only two with a bundle field. Talos derives the key's name. */
+  /** The new encryption key, for secretbox or aescbc: only those have a bundle field. Talos derives the key's name. */
   readonly 'etcd-encryption'?: EncryptionKey;
   readonly 'service-account'?: ServiceAccountKey;
   readonly join?: JoinSecrets;

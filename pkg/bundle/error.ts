@@ -16,9 +16,9 @@ export type BundleErrorKind =
   | 'redacted'
   /** Two parts do not belong together: a key and its certificate, a record and its bundle. */
   | 'mismatch'
-  /** Written by a newer version of this format. */
+  /** The file uses a newer version of the format than this release can read. */
   | 'newer-version'
-  /** New material that equals the old. */
+  /** A new secret equals the one that it should replace. */
   | 'unchanged'
   /** A recipient to encrypt for is not a valid age recipient. */
   | 'recipient'
@@ -29,9 +29,9 @@ export type BundleErrorKind =
 export interface Place {
   /** The file, or a name that a person recognises. */
   readonly path: string;
-  /** 1-based. */
+  /** The line number, starting at 1. */
   readonly line?: number | undefined;
-  /** Dotted, as the file writes it: `certs.k8s.key`. */
+  /** The field's path, with the names that the file uses, such as `certs.k8s.key`. */
   readonly field?: string | undefined;
 }
 

@@ -28,7 +28,10 @@ export interface BundleSource {
 export interface ExtractOptions extends OpenBundleOptions {
   /** The Talos CAs of the wanted cluster. They select the bundle if a file holds several. */
   readonly trust?: readonly Certificate[];
-  /** The cluster's bundle, if the wanted one is to replace it. It selects the bundle in place of `trust`. */
+  /**
+   * The cluster's current bundle, when extracting one to rotate to. It is used instead of `trust` to choose among
+   * several bundles in a file.
+   */
   readonly successorOf?: SecretsBundle;
   /** With `successorOf`, the `secretsFingerprint` of the bundle that an earlier run chose. */
   readonly chosen?: string | undefined;
@@ -146,7 +149,10 @@ function fromConfig(config: string, path: string): Candidate {
   return { kind: 'machine-config', bundle: bundlePartsOf(config, path), config: Secret.of('machine-config', config) };
 }
 
-/** Workers hold no bundle, so they are skipped if there is a control plane. */
+/**
+ * Extracts the distinct bundles from saved machine configs. Workers hold no bundle, so their configs are skipped if
+ * there is one from a control plane.
+ */
 function fromSavedConfigs(saved: readonly SavedConfig[], path: string): Candidate[] {
   const isWorker = ({ config }: SavedConfig): boolean =>
     manifestsIn(config).some((document) => stringAt(document, 'machine', 'type') === 'worker');

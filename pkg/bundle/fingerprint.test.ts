@@ -5,7 +5,7 @@ import { openBundle } from './document.ts';
 import { backupKey, bundleFingerprint, exportFingerprint } from './fingerprint.ts';
 
 describe('bundle and export fingerprints', () => {
-  // Made with openssl and sha256sum from the certificates of the fixture.
+  // The expected values were computed from the fixture's certificates with openssl and sha256sum.
   it('match the known values for the fixture', async () => {
     const { bundle } = await aBundleDocument();
 
@@ -37,7 +37,7 @@ describe('bundle and export fingerprints', () => {
 });
 
 describe('the backup encryption key derived from a bundle', () => {
-  // Made with Python's hmac: HKDF-SHA256, RFC 5869, over 32 bytes 00 to 1f.
+  // The expected key was computed with Python's hmac: HKDF-SHA256 (RFC 5869) over the 32 bytes 00 to 1f.
   it('matches the test vector for a fixed cluster ID and secret', () => {
     const key = backupKey({
       clusterId: 'ichor-test-vector',

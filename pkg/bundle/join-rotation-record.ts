@@ -61,7 +61,7 @@ export function createJoinRotationRecord(
   return { version: RECORD_VERSION, ...options, old, new: pickJoinSecrets(next, targets) };
 }
 
-/** The text of a record. Deterministic. */
+/** Serializes a record as `joinrotation.yaml`. The same record always gives the same text. */
 export function writeJoinRotationRecord(record: JoinRotationRecord): string {
   const entries = joinTargetsOf(record.new).map(
     (target) => [target, { ...fieldsOf(record, target, 'old'), ...fieldsOf(record, target, 'new') }] as const,

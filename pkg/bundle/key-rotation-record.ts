@@ -36,7 +36,7 @@ export interface KeyRotationRecord {
   readonly replaces: Readonly<Partial<Record<KeyTarget, Fingerprint>>>;
   /** The encryption configs that the nodes pass through, old keys included. The engine defines the format. */
   readonly plan?: Secret<'encryption-plan'>;
-  /** The control planes accepted the new service-account key before the rotation started. An abort leaves it there. */
+  /** True if the control planes accepted the new service-account key before the rotation, so an abort must keep it. */
   readonly signerWasAccepted?: true;
 }
 
@@ -74,7 +74,7 @@ export function createKeyRotationRecord(
   return record;
 }
 
-/** The text of a record. Deterministic. */
+/** Serializes a record as `keyrotation.yaml`. The same record always gives the same text. */
 export function writeKeyRotationRecord(record: KeyRotationRecord): string {
   const entries: [string, Record<string, string>][] = [];
   const { 'etcd-encryption': encryption, 'service-account': serviceAccount } = record.targets;
@@ -148,7 +148,7 @@ function checkKeyRecord(record: KeyRotationRecord, bundle: SecretsBundle, placeO
     if (fresh === undefined) continue;
     const replaced = replacedBy(record, target);
     const held = heldBy(bundle, target);
-    // An unchanged key is valid with an encryption plan, which may change only the provider or the resources.
+    // Allow an unchanged encryption key if the record plans config changes, such as of the provider or the resources.
     if (target === 'etcd-encryption' && record.plan !== undefined && held.includes(fresh)) continue;
     if (fresh === replaced)
       throw new BundleError('unchanged', placeOf(target), `the new ${target} key equals the one that it replaces`);

@@ -11,7 +11,7 @@ export const CAS_IN_FILE_ORDER: readonly CaTarget[] = ['etcd', 'kubernetes', 'ku
 /** A path from the object that holds the bundle down to one value. */
 export type FieldPath = readonly string[];
 
-/** Where one format keeps each value. */
+/** The field path of each secret in one bundle file format. */
 export interface Layout {
   readonly format: BundleFormat;
   readonly clusterId: FieldPath;

@@ -14,7 +14,7 @@ export interface Protection {
   open(sealed: Uint8Array, path: string): Promise<Uint8Array>;
 }
 
-/** The content of a file, and its protection if it was encrypted. */
+/** The decrypted content of a file and, if the file was encrypted, the means to encrypt it again. */
 export interface Opened {
   readonly plain: Uint8Array;
   readonly protection: Protection | undefined;

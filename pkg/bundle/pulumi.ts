@@ -11,7 +11,7 @@ const RESOURCE_TYPE = 'talos:machine/secrets:Secrets';
 
 /**
  * Every `machineSecrets` value in the JSON of `pulumi stack output` or `pulumi stack export`. In an export, only the
- * Secrets resources count, because copies can lag behind them.
+ * Talos provider's Secrets resources count, because copies elsewhere in the stack can be outdated.
  *
  * @throws {BundleError} `redacted` if the values were printed without `--show-secrets`
  */

@@ -9,7 +9,10 @@ export interface SavedConfig {
 
 const TYPE = 'MachineConfigs.config.talos.dev';
 
-/** The configs among these resources. A node's `persistent` config may be staged, so it counts only if none is active. */
+/**
+ * Extracts the configs from the output of `talosctl get machineconfig`. A `persistent` config may be only staged, so it
+ * is used only if the output has no active one.
+ */
 export function savedConfigs(documents: readonly unknown[]): SavedConfig[] {
   const resources = documents.filter((document) => stringAt(document, 'metadata', 'type') === TYPE);
   const active = resources.filter((resource) => stringAt(resource, 'metadata', 'id') === 'v1alpha1');

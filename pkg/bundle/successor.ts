@@ -13,7 +13,7 @@ import { TALOSCTL_LAYOUT } from './layout.ts';
 /** Why one secret of a bundle cannot replace the current one. */
 export interface SuccessorProblem {
   readonly target: BundleTarget;
-  /** As `talosctl gen secrets` names it. */
+  /** The secret's field in the output of `talosctl gen secrets`. */
   readonly field: string;
   readonly problem: string;
 }

@@ -9,7 +9,7 @@ export interface StateSecrets {
   readonly value: unknown;
   /** The address of the `talos_machine_secrets` resource; absent for a copy in a data source or an output. */
   readonly resource?: string;
-  /** Another resource in the state manages a cluster with these secrets. */
+  /** Whether another resource in the state manages a cluster with these secrets. */
   readonly isInUse?: boolean;
 }
 
@@ -27,7 +27,10 @@ export function parseStateJson(text: string, path: string): unknown {
   }
 }
 
-/** The `machine_secrets` of each `talos_machine_secrets` resource in a state or, if there is none, their copies. */
+/**
+ * Finds the `machine_secrets` of each `talos_machine_secrets` resource in a Terraform state. Without such a resource,
+ * it returns the copies in outputs and data sources.
+ */
 export function secretsInState(state: unknown): StateSecrets[] {
   const clientCas = listAt(state, 'resources')
     .filter(

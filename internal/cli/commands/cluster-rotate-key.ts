@@ -15,7 +15,7 @@ import { clusterRotateCa } from './cluster-rotate-ca.ts';
 /** The values of `--key`, copied from the API module so that printing the help does not load it. */
 const TARGETS: readonly KeyTarget[] = ['etcd-encryption', 'service-account'];
 
-/** The options that mean the same as in `rotate-ca`. */
+/** Matches the options that this command reuses from `rotate-ca`. */
 const SHARED = /--(yes|verbose|dry-run|previous-bundle|log|metrics-file)\b/;
 
 /** `ichor cluster rotate-key` */

@@ -17,7 +17,9 @@ const TARGETS: readonly Target[] = [
   'cluster-identity',
 ];
 
-/** The options with which `rotate-ca` and `rotate-key` choose their targets. */
+/**
+ * Matches the options that select targets in `rotate-ca` and `rotate-key`. `rotate` inherits all their other options.
+ */
 const NOT_SHARED = /^--(ca|key|all)\b(?!-)/;
 
 const SHARED = [...clusterRotateCa.options, ...clusterRotateKey.options].filter(

@@ -23,7 +23,7 @@ export async function takeLease(
 ): Promise<AsyncDisposable & { readonly store: ClusterStore }> {
   const name = { namespace: store.namespace, name: store.name };
   const leases = createLeases(client, clock, `config-apply_${hostname()}_${randomUUID()}`);
-  // A killed run leaves its Lease behind. It is free once it has been seen unchanged for its whole duration.
+  // Retry for one full Lease duration: a Lease that a killed process left behind is free after that long unchanged.
   const deadline = clock.monotonic() + LEASE_MS + POLL_MS;
   let lock = await leases.tryAcquire(clusterLease(name));
   while (lock === undefined && clock.monotonic() <= deadline) {

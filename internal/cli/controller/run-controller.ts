@@ -31,7 +31,7 @@ export async function runController({ options, environment }: Invocation): Promi
   await using controller = startController({
     ...flags,
     ...{ management, clock, log, env },
-    // A restarted container keeps its pod's name, but must not inherit the Leases of the process before it.
+    // Add a random suffix: a restarted container keeps its pod's name, but must not inherit the old process's Leases.
     identity: `${env.POD_NAME ?? hostname()}_${randomBytes(4).toString('hex')}`,
     connections: await environment.connections(),
     beforeFirstReboot: env.ICHOR_FAILPOINT === 'before-first-reboot' ? () => crash(log) : undefined,
@@ -48,7 +48,7 @@ export async function runController({ options, environment }: Invocation): Promi
   });
   if (!interrupted.aborted) await once(interrupted, 'abort');
   log.info('shutting down');
-  // The probes keep answering until the current steps have finished.
+  // Stop the controller first, so that the health probes keep answering until its current steps have finished.
   await controller[Symbol.asyncDispose]();
   // Force the exit, because calls to unreachable nodes would keep the process alive until their deadlines.
   setTimeout(() => process.exit(0), 500).unref();

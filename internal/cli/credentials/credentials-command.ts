@@ -53,7 +53,7 @@ export async function showCredentials(invocation: Invocation): Promise<ExitName>
     for (const line of [...workloadLines(operation), ...clientLines(operation)]) output.say(line);
     next = await handOver(invocation, { cluster, view }, acknowledging ? operation.metadata.name : undefined);
   } else if (record !== undefined || (operation !== undefined && operation.status.stage !== 'Pending')) {
-    // The credentials may have been issued by the new CAs in the rotation record, which secrets.yaml does not hold yet.
+    // Do not reissue credentials from secrets.yaml during a rotation: the user's may come from new CAs that it lacks.
     const why =
       operation === undefined
         ? 'rotation.yaml holds the new CAs of an unfinished rotation (resume it with ichor cluster rotate-ca)'

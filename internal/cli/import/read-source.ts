@@ -79,7 +79,7 @@ async function readSecrets(
   const input = await readBundleInput(invocation, '--secrets', name);
   const { bytes, path, file } = input;
   const isEncryptedAgain = list(options, 'recipient') !== undefined && encryptionOf(bytes, path) !== undefined;
-  // With `--recipient`, an encrypted input and its attached documents are re-encrypted, which requires `--identity`.
+  // With `--recipient`, an encrypted input and the files embedded in it are re-encrypted, which requires `--identity`.
   if (isEncryptedAgain && text(options, 'identity') === undefined) {
     throw new CliError(
       'usage',

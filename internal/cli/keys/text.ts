@@ -6,7 +6,7 @@ import { PRUNED_KEYS_CHECK } from '../../rotation/keys/key-files.ts';
 import { PURGE_CHECK } from '../../rotation/keys/purged.ts';
 import { CHANGED_OBJECTS_CHECK } from '../../rotation/keys/rewritten.ts';
 
-/** The keys and the progress in a status, as labels and values. */
+/** The key identifiers and the progress from a key rotation's status, as pairs of label and value. */
 export function keyFacts({
   activeKey,
   targetKey,

@@ -12,8 +12,8 @@ import { isTrustError } from '../../store/kubernetes/connection.ts';
 import type { ClusterState } from '../../store/store.ts';
 
 /**
- * The user's route to the controller's API server, if that server belongs to the cluster with this state. New
- * kubeconfigs must keep that route. `undefined` for a separate management cluster.
+ * The URL and proxy through which the user reaches the API server, if the controller runs inside the cluster that it
+ * manages. New kubeconfigs must keep both. `undefined` for a separate management cluster.
  */
 export function selfHostedAccess(
   { server, serverName, proxy, trust }: Pick<KubeClientOptions, 'server' | 'serverName' | 'proxy' | 'trust'>,

@@ -1,7 +1,7 @@
 /** The programs whose commands appear in messages. */
 const PROGRAM = /^[("`]?(ichor|talosctl|kubectl|helm|sops|terraform|tofu|etcdctl|git|npm|sudo|echo)$/;
 
-/** Words that end a command inside a sentence, because no command has them. */
+/** English words that appear in no command, and so show where a command that is quoted in a sentence ends. */
 const PROSE = new Set(
   `a after again also an and are as at because before but by can cannot does finds first for from gives has if in instead
   is it leaves lists makes may must names on once or prepares refuses removes requires rolls shows so that the then to

@@ -12,7 +12,7 @@ export function wrapLine(line: string, columns: number): string[] {
   const lead = LEAD.exec(line)?.[0] ?? '';
   const text = line.slice(lead.length);
   if (lead.trim() === '' && isCommand(text)) return [unbrokenLine(text, lead.length, columns)];
-  // Each line of a comment among commands must stay a comment.
+  // When wrapping a shell comment, start every line with `#`, so that the output can still be pasted into a shell.
   if (lead.endsWith('# ')) return fill(lead, text, lead, columns);
   if (lead.length + MIN_PROSE_COLUMNS > columns && /\S {2,}/.test(lead))
     return [...fill('', lead.trimEnd(), '  ', columns), ...fill('    ', text, '    ', columns)];
@@ -50,7 +50,7 @@ function unitsOf(text: string): string[] {
   for (let at = 0; at < words.length; ) {
     const isPair = /^(\(?--[\w-]+ [A-Z]{3,}|\d+ (s|min|h)\b)/.test(words.slice(at, at + 2).join(' '));
     const rest = words.slice(at, at + LONGEST_COMMAND);
-    // "Repeat the command with --exclude-node w1" is copied like a command.
+    // Keep the options after "with" on one line, because users copy them: "Repeat the command with --exclude-node w1".
     const addsOptions = words[at - 1] === 'with' && rest[0]?.startsWith('--') === true;
     const length = (addsOptions ? commandLength(['ichor', ...rest]) - 1 : commandLength(rest)) || (isPair ? 2 : 1);
     units.push(words.slice(at, at + length).join(' '));

@@ -75,7 +75,7 @@ async function rollBack(invocation: Invocation, cluster: OpenedTarget, name: str
   );
   if (end === 'detached') return 'detached';
   if ((await store.readOperation(name)) !== undefined) {
-    // The operation passed its point of no return between the check and the deletion mark, so it ran to completion.
+    // The operation passed its point of no return just before it was marked for deletion, so it was not aborted.
     throw new CliError(
       'refused',
       `${name} passed its point of no return before it could be aborted; it is in ${last?.status.stage ?? 'an unknown stage'}`,

@@ -14,7 +14,7 @@ import { operationFactLines } from './get.ts';
 /** How many changes are shown; `-o json` has all that are kept. */
 const SHOWN_CHANGES = 15;
 
-/** `ichor operation explain`: prints the engine's explanation of what it would decide now. Changes nothing. */
+/** `ichor operation explain`: prints what the operation would do next, and why. Changes nothing. */
 export async function explainOperation(invocation: Invocation): Promise<ExitName> {
   const isStored = flag(invocation.options, 'stored');
   await using cluster = await openTarget(invocation, { names: 'operation', readOnly: true, bundle: !isStored });

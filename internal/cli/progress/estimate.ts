@@ -78,7 +78,7 @@ export function createEstimator({
         picture.reason === 'AwaitingClients' ||
         picture.reason === 'PausedByUser';
       const steps = (['plane', 'worker', 'roll'] as const).map((step) => counts[step] * costOf(step));
-      // The settle period runs during the first round of reboots.
+      // In an etcd CA rotation, the settle time overlaps with the first reboot of each control plane.
       const planes = picture.rows.filter(({ role }) => role === 'controlplane').length;
       const overlapMs = picture.targets.includes('etcd') ? planes * costOf('roll') : 0;
       return (

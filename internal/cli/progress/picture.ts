@@ -102,7 +102,7 @@ function cellOf(machine: MachineObservation, { operation, decision }: Seen, colu
   const current = CONFIG_STAGES.indexOf(configStageOf(status.stage));
   if (wanted < current || status.stage === 'Done') return 'done';
   if (wanted > current) return 'todo';
-  // AwaitingCredentials and Finalizing apply no CA config, so the column before them (Accepting, Dropping) is done.
+  // AwaitingCredentials and Finalizing apply no CA config, so show the stage before (Accepting, Dropping) as done.
   if (status.stage !== column && machine.talos.known) return 'done';
   const { etcdRebooting, etcdDraining } = status.caRotation;
   if (etcdRebooting === machine.name) return 'rebooting';
@@ -118,7 +118,7 @@ interface Asked {
   readonly reason: Reason;
 }
 
-/** The reasons that occur only after every node of a stage is verified, including the last one to get the config. */
+/** The status reasons that occur only after every node has received the stage's config and has been verified. */
 const AFTER_PASS: ReadonlySet<Reason> = new Set<Reason>([
   'RollingControlPlanes',
   'EvacuatingStorage',
@@ -151,6 +151,6 @@ function standsAt(
   }
   const isRolled = targets.includes('etcd') && machine.role === 'controlplane';
   if (isRolled) return etcdRestarted.includes(machine.name) ? 'done' : 'told';
-  // Only the last node to get the config is being verified, because the next node gets it only after that.
+  // Nodes get the config and are verified one at a time, so only the most recent one can still be unverified.
   return applied.at(-1)?.machine === machine.name && !AFTER_PASS.has(reason) ? 'told' : 'done';
 }

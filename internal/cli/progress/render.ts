@@ -32,7 +32,7 @@ const MARKS: Readonly<Record<StageMark['state'], { readonly text: string; readon
 
 const CELL_WIDTH = 13;
 
-/** The lines besides the nodes and the message: the title, the stages, the heading, and two empty ones. */
+/** The number of fixed lines in the live display: the title, the stages, the table heading and two empty lines. */
 const FRAME = 5;
 
 /** The fewest lines for the nodes: one node, and the count of the others. */
@@ -46,7 +46,7 @@ export function renderPicture(picture: Picture, options: RenderOptions): string[
   const { columns } = options;
   const paint = painter(options.color);
   const width = Math.max(...picture.rows.map((row) => row.machine.length), 7);
-  // The cursor needs a line too.
+  // The lines available for the nodes and the message. One line is reserved for the cursor.
   const room = (options.rows ?? Number.POSITIVE_INFINITY) - FRAME - 1;
   const message = messageLines(picture, columns, room - Math.min(picture.rows.length, FEWEST_NODE_LINES));
   const shown = shownRows(picture.rows, room - message.length);

@@ -68,8 +68,8 @@ export async function replaceExpired(invocation: Invocation, replacing: Replacin
     await output.result({ end: 'gone', expired: targets }, `The repair was aborted. To finish, run: ${resume}`);
     return 'abandoned';
   }
-  // Do not renew the credentials if the repair interrupted a rotation. They may come from its hand-off, and it renews
-  // them when it ends.
+  // If replacing the expired CA interrupted a rotation, leave the local credentials for that rotation to renew. They
+  // may come from its hand-off.
   const isOpen = interrupts !== undefined && !isRepair(interrupts.spec);
   if (!isOpen) await replacing.renew();
   const rest = isOpen

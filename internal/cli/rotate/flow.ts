@@ -115,7 +115,7 @@ async function rotateOnce(invocation: Invocation, command: RotateCommand, read: 
   }
   await checkNamedFiles(invocation, cluster.directory);
   const logFile = text(options, 'log');
-  // Opened first, so that a file that cannot be written fails before anything starts.
+  // Open the log first, so that an unwritable file fails the command before the rotation starts.
   const log = logFile === undefined ? createSilentLogger() : await openLog(environment, logFile);
   try {
     const metrics = await openMetrics(invocation);
@@ -163,7 +163,7 @@ async function startOrResume(
   return conclude(invocation, { ...starting, plan: begun.plan }, outcome);
 }
 
-/** The log and the metrics must not overwrite a file of the cluster directory. */
+/** Refuses a `--log` or `--metrics-file` path that would overwrite one of Ichor's files in the cluster directory. */
 async function checkNamedFiles({ options, environment }: Invocation, directory: string): Promise<void> {
   for (const name of ['log', 'metricsFile']) {
     const file = text(options, name);

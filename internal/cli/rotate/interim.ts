@@ -4,8 +4,8 @@ import { readPartialRotation } from '../../store/source-bundle.ts';
 import { CliError, explainError } from '../cli-error.ts';
 
 /**
- * Whether a finished `--to` rotation installed generated secrets, so that a second one must install the user's. That
- * can happen when it replaces an unfinished rotation whose store was lost.
+ * Whether a finished `--to` rotation installed temporary, generated secrets, so that a second rotation must install the
+ * `--to` bundle. This can happen when recovering from a lost rotation.
  */
 export async function wasInterim(store: ClusterStore, operation: TalosOperation): Promise<boolean> {
   if (operation.spec.rotation?.to === undefined) return false;

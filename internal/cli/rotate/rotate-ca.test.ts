@@ -110,7 +110,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
       const done = await run(argv, { env });
 
       assert.equal(done.code, 0, done.stderr + done.stdout);
-      // `store` reads only the new credential files in the directory, which now take precedence over the default ones.
+      // The proxy and server settings must carry over into the new talosconfig and kubeconfig, which `store` now reads.
       assert.deepEqual(await store.access(), {
         talosProxy: 'socks5://127.0.0.1:1080',
         kubernetesProxy: 'http://127.0.0.1:3128',

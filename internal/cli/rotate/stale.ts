@@ -8,7 +8,10 @@ import type { OpenCluster } from '../open-cluster.ts';
 import type { OpenedTarget, Suggesting } from '../open-target.ts';
 import { storeCommandFor } from './suggest.ts';
 
-/** Where the stale copies are printed. `brief` is a short summary that lists only those that Ichor has found. */
+/**
+ * The part of the output that lists outdated copies of the secrets. `brief` is a short summary, with only the copies
+ * that Ichor has found.
+ */
 type Part = 'plan' | 'summary' | 'brief';
 
 interface StaleCopies {
@@ -79,7 +82,10 @@ async function unusedBundles({ directory, store }: OpenCluster, part: Part): Pro
     .map((name) => `Ichor keeps the new keys in ${used}, not in ${name}. ${advice}`);
 }
 
-/** An ignore rule has no effect on a file that is already tracked. */
+/**
+ * Warns if git tracks a file with unencrypted keys, which no ignore rule can prevent, or if it tracks the bundle but
+ * ignores the encryption patch.
+ */
 async function gitWarnings({ directory, store, files }: OpenCluster): Promise<string[]> {
   const { path, encrypted } = await store.readBundle();
   const plain = [...(encrypted ? [] : [path]), files.path('talosconfig'), files.path('kubeconfig')];

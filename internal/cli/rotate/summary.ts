@@ -46,7 +46,7 @@ const RESULTS: Readonly<Record<SecretRow['result'], string>> = {
   'not rotated': 'not rotated',
 };
 
-/** The verdict for each secret of a completed rotation, and the steps that are left. */
+/** Builds the summary of a completed rotation: the result for each secret, and what the user still has to do. */
 export async function summaryOf(
   invocation: Invocation,
   cluster: OpenedTarget,

@@ -71,7 +71,7 @@ function labelOf(location: string): string {
   return location === '-' || /^\/(dev|proc)\/(?!shm\/)/.test(location) ? PIPED : printable(basename(location));
 }
 
-/** Errors: `refused` if `--to` names other secrets than the operation started with. */
+/** On a resume, throws `refused` if `--to` names different secrets from those that the operation is rotating to. */
 export async function checkSameSource(
   invocation: Invocation,
   { cluster, read }: { readonly cluster: OpenedTarget; readonly read: SourceReader },

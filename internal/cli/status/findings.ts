@@ -13,7 +13,7 @@ export function shownFindings({ output }: Pick<Invocation, 'output'>, findings: 
   return findings.map((each) => (each.detail ? { ...each, message: `${each.message} (${each.detail})` } : each));
 }
 
-/** One line for each cause, and the next step. Nothing for a healthy cluster. */
+/** Formats one line for each finding to show, then the recommended next step. Empty for a healthy cluster. */
 export function assessmentLines(
   invocation: Invocation,
   cluster: OpenedTarget,

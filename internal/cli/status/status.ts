@@ -77,7 +77,7 @@ function withStaleness({ findings, next }: Assessment, { stale, next: step }: Be
 
 interface Shown {
   readonly location: string;
-  /** The drift that no other line reports. */
+  /** The messages about drift that are not printed elsewhere in the status. */
   readonly drift: readonly string[];
   readonly verbose: boolean;
 }

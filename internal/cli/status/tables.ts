@@ -24,7 +24,9 @@ export function secretTable({ secrets, certificates }: Pick<ClusterStatus, 'secr
   return textTable([['SECRET', 'FINGERPRINT', 'EXPIRES', 'DAYS', 'CREATED'], ...rows]);
 }
 
-/** One row per node, followed by the reasons of those that are not Ready. A node that cannot be read is a finding. */
+/**
+ * Formats the table of nodes, then why each NotReady node is not ready. Read errors are printed as findings instead.
+ */
 export function nodeTable(machines: readonly MachineStatus[]): string {
   const heading = ['NODE', 'ROLE', 'VERSION', 'STATUS', 'CERTIFICATE AUTHORITIES'];
   const rows = machines.map(({ name, role, version, node, standing, problem }) => [

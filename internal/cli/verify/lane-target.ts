@@ -49,7 +49,7 @@ function throughController(
   return {
     selection: [
       ...selection,
-      // Pinned, so that `kubectl config use-context` cannot point a later step at another cluster.
+      // Pass the context explicitly, so that `kubectl config use-context` cannot point a later step at another cluster.
       ...(text(options, 'context') === undefined ? ['--context', context] : []),
       // Lets later steps find the new kubeconfig of a cluster that hosts its own controller.
       ...(text(options, 'credentialsDir') === undefined ? ['--credentials-dir', directory] : []),

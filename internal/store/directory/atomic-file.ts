@@ -68,7 +68,7 @@ async function placeFile(means: WriteMeans, { path, bytes, place }: Placing): Pr
     await files.create(temporary, bytes);
     await place(temporary);
   } catch (cause) {
-    // Best effort: what stays behind is cleared when the lock is next taken.
+    // Try to remove the temporary file. If that fails, the next process to take the lock removes it.
     await files.remove(temporary).catch(() => undefined);
     throw fromFileSystem(cause, path, { doing: 'write it', outcome: 'not-done' });
   }

@@ -37,10 +37,10 @@ export interface BundleCache {
     | undefined;
 }
 
-/** The bundle, the record beside it, and the bundle that was replaced. */
+/** What is needed to read and write a directory's bundle, rotation record and previous bundle. */
 export interface BundleFiles extends WriteMeans {
   readonly directory: string;
-  /** Default: `secrets.yaml`. */
+  /** The bundle's file name. Default: `secrets.yaml`. */
   readonly bundleName?: string;
   /** The credentials that decrypt and encrypt the bundle. */
   readonly credentials: BundleCredentials;
@@ -113,7 +113,7 @@ export async function writeRecordFile(at: BundleFiles, record: RotationRecord): 
   }
 }
 
-/** Removes the record. Idempotent. */
+/** Removes the CA rotation record. Idempotent. */
 export async function removeRecordFile(at: BundleFiles): Promise<void> {
   await removeFile(at.files, recordPath(at));
 }
@@ -145,7 +145,7 @@ export async function replaceBundleFile(
   await replaceUserFile(at, path, replaced);
 }
 
-/** Removes the attachments from a bundle that is an export. The caller has stored them. */
+/** Rewrites the bundle file without the files that an export embedded in it. The caller must store those first. */
 export async function detachBundleFile(at: BundleFiles): Promise<void> {
   const document = await readBundleFile(at);
   await replaceUserFile(at, bundlePath(at), await document.withText((await readExport(document)).plain).write());
@@ -192,7 +192,7 @@ export async function isSealedAlike(at: BundleFiles, path: string): Promise<bool
   );
 }
 
-/** Encrypts the record like the bundle, if it is not. */
+/** Re-encrypts the CA rotation record if its encryption or recipients differ from the bundle's. */
 export async function resealRecordFile(at: BundleFiles): Promise<void> {
   const path = recordPath(at);
   const bytes = await at.files.read(path);
@@ -207,7 +207,7 @@ export async function settlePreviousFiles(at: BundleFiles, choice: 'Archive' | '
   for (const name of await previousNames(at)) {
     const path = join(at.directory, name);
     const kept = await openAt(at, path);
-    // After a crash between the two writes, the saved copy equals the current bundle, so there is nothing to archive.
+    // Do not archive a copy that equals the current bundle, as after a crash between saving and replacing the bundle.
     const isCurrent =
       kept !== undefined &&
       exportFingerprint(kept.bundle) === exportFingerprint(bundle) &&
@@ -235,7 +235,7 @@ export async function replacedTalosCa(at: BundleFiles): Promise<boolean> {
  * current backup key: its own cluster secret may have leaked, and it may hold secrets that are still in use.
  */
 async function archive(at: BundleFiles, kept: BundleDocument, current: SecretsBundle): Promise<void> {
-  // Key rotations leave the CAs as they are, so their archives are named by the keys.
+  // Name the archive after the old bundle's CAs, or after its other secrets if the rotation changed no CA.
   const name = shortName(kept.bundle) === shortName(current) ? keysName(kept.bundle) : shortName(kept.bundle);
   const directory = join(at.directory, 'archive');
   const path = join(directory, `secrets-${name}.${kept.encryption === 'sops' ? 'sops.yaml' : 'yaml.age'}`);

@@ -20,20 +20,22 @@ import { type BundleFiles, isSealedAlike, openBeside, readBundleFile } from './b
 import { isOwnDocument } from './layout.ts';
 
 /**
- * The documents that are never encrypted. They hold no secret, and an abort must be able to write them for a user who
- * cannot encrypt for every recipient.
+ * The store's files that are never encrypted. They hold no secret, and an abort must be able to write them for a user
+ * who cannot encrypt for every recipient.
  */
 const UNSEALED: readonly string[] = [REPAIR_DOCUMENT, HISTORY_DOCUMENT];
 
-/** Where a cluster directory keeps a document: a rotation record beside the bundle, the others in `documents/`. */
+/** The path of a stored YAML file: a rotation record is beside the bundle, and the others are in `documents/`. */
 export function documentPath(directory: string, name: string): string {
   checkDocumentName(name, directory);
   return RECORD_DOCUMENTS.includes(name) ? join(directory, name) : join(directory, 'documents', name);
 }
 
-/** The secret documents of a cluster directory, sealed like its bundle. Callers of the writes hold the write lock. */
+/**
+ * Reads and writes the YAML files of a cluster directory, encrypted like its bundle. Writers must hold the write lock.
+ */
 export function createDocumentFiles(at: BundleFiles): DocumentStore {
-  // Unsealing with a passphrase takes a second, and the engine reads the record in every reconcile.
+  // Cache decrypted files: a passphrase takes a second per file, and every reconcile reads the rotation record.
   const unsealed = new Map<string, { readonly bytes: Uint8Array; readonly text: string }>();
 
   async function readDocument(name: string): Promise<string | undefined> {
@@ -87,7 +89,10 @@ export async function sealDocument(
     : bundle.seal(plain, path, name === ENCRYPTION_PATCH_DOCUMENT ? 'yaml' : 'bytes');
 }
 
-/** The documents that are not encrypted like the bundle, because its owner has encrypted it or changed its recipients. */
+/**
+ * Lists the stored files whose encryption differs from the bundle's, as after the user encrypts the bundle or changes
+ * its recipients.
+ */
 export async function sealedOtherwise(at: BundleFiles): Promise<string[]> {
   const names = (await createDocumentFiles(at).listDocuments()).filter(
     (name) => isOwnDocument(name) || RECORD_DOCUMENTS.includes(name),
@@ -98,7 +103,7 @@ export async function sealedOtherwise(at: BundleFiles): Promise<string[]> {
   return found;
 }
 
-/** The paths of the documents that hold keys and are not encrypted. */
+/** The paths of the store's files that hold keys and are not encrypted. */
 export async function plainKeyDocuments(files: BundleFiles['files'], directory: string): Promise<string[]> {
   const found: string[] = [];
   for (const path of EXPORTED_DOCUMENTS.filter(isKeyDocument).map((name) => documentPath(directory, name))) {

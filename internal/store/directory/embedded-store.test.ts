@@ -406,7 +406,7 @@ describe('the Talos endpoints of a store', () => {
       'fd00::2',
       'fd00::3',
       'cp.example',
-      // A non-default port belongs to a forwarder, so it is kept and appears in error messages.
+      // A port other than 50000 is kept, because it identifies a load balancer or port forward in error messages.
       'lb.example:443',
     ]);
   });

@@ -78,7 +78,7 @@ export interface EmbeddedStore extends ClusterStore {
    * Errors: `locked`, naming the owner.
    */
   acquireLock(options: { readonly purpose: string; readonly takeOver?: boolean }): Promise<HeldLock>;
-  /** Idempotent. */
+  /** Releases the cluster lock. Idempotent. */
   releaseLock(): Promise<void>;
   /** Who holds the lock, this process included. */
   lockOwner(): Promise<LockOwner | undefined>;
@@ -114,7 +114,7 @@ class DirectoryStore implements EmbeddedStore {
   readonly #documents: BundleDocuments;
   readonly #operations: OperationFiles;
   readonly #talosconfig: TalosconfigSearch;
-  /** Call before writing a secret. `paths` are files beyond those that every rotation writes. */
+  /** Makes git ignore the files that every rotation writes, and also `paths`. Call it before writing a secret. */
   readonly #keepOutOfGit: (...paths: string[]) => Promise<void>;
   #lock: HeldLock | undefined;
 
@@ -133,7 +133,7 @@ class DirectoryStore implements EmbeddedStore {
     const { defaultTalosconfig, open = openBundle } = options;
     const credentials = { env: process.env, ...options.credentials };
     this.#talosconfig = { files, directory, defaultTalosconfig, knownCas: () => knownCas(this) };
-    // Git cannot see a file system that a test supplies.
+    // Skip the git ignore rules if a test supplies its own file system, which git cannot see.
     this.#keepOutOfGit = async (...paths) => {
       if (options.files === undefined) await keepOutOfGit(directory, storeGitRules(directory, found, paths));
     };
@@ -143,7 +143,7 @@ class DirectoryStore implements EmbeddedStore {
       ...stored,
       writeDocument: async (...write) => {
         const path = documentPath(directory, write[0]);
-        // Configs generated from the bundle need the patch, so an encrypted one belongs in git with it.
+        // Let git track `encryption-patch.yaml` if it is encrypted, because configs generated from the bundle need it.
         const isForGit = write[0] === ENCRYPTION_PATCH_DOCUMENT && (await this.readBundle()).encrypted;
         await this.#keepOutOfGit(...(isForGit ? [] : [path]));
         await this.#write(() => stored.writeDocument(...write));

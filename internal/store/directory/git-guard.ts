@@ -12,19 +12,21 @@ export interface GitRules {
   readonly ignore: readonly string[];
   /** Files that will hold plain keys. Git must confirm that it ignores them. */
   readonly plain: readonly string[];
-  /** The rules must still apply after the directory is moved. */
+  /** Whether the ignore rules must still apply after the directory is moved. */
   readonly isMovable?: boolean;
 }
 
 /** Matches the temporary file of an atomic write, which a killed process leaves behind. */
 export const TEMPORARY_PATTERN = `**/.*.${'?'.repeat(16)}.tmp`;
 
-/** Applies the rules if the directory is in a git work tree. Errors: `conflict` if git would still stage a plain key. */
+/**
+ * Adds ignore rules if the directory is in a git work tree. Errors: `conflict` if git would still stage a plain key.
+ */
 export async function keepOutOfGit(directory: string, { ignore, plain, isMovable }: GitRules): Promise<void> {
   const failure = await excludeFromGit(directory, [...ignore, TEMPORARY_PATTERN], isMovable).catch(
     (cause: unknown) => cause,
   );
-  // A read-only .git does no harm if the user's own rules cover the files.
+  // A failure to add the rules, as in a read-only .git, matters only if git still sees a file with unencrypted keys.
   const [visible] = await visibleToGit(directory, plain);
   if (visible === undefined) return;
   const path = join(directory, visible);
@@ -38,12 +40,15 @@ export async function keepOutOfGit(directory: string, { ignore, plain, isMovable
   );
 }
 
-/** Removes the rule for a file that is encrypted now. The summary warns if git still ignores the encryption patch. */
+/**
+ * Removes Ichor's git ignore rule for a file that is now encrypted. Errors are dropped, because the rotation's summary
+ * warns if git still ignores the encryption patch.
+ */
 export async function letIntoGit(directory: string, path: string): Promise<void> {
   await stopExcludingFromGit(directory, gitPattern(relative(directory, path))).catch(() => undefined);
 }
 
-/** The rules for everything that a rotation writes, and for the further secret files in `paths`. */
+/** The git ignore rules for everything that a rotation writes, and for the further secret files in `paths`. */
 export function storeGitRules(
   directory: string,
   bundle: Omit<Inspection, 'repairs'>,
@@ -55,7 +60,8 @@ export function storeGitRules(
     relative(directory, credentialPath(directory, name)),
   );
   const credentials = inUse.flatMap((path) => [`${path}.new`, `${path}.old`, `${path}.backup-*`]);
-  // The user may track the bundle and the credentials in use, perhaps through git-crypt, so git need not confirm those.
+  // The bundle and current credentials get ignore rules, but are not required to be ignored: the user may track them on
+  // purpose, as with git-crypt.
   const ignore = [...likeBundle, ...further.map(gitPattern), ...inUse, ...credentials, 'archive/secrets-*', 'lock/'];
   return bundle.isEncrypted
     ? { ignore, plain: credentials, isMovable: true }
@@ -71,7 +77,7 @@ function bundlePattern(name: string): string[] {
   return name.startsWith(`..${sep}`) ? [] : [gitPattern(name)];
 }
 
-/** Adds the rules for the files that a directory already has, which may have been moved here. Never fails. */
+/** Adds git ignore rules for a cluster directory's existing files, in case the directory was moved. Never fails. */
 export async function renewGitRules(directory: string, bundle: Omit<Inspection, 'repairs'>): Promise<void> {
   const names = await readdir(join(directory, 'documents')).catch(() => []);
   const own = names.filter(

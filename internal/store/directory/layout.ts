@@ -28,10 +28,10 @@ export function topfBundleName(directory: string): string | undefined {
     const facts = statSync(path);
     if (!facts.isFile() || facts.size > YAML_LIMITS.bytes) return undefined;
     const named = stringAt(parseYaml(decodeText(readFileSync(path)), 'failsafe'), 'secretsPath');
-    // SOPS may have encrypted the value.
+    // Ignore a `secretsPath` that SOPS has encrypted.
     return !named || named.startsWith('ENC[') ? undefined : relative(directory, resolve(directory, named));
   } catch {
-    // The file is topf's, and most directories have none. The usual names still apply.
+    // Ignore a missing or invalid `topf.yaml`. The bundle is then looked up under its usual file names.
     return undefined;
   }
 }

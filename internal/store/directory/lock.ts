@@ -17,7 +17,7 @@ export const LockOwner = z.strictObject({
   since: z.string(),
 });
 
-/** See the schema of the same name. */
+/** The process that holds a lock, and why and since when it holds it. */
 export type LockOwner = z.infer<typeof LockOwner>;
 
 /** A lock that this process holds. */
@@ -28,7 +28,7 @@ export interface HeldLock {
   readonly takenFrom: LockOwner | undefined;
   /** Whether the lock is still ours; asked before every write that needs it. */
   isHeld(): Promise<boolean>;
-  /** Idempotent. */
+  /** Releases the lock. Idempotent. */
   release(): Promise<void>;
 }
 
@@ -138,7 +138,8 @@ async function supersede(
   } finally {
     await files.remove(state).catch(() => undefined);
   }
-  // Lower numbers get removed, so a very late link may still succeed. It counts only if no higher number exists.
+  // Give up if a lock file with a higher number exists. Old files are removed, so linking an outdated number can
+  // succeed.
   if ((await highest(files, directory)) !== next) {
     await files.remove(path);
     return false;

@@ -5,7 +5,7 @@ import { fromFileSystem, missingBundle, StoreError } from '../error.ts';
 import type { FileFacts, StoreFileSystem } from './file-system.ts';
 import { BUNDLE_NAMES, bundleNames, credentialPath, isOwnFile, isStoreName, topfBundleName } from './layout.ts';
 
-/** Who may own the files, and where to look. */
+/** The directory to inspect, and the user who must own its files. */
 export interface ModeOptions {
   readonly directory: string;
   /** The current user's ID; `undefined` on a system without user IDs. */

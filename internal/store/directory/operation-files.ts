@@ -54,7 +54,10 @@ export async function createOperation(at: OperationFiles, operation: NewOperatio
   return stored;
 }
 
-/** Compare-and-set; the caller holds the write lock. See `ClusterStore.updateOperation`. */
+/**
+ * Updates an operation unless it changed since `seen` was read. The caller holds the write lock. See
+ * `ClusterStore.updateOperation`.
+ */
 export async function updateOperation(
   at: OperationFiles,
   seen: TalosOperation,

@@ -50,7 +50,10 @@ export function createProcesses(proc = '/proc'): Processes {
   };
 }
 
-/** Field 22 of PID/stat; the second field, the name in parentheses, may hold anything, so it is cut off first. */
+/**
+ * Reads a process's start time from field 22 of /proc/PID/stat. Fields are counted after the process name in
+ * parentheses, which may contain any character.
+ */
 function startOf(proc: string, pid: number): string {
   return readOr('', () => {
     const text = readFileSync(`${proc}/${pid}/stat`, 'utf8');
@@ -63,7 +66,7 @@ function exists(pid: number): boolean {
     process.kill(pid, 0);
     return true;
   } catch (error) {
-    // EPERM: it is there and belongs to somebody else.
+    // Only ESRCH means that the process is gone. EPERM means that it exists and belongs to another user.
     return (error as NodeJS.ErrnoException).code !== 'ESRCH';
   }
 }

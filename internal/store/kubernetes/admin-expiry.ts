@@ -7,7 +7,10 @@ import { TALOS_CLUSTER, type TalosCluster } from '../../../api/v1alpha1/resource
 import type { KubeClient } from '../../../pkg/kube/index.ts';
 import { objectsOf } from './objects.ts';
 
-/** Annotates a TalosCluster with these expiries, unless it has a later one from the same CA. */
+/**
+ * Records in a TalosCluster's annotations when the admin talosconfig and kubeconfig expire. An annotation with a later
+ * expiry from the same CA is kept.
+ */
 export async function noteAdminExpiry(
   client: KubeClient,
   cluster: TalosCluster,

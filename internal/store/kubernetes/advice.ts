@@ -30,7 +30,8 @@ function kubectlRemedy(cluster: ObjectName, operation: string, { args, patch }: 
 
 /** The commands that each carry out a remedy on an operation of the controller: one with ichor, one with kubectl. */
 export function controllerCommands(cluster: ObjectName, operation: string, remedy: Remedy): string[] {
-  // The controller runs only the hooks that its administrator allows, so a hook is skipped by removing the field.
+  // To skip an evacuation hook, offer only the kubectl patch that removes it from the spec. Naming another hook would
+  // not work, because the controller runs only those that its administrator allows.
   const args = remedy.field === 'spec.evacuationHook' ? undefined : remedy.args;
   const ichor = args && commandLine(args, clusterSelection(cluster));
   return [ichor, kubectlRemedy(cluster, operation, remedy)].filter((command) => command !== undefined);

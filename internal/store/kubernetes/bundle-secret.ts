@@ -15,12 +15,14 @@ import { type ObjectName, objectsOf, retryOnConflict, SECRET } from './objects.t
 import { openPlainBundle } from './plain-bundle.ts';
 import { recoverySecret } from './recovery-secret.ts';
 
-/** Runs `work` on one version of the keys, and stores all that it changed in one update. */
+/** Runs `work` on a snapshot of the files in the bundle Secret, and stores all its changes in one update. */
 export type BundleTransaction = <T>(work: (at: BundleFiles) => Promise<T>) => Promise<T>;
 
 /** The bundle Secret together with its recovery copy. The bundle Secret is never created or deleted here. */
 export interface BundleSecret {
-  /** Presents the keys as the files of a cluster directory, so that both stores share the rules for records and bundles. */
+  /**
+   * Presents the Secret's entries as files, so that the cluster directory's code for bundles and records can be reused.
+   */
   readonly transact: BundleTransaction;
   /** The bundle as it was last read. Makes a call only if it has not been read since the last write. */
   lastBundle(): Promise<BundleDocument>;
@@ -31,7 +33,8 @@ export interface BundleSecret {
    */
   updateHold(receipts: readonly string[]): Promise<void>;
   /**
-   * Makes one copy's bundle the authoritative one. Returns the Secret that the overwritten keys were moved to, if any.
+   * Makes the bundle in either the bundle Secret or the recovery Secret authoritative. Returns the name of the Secret
+   * that the overwritten keys were moved to, if any.
    */
   prefer(copy: 'secret' | 'recovery', seen: NamedCopies): Promise<string | undefined>;
 }
@@ -131,7 +134,7 @@ export function bundleSecret(client: KubeClient, cluster: ObjectName, secretName
       const after: Record<string, string> = {};
       for (const [path, bytes] of contents) {
         if (dirname(path) === at.directory) after[basename(path)] = Buffer.from(bytes).toString('base64');
-        // An archive is stored before the update that removes its original.
+        // Write an archived bundle to its own Secret now, before the update below removes it from the bundle Secret.
         else await archive.write(basename(path), bytes);
       }
       await commit(copies, before, after);

@@ -5,7 +5,7 @@ import type { BundleTransaction } from './bundle-secret.ts';
 import { fileSecrets } from './file-secrets.ts';
 import type { ObjectName } from './objects.ts';
 
-/** Rotation records live in the bundle Secret. Every other document has a Secret of its own. */
+/** Stores a cluster's YAML files in Secrets: rotation records in the bundle Secret, and each other file in its own. */
 export function documentStore(client: KubeClient, cluster: ObjectName, secret: BundleTransaction): DocumentStore {
   const separate = fileSecrets(client, cluster, 'document');
   const besideBundle = <T>(work: (documents: DocumentStore) => Promise<T>): Promise<T> =>

@@ -13,11 +13,11 @@ export interface FileSecrets {
   read(name: string): Promise<Buffer | undefined>;
   write(name: string, bytes: Uint8Array, options?: WriteCondition): Promise<void>;
   remove(name: string): Promise<void>;
-  /** Oldest first. */
+  /** Lists the file names, oldest first. */
   list(): Promise<string[]>;
 }
 
-/** The file `a.yaml` is the key `a.yaml` of the Secret `CLUSTER.KIND.a-yaml`. */
+/** Stores each file in its own Secret: `a.yaml` becomes the key `a.yaml` of the Secret `CLUSTER.KIND.a-yaml`. */
 export function fileSecrets(client: KubeClient, cluster: ObjectName, kind: 'archive' | 'document'): FileSecrets {
   const secrets = objectsOf<SecretObject>(client, SECRET, cluster.namespace);
   const labels = labelsFor(cluster.name, kind);
@@ -50,7 +50,7 @@ export function fileSecrets(client: KubeClient, cluster: ObjectName, kind: 'arch
     remove: (name) =>
       retryOnConflict(async () => {
         const held = isKeyDocument(name) ? await secrets.get(secretName(name)) : undefined;
-        // Emptied in the same write, so that the controller does not put the finalizer back.
+        // Remove the data together with the finalizer. Otherwise the controller would put the finalizer back.
         if (held) await secrets.patch(held, { metadata: { finalizers: withoutHold(held) }, data: { [name]: null } });
         await secrets.delete(secretName(name));
       }),

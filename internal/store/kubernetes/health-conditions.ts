@@ -24,7 +24,7 @@ export function withHealthCondition(status: OperationResourceStatus, since: numb
   return { ...status, conditions: [...conditions.filter((each) => !isHealthCondition(each)), ...health] };
 }
 
-/** Whether an earlier release wrote this status, which kstatus would take for done. */
+/** Whether a status lacks its Reconciling or Stalled condition, as in earlier releases. kstatus reads that as done. */
 export function lacksHealthCondition(status: OperationResourceStatus): boolean {
   return status.observedGeneration > 0 && status.conditions.find(isHealthCondition)?.type !== healthType(status);
 }

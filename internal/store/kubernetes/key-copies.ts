@@ -6,7 +6,9 @@ import type { SecretObject } from './file-secrets.ts';
 import { receiptsOf, type SecretData, storedReceipts, unexportedIn } from './key-hold.ts';
 import { openPlainBundle } from './plain-bundle.ts';
 
-/** On the recovery Secret: digests of the bundles that it supersedes, newest first. */
+/**
+ * The annotation on the recovery Secret that lists the digests of the bundles that Ichor has replaced, newest first.
+ */
 export const REPLACED_ANNOTATION = 'ichor.maesh.dev/replaced-bundles';
 
 /**
@@ -38,11 +40,11 @@ export async function compareCopies(
   const [own, kept] = [keysIn(secret), keysIn(recovery)];
   const replaced: readonly string[] = recovery?.metadata.annotations?.[REPLACED_ANNOTATION]?.match(/\w+/g) ?? [];
   const keptBundle = kept[BUNDLE_FILE];
-  // Until Ichor first replaces a bundle, the user has a copy: the one that they registered.
+  // Until Ichor first replaces the bundle, count it as exported, because the user has the file that they registered.
   const registered = replaced.length === 0 ? bundleOnly(keptBundle === undefined ? own : kept) : {};
   const receipts = storedReceipts(recovery) ?? storedReceipts(secret) ?? receiptsOf(registered);
   const common = { secret, recovery, receipts, replaced };
-  // A tool that replaces the whole Secret removes the records, so those of both copies count.
+  // Merge the files of both Secrets, because a tool that overwrites the bundle Secret drops its rotation records.
   const current: KeyCopies = { ...common, standing: 'current', keys: { ...own, ...kept } };
   if (keptBundle === undefined || own[BUNDLE_FILE] === keptBundle) return current;
 

@@ -17,7 +17,7 @@ import { hasMetadata, holdFor, receiptsOf, type SecretData, storedReceipts, unex
 import { labelsFor, type ObjectName, objectsOf, retryOnConflict, SECRET, selectorOf } from './objects.ts';
 import { bundleSecretOf, recoverySecret } from './recovery-secret.ts';
 
-/** Every file of a cluster that holds a key. The bundle and the records come from one version, so they match. */
+/** All of a cluster's files that hold keys. The bundle and the rotation records are read together, so they match. */
 export interface StoredKeys {
   readonly copies: NamedCopies;
   readonly files: SecretData;
@@ -28,13 +28,19 @@ export interface StoredKeys {
 /** Tracks which keys have been exported, and keeps the Secrets that hold the others from being deleted. */
 export interface KeyCustody {
   readKeys(): Promise<StoredKeys>;
-  /** Records that these files are stored elsewhere, and releases each Secret that holds no other keys. */
+  /** Records that these files were exported, and removes the finalizer from each Secret that holds no other keys. */
   markExported(files: SecretData): Promise<void>;
-  /** Like `markExported`, for the current content of these key documents. It needs no bundle. */
+  /** Records the current content of the named key files as exported. Unlike `markExported`, it needs no bundle. */
   releaseDocuments(names: readonly string[]): Promise<void>;
-  /** Applies the receipts on the TalosCluster, and restores any finalizer that is missing. */
+  /**
+   * Marks the files whose digests are annotated on the TalosCluster as exported, and restores any missing finalizer on
+   * the Secrets.
+   */
   protectKeys(cluster: TalosCluster): Promise<StoredKeys>;
-  /** See {@link BundleSecret.prefer}. Call it only after the nodes have confirmed that copy. */
+  /**
+   * Makes the bundle Secret or the recovery Secret authoritative. Call it only after checking that the nodes use that
+   * Secret's bundle. See {@link BundleSecret.prefer}.
+   */
   readonly preferCopy: BundleSecret['prefer'];
 }
 
@@ -55,8 +61,7 @@ export function keyCustody(client: KubeClient, cluster: ObjectName, bundle: Bund
   }
 
   async function readKeys(): Promise<StoredKeys> {
-    // Read the bundle first. A rotation writes its documents before it replaces the bundle, so none of them is then
-    // older than the bundle.
+    // Read the bundle before the other key files. A rotation writes them first, so none is then older than the bundle.
     const copies = await bundle.read();
     return keysOf(copies, await readDocuments());
   }
@@ -70,7 +75,7 @@ export function keyCustody(client: KubeClient, cluster: ObjectName, bundle: Bund
     });
 
   async function updateHolds(added: readonly string[]): Promise<void> {
-    // The export that releases the bundle must be complete, so the documents stay for as long as the bundle does.
+    // While the bundle is unexported, keep the finalizers of the other key Secrets too, because its export needs them.
     const { keys, receipts } = await bundle.read();
     const isExportDue = unexportedIn(keys, [...receipts, ...added]).length > 0;
     await bundle.updateHold(added);
@@ -88,7 +93,8 @@ export function keyCustody(client: KubeClient, cluster: ObjectName, bundle: Bund
         [EXPORT_RECEIPTS_ANNOTATION]: receipts.join(),
         [BUNDLE_EXPORTED_ANNOTATION]: exported && fingerprintOfKeys(exported, files),
       };
-      // Either write is enough: the controller copies the receipts for a user who may not change Secrets.
+      // Record the export on both the Secrets and the TalosCluster. Either write is enough: if the user may not change
+      // Secrets, the controller updates them from the TalosCluster.
       const results = await Promise.allSettled([
         updateHolds(receipts),
         objectsOf(client, TALOS_CLUSTER, cluster.namespace).patch(cluster.name, { metadata: { annotations } }),
@@ -143,7 +149,7 @@ export function fingerprintOfKeys(bundle: SecretsBundle, files: SecretData): str
   const first = [ENCRYPTION_PATCH_DOCUMENT, RETIRED_KEYS_DOCUMENT];
   const later = Object.keys(files).filter((name) => isKeyDocument(name) && !first.includes(name));
   const texts = [...first, ...later.sort()].map((name) => Buffer.from(files[name] ?? '', 'base64').toString('utf8'));
-  // Join secrets count only after one was rotated, so the fingerprints of earlier releases stay valid.
+  // Include the join secrets only once one has been rotated, so that fingerprints from earlier releases stay valid.
   return backupFingerprint(bundle, later.length === 0 ? texts : [...texts, bundleDigest(bundle)]);
 }
 

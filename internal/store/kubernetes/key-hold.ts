@@ -21,12 +21,14 @@ function receiptOf(content: string): string {
   return hash('sha256', `exported ${content}`).slice(0, 32);
 }
 
-/** The receipts that a Secret has stored. Absent if this version of Ichor has never written to it. */
+/**
+ * The digests of exported files in a Secret's annotation. Absent if this version of Ichor never wrote to the Secret.
+ */
 export function storedReceipts(secret: KubeObject | undefined): string[] | undefined {
   return secret?.metadata.annotations?.[EXPORTED_ANNOTATION]?.split(',').filter(Boolean);
 }
 
-/** The names of the files that have no receipt. */
+/** The names of the files that have not been exported: those whose digest is not in `receipts`. */
 export function unexportedIn(data: SecretData, receipts: readonly string[]): string[] {
   return Object.entries(data).flatMap(([name, content]) => (receipts.includes(receiptOf(content)) ? [] : [name]));
 }
@@ -38,8 +40,8 @@ export interface Hold {
 }
 
 /**
- * The metadata that stores the export receipts. It keeps `secret` from being deleted while one of these files has no
- * receipt, or while a pending export needs the Secret (`isNeeded`).
+ * Builds the annotation that lists the digests of exported files, and the finalizer. The finalizer protects `secret`
+ * while one of these files is unexported, or while a pending export needs the Secret (`isNeeded`).
  */
 export function holdFor(
   secret: KubeObject | undefined,

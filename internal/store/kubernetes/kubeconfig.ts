@@ -62,7 +62,7 @@ function readInto(config: KubeConfig, file: string): KubeConfig {
     restoreTokenFiles(config, readFileSync(file, 'utf8'), dirname(file));
     return config;
   } catch (error) {
-    // The parser's message quotes the file, which may hold a key.
+    // Report only the error code, because the parser's message quotes the file, which may hold a private key.
     const { code } = error as NodeJS.ErrnoException;
     throw new KubeconfigError(file, code === undefined ? 'not a valid kubeconfig' : `cannot be read (${code})`);
   }

@@ -9,7 +9,7 @@ import {
   pathOf,
 } from '../../../pkg/kube/index.ts';
 
-/** A resource type. Ichor's own group if `apiVersion` is absent. */
+/** A Kubernetes resource type. `apiVersion` defaults to that of Ichor's custom resources. */
 export interface ObjectType {
   readonly apiVersion?: string;
   readonly kind: string;
@@ -40,7 +40,9 @@ export interface Objects<T> {
   get(name: string): Promise<T | undefined>;
   list(query?: KubeRequest['query']): Promise<readonly T[]>;
   create(name: string, fields: Fields): Promise<T>;
-  /** A merge patch: of exactly this version or, given only a name, of the current one. */
+  /**
+   * Applies a merge patch. Given an object instead of a name, it fails if that object's resourceVersion is outdated.
+   */
   patch(target: Versioned | string, fields: Fields): Promise<T>;
   replaceStatus(target: Versioned, status: unknown): Promise<T>;
   /** Succeeds if the object is already gone. */
@@ -60,7 +62,8 @@ export function objectsOf<T>(client: KubeClient, type: ObjectType, namespace?: s
     path: path + pathOf(name),
     doing: `${verb} ${kind} ${namespace === undefined ? name : `${namespace}/${name}`}`,
   });
-  // Without strict validation an outdated CRD would silently drop fields, such as a marker that must survive a crash.
+  // Write with strict field validation. Otherwise an outdated CRD would silently drop fields, including status fields
+  // that are needed to resume after a crash.
   const write = (request: KubeRequest): Promise<T> =>
     client.request<T>({
       contentType: 'application/json',

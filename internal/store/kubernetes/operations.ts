@@ -108,9 +108,9 @@ function checkPairRevision({ metadata, spec }: TalosOperation, change: Operation
 }
 
 /**
- * The status is a subresource, so one change takes up to three writes, each on the version that the last one returned.
- * The order makes a crash between them safe: an early hand-off annotation is gone before the status asks for one, and
- * the finalizer goes last.
+ * Updates a TalosOperation in up to three writes, each on the version that the previous one returned: spec and
+ * annotations, then status, then finalizers. This order is safe in a crash, because a premature hand-off
+ * acknowledgement is removed before the status asks for one.
  */
 async function update(
   objects: Objects<OperationResource>,

@@ -7,7 +7,7 @@ import { bundleIn, digestsOf, type KeyCopies, keysIn, REPLACED_ANNOTATION } from
 import { hasMetadata, holdFor, type SecretData } from './key-hold.ts';
 import { labelsFor, type ObjectName, objectsOf, SECRET } from './objects.ts';
 
-/** Names the bundle Secret, for an export after the TalosCluster is gone. */
+/** The annotation that names the bundle Secret, so that an export can find it after the TalosCluster is deleted. */
 const BUNDLE_SECRET_ANNOTATION = 'ichor.maesh.dev/bundle-secret';
 const REMEMBERED = 1_000;
 
@@ -22,7 +22,7 @@ export interface RecoverySecret {
   write(copies: KeyCopies, keys: SecretData, bundleSecret: string): Promise<void>;
   /** Brings the finalizer and the annotations in line with `copies`. */
   updateHold(copies: KeyCopies): Promise<void>;
-  /** Copies the content to a Secret of its own, before other keys overwrite it. Returns that Secret's name. */
+  /** Copies the recovery Secret to a new Secret before its keys are overwritten. Returns the new Secret's name. */
   setAside(copies: KeyCopies): Promise<string>;
 }
 
@@ -48,7 +48,7 @@ export function recoverySecret(client: KubeClient, cluster: ObjectName): Recover
       if (recovery) await secrets.patch(recovery, { metadata, data });
       else await secrets.create(name, { metadata, data: keys });
       const stored = await secrets.get(name);
-      // A deleted Secret disappears as soon as it holds only exported keys.
+      // Verify the write, unless it removed the last finalizer of a terminating Secret, which then disappeared.
       if (stored !== undefined || hold.finalizers.length > 0) checkStored(where, stored, data);
     },
     async updateHold({ recovery, receipts, replaced }) {

@@ -9,7 +9,7 @@ import { readEvidence } from '../evidence.ts';
 import { fileSecrets } from './file-secrets.ts';
 import type { KubernetesStore } from './store.ts';
 
-/** A merged archive that is this large gets a successor, which keeps each far below a Secret's limit of 1 MiB. */
+/** The size at which a merged archive of old bundles is full and a new one starts. A Secret's limit is 1 MiB. */
 const FULL_BYTES = 512 * 1024;
 const MERGED = /^merged-(\d+)\.json\.gz\.age$/;
 /** Bounds what a tampered merged archive can make the controller allocate. */
@@ -56,7 +56,7 @@ export async function mergeOldArchives(client: KubeClient, store: KubernetesStor
     if (plain === undefined || current === undefined) continue;
     const merged = await openMerged();
     const packed = gzipSync(JSON.stringify([...new Set([...merged.bundles, decodeText(plain)])]));
-    // The condition protects against another replica that is doing the same. The write is read back.
+    // Write only if the archive is unchanged, because another replica may be merging too. The write is read back.
     const condition = merged.stored ? { replaces: merged.stored.toString() } : { create: true };
     await archive.write(merged.name, await current.seal(packed, merged.name), condition);
     await archive.remove(name);
@@ -79,8 +79,8 @@ async function openWithAny(
 }
 
 /**
- * Deletes the evidence of all but the newest `limit` operations, except of those that still exist. Their names stay in
- * the cluster's history, so that a recreated manifest does not run again.
+ * Deletes the stored results (`evidence-*.yaml`) of deleted operations that are not among the newest `limit`. Their
+ * names stay in the cluster's history, so that a recreated manifest does not run again.
  */
 export async function pruneEvidence(store: KubernetesStore, limit: number, existing: readonly string[]): Promise<void> {
   const names = (await store.listDocuments()).flatMap((name) => /^evidence-(.+)\.yaml$/.exec(name)?.[1] ?? []);

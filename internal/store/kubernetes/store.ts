@@ -55,13 +55,15 @@ export interface KubernetesStore extends ClusterStore, KeyCustody, ObjectName, P
   /** The bundle to rotate to, from a Secret in the cluster's namespace. */
   readSource(secret: NonNullable<RotationSource['secretRef']>): Promise<SecretsBundle>;
   access(): Promise<ClusterAccess>;
-  /** Whether these resources are in the cluster that they describe. Known after `readState`. */
+  /**
+   * Whether the TalosCluster and its Secrets are stored in the very cluster that they manage. Known after `readState`.
+   */
   isInside(): boolean;
   /** The other registered clusters that can be listed. Only those in the same namespace have a name. */
   otherClusters(): Promise<readonly { readonly name?: string; readonly store: KubernetesStore }[]>;
   /** The controller replica that the cluster's Lease names. */
   leaseHolder(): Promise<string | undefined>;
-  /** See {@link releaseTerminating}. */
+  /** Removes the controller's finalizers if the namespace is being deleted. See {@link releaseTerminating}. */
   releaseTerminating(): Promise<readonly HeldObject[]>;
 }
 

@@ -12,7 +12,7 @@ import { listForCluster, type ObjectName, objectsOf } from './objects.ts';
 
 /** A finalizer of the controller on an object that is being deleted. */
 export interface HeldObject {
-  /** As kubectl takes it, such as `talosoperation/rotate`. */
+  /** The object's kind and name in kubectl's form, such as `talosoperation/rotate`. */
   readonly object: string;
   readonly finalizer: string;
   readonly isReleased: boolean;

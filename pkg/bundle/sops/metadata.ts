@@ -5,7 +5,7 @@ import { readingYaml } from '../source.ts';
 /** The metadata of a SOPS file, which can be read without decrypting it. */
 export interface SopsFile {
   readonly type: 'yaml' | 'json';
-  /** The content is one opaque value under `data`. */
+  /** Whether the file is in SOPS's binary format, with its whole content as one encrypted value under `data`. */
   readonly isBinary: boolean;
   readonly indent: number;
   readonly metadata: Mapping;

@@ -25,7 +25,7 @@ export interface SopsCall {
 const TIMEOUT_MS = 120_000;
 const MAX_OUTPUT_BYTES = 64 * 1024 * 1024;
 
-/** These variables would override the recipients in the configuration file. */
+/** Environment variables that are not passed to sops, because they would override the recipients in its config file. */
 const RECIPIENT_VARIABLES = /^SOPS_(AGE_RECIPIENTS|PGP_FP|KMS_ARN|\w+_KMS_IDS|AZURE_KEYVAULT_URLS|VAULT_URIS)$/;
 
 /** Runs `sops` and returns its output. Errors: {@link BundleError}, with the reason that sops gave. */

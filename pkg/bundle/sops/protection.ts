@@ -26,7 +26,8 @@ export async function openSops(bytes: Uint8Array, path: string, options: SopsOpt
   const sealAs =
     (form: Form) =>
     async (plain: Uint8Array, target: string): Promise<Uint8Array> => {
-      // Checked on every write, so that a rotation is refused before it starts and not at its last step.
+      // Refuse SOPS rules that leave a private key unencrypted. Checking on every write, not only the bundle's, stops a
+      // rotation before it starts instead of at its last step.
       refusePlainKeys(text, path);
       return encrypt(plain, { form, recipients: recipientsOf(file, path), path: target }, options);
     };
@@ -94,14 +95,14 @@ async function verify(plain: Uint8Array, sealed: Uint8Array, to: Destination, op
 }
 
 export function requireSopsFile(bytes: Uint8Array, path: string): SopsFile {
-  // Each document of a file has the same metadata.
+  // Read the SOPS metadata from the first YAML document that has it, because all documents in a file share it.
   const file = readSopsFile(decodeFile(bytes, path).split(/^---$/m).find(looksLikeSops) ?? '', path);
   if (file === undefined) throw new BundleError('malformed', { path }, 'has no sops metadata');
   return file;
 }
 
 function refusePlainKeys(text: string, path: string): void {
-  // "-----BEGIN" in base64, and enough after it for the PEM label.
+  // Find base64-encoded PEM blocks: the pattern is "-----BEGIN" in base64, and enough after it for the PEM label.
   for (const [encoded] of text.matchAll(/LS0tLS1CRUdJTi[\w+/]{1,40}/g)) {
     if (!Buffer.from(encoded, 'base64').includes('PRIVATE KEY')) continue;
     const problem = 'its SOPS rules leave a private key unencrypted. Encrypt it with rules that cover every key field';

@@ -32,7 +32,7 @@ export function ClusterPage({ target }: { target: ClusterRef }): ReactNode {
   const mayRotate = usePermissions(target)('CreateOperation');
   const cluster = remote.data?.cluster;
   const active = cluster?.activeOperation;
-  // The button stays mounted, so that an open dialog survives when another operation starts or ends.
+  // Keep the start button mounted, so that its open dialog survives when another operation starts or ends.
   const action = (
     <>
       {mayRotate && <StartButton target={target} isLeakOnly={active !== undefined} />}

@@ -43,9 +43,9 @@ const NOT_READY = { tone: 'danger', label: 'Not ready', title: 'The cluster is n
 export interface Cause extends Finding {
   readonly title: string;
   readonly messages: readonly string[];
-  /** The raw errors, and the findings that follow from it. */
+  /** The raw error messages, and the findings that this problem causes. */
   readonly details: readonly string[];
-  /** The operations that it is about. */
+  /** The names of the operations that this problem concerns. */
   readonly operations: readonly string[];
 }
 
@@ -80,7 +80,7 @@ function lookOf({ kind, operation }: Cluster['findings'][number]): Finding & { r
 export function findingsOf(cluster: Cluster, now: number): Finding[] {
   const tones = cluster.materials.map((material) => expiryTone(material, now));
   const findings: (Finding | false)[] = [
-    // The state of the active operation has a badge of its own.
+    // Omit a problem that only repeats the active operation's state, which has a badge of its own.
     ...causesOf(cluster).filter(({ label }) => label !== cluster.activeOperation?.state),
     cluster.policyProblems.some(isInvalid) && { tone: 'danger', label: 'Invalid policy' },
     !cluster.policyProblems.every(isInvalid) && { tone: 'danger', label: 'Policy blocked' },

@@ -8,7 +8,7 @@ import { expiryTone } from './findings.ts';
 interface Axis {
   readonly now: number;
   readonly years: readonly number[];
-  /** The position of a time, in percent. */
+  /** The position of a timestamp on the axis, as a percentage of the axis's width. */
   at(ms: number): number;
 }
 

@@ -52,8 +52,8 @@ export function ActionButton({
     <Button
       className={`button ${variant}`}
       isDisabled={isDisabled}
-      // Avoid `isPending`: its screen reader announcement refers to the button by ID, and most buttons are gone by
-      // then.
+      // Use `aria-disabled`, not React Aria's `isPending`, whose screen reader announcement refers to the button by ID.
+      // Most buttons have unmounted by the time it is read.
       aria-disabled={action.isPending}
       onPress={() => {
         if (!action.isPending) action.run(work);

@@ -15,7 +15,7 @@ export function Page({ title, parents, badges, subtitle, actions, children }: Pa
   const heading = useRef<HTMLHeadingElement>(null);
   useEffect(() => {
     document.title = `${title} · Ichor`;
-    // No document loads on navigation, so screen readers need the focus to announce the new page.
+    // Focus the heading, so that screen readers announce the new page although the browser has loaded none.
     heading.current?.focus({ preventScroll: true });
   }, [title]);
   return (
