@@ -6,7 +6,7 @@ import { changesOf, isBundleReplaced } from './material.ts';
 import { rememberAbandoned } from './repair/abandoned.ts';
 import type { EngineTrack } from './track.ts';
 
-/** The track that rotates the CAs. It needs no readings beyond the common observation. */
+/** The part of the engine that rotates the CAs. It reads nothing beyond what every operation observes. */
 export const caTrack: EngineTrack = {
   readsWorkers: true,
   async renderer({ observed, render }, { stage, targets }) {
@@ -26,8 +26,7 @@ export const caTrack: EngineTrack = {
     await actor.ports.store.removeRecord();
   },
   report({ observation: { store } }, caRotation) {
-    // The CAs are pinned in the status when the record is first read, so that a record with other CAs is detected
-    // later.
+    // Record the CAs in the status once, when the rotation record is first read, to detect a swapped record later.
     if (store.material === undefined || caRotation.certificates.length > 0) return {};
     const entries = Object.entries(store.material) as [CaTarget, TargetMaterial][];
     const certificates = entries.map(([name, material]) => ({

@@ -3,8 +3,8 @@ import { type ConfigMapObject, isKubeError, type KubeClient, pathOf } from '../.
 const COLLECTION = ['api', 'v1', 'namespaces', 'kube-system', 'configmaps'] as const;
 
 /**
- * A document that the rotated cluster keeps in a ConfigMap, where every copy of the store can read it. Leaked
- * credentials can write it, so its text is untrusted input.
+ * A file that the rotated cluster keeps in a ConfigMap, where every copy of the store can read it. Leaked credentials
+ * can write it, so its text is untrusted input.
  */
 export interface ClusterCopy {
   read(client: KubeClient): Promise<string | undefined>;
@@ -12,7 +12,7 @@ export interface ClusterCopy {
   update(client: KubeClient, change: (present: string | undefined) => string): Promise<void>;
 }
 
-/** Gives access to the document that is stored under `key` in the ConfigMap `kube-system/NAME`. */
+/** Gives access to the text that is stored under `key` in the ConfigMap `kube-system/NAME`. */
 export function clusterCopy(name: string, key: string): ClusterCopy {
   const call = { deadlineMs: 5_000, doing: `access the ConfigMap kube-system/${name}` };
   const readObject = (client: KubeClient): Promise<ConfigMapObject | undefined> =>

@@ -1,11 +1,11 @@
 import type { OperationStatus, Reason } from '../../api/v1alpha1/index.ts';
 
-/** How many effects have failed since one succeeded. Unknown until this process has performed one. */
+/** How many of the engine's actions have failed in a row. `count` is unset until this process has tried an action. */
 export interface Failures {
   count?: number;
 }
 
-/** The failures that the history shows for a step. They count too, so a process that keeps restarting still blocks. */
+/** Counts a step's recent failures in the status history, so that the failure limit also holds across restarts. */
 export function storedFailures({ history }: Pick<OperationStatus, 'history'>, step: Reason): number {
   const lastProgress = history.findLastIndex(({ reason }) => !['CallFailed', 'NotQuiescent', step].includes(reason));
   return history.slice(lastProgress + 1).filter(({ reason }) => reason === 'CallFailed').length;

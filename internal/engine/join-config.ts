@@ -35,9 +35,9 @@ export class NodesChangedError extends EffectRefusedError {
 }
 
 /**
- * Changes the secrets of a user's machine config to those that the control planes have now, and nothing else. If none
- * answers, it uses those of the stored stage. Only reads.
- * Errors: `EffectRefusedError` if the config is of another bundle; {@link NodesChangedError}; those of rendering.
+ * Changes the secrets of a user's machine config to those that the control planes have now, and nothing else. If no
+ * control plane answers, it uses the secrets for the stage in the operation's status. Read-only. Errors:
+ * `EffectRefusedError` if the config is of another bundle; {@link NodesChangedError}; those of rendering.
  */
 export async function renderJoinConfig(input: ObserveInput, config: string, where: string): Promise<JoinConfig> {
   const { operation, session, memory, ports } = input;
@@ -147,7 +147,7 @@ function differences(
       )
       .map(({ target }) => target);
   const keys = role === 'controlplane' ? held.filter(({ target }) => target === 'etcd-encryption') : [];
-  // A generated config always has an identity, also for a cluster without one.
+  // Compare the cluster identity only if the control plane has one, because a generated config always includes one.
   const hasIdentity = held.some(({ target }) => target === 'cluster-identity');
   const compared = given.filter(({ target }) => hasIdentity || target !== 'cluster-identity');
   return [...new Set([...missingFrom(held, compared), ...missingFrom(given, keys)])];

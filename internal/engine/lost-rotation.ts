@@ -74,7 +74,7 @@ export async function settleLostRotation(actor: Actor): Promise<void> {
     const planes = observed.machines.filter(({ role }) => role === 'controlplane');
     for (const owner of lost.owners) await session.anyKube(planes, (client) => testSecretsOf(owner).removeAll(client));
   }
-  // An excluded worker still has the stray CAs, so a later repair must be able to recognize them.
+  // Record the lost rotation's CAs as abandoned, so that a later repair recognizes them on an excluded worker.
   const strays = CA_TARGETS.filter((target) => done.includes(target)).flatMap((target) =>
     (lost.strays[target] ?? []).map((ca) => undated(target, undefined, ca, 'abandoned')),
   );

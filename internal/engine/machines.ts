@@ -59,7 +59,7 @@ export async function listMachines(
     strays.push({ name, role, stray: 'no-address' });
     return [];
   });
-  // An address that the user set, or one that may be shared, says nothing about which machine a Node is.
+  // When finding old Nodes whose address a newer Node has taken, ignore user-set and possibly shared addresses.
   const own = addressed.filter(({ name, mayBeShared }) => !mayBeShared && !explicitAddress(network.access, name));
   const successors = successorsOf(own.map(claimOf));
   const machines = addressed.filter(({ name, role, address }) => {

@@ -13,7 +13,7 @@ import { LEGACY_OWNER } from '../rotation/repair/model.ts';
 import { straysOf } from '../store/lost-rotation.ts';
 import type { ClusterState } from './ports.ts';
 
-/** One CA that is being replaced, with both keys. */
+/** A CA that is being replaced: its old and new certificate, each with its private key. */
 export interface CaChange {
   readonly target: CaTarget;
   readonly old: CertificateAndKey;
@@ -72,7 +72,7 @@ export function ownersOf(
   return [...new Set([metadata.uid, record?.operation ?? metadata.uid, ...(lost?.owners ?? [])])];
 }
 
-/** The store's part of an observation. */
+/** Summarizes the stored bundle and rotation record for an observation of the cluster. */
 export function observeStore(
   state: ClusterState,
   options: { now: number; operation: TalosOperation; otherOperations: readonly string[] },
@@ -96,7 +96,7 @@ export function observeStore(
   };
 }
 
-/** The targets for which Ichor would have to generate a CA, and cannot. */
+/** Returns an error message for each target CA whose replacement Ichor would have to generate, but cannot. */
 function withoutSuccessor({ bundle, record }: ClusterState, operation: TalosOperation): string[] {
   if (record !== undefined || operation.spec.rotation?.to !== undefined) return [];
   return targetsOfOperation(operation)

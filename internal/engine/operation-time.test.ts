@@ -5,7 +5,7 @@ import { clockErrorMs, clockJump, createOperationTime } from './operation-time.t
 
 const NOON = Date.UTC(2026, 10, 5, 12);
 
-/** A clock whose two readings are set by hand. */
+/** A clock whose wall time and monotonic time the test sets separately. */
 function aClock(): Clock & { wall: number; passed: number } {
   const clock = {
     wall: NOON,

@@ -6,7 +6,7 @@ import type { MachineObservation } from '../rotation/observation.ts';
 export interface OperationTime {
   /** Milliseconds since the epoch. Within one process it passes as the monotonic clock does. */
   now(operation: TalosOperation): number;
-  /** The operation's time when this process first observed the operation. */
+  /** The value of `now` when this process first observed the operation. */
   since(operation: TalosOperation): number;
 }
 

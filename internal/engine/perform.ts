@@ -26,7 +26,7 @@ import { type Reconciled, type Shell, write } from './shell.ts';
 import type { EffectResult } from './track.ts';
 import { messageOf } from './unknown.ts';
 
-/** The delay before the next reconcile after a successful effect. The next decision can follow at once. */
+/** The delay before the next reconcile after a successful action. There is nothing to wait for. */
 const AFTER_EFFECT_MS = 0;
 
 /** The first retry delay. It doubles with each failure in a row. */
@@ -35,7 +35,7 @@ const AFTER_FAILURE_MS = 2_000;
 /** The operation is blocked after this many failures in a row. */
 const FAILURES_TO_BLOCK = 4;
 
-/** Records an effect, performs it, and records its outcome. */
+/** Records the action that the engine chose, performs it, and records its outcome. */
 export async function perform(shell: Shell, observed: Observed, decision: Act): Promise<Reconciled> {
   const { observation } = observed;
   const { effect } = decision;
@@ -45,7 +45,7 @@ export async function perform(shell: Shell, observed: Observed, decision: Act): 
   await recordChanges({ ...shell, observed }, shell.memory);
   const calls = callsOf(observation, effect, deadline);
   const before = rolloutOf(observation.operation.status);
-  // Store everything that must survive a crash before the effect starts.
+  // Before the action starts, write to the status everything that must survive a crash.
   const mark: StatusPatch = {
     ...decision.mark,
     ...(calls.length === 0 ? {} : { inFlight: [...before.inFlight, ...calls] }),
@@ -53,7 +53,7 @@ export async function perform(shell: Shell, observed: Observed, decision: Act): 
   let operation = observation.operation;
   if (Object.keys(mark).length > 0) operation = await write(shell, observation, operation, { decision, patch: mark });
   const actor: Actor = { ...shell, observed, owner: operation.metadata.uid, deadline, time };
-  // An effect that keeps failing must not cost an API server restart on every retry.
+  // Stop the API server only on the first attempt, so that a failing action does not restart it on every retry.
   const stopping = !shell.failures.count && decision.stop ? await stopFirst(shell, actor, decision.stop) : undefined;
   await audit(shell, decision, operation, { phase: 'before' });
   await shell.ports.afterMark?.(effect.kind);
@@ -95,8 +95,8 @@ export async function perform(shell: Shell, observed: Observed, decision: Act): 
 }
 
 /**
- * Stops a kube-apiserver before the main effect. The stop needs no in-flight entry in the status, because the main
- * effect's entry names the same node and has the same deadline.
+ * Stops a node's kube-apiserver before the action that changes the node. The stop is not recorded as in flight in the
+ * status, because that action's entry names the same node and has the same deadline.
  */
 async function stopFirst(shell: Shell, actor: Actor, effect: ApiServerStop): Promise<Stopping> {
   const { operation } = actor.observed.observation;
@@ -111,7 +111,7 @@ interface Failure {
   readonly decision: Act;
   readonly outcome: EffectOutcome;
   readonly failure: unknown;
-  /** Whether the calls that were recorded as in flight certainly have no further effect. */
+  /** Whether to clear the action's in-flight calls from the status, because they can no longer change a node. */
   readonly clearsCalls: boolean;
 }
 
@@ -123,7 +123,7 @@ const REBOOT_MARKER_GONE: StatusPatch = {
 };
 
 /**
- * Records a failed effect. A refused call is cleared from the status, and one with an unknown outcome stays recorded as
+ * Records a failed action. A refused call is cleared from the status, and one with an unknown outcome stays recorded as
  * in flight.
  */
 async function failed(
@@ -154,7 +154,8 @@ async function failed(
 }
 
 /**
- * The in-flight entries for an effect's config applies and reboots, which may take effect even if the reply is lost.
+ * The status entries that list an action's config applies and reboots as in flight. Such calls may take effect even if
+ * the reply is lost.
  */
 function callsOf(observation: Observation, effect: Effect, until: number): RolloutStatus['inFlight'] {
   const isReboot = effect.kind === 'reboot';

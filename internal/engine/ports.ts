@@ -76,11 +76,14 @@ export interface EngineStore extends DocumentStore {
   /** The other registered clusters that can be listed. Only those in the same namespace have a name. */
   otherClusters?(): Promise<readonly { readonly name?: string; readonly store: EngineStore }[]>;
   readState(): Promise<ClusterState>;
-  /** Writes the record durably and reads it back to verify it. Refuses to overwrite another operation's record. */
+  /** Writes the CA rotation record durably and reads it back to verify it. Never overwrites another operation's. */
   writeRecord(record: RotationRecord): Promise<void>;
   /** Removes the CA rotation record. Idempotent. */
   removeRecord(): Promise<void>;
-  /** One atomic replacement; the old bundle is kept beside it. Idempotent: a bundle that holds the replacements already is left alone. */
+  /**
+   * Atomically writes new secrets to the bundle, and keeps a copy of the old bundle. Does nothing if the bundle already
+   * has those secrets.
+   */
   replaceBundle(expected: Fingerprint | string, replacements: BundleReplacements): Promise<void>;
   /** Archives or removes the replaced bundle. Idempotent. */
   settlePrevious(choice: OperationSpec['previousBundle']): Promise<void>;
@@ -123,13 +126,15 @@ export interface Ports {
    * sets this, for a user who can read those keys anyway.
    */
   readonly retired?: readonly SecretsBundle[];
-  /** The operation with the options that apply now, if those differ from the stored ones. They are never written. */
+  /**
+   * Returns the operation with the options that apply now in place of its stored ones. The overrides are not stored.
+   */
   readonly withOptions?: (operation: TalosOperation) => Promise<TalosOperation>;
   /**
-   * Called before an effect is recorded in the status and performed. If it throws, the run ends and neither happens.
+   * Called before an action is recorded in the status and performed. If it throws, the run ends and neither happens.
    */
   readonly beforeEffect?: (observation: Observation, effect: string) => Promise<void>;
-  /** Called after an effect is recorded in the status and audit log, just before it runs. Tests stop a process here. */
+  /** Called after an action is recorded in the status and audit log, just before it runs. Tests stop a process here. */
   readonly afterMark?: (effect: string) => Promise<void>;
 }
 

@@ -33,9 +33,9 @@ export interface EngineOptions {
   readonly readers?: Readers;
 }
 
-/** Observes an operation, decides on the next step, and performs at most one effect at a time. */
+/** Observes an operation, decides on the next step, and performs at most one action at a time. */
 export interface Engine {
-  /** `undefined` where the operation does not exist (any more). */
+  /** Runs one reconcile of the named operation. Returns `undefined` if the operation does not exist. */
   reconcile(name: string): Promise<Reconciled | undefined>;
   close(): void;
 }

@@ -19,7 +19,7 @@ import { engineTracks, observeOperation } from './tracks.ts';
 import { messageOf, readingOf } from './unknown.ts';
 
 /**
- * The effects that a dry run performs. They belong to the stage Pending, and write only to the store or to Kubernetes,
+ * The actions that a dry run performs. They belong to the stage Pending, and write only to the store or to Kubernetes,
  * which has a server-side dry run.
  */
 const REHEARSED: ReadonlySet<Effect['kind']> = new Set([
@@ -32,7 +32,7 @@ const REHEARSED: ReadonlySet<Effect['kind']> = new Set([
 ] as const);
 
 /**
- * The most steps in a dry run. It is enough for every effect of the stage Pending and the retries of one that fails.
+ * The most steps in a dry run. It is enough for every action of the stage Pending and the retries of one that fails.
  */
 const MAX_STEPS = 16;
 
@@ -106,7 +106,7 @@ function withStorageChecked({ metadata, status }: TalosOperation, now: number): 
   return { ...status, ...(status.keyRotation && { keyRotation: { ...status.keyRotation, storageCheck } }) };
 }
 
-/** The first node whose config cannot take the changes of Accepting. The result is not sent. */
+/** Renders each node's config for the stage Accepting, without sending it, and returns the first failure. */
 async function unrenderable(shell: Shell, observed: Observed): Promise<Blocker | undefined> {
   const { operation, machines } = withoutSetAside(observed.observation);
   const actor: Actor = { ...shell, observed, owner: operation.metadata.uid, deadline: 0, time: shell.memory.time };

@@ -15,7 +15,7 @@ export interface RunOptions {
 /** Why a run ended. */
 export type RunEnd = 'done' | 'gone' | 'stopped' | 'detached';
 
-/** Reconciles one operation until it ends or is deleted, or the caller asks to stop. Returns only between effects. */
+/** Reconciles one operation until it ends or is deleted, or the caller asks to stop. Returns only between actions. */
 export async function runOperation(options: RunOptions): Promise<RunEnd> {
   const { engine, clock, name, signal } = options;
   for (;;) {

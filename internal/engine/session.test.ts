@@ -11,7 +11,7 @@ const CP2: MachineRef = { name: 'cp2', address: '10.0.0.2' };
 
 const ANY = { method: 'GET', path: '/readyz', doing: 'ask' } as const;
 
-/** What an API server answers to a write. */
+/** Builds the 503 error, with an optional Retry-After, that an API server returns while it shuts down. */
 const asksForPatience = (retryAfterMs: number | undefined): KubeError =>
   new KubeError({
     kind: 'server-error',

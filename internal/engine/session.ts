@@ -11,18 +11,18 @@ import type { RestartRequests } from './workloads/requests.ts';
 export type { MachineRef, Readers };
 
 /**
- * The open connections of one run. Every machine has one Talos client, whose
- * identity is swapped when the machine refuses it, and every control plane one
- * Kubernetes client with a kubeconfig that the machine itself issued.
+ * The engine's open connections. Each node has one Talos client, which switches to another client certificate if it is
+ * rejected. Each control plane also has one Kubernetes client, with a kubeconfig that the node itself issued.
  */
 export interface Session {
   /**
-   * Runs `work` with the first identity that the machine accepts, in the order set by `use`. Without a direct route it
-   * goes through a control plane. `work` may start over on another route, but not after it has sent a change.
+   * Runs `work` with the first client certificate that the node accepts, in the order set by `use`. A node that is not
+   * directly reachable is called through a control plane. `work` may be retried over another network path, but not
+   * after it has sent a change.
    */
   talos<T>(machine: MachineRef, work: (client: TalosMachine) => Promise<T>): Promise<T>;
   /**
-   * Runs `work` against the API server on this control plane; a refused kubeconfig is fetched anew, once. A server
+   * Runs `work` against the API server on this control plane; a rejected kubeconfig is fetched again, once. A server
    * that answered with Retry-After (429 under load, 503 while it starts or stops) is not asked before that time.
    */
   kube<T>(machine: MachineRef, work: (client: KubeClient) => Promise<T>): Promise<T>;
@@ -34,7 +34,7 @@ export interface Session {
   mayBeFirewalled(machine: MachineRef, error: unknown): boolean;
   /** The control plane or endpoint that forwards calls to this machine; `undefined` on a direct route. */
   via(machine: MachineRef): string | undefined;
-  /** For probes, and for clients with other credentials. They follow the session's routes and proxies. */
+  /** Opens probes, and clients with other credentials, through the same addresses and proxies as the session. */
   readonly connections: Connections;
   readonly network: Network;
   /**
@@ -42,7 +42,7 @@ export interface Session {
    * reads it from the node.
    */
   listensOn(machine: MachineRef, port: number): void;
-  /** Starts an observation with the identities to try, in order; clients change to them with their next call. */
+  /** Starts an observation with the client certificates to try, in order. Each client switches at its next call. */
   use(identities: readonly Identity[]): void;
   /** Forgets everything about a machine, as after a reboot. */
   forget(machine: MachineRef): void;

@@ -17,7 +17,7 @@ import type { Waiting } from './waiting.ts';
 /** The result of one reconcile. */
 export interface Reconciled {
   readonly decision: Decision;
-  /** What the decision was based on. During a wait it may be five seconds old, or 90 if the wait is for a person. */
+  /** The cluster state that this reconcile used. During a wait it may be 5 s old, or 90 s if waiting for a person. */
   readonly observation: Observation;
   /** The operation as it is now stored. */
   readonly operation: TalosOperation;
@@ -45,7 +45,7 @@ interface Written {
   readonly stage?: OperationStage | undefined;
 }
 
-/** Stores the status that follows from a decision, if it is new. */
+/** Writes the operation's status to reflect what the engine decided to do, unless nothing has changed. */
 export async function write(
   shell: Shell,
   observation: Observation,

@@ -6,18 +6,18 @@ import type { Observation } from '../rotation/observation.ts';
 import type { Actor } from './act/actor.ts';
 import type { Observed, ObserveInput } from './observe/observe.ts';
 
-/** What an effect learned. */
+/** The result of an action that the engine performed, for the audit log and the status. */
 export interface EffectResult {
-  /** Replaces the decision's message in the audit log. */
+  /** What the action found. It replaces the action's default message in the audit log. */
   readonly found?: string;
-  /** Written to the status together with the decision's `after`. */
+  /** Additional status fields to write once the action has succeeded. */
   readonly patch?: StatusPatch;
 }
 
 // biome-ignore lint/suspicious/noConfusingVoidType: most effects are functions that return nothing.
 export type Performed = EffectResult | void;
 
-/** One status write, before an effect or after it. */
+/** The input for one write of an operation's status, such as before or after an action. */
 export interface StatusUpdate {
   readonly operation: TalosOperation;
   readonly decision: Decision;
@@ -29,7 +29,7 @@ export interface StatusUpdate {
   readonly now: string;
 }
 
-/** What a track adds to a status write. */
+/** The status fields and conditions that one kind of work, such as a key rotation, adds to a status write. */
 export interface TrackStatus
   extends Partial<Pick<OperationStatus, 'caRotation' | 'joinRotation' | 'keyRotation' | 'repair'>> {
   readonly conditions?: Act['conditions'];
@@ -39,22 +39,24 @@ export interface TrackStatus
 export type Renderer = (config: string, options: RenderOptions) => string;
 
 /**
- * The I/O of one track, which is one kind of work in an operation: rotating CAs, keys or join secrets, or repairing
- * drift. The track's decisions are in `internal/rotation`.
+ * The I/O for one kind of work in an operation: rotating CAs, keys or join secrets, or repairing drift. The logic that
+ * chooses each step is in `internal/rotation`.
  */
 export interface EngineTrack {
   readonly readsWorkers: boolean;
-  /** Replaces the common observation, for a track that always runs alone. */
+  /**
+   * Replaces the default way to read the nodes. Only for work that is never combined with another kind, as a repair.
+   */
   observeNodes?(input: ObserveInput): Promise<Observed>;
-  /** Adds the track's readings to the common observation. */
+  /** Reads the extra state that this kind of work needs, and adds it to the observation `base`. */
   observe?(input: ObserveInput, base: Observed): Promise<Observed>;
-  /** Returns the function that makes this track's edits to a machine config, or `undefined` if `change` has none. */
+  /** Returns a function that edits a machine config for this kind of work, or `undefined` if `change` needs no edit. */
   renderer(actor: Actor, change: ConfigChange): Promise<Renderer | undefined>;
-  /** Stores what must outlive the old bundle, and returns what the bundle still lacks. Safe to repeat. */
+  /** Saves data that must outlive the old bundle, and returns the new secrets that the bundle lacks. Safe to repeat. */
   replacements(actor: Actor): Promise<BundleReplacements>;
-  /** Removes this track's rotation record when the operation ends. Safe to repeat. */
+  /** Removes the rotation record of this kind of work when the operation ends. Safe to repeat. */
   removeRecord(actor: Actor, end: 'complete' | 'abandon'): Promise<void>;
-  /** Computes this track's part of the status, without I/O. `caRotation` already has the update's patch. */
+  /** Computes the status fields for this kind of work, without I/O. `caRotation` already includes `update.patch`. */
   report(update: StatusUpdate, caRotation: CaRotationStatus): TrackStatus;
 }
 

@@ -17,12 +17,12 @@ const TRACKS: Readonly<Record<TrackName, EngineTrack>> = {
   repair: repairTrack,
 };
 
-/** The engine's half of each track of an operation. */
+/** The I/O handlers for each kind of work in an operation: CAs, keys, join secrets or repair. */
 export function engineTracks({ spec }: Pick<TalosOperation, 'spec'>): EngineTrack[] {
   return tracksOf(spec).map((name) => TRACKS[name]);
 }
 
-/** Reads the nodes that an operation concerns, and lets every track add its own readings. */
+/** Reads the nodes that an operation concerns, and the extra state needed for its keys, join secrets or repair. */
 export async function observeOperation(input: ObserveInput): Promise<Observed> {
   const tracks = engineTracks(input.operation);
   let observed = await (tracks[0]?.observeNodes?.(input) ??

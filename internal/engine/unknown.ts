@@ -3,7 +3,7 @@ import { isClockError, isWrongNameError } from '../../pkg/talos/errors.ts';
 import { isTalosError, isValidityError } from '../../pkg/talos/index.ts';
 import type { Reading, UnknownWhy } from '../rotation/observation.ts';
 
-/** Runs `read`. A failure gives an unknown reading with its reason, and never throws. */
+/** Runs `read` and returns its value. A failure is returned as `known: false` with the reason, and is never thrown. */
 export async function readingOf<T>(read: () => Promise<T>): Promise<Reading<T>> {
   try {
     return { known: true, value: await read() };
@@ -18,7 +18,7 @@ export async function readingOf<T>(read: () => Promise<T>): Promise<Reading<T>> 
 
 function whyOf(error: unknown): UnknownWhy {
   if (isTalosError(error, 'maintenance')) return 'maintenance';
-  // The node has the right CA, and needs another address.
+  // A TLS name mismatch counts as unreachable: the node has the right CA, but must be dialed at another address.
   if (isTalosError(error) && isWrongNameError(error)) return 'unreachable';
   if (isTalosError(error, 'untrusted-client', 'untrusted-server')) return 'untrusted';
   if (isKubeError(error, 'untrusted-client', 'untrusted-server', 'unauthorized')) return 'untrusted';

@@ -9,39 +9,39 @@ import type { Observed, ObserveInput } from './observe/observe.ts';
 /** How often all nodes are read while only a person can end the wait. The operation is still read at every reconcile. */
 const USERS_TURN_READING_MS = 90_000;
 
-/** The wait that the last full observation led to. */
+/** The last full observation of the cluster, and the nodes that the operation has been waiting for since then. */
 export interface Waiting {
   readonly observed: Observed;
   /** The nodes that can end the wait. */
   readonly machines: readonly string[];
 }
 
-/** A decision without an effect, and the observation that it was based on. */
+/** The engine's choice to take no action, for example to wait, and the cluster state that it was based on. */
 export interface Resting {
   readonly decision: Exclude<Decision, { kind: 'act' }>;
   readonly observation: Observation;
 }
 
 /**
- * The only nodes to observe after this decision, while the operation waits for any of them: those that the wait names,
- * or those that just got a config and are restarting components. `undefined` if a full observation is needed.
+ * The only nodes to poll while the operation waits: those that `decision` waits for, or those that just got a config
+ * and are restarting components. `undefined` if the whole cluster must be read.
  */
 export function watchedFor(decision: Decision): readonly string[] | undefined {
   if (decision.kind === 'wait') return USERS_TURN.has(decision.reason) ? [] : decision.watch;
   return decision.kind === 'act' && isConfigEffect(decision.effect) ? machinesOf(decision.effect) : undefined;
 }
 
-/** The engine's state, and the operation as it is now: somebody may have paused or deleted it. */
+/** The input of `stillWaiting`. Its operation is freshly read, because somebody may have paused or deleted it. */
 export interface StillWaitingInput extends ObserveInput {
   readonly settings: Settings;
   readonly clients: Pick<ClientWatch, 'observe'>;
 }
 
 /**
- * Reads only the nodes that the operation waits for, and returns the new decision if it is to keep waiting for them.
- * Any other decision, above all an action, needs a full observation. One is also due after five seconds, because
- * another node may have failed or the rotation record may be damaged. A wait for the user can last days, so its limit
- * is 90 seconds.
+ * Reads only the nodes that the operation waits for, and returns a result if it must keep waiting for them. Otherwise
+ * returns `undefined`, and the caller must read the whole cluster before it acts. A full read is also due after five
+ * seconds, because another node may have failed or the rotation record may be damaged. A wait for the user can last
+ * days, so its limit is 90 seconds.
  */
 export async function stillWaiting(
   { observed, machines }: Waiting,
@@ -58,14 +58,15 @@ export async function stillWaiting(
     operation,
     machines: observed.observation.machines.map((old) => seen.find((each) => each?.name === old.name) ?? old),
   };
-  // While waiting for the user, refresh the list of clients. It is read in the background, and the user decides by it.
+  // While waiting for the user, refresh the list of API clients, from which the user judges whether to continue. The
+  // logs are read in the background.
   const observation = wasUsersTurn
     ? input.clients.observe(input, { ...observed, observation: patched }).observation
     : patched;
   const decision = decide(observation, settings);
   if (decision.kind !== 'wait' || seen.includes(undefined)) return undefined;
   if (wasUsersTurn && decision.reason === operation.status.reason) return { decision, observation };
-  // Checked again, because a node that does not answer takes a while to fail.
+  // Check the observation's age again, because reading an unresponsive node takes a while to fail.
   if (ageOf(observed, input) >= SETTLE_RECHECK_MS) return undefined;
   return decision.watch?.every((name) => machines.includes(name)) ? { decision, observation } : undefined;
 }
@@ -78,12 +79,13 @@ function ageOf({ startedAt, aheadMs }: Observed, { ports, memory, operation }: S
   return Math.max(memory.time.now(operation) - startedAt, ports.clock.now() - aheadMs - startedAt);
 }
 
-/** Clusters up to this size are observed as often as a decision asks. */
+/** Clusters with up to this many nodes are polled at the full rate. Larger ones are polled less often. */
 const UNPACED_NODES = 50;
 
 /**
- * When to observe again. A wait that names no node reads them all, and one for a DaemonSet also lasts longer with every
- * node. Larger clusters are therefore polled less often, or the calls would grow with the square of their size.
+ * The delay before a waiting operation polls again. Large clusters are polled less often, unless only specific nodes
+ * are awaited. Otherwise the calls would grow quadratically: each poll reads every node, and a DaemonSet's rollout also
+ * takes longer with every node.
  */
 export function pacedRecheck(
   decision: Extract<Decision, { kind: 'wait' | 'blocked' }>,

@@ -19,10 +19,9 @@ const earlierLists = new WeakMap<Memory, { readonly uid: string; readonly nodes:
 type Confirmed = readonly ConfirmedNode[] | undefined;
 
 /**
- * Adds to an observation the nodes that need the user's approval: those that the last rotation after a leak did not
- * confirm and that lack a current secret. A node with every current secret got them from the user, so it needs no
- * approval even if it joined later. If the store has no list of confirmed nodes, as after an import, the nodes that
- * hold a revoked secret need approval.
+ * Adds to an observation the nodes that need the user's approval: those that the user did not confirm in the last leak
+ * response and that lack a current secret. A node with every current secret got them from the user, even if it joined
+ * later. If the store lists no confirmed nodes, as after an import, the nodes with a revoked secret need approval.
  */
 export async function observeUnconfirmed(input: ObserveInput, observed: Observed): Promise<Observed> {
   const confirmed = await confirmedEarlier(input);
@@ -31,7 +30,7 @@ export async function observeUnconfirmed(input: ObserveInput, observed: Observed
     const unconfirmed = await holdersOfRevoked(input, observed);
     return unconfirmed.length === 0 ? observed : { ...observed, observation: { ...observation, unconfirmed } };
   }
-  // If the Nodes could not be listed, the endpoints that the user configured are used instead.
+  // Exempt the user's configured endpoints, which stand in for the nodes when the Nodes cannot be listed.
   const isEndpoint = (name: string): boolean =>
     observed.machines.some((each) => each.name === name && each.address === name && each.node === undefined);
   const others = observation.machines
@@ -49,7 +48,7 @@ export async function observeUnconfirmed(input: ObserveInput, observed: Observed
 }
 
 async function holdersOfRevoked({ ports, session, operation }: ObserveInput, observed: Observed): Promise<string[]> {
-  // The user confirms the nodes of a rotation after a leak in its plan.
+  // Skip this check for a leak response, because the user confirms the nodes when approving its plan.
   if (operation.spec.rotation?.compromised) return [];
   const { bundle, previous = bundle } = observed.state;
   const machines = observed.observation.machines.filter(isKnown);

@@ -61,7 +61,7 @@ interface SigningRequest extends KubeObject {
   readonly status?: { readonly certificate?: string };
 }
 
-/** The evidence that distinguishes a node's own certificate from one that someone else requested in its name. */
+/** What is needed to distinguish a node's own certificate from one that someone else requested in its name. */
 export interface NodeEvidence {
   readonly holds: HeldByNode;
   /** The Kubernetes CAs in use. A node's earlier certificate from another CA no longer works. */

@@ -16,7 +16,7 @@ const { bundle } = await aBundleDocument();
 /** How a node responds to a config apply. */
 type Answer = 'ok' | 'refused' | 'lost';
 
-/** Builds an actor whose workers respond to an apply as `answers` specifies. */
+/** Builds a context for `act` in which each worker responds to a config apply as `answers` specifies. */
 function anActor(answers: Readonly<Record<string, Answer>>, wallClock = 0, took: string[] = []): Actor {
   const machines = Object.keys(answers).map((name) => ({ name, address: name, role: 'worker', node: undefined }));
   const talos = { version: '1.14.1', configDigest: digestOf('before'), bootId: 'boot-1' };
@@ -100,7 +100,7 @@ describe('applying a config to several workers at once', () => {
 describe('the last step of an abort', () => {
   const effect = { kind: 'abandon', uncordon: ['cp2'] } as const;
 
-  /** Builds an actor whose observation lacks cp2, and that tracks whether the rotation record was removed. */
+  /** Builds a context for `act` in which cp2 is not listed. `removed` shows if the rotation record was removed. */
   function without(machinesIncomplete?: string) {
     const removed: string[] = [];
     const actor = anActor({ w1: 'ok' });
@@ -150,8 +150,8 @@ describe('the storage evacuation step around a reboot', () => {
   const evacuationMarked = { caRotation: { evacuation: { machine: 'cp1' } } };
 
   /**
-   * Builds an actor whose evacuation hook records its calls and reports that it is still working. `spec` is the
-   * operation's spec.
+   * Builds a context for `act` whose evacuation hook records its calls and reports that it is still working. `spec` is
+   * the operation's spec.
    */
   function evacuating(spec: object, hasHook = true, since = 0) {
     const asked: unknown[] = [];
@@ -232,7 +232,7 @@ describe('the storage evacuation step around a reboot', () => {
 });
 
 describe('a drain or a cordon', () => {
-  /** Builds an actor whose API servers each fail after `tookMs`, and counts the requests for pods. */
+  /** Builds a context for `act` whose API servers each fail after `tookMs`, and counts the requests for pods. */
   function slowly(tookMs: number) {
     const asked: string[] = [];
     const actor = anActor({ cp1: 'ok', cp2: 'ok' });
@@ -311,7 +311,7 @@ describe('a drain', () => {
 describe('a node with a staged or trial config', () => {
   const effect = { kind: 'apply-config', machine: 'w1', stage: 'Accepting' } as const;
 
-  /** Builds an actor whose worker has `kept` saved as the config for its next boot, and records what is sent to it. */
+  /** Builds a context for `act` whose worker has the config `kept` saved for its next boot, and records applies. */
   function keeping(kept: string, isSaving?: true) {
     const took: string[] = [];
     const actor = anActor({ w1: 'ok' }, 0, took);

@@ -27,7 +27,7 @@ import { cordon, drain, forfeitLeadership, reboot, uncordon } from './roll.ts';
 import { publishRootCaBundle, removeRootCaBundle } from './root-ca.ts';
 import { writeRecord } from './store.ts';
 
-/** Performs one effect, and resolves when it is certainly done. `outcomeOf` classifies what it throws. */
+/** Performs the action that the engine chose, and resolves when it is certainly done. `outcomeOf` classifies errors. */
 export async function act(
   actor: Actor,
   effect: Effect,
@@ -35,7 +35,7 @@ export async function act(
 ): Promise<Performed> {
   switch (effect.kind) {
     case 'update-status':
-      // This effect only changes the status, which the caller writes.
+      // This action only changes the status, which the caller writes.
       return;
     case 'enter-stage':
       await rememberConfirmed(actor);
@@ -105,7 +105,7 @@ export async function act(
   }
 }
 
-/** Sends each node one config with the changes of every track. */
+/** Sends each node a single config that combines the changes to CAs, keys and join secrets. */
 async function applyAll(actor: Actor, names: readonly string[], change: ConfigChange, how?: ApplyHow): Promise<void> {
   const tracks = engineTracks(actor.observed.observation.operation);
   const renderers = await Promise.all(tracks.map((track) => track.renderer(actor, change)));
@@ -126,7 +126,7 @@ async function applyAll(actor: Actor, names: readonly string[], change: ConfigCh
   throw failures.find((each) => outcomeOf(each) === 'unknown') ?? failures[0];
 }
 
-/** Writes the new secrets of every track to the bundle in one atomic step. */
+/** Writes the operation's new secrets, or only its new join secrets, to the bundle in one atomic step. */
 async function replaceBundle(actor: Actor, only: 'join' | undefined): Promise<EffectResult> {
   const { state, observation } = actor.observed;
   let replacements: BundleReplacements = {};
@@ -138,7 +138,10 @@ async function replaceBundle(actor: Actor, only: 'join' | undefined): Promise<Ef
   return only ? {} : { patch: { saved: true } };
 }
 
-/** Removes the records and archives or removes the replaced bundle. The status write releases the finalizer. */
+/**
+ * Finishes an operation: removes its rotation records, and archives or removes the replaced bundle. The caller removes
+ * the finalizer when it writes the status.
+ */
 async function complete(actor: Actor): Promise<void> {
   const { operation } = actor.observed.observation;
   await settleLostRotation(actor);

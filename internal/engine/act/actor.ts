@@ -12,7 +12,7 @@ import { EffectRefusedError } from './effect-error.ts';
 /** Renders a machine config for a stage of the rotation. */
 export type Render = typeof renderStage;
 
-/** The context in which an effect runs, including the observation that it was decided from. */
+/** What the engine needs to perform an action, including the cluster observation that led to the action. */
 export interface Actor {
   readonly ports: Ports;
   readonly session: Session;
@@ -21,7 +21,7 @@ export interface Actor {
   /** Uid of the operation. */
   readonly owner: string;
   /**
-   * The deadline for calls that change a node, in milliseconds since the epoch. It is stored before the effect starts.
+   * The deadline for calls that change a node, in milliseconds since the epoch. It is stored before the action starts.
    */
   readonly deadline: number;
   /** The clock that this deadline is measured with. */
@@ -30,7 +30,7 @@ export interface Actor {
   readonly render: Render;
 }
 
-/** The listed machine of that name. Refuses the effect if it has left the cluster. */
+/** Finds a node by name in the observed node list. Throws `EffectRefusedError` if the node has left the cluster. */
 export function machineOf(actor: Actor, name: string): ListedMachine {
   const machine = actor.observed.machines.find((each) => each.name === name);
   if (machine === undefined) throw new EffectRefusedError(`${name} is no longer in the node list; nothing was sent`);

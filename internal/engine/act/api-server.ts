@@ -13,17 +13,17 @@ const LEAVE_DEADLINE_MS = 3_000;
 
 const POLL_MS = 250;
 
-/** The state of an API server's shutdown at the moment when the next effect may start. */
+/** How far an API server's shutdown had got when Ichor stopped waiting for it. */
 export interface Stopping {
   readonly outcome: EffectOutcome;
   readonly message: string;
-  /** The outcome of the call itself. Talos replies only when the process has exited, up to 10 s later. */
+  /** The outcome of the stop request. Talos replies only when the process has exited, up to 10 s later. */
   readonly reply: Promise<EffectOutcome>;
 }
 
 /**
- * Sends SIGTERM to a kube-apiserver, and waits until it has left the `kubernetes` Service and its shutdown delay is over.
- * It never throws: the effect that follows is safe without it.
+ * Sends SIGTERM to a kube-apiserver, and waits until it has left the `kubernetes` Service and its shutdown delay is
+ * over. It never throws: the following change to the node is safe even if the stop fails.
  */
 export async function stopApiServer(actor: Actor, stop: ApiServerStop): Promise<Stopping> {
   const { clock } = actor.ports;
@@ -53,7 +53,7 @@ export async function stopApiServer(actor: Actor, stop: ApiServerStop): Promise<
 async function send(actor: Actor, { machine, container }: ApiServerStop, until: number): Promise<void> {
   await actor.session.talos(machineOf(actor, machine), async (client) => {
     const found = (await client.containers()).find(({ id }) => id.endsWith(`:${container}`));
-    // If listing the containers took too long, the next effect has already begun, so it is too late to stop one.
+    // Skip the stop if listing the containers took too long: the caller has already gone on to change the node.
     if (actor.ports.clock.monotonic() >= until) return;
     // Stop the container by ID, so that a late or repeated call cannot stop the API server that replaces it.
     if (found !== undefined) await client.stopContainer(found.id, { deadlineMs: timeLeft(actor, machine) });

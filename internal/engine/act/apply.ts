@@ -41,7 +41,7 @@ export async function revertConfig(actor: Actor, machine: ListedMachine, to: 'Ac
 
 /**
  * Applies what `render` makes of the observed config, with an explicit mode, and reads it back. ApplyConfiguration has
- * no compare-and-set, so a config that has changed since the decision is left alone: someone else is editing it.
+ * no compare-and-set, so a config that has changed since it was observed is left alone: someone else is editing it.
  */
 export async function changeConfig(
   actor: Actor,
@@ -53,7 +53,8 @@ export async function changeConfig(
   if (seen === undefined || !seen.talos.known)
     throw new EffectRefusedError(`${machine.name} was not observed; nothing was sent`);
   const { version, configDigest, bootId, isSaving, keptDigest } = seen.talos.value;
-  // A rollback must still reach a node whose disk is too full for our last apply.
+  // Refuse if the saved and running configs differ, unless the node has merely not saved the last apply yet. A rollback
+  // must still work on a node whose disk is full.
   if (!isSaving) refuseOtherKept(actor, machine);
   await actor.session.talos(machine, async (client) => {
     const before = (await client.configuration('active')).config.expose();
@@ -84,7 +85,7 @@ export async function changeConfig(
   });
 }
 
-/** The options of a call that changes a node. The lock may have been lost during the effect's earlier calls. */
+/** Returns the timeout for a call that changes a node, after checking that this process still has the store's lock. */
 export async function callOptions(actor: Actor, machine: string): Promise<{ readonly deadlineMs: number }> {
   await actor.ports.store.checkLock();
   return { deadlineMs: timeLeft(actor, machine) };
@@ -128,7 +129,7 @@ const LEAST_TIME_MS = 1_000;
 
 type RenderOptions = Parameters<Render>[3];
 
-/** Renders a config. If the config cannot be changed safely, the effect is refused and no call is in flight. */
+/** Renders a config. Any failure becomes an `EffectRefusedError`, which tells the caller that nothing was sent. */
 function rendered(render: () => string): string {
   try {
     return render();

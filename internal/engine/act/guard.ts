@@ -13,7 +13,7 @@ import { EffectRefusedError } from './effect-error.ts';
 
 type Sender = Pick<Actor, 'ports' | 'session' | 'observed'>;
 
-/** An effect would have put a leaked or a replaced secret into use. Retrying does not help. */
+/** Thrown when an action would put a leaked or a replaced secret into use. Retrying does not help. */
 export class OldSecretError extends EffectRefusedError {
   readonly reason: Reason;
 
@@ -45,7 +45,7 @@ async function refuse(
   after: readonly HeldSecret[],
   subject: string,
 ): Promise<void> {
-  // A restored etcd snapshot may be encrypted with a leaked key, and a repair moves its objects to the current one.
+  // Let a repair add a leaked key for decryption: it must re-encrypt the objects of a restored etcd snapshot.
   const mayRead = isRepair(sender.observed.observation.operation.spec);
   const leaked = revivedBy(await readLeaks(sender.ports.store), { before, after }, mayRead);
   if (leaked.length > 0)
@@ -76,8 +76,8 @@ async function revivals({ ports, session, observed }: Sender, switches: readonly
 }
 
 /**
- * Exempts a change of the encryption key from the check if a control plane still encrypts with that key. A key rotation
- * starts from a key that every control plane can read, and one of them may never have stopped writing with it.
+ * Exempts an encryption key from the check for replaced secrets if a control plane still encrypts with it. A key
+ * rotation starts from a key that every control plane can read, and one control plane may never have stopped using it.
  */
 async function withoutSharedKey(
   { session, observed }: Sender,

@@ -16,7 +16,7 @@ import { timeLeft } from './apply.ts';
 import { EffectRefusedError } from './effect-error.ts';
 import { viaPlanes } from './kubernetes.ts';
 
-/** Namespaces written in one effect, so that it ends well within its deadline. The next reconcile continues. */
+/** The most namespaces to write in one reconcile, so that it meets its deadline. The next reconcile continues. */
 const PER_EFFECT = 500;
 const AT_ONCE = 8;
 

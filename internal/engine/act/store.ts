@@ -17,7 +17,7 @@ import { EffectRefusedError } from './effect-error.ts';
 /** Stores the new CAs, generated or from the source bundle. After this the targets are fixed. */
 export async function writeRecord(actor: Actor, targets: readonly CaTarget[]): Promise<void> {
   const { state } = actor.observed;
-  // An operation uses one set of keys, so an existing record is reused and never regenerated.
+  // An operation uses one set of keys, so an existing rotation record is reused and never regenerated.
   if (state.record !== undefined) return;
   const now = actor.ports.clock.now();
   const given = await givenBundle(actor);
@@ -35,7 +35,7 @@ export async function writeRecord(actor: Actor, targets: readonly CaTarget[]): P
 /** A machine whose clock is a little behind must not find the new CA not yet valid. */
 const BACKDATE_MS = 300_000;
 
-/** Generates a root in Talos's profile. It keeps the algorithm of `old`, because a client may support no other. */
+/** Generates a root CA as Talos would. It keeps the algorithm of `old`, because a client may support no other. */
 export function newCa(target: CaTarget, now: number, old: Certificate): Promise<CertificateAndKey> {
   return createCa(target, {
     now,

@@ -33,7 +33,7 @@ export function parseApidLine(line: string): ApidLine | undefined {
   const organizations = ORGANIZATIONS.exec(line.slice(0, start))?.[1]?.split(' ');
   const roles = organizations?.filter((name) => name !== '' && !name.startsWith(TALOS_MARK_PREFIX)).sort();
   const agent = printable(value('user-agent') ?? '');
-  // The node that forwarded the call has logged the real client.
+  // Detect a call that another node's apid forwarded. That node's log has the real client.
   const isForwarded = value('proxyfrom') !== undefined && (roles?.includes('os:impersonator') ?? true);
   // For talosctl health, the node calls its own apid.
   const isLocal = [value('peer'), value(':authority')].every((address) => LOOPBACK.test(address ?? ''));

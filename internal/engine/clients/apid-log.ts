@@ -18,7 +18,7 @@ export function createApidLog(ledger: Ledger, since: number): NodeLog {
   let lacksCredentials = false;
   let span: { from: number; to: number } | undefined;
 
-  /** Parses one log line, adds its request to the ledger, and returns the line's time. */
+  /** Parses one log line, counts its request in `ledger`, and returns the line's time. */
   function take(text: string | undefined, isFirst: boolean): number | undefined {
     const line = text === undefined ? undefined : parseApidLine(text);
     if (line === undefined) {

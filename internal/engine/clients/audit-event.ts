@@ -34,7 +34,7 @@ export function parseAuditEvent(line: string): AuditEvent | undefined {
   const credential = kindOf(user, credentialId, pod !== undefined);
   const isComponent =
     COMPONENT_USER.test(user) ||
-    // Talos issues itself short-lived admin certificates.
+    // Count Talos as a cluster component too. It connects with short-lived admin certificates that it issues itself.
     (user === 'admin' && agent.startsWith('Talos/')) ||
     (user.startsWith('system:serviceaccount:kube-system:') &&
       (credential === 'pod-token' || agent.startsWith('kube-controller-manager/'))) ||

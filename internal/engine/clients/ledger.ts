@@ -8,7 +8,7 @@ export interface Request extends Caller {
   readonly isCounted: boolean;
 }
 
-/** Which requests a ledger lists. */
+/** Selects the logged requests that a `Ledger` counts. */
 export interface LedgerOptions {
   /** Requests before this time are used only to determine how old a credential is. */
   readonly since: number;

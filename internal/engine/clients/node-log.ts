@@ -6,7 +6,7 @@ export type LogSource = Pick<TalosMachine, 'readFile' | 'version'> & Required<Pi
 
 /** One log on one node, with the position that was reached. */
 export interface NodeLog {
-  /** Adds what is new to the ledger. It may be repeated after a failure, and counts no line twice. */
+  /** Counts the requests logged since the last read. It may be repeated after a failure, and counts no line twice. */
   read(source: LogSource, options: { readonly now: number; readonly signal: AbortSignal }): Promise<void>;
   coverage(): Omit<Coverage, 'node'>;
 }

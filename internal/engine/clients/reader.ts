@@ -16,7 +16,7 @@ import type { NodeLog } from './node-log.ts';
 
 type Node = Pick<ListedMachine, 'name' | 'address' | 'otherAddresses' | 'role'>;
 
-/** Reads the clients of a cluster from its logs. Each read continues where the last one stopped. */
+/** Finds a cluster's API clients in its audit and apid logs. Each read continues where the last one stopped. */
 export interface ActivityReader {
   /**
    * Reads the new log entries of these nodes. Never rejects: if a log fails or `signal` cuts it short, the result's

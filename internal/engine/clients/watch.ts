@@ -47,11 +47,14 @@ interface Run {
   tookMs: number;
 }
 
-/** Follows the clients of a rotation. It reads in the background, over connections of its own, and never fails. */
+/**
+ * Tracks which clients call the cluster's APIs during a rotation. It reads the logs in the background, over its own
+ * connections, and never fails.
+ */
 export class ClientWatch {
   #run: Run | undefined;
 
-  /** Adds what is known so far to an observation, and starts a read if one is due. */
+  /** Adds the API clients found so far to an observation, and starts another read of the logs if one is due. */
   observe(input: Input, observed: Observed): Observed {
     const { operation } = observed.observation;
     const run = this.#runOf(input, operation);
@@ -60,10 +63,10 @@ export class ClientWatch {
     return withClients(observed, run);
   }
 
-  /** Takes the readings that the report needs at the start and at the end. */
+  /** Collects data for the audit report: who has access at the start, and the access changes and clients at the end. */
   async beforeStage(input: Input, observed: Observed, stage: OperationStage): Promise<Observed> {
     const { operation, access } = observed.observation;
-    // If the access list is missing, the report says that the lists could not be compared.
+    // Save the list of who has access, to compare at the end. If saving fails, the report says it could not compare.
     if (access !== undefined)
       await writeAccessBaseline(input.ports.store, operation.metadata.uid, access).catch(() => {});
     if (stage !== 'Done') return observed;
@@ -128,7 +131,7 @@ function read(
     for (const machine of machines) run.session.forget(machine);
   };
   run.reading ??= work()
-    // Only issuing the identities can fail, and the rotation itself reports that.
+    // Ignore errors. Only issuing Ichor's client certificates can fail here, and the rotation itself reports that.
     .catch(() => undefined)
     .finally(() => {
       run.reading = undefined;

@@ -8,11 +8,11 @@ import { publish } from './published.ts';
 
 type Recorder = Pick<Actor, 'ports' | 'session' | 'observed'>;
 
-/** The changes that each engine has last stored and published. */
+/** For each engine, the changes of secrets that it last wrote to the history, so that it does not write them again. */
 const recorded = new WeakMap<Memory, string>();
 
 /**
- * Adds an operation's changes of secrets to the history before its next effect. They are derived from the stored
+ * Adds an operation's changes of secrets to the history before its next action. They are derived from the stored
  * status, so an abort just before the point of no return finds no secret recorded as replaced. A repair has no such
  * changes, but still publishes the history to the cluster, because etcd may have been restored.
  */
@@ -21,13 +21,14 @@ export async function recordChanges(actor: Recorder, memory: Memory): Promise<vo
   const changes = changesIn(operation);
   const state = JSON.stringify([operation.metadata.uid, changes]);
   const { stage } = operation.status;
-  // Until a repair is done, an API server may encrypt ConfigMaps with a key that is about to be removed.
+  // Record nothing before a rotation starts or a repair is done. During a repair, an API server might encrypt the
+  // history's ConfigMap with a key that is about to be removed.
   const isEarly = isRepair(operation.spec) ? stage !== 'Done' : stage === 'Pending';
   if (isEarly || recorded.get(memory) === state) return;
   if (await record(actor, changes)) recorded.set(memory, state);
 }
 
-/** Records how an aborted operation ended. It keeps the join secrets that reached a node. Idempotent. */
+/** Records an abort in the history of secrets. New join secrets that reached a node stay in use. Idempotent. */
 export async function recordAbort(actor: Recorder): Promise<void> {
   const { ports, observed } = actor;
   // Do not record a CA as abandoned if the cluster's owner had configured nodes to accept it before the rotation.

@@ -11,7 +11,7 @@ const DISCOVERY_RETRY_MS = 120_000;
 
 interface MeshQuery {
   readonly clusterId: string;
-  /** The addresses of its Node and its etcd member. */
+  /** The addresses of the machine's Kubernetes Node and of its etcd member. */
   readonly addresses: readonly string[];
   /** Whether the node has yet to try the new cluster identity. */
   readonly isDue: boolean;

@@ -24,7 +24,7 @@ type ConfigCache = Map<string, { readonly digest: string; readonly value: Omit<N
 /** Caches what was read from each node's machine config, for one run of the engine. */
 const caches = new WeakMap<Memory, ConfigCache>();
 
-/** Adds the join secrets of every node, the record and the probes to an observation. */
+/** Adds to an observation each node's join secrets, their rotation record, and which tokens the cluster accepts. */
 export async function observeJoin(input: ObserveInput, base: Observed): Promise<Observed> {
   const { ports, session, memory, operation } = input;
   const { state } = base;

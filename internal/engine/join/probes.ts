@@ -24,7 +24,7 @@ interface Trial {
   readonly target: JoinTarget;
   readonly field: 'talosToken' | 'bootstrapToken';
   readonly service: string;
-  /** The indirect evidence to report if this host cannot reach the service. */
+  /** The text to report in place of a probe result if this host cannot reach the service. */
   readonly evidence: string;
   port(node: MachineObservation): number;
   probe(input: ProbeInput, place: { host: string; port: number; token: Secret<'token'> }): Promise<TokenProbe>;
@@ -65,7 +65,8 @@ async function tryToken(input: ProbeInput, trial: Trial, node: MachineObservatio
   const about = { target: trial.target, what: `old token at ${trial.service} of ${node.name} (${joinAddress(place)})` };
   // Check first that the new token works, because an API server that has just started refuses every bootstrap token.
   const next = await trial.probe(input, { ...place, token: newToken });
-  // Without a direct route to the node, whatever answered at its address may be another machine.
+  // Treat an unclear result as unreachable if the node is only reached through another one. A different machine may
+  // have answered at its address.
   const isOutOfReach = next.outcome === 'unreachable' || (next.outcome === 'unknown' && node.via !== undefined);
   if (isOutOfReach && input.allowIndirect)
     return { ...about, outcome: 'indirect', message: `not reachable from this host; ${trial.evidence}` };

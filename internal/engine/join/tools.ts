@@ -9,7 +9,7 @@ export interface JoinTools {
   readonly render: typeof renderJoinSecrets;
 }
 
-/** The tools that the engine uses by default. */
+/** The real functions that generate, read and render join secrets. The simulator replaces them. */
 export const JOIN_TOOLS: JoinTools = {
   newSecrets: (targets) => newJoinSecrets(targets),
   readConfig: (text, where) => ({

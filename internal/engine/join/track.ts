@@ -39,9 +39,9 @@ export const joinTrack: EngineTrack = {
     return { join: record.new };
   },
   async removeRecord({ ports, observed }, end) {
-    // An abort may have replaced the bundle too.
+    // Archive or remove the previous bundle on an abort too, because an abort may write new join secrets to the bundle.
     if (end === 'abandon') await ports.store.settlePrevious(observed.observation.operation.spec.previousBundle);
-    // A damaged record may hold the only copy of a secret in use.
+    // Remove the rotation record only if it was readable. A damaged one may hold the only copy of a secret in use.
     if (recordOf(observed) !== undefined) await ports.store.removeDocument(JOIN_RECORD_DOCUMENT);
   },
   report({ operation, observation, patch }) {

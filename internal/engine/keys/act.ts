@@ -8,7 +8,7 @@ import { secretsOf, verifyStorage } from './storage.ts';
 import { releaseKeys, writeKeyRecord } from './store.ts';
 import { verifyTokens } from './verify-tokens.ts';
 
-/** Performs one effect of a key rotation. */
+/** Performs one action of a key rotation. */
 export async function actOnKeys(actor: KeyActor, effect: KeyEffect): Promise<Performed> {
   const secrets = secretsOf(actor);
   switch (effect.kind) {

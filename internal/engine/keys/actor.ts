@@ -9,24 +9,24 @@ import { EffectRefusedError } from '../act/effect-error.ts';
 import { viaAny } from '../observe/kubernetes.ts';
 import type { EffectResult } from '../track.ts';
 
-/** An actor, with the context that its key decision was made from. */
+/** What the engine needs to perform an action, plus the observed state of the key rotation. */
 export interface KeyActor extends Actor {
   readonly context: KeyContext;
 }
 
-/** Adds the key track's context to an actor. */
+/** Adds the observed state of the key rotation to the context of an action. */
 export function keyActorOf(actor: Actor): KeyActor {
   return { ...actor, context: keyContextOf(actor.observed.observation) };
 }
 
-/** Reads the key rotation record again, just before its keys are used. Refuses the effect if the record is missing. */
+/** Reads the key rotation record again, just before its keys are used. Throws if the record is missing. */
 export async function storedRecord({ ports, observed }: KeyActor): Promise<StoredKeyRecord> {
   const record = await readKeyRecord(ports.store, observed.state.bundle);
   if (record === undefined) throw new EffectRefusedError('keyrotation.yaml is missing; nothing was changed');
   return record;
 }
 
-/** The encryption layout for each step of the rotation. Refuses the effect if the encryption key is not a target. */
+/** The encryption config for each step of the rotation. Throws if the encryption key is not a target. */
 export function routeOf({ context }: KeyActor): Route {
   const route = context.record?.encryption?.route;
   if (route === undefined) throw new EffectRefusedError('this rotation does not change the encryption key');

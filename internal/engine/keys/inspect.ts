@@ -39,7 +39,7 @@ export interface Inspector extends EtcdDialer {
 const DRY_RUN_MS = 30_000;
 
 /**
- * Scans etcd once and rehearses the rewrite as a server-side dry run. Changes nothing.
+ * Checks that the objects in etcd can be re-encrypted, with one scan and a server-side dry run. Changes nothing.
  *
  * @param probe the etcd key of an object that the scan must find.
  */
@@ -54,14 +54,14 @@ export async function inspectStorage(inspector: Inspector, route: Route, probe?:
     const message = `the API servers' objects are not in etcd under ${prefix}, which is their --etcd-prefix`;
     return { problem: { reason: 'StorageUnsupported', message }, warnings: [] };
   }
-  // A standby may already have received objects under a key that this rotation adds.
+  // Ignore objects encrypted with a key that this rotation adds. A Standby may already have received such objects.
   const unreadable = describeUnreadable({
     unreadable: census.unreadable.filter((each) => !isReadWith(each, accepted)),
   });
   if (unreadable !== undefined) return { problem: { reason: 'ObjectUnreadable', message: unreadable }, warnings: [] };
 
   const patterns = keyedResources(finalLayout(route));
-  // An API server that went back to an earlier config cannot read the objects.
+  // Prefer API servers that are serving. One that went back to an earlier config cannot decrypt the objects.
   const serving = context.nodes.filter(isServing);
   const { resources, rehearsal } = await session.anyKube(
     serving.length > 0 ? serving : context.nodes,
@@ -102,7 +102,8 @@ async function inspectRoom(
   const canPause = spec.rewrite?.backend !== 'StorageVersionMigration';
   const forecast = (hasRoute: boolean): ReturnType<typeof forecastRoom> =>
     forecastRoom(membersOf(nodes), { ...load, hasRoute, compactionSeconds, canPause });
-  // A firewalled port costs a timeout, so it is tried only if the answer matters.
+  // Try etcd's client port only for a history purge or a warning about space, because a firewalled port costs a
+  // timeout.
   const isPurging = spec.purgeHistory === true;
   const noRoute = isPurging || forecast(true).warning !== undefined ? await whyNoRoute(inspector) : undefined;
   const { refusal, warning } = forecast(noRoute === undefined);

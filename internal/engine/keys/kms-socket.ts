@@ -5,8 +5,9 @@ import { readingOf } from '../unknown.ts';
 const LISTENING = '00010000';
 
 /**
- * The nodes on which nothing listens at a KMS endpoint. Only an abstract socket can be found this way: a path is that
- * of a mount in the API server's pod. A node that cannot be read is left to the API server's own health check.
+ * The nodes on which nothing listens at a KMS endpoint. Only abstract Unix sockets are checked, because a socket path
+ * refers to a mount inside the API server's pod. A node that cannot be read is left to the API server's own health
+ * check.
  */
 export async function nodesWithoutPlugin(
   session: Session,

@@ -54,7 +54,7 @@ export interface KeyRendering extends RenderOptions {
   readonly bundle: SecretsBundle;
 }
 
-/** A control plane's config at a position of the rotation. */
+/** Renders a control plane's config with the keys that it must have at the given step of the rotation. */
 export function renderKeys(
   config: string,
   position: Position,

@@ -23,7 +23,7 @@ const FILE_DEADLINE_MS = 10_000;
  */
 const SERVER_REUSE_MS = { usual: 15_000, loadedInRollout: 120_000 };
 
-/** The last costly readings of one node, each with what it depends on. */
+/** Caches the results of slow reads from one node, each with the inputs that it is valid for. */
 export interface NodeCache {
   config?: { readonly of: string; readonly value: ConfigKeys };
   file?: { readonly hash: string; readonly layoutDigest: string };

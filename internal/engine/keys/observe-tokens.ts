@@ -24,7 +24,10 @@ interface OldTokenOptions {
   readonly next?: ServiceAccountKey | undefined;
 }
 
-/** Finds the pods and Secrets that may hold a token of the old key. Before the switch, that is every pod with a token. */
+/**
+ * Finds the pods and Secrets that may hold a token signed by the old service-account key. Until the new key signs
+ * tokens, that includes every pod with a token.
+ */
 export async function readOldTokens(
   client: KubeClient,
   { metadata, spec, status }: TalosOperation,

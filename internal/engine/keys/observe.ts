@@ -17,7 +17,7 @@ import { type NodeCache, observeNodeKeys } from './observe-node.ts';
 import { readOldTokens } from './observe-tokens.ts';
 import { KEY_TOOLS } from './tools.ts';
 
-/** Caches the slow readings of each control plane, for one run of the engine. */
+/** Caches the results of slow reads from each control plane, for one run of the engine. */
 const caches = new WeakMap<Memory, Map<string, NodeCache>>();
 
 /** Adds the keys of the control planes and the key rotation record to an observation. */

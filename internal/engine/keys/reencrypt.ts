@@ -63,7 +63,7 @@ export async function reencryptUnreadable(dialer: EtcdDialer, dryRun: boolean): 
   return results;
 }
 
-/** For each directory of etcd, the first key that every control plane reads it with. */
+/** For each resource's path in etcd, the first encryption key that every control plane has for that resource. */
 async function commonKeys(
   { session, context: { nodes } }: EtcdDialer,
   layouts: readonly EncryptionLayout[],

@@ -13,13 +13,13 @@ type History = KeyRotationStatus['history'];
 
 const HISTORY_LENGTH = 5;
 
-/** Computes the key rotation's part of the status after a decision. */
+/** Computes the key rotation's part of an operation's next status. */
 export function reportKeys(update: StatusUpdate): TrackStatus {
   const context = keyContextOf(update.observation);
   const { operation, decision, stage, now } = update;
   const before = operation.status.keyRotation ?? { ...context.status, history: context.observation.earlier };
   const current = patched(before, partOf(update.patch, KeyRotationStatus));
-  // From Issuing on, the status names the keys that the record must hold.
+  // Update the keys named in the status only before Issuing. From then on, the rotation record must match them.
   const isOpen = !isAtLeast(operation.status.stage, 'Issuing');
   const status: KeyRotationStatus = {
     ...current,
@@ -44,8 +44,8 @@ export function reportKeys(update: StatusUpdate): TrackStatus {
 }
 
 /**
- * Whether this status update advances `lastProgressAt`. Waits, failed calls and repeated rewrite rounds do not, so that
- * an alert on a stuck rotation fires.
+ * Whether this status update advances `lastProgressAt`. Waits, failed calls and repeated passes of rewriting objects do
+ * not, so that an alert on a stuck rotation fires.
  */
 function isProgress({ operation, stage }: StatusUpdate, before: KeyRotationStatus, after: KeyRotationStatus): boolean {
   const milestones = ({ step, applied, convergedAt, storageVerifiedAt, cleanup }: KeyRotationStatus): string =>

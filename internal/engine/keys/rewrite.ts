@@ -12,17 +12,17 @@ import { type KeyActor, nowOf, passed, routeOf, viaAnyServer } from './actor.ts'
 type Rewrite = NonNullable<KeyRotationStatus['rewrite']>;
 
 /**
- * Objects are rewritten in slices of this duration. Between slices, Ichor saves its position, checks the gates and can
+ * How long one batch of object rewrites runs. Between batches, Ichor saves its position, checks the gates and can
  * pause.
  */
 const SLICE_MS = 5_000;
 
-/** The pause after a short slice of rewrites. etcd commits every 100 ms, and only then reports its new size. */
+/** The pause after a short batch of rewrites. etcd commits every 100 ms, and only then reports its new size. */
 const COMMIT_MS = 250;
 
 const MAX_EVIDENCE_LENGTH = 4_000;
 
-/** Rewrites the next slice of objects. After a finished round, it starts another. */
+/** Rewrites the next batch of objects to re-encrypt them. If a pass over all objects has finished, starts another. */
 export async function rewriteObjects(actor: KeyActor, step: KeyStep): Promise<EffectResult> {
   const { spec, status, nodes, observation } = actor.context;
   const { clock } = actor.ports;
@@ -38,7 +38,7 @@ export async function rewriteObjects(actor: KeyActor, step: KeyStep): Promise<Ef
   };
   const startedAt = clock.monotonic();
   const progress = await viaAnyServer(actor, (client) => {
-    // After a timeout on one API server, another process may hold the lock.
+    // Do not try another API server after the deadline, because another process may hold the store's lock by then.
     if (actor.time.now(observation.operation) > actor.deadline) throw new Error('an API server did not answer in time');
     return spec.rewrite?.backend === 'StorageVersionMigration'
       ? migrateSlice(client, { ...options, id: `${actor.owner}-${step}-${round}`.toLowerCase() })
@@ -68,7 +68,7 @@ export async function rewriteObjects(actor: KeyActor, step: KeyStep): Promise<Ef
   };
 }
 
-/** A slice's failures, as the status lists them. */
+/** The objects that could not be rewritten, in the format of the operation's status. */
 export function failedOf({ failures }: RewriteProgress): Rewrite['failed'] {
   return failures.map(({ resource, namespace, name, kind, message }) => ({
     object: [resource, namespace, name].filter(Boolean).join('/'),
@@ -78,8 +78,8 @@ export function failedOf({ failures }: RewriteProgress): Rewrite['failed'] {
 }
 
 /**
- * Records in the status which objects had their content changed by a rewrite. The next round finds nothing wrong with
- * them, so their names would otherwise be lost.
+ * Records in the status which objects had their content changed by a rewrite. The next pass over the objects finds
+ * nothing wrong with them, so their names would otherwise be lost.
  */
 function changesRecorded(actor: KeyActor, failed: Rewrite['failed']): StatusPatch {
   const changed = failed.filter(({ kind }) => kind === 'Changed');

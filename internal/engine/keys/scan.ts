@@ -28,8 +28,8 @@ export function prefixOf({ nodes }: KeyContext): string {
 }
 
 /**
- * The control planes' encryption layouts that decide which keys count as in use. Once one control plane has removed a
- * key, those that lag behind are left out. So is one that went back to encrypting with a retired key, unless all did.
+ * The control planes' encryption configs whose keys count as in use. Once one control plane has removed a key, those
+ * that lag behind are left out. So is a control plane that went back to encrypting with a retired key, unless all did.
  */
 export async function currentLayouts({ context, ports }: Scanner): Promise<EncryptionLayout[]> {
   const retired = await readRetiredKeys(ports.store);
@@ -70,7 +70,7 @@ export interface Scan extends Census {
   readonly unreadable: readonly CensusGroup[];
 }
 
-/** Counts the live objects by the key that opens them. `planned` keys are tried too. */
+/** Counts the live objects in etcd by the key that decrypts them. Tries the `planned` keys besides the known ones. */
 export async function scan(
   scanner: Scanner,
   watch: readonly string[] = [],
@@ -86,7 +86,7 @@ export async function scan(
   return { ...census, unreadable };
 }
 
-/** Whether an API server would read a value with one of these ciphers: the name must match, and the key must open it. */
+/** Whether an API server with these keys could read a stored value: a key must match by name and decrypt the value. */
 export function isReadWith(stored: Storage, ciphers: readonly Cipher[]): boolean {
   return ciphers.some(
     (cipher) =>
@@ -106,12 +106,12 @@ export function describeUnreadable({ unreadable }: Pick<Scan, 'unreadable'>): st
   return [...causes].map(([cause, each]) => `${cause}: ${namesOf(each)}`).join('; ') || undefined;
 }
 
-/** The number of objects in some groups. */
+/** The total number of objects in these groups from an etcd scan. */
 export function countOf(groups: readonly CensusGroup[]): number {
   return groups.reduce((sum, { count }) => sum + count, 0);
 }
 
-/** The etcd keys of the first objects in some groups. */
+/** Lists up to five etcd keys from these groups of objects, as examples for a message. */
 export function namesOf(groups: readonly CensusGroup[]): string {
   const examples = groups.flatMap((group) => group.examples);
   return someNames(examples, 5, countOf(groups));

@@ -133,8 +133,8 @@ interface Expected extends Pick<Probed, 'kmsKeyID'> {
 }
 
 /**
- * The groups of objects that still need a rewrite. After a rewrite without failures, an object under a key that the
- * next step keeps may stay: it came from elsewhere, as on a standby cluster.
+ * The groups of objects in etcd that still need re-encrypting. After a rewrite without failures, objects under a key
+ * that the next step keeps are left out: they came from elsewhere, as by replication to a Standby.
  */
 async function outdated(
   actor: KeyActor,

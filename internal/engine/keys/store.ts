@@ -28,7 +28,7 @@ import { createKeyMaterial } from './material.ts';
 import { objectsNeeding } from './storage.ts';
 import { toolsFor } from './tools.ts';
 
-/** Stores the new keys before any node gets them. An existing record gets a new encryption key and keeps the rest. */
+/** Stores the new keys before any node gets them. In an existing rotation record, only the encryption key changes. */
 export async function writeKeyRecord(actor: KeyActor): Promise<void> {
   const { context, observed, ports } = actor;
   const { bundle } = observed.state;
@@ -69,7 +69,10 @@ async function refuseIfUsed(actor: KeyActor, keys: readonly Cipher[]): Promise<v
   if (used !== undefined) throw new EffectRefusedError(`the new key cannot be withdrawn; ${used}`);
 }
 
-/** The last check before keys leave the nodes. If an object still needs one, the rotation returns to the rewrite, or blocks if it cannot. */
+/**
+ * Checks that no object in etcd needs the keys that are about to be removed from the nodes. If one does, the rotation
+ * goes back to rewriting objects, or blocks if it cannot go back.
+ */
 export async function releaseKeys(actor: KeyActor, position: Position): Promise<EffectResult> {
   const route = routeOf(actor);
   const from = position === 'Before' ? 'Add' : (KEY_STEPS[KEY_STEPS.indexOf(position) - 1] ?? position);
@@ -115,12 +118,13 @@ async function saveOldKeys(actor: KeyActor): Promise<void> {
     .filter(isLocalKey)
     .filter((key) => !includesCipher([target], key));
   const operation = context.observation.operation.metadata.name;
-  // After a restore, the store holds a newer key than the nodes. Later backups need it.
+  // Also retire stored keys that the nodes lack. After a restore the store has a newer key, which later backups need.
   const retired = await readRetiredKeys(ports.store);
   const known = [...route.flatMap(ciphersOf), ...retired].map(cipherFingerprint);
   const stored = await readCurrentKeys(ports.store, actor.observed.state.bundle);
   old.push(...stored.filter((key) => !known.includes(cipherFingerprint(key))));
-  // After a restore, the nodes have keys that are retired already, and the current one under a temporary name.
+  // If the operation keeps the current key, skip the keys that the store already has. After a restore, the nodes hold
+  // keys that are already retired, and the current key under a temporary name.
   const saved = keepsKey(context.observation.operation.spec) ? [...stored, ...retired].map(cipherFingerprint) : [];
   await retireKeys(
     ports.store,

@@ -28,7 +28,7 @@ export interface KeyTools {
   readonly renderStage: typeof renderStage;
 }
 
-/** The tools that the engine uses by default. */
+/** The real functions that generate, read and render keys. The simulator replaces them. */
 export const KEY_TOOLS: KeyTools = {
   newKey: () => createEncryptionKey('secretbox', TALOS_KEY_NAME),
   newSigner: successorOf,

@@ -27,7 +27,8 @@ export const keyTrack: EngineTrack = {
   replacements: (actor) => saveKeys(keyActorOf(actor)),
   async removeRecord(actor, end) {
     const { record } = keyActorOf(actor).context;
-    // A record that is damaged, or whose keys the bundle lacks, may hold the only copy of a key in use.
+    // Keep the rotation record if it is damaged, or if the bundle lacks its keys at completion. It may then hold the
+    // only copy of a key in use.
     const isSpent = end === 'abandon' ? record !== undefined : record?.bundleReplaced;
     if (isSpent) await actor.ports.store.removeDocument(KEY_RECORD_DOCUMENT);
   },

@@ -2,7 +2,7 @@ import { type LeakedSecret, LeakedSecrets, MAX_LEAKED_SECRETS } from '../../../a
 import type { KubeClient } from '../../../pkg/kube/index.ts';
 import { clusterCopy } from '../cluster-copy.ts';
 
-/** An export from before a leak lacks the list of leaked secrets, so the cluster keeps a copy of the list. */
+/** The cluster's own copy of the list of leaked secrets. It is needed because an export from before a leak has none. */
 const COPY = clusterCopy('ichor-leaked-secrets', 'secrets.json');
 
 /**

@@ -23,9 +23,8 @@ export interface Nodes {
 }
 
 /**
- * The secrets that a `compromised` operation declares as leaked. These are the secrets in the store, unless the
- * operation only continues the response to a leak that `leaked` already lists. The new secrets of other operations
- * always count.
+ * The secrets that a leak response declares as leaked: those in the store, unless it only continues the response to a
+ * leak that `leaked` already lists. The new secrets of other operations are always included.
  */
 export async function leakedSecrets(
   { store, clock }: Lister,
@@ -35,8 +34,8 @@ export async function leakedSecrets(
 ): Promise<HeldSecret[]> {
   const { bundle, previous = bundle, lost } = await store.readState();
   const targets = targetsOfOperation(response);
-  // A store that was imported during a rotation after a leak holds some of that rotation's new secrets. If they come
-  // from a source bundle, they are kept and nothing is declared as leaked.
+  // Detect a store that was imported in the middle of a leak response, and so holds some of its new secrets. If the
+  // user supplied those in a source bundle, they are kept and nothing is declared as leaked.
   const isRecovery = lost?.compromised === true && leaked.length > 0;
   if (isRecovery && response.spec.rotation?.to) return [];
   const state = { leaked, bundle: secretsInBundle(previous), now: clock.now() };

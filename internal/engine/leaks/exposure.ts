@@ -11,7 +11,7 @@ import { secretsInBundle, secretsInLayout, secretsOnNode } from './held.ts';
 /** A leaked secret that nodes still use or trust. */
 export interface ExposedSecret extends LeakedSecret {
   readonly nodes: readonly string[];
-  /** The store holds it too, so only a rotation removes it. */
+  /** Whether the store still holds this secret too. If so, only a rotation removes it from the nodes. */
   readonly isCurrent: boolean;
 }
 

@@ -73,7 +73,7 @@ function partsOf(config: string, where: string): (() => HeldSecret[])[] {
   ];
 }
 
-/** The encryption keys of a layout. KMS providers are left out: a config does not hold their keys. */
+/** The keys in an encryption config. KMS providers are left out: a config does not hold their keys. */
 export function secretsInLayout(layout: EncryptionLayout): HeldSecret[] {
   return layout.flatMap(({ ciphers }) =>
     ciphers.filter(isLocalKey).map((key) => ({ ...encryptionKey(key.secret), isReadOnly: key !== ciphers[0] })),

@@ -25,7 +25,7 @@ export async function rememberLeaks(actor: Actor, entering: OperationStage): Pro
   const { operation, machines } = observed.observation;
   const isCompromised = isLeakResponse(operation);
   const isStart = operation.status.stage === 'Pending';
-  // Whoever has the old credentials can edit the cluster's copy while a rotation runs, so it counts only at the start.
+  // Read the cluster's copy of the list only at the start: whoever has the old credentials can edit it mid-rotation.
   const known = isStart ? await knownLeaks(ports.store, session, machines) : await readLeaks(ports.store);
   if (known.length === 0 && !isCompromised) return {};
 

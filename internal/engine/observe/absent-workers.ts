@@ -8,7 +8,7 @@ export type SparingReader = (
   read: () => Promise<MachineObservation>,
 ) => Promise<MachineObservation>;
 
-/** A failure that took this long was a timeout. */
+/** A failed read of a worker counts as a timeout if it took at least this long. */
 const SLOW_MS = 1_000;
 const RETRY_MS = 30_000;
 

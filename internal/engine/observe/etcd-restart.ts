@@ -39,8 +39,8 @@ export async function readEtcdRestart(
   const loaded = (root?.spec.accepted ?? root?.spec.ca?.certificates ?? []).map(({ fingerprint }) => fingerprint);
   const isWritten = caSetFingerprint(loaded) === wanted && files?.spec.version === String(leaves?.metadata.version);
   if (!isWritten || (written ?? started) === undefined) return { restartsApiServer, isDue: !isWritten };
-  // The files are current, but a fingerprint is missing or differs from the one that Ichor computes. Decide by elapsed
-  // time.
+  // etcd's certificate files are current, but Talos's CA fingerprint is missing or differs from Ichor's. Assume that a
+  // restart is still due if the files were written recently.
   const { remote: now } = await client.time();
   return { restartsApiServer, isDue: now - (files?.metadata.updated ?? 0) < RESTART_BEGINS_MS };
 }

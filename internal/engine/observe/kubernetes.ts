@@ -36,9 +36,9 @@ export interface KubernetesInput {
   readonly machines: readonly string[];
   readonly needs: Needs;
   readonly operation: TalosOperation;
-  /** How far the wall clock is ahead of the operation's time, in milliseconds; 0 if it is behind. */
+  /** How far the wall clock is ahead of `now`, in milliseconds; 0 if it is behind. */
   readonly aheadMs: number;
-  /** The operation's time. */
+  /** The current time on the operation's clock, which ignores jumps of the wall clock. */
   readonly now: number;
   readonly workloads?: WorkloadMemory;
   /** Whether a kubelet lacks its serving certificate. */
@@ -49,7 +49,9 @@ export interface KubernetesInput {
   readonly talosCas: readonly Certificate[];
 }
 
-/** Reads what the next decision needs of the cluster as a whole, through one API server that answers. */
+/**
+ * Reads the cluster-wide Kubernetes state that the engine needs for its next step, from any API server that answers.
+ */
 export async function observeKubernetes(input: KubernetesInput): Promise<KubernetesObservation> {
   const { needs, rootCa } = input;
   const read = <T>(wanted: boolean, work: (client: KubeClient) => Promise<T>) =>
@@ -101,7 +103,7 @@ async function readAccess(
   client: KubeClient,
   { operation, talosCas: authorities }: KubernetesInput,
 ): Promise<TalosAccessReading[]> {
-  // Pod names only improve the message of a blocked rotation.
+  // List pods only while the rotation is blocked on these certificates. Their names are used only in its message.
   const withoutPods = operation.status.reason !== 'RenewingTalosAccess' || operation.status.phase !== 'Paused';
   return (await readTalosAccess(client, { withoutPods })).map(({ namespace, name, pods, certificate }) => {
     const issuer = authorities.find((each) => certificate !== undefined && signedBy(certificate, each));
@@ -144,7 +146,7 @@ async function observePods(input: KubernetesInput): Promise<Pick<KubernetesObser
   const { stage } = operation.status;
   const bundle = bundleInUse({ operation, kubernetes });
   const published = rootCaFinalAt(operation);
-  // A scan is of no use until new pods get the new CA.
+  // Skip the search for pods that lack the new CA until newly created pods get that CA.
   if (stage === 'Accepting' ? bundle?.missing.length !== 0 : stage === 'Issuing' && published === undefined)
     return kubernetes;
   const publishedAt = published === undefined ? Number.POSITIVE_INFINITY : Date.parse(published);

@@ -28,7 +28,7 @@ import { type ConfigReader, createConfigReader, replacedBy } from './standing.ts
 import { lookForUnlisted, type Members } from './unlisted.ts';
 import type { WorkloadMemory } from './workloads.ts';
 
-/** What one run remembers between observations; all of it can be read again. */
+/** What the engine caches between observations of the cluster. All of it can be read again after a restart. */
 export interface Memory {
   machines: readonly ListedMachine[];
   strays: readonly StrayNode[];
@@ -42,7 +42,7 @@ export interface Memory {
   readonly workloads: WorkloadMemory;
 }
 
-/** Creates an empty memory for a new run. */
+/** Creates the empty caches for a new run of the engine. */
 export function createMemory(clock: Clock, configs: ConfigReader = createConfigReader()): Memory {
   return {
     machines: [],
@@ -77,23 +77,23 @@ export interface Observed {
   /** The UIDs of the operations whose cordons count as this operation's own. */
   readonly owners: readonly string[];
   /**
-   * How far the wall clock was ahead of the operation's time when the observation began, in milliseconds. Negative if
-   * behind.
+   * How far the wall clock was ahead of the operation's own clock when the observation began, in milliseconds. Negative
+   * if behind.
    */
   readonly aheadMs: number;
-  /** The operation's time when the observation began. No reading in it is older. */
+  /** When the observation began, on the operation's own clock. None of its data is older. */
   readonly startedAt: number;
   /** Reads one of the machines once more. */
   readonly lookAgain: (machine: string) => Promise<MachineObservation | undefined>;
 }
 
-/** Narrows an observation, which by default covers every node and what the operation's next decision needs. */
+/** Narrows an observation, which by default covers every node and all that the operation's next step needs. */
 export interface Scope {
   readonly role?: ListedMachine['role'];
   readonly needs?: Needs;
 }
 
-/** Reads the store, every node over its own APIs, and whatever else the next decision needs. */
+/** Reads the store, every node over its own APIs, and whatever else the engine needs to choose its next step. */
 export async function observe(input: ObserveInput, scope?: Scope): Promise<Observed> {
   const { ports, session, memory, operation } = input;
   const startedAt = memory.time.now(operation);
@@ -196,14 +196,17 @@ function isSettled({ status }: TalosOperation, needs: { readonly authentication:
 }
 
 function isOther(each: TalosOperation, operation: TalosOperation): boolean {
-  // An operation that fails its preflight has changed no node, and repeats the preflight before it does.
+  // Ignore an operation that has not passed its preflight. It has changed no node, and must pass before it changes one.
   if (blocksNothing(each) || (tracksOf(each.spec).join() === 'keys' && each.status.stage === 'Pending')) return false;
   return (
     each.metadata.uid !== operation.metadata.uid && each.status.phase !== 'Completed' && each.status.phase !== 'Pending'
   );
 }
 
-/** Adds the operation that wrote a join or key record which this one has taken over, since it may have left a cordon. */
+/**
+ * Extends `owners`, the UIDs of the operations whose cordons may be removed, with the earlier operation whose join or
+ * key rotation record the current one took over.
+ */
 async function cordonOwners(
   store: ObserveInput['ports']['store'],
   owners: readonly string[],

@@ -14,7 +14,7 @@ import { orAbsent } from './saved-config.ts';
 /** Reads what would keep a node from coming back unchanged after a reboot. */
 export type RebootRiskReader = (client: TalosMachine) => Promise<RebootRisks>;
 
-/** How long a result is reused. Public servers limit clients that ask often, and a failed query takes seconds. */
+/** How long to cache a time server check. Public servers limit frequent clients, and a failed query takes seconds. */
 const REUSE_MS = { answered: 20_000, failed: 60_000 };
 
 /** How far back to search Talos's log for a failed NTS query. It is longer than one failed attempt takes. */

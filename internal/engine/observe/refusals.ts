@@ -86,7 +86,8 @@ async function tryEverywhere(input: RefusalInput, change: CaChange): Promise<Ref
       if (place === undefined) return unlocated(endpoint, machine);
       const proof = await endpoint.trial({ connections, clock, change, old, place });
       const seen = input.reported?.find(({ name }) => name === machine.name);
-      // Without a direct route to the node, whatever answered at its address may be another machine.
+      // Treat an unclear result as unreachable if the node is only reached through another one. A different machine may
+      // have answered at its address.
       const isOutOfReach = proof.outcome === 'unreachable' || (proof.outcome === 'unknown' && seen?.via !== undefined);
       if (!isOutOfReach || !reportsOnlyNew(endpoint.report, seen, ca)) return proof;
       const message = `not reachable from this host; the node's ${endpoint.report.source} has the new CA and not the old one`;

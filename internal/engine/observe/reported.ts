@@ -3,7 +3,7 @@ import type { MachineObservation, TalosReading } from '../../rotation/observatio
 
 /** What a node reports about one of its services, for a port that this host cannot probe. */
 export interface ServiceReport {
-  /** The Talos resource that it comes from. */
+  /** The Talos resource that lists the service's CAs. */
   readonly source: string;
   /** The CAs that the service uses. `undefined` unless it is healthy: a stopped service is not a firewalled one. */
   cas(talos: TalosReading, machine: MachineObservation): readonly (Fingerprint | undefined)[] | undefined;
@@ -13,7 +13,9 @@ function isReady({ apiServer }: MachineObservation): boolean {
   return apiServer?.known === true && apiServer.value.ready;
 }
 
-/** The report for each service that old credentials are tried on. */
+/**
+ * For each service that is probed with old credentials, how to read its CAs from the node's Talos resources instead.
+ */
 export const REPORTS = {
   apid: { source: 'ApiCertificates', cas: ({ pki }) => pki.talosAccepted },
   trustd: { source: 'OSRootSecrets', cas: ({ pki }) => [pki.talosIssuing] },

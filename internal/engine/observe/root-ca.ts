@@ -3,12 +3,12 @@ import { type KubeClient, listRootCas, readRootCaPolicy } from '../../../pkg/kub
 import type { Certificate } from '../../../pkg/pki/index.ts';
 import type { RootCaBundleReading, TargetMaterial } from '../../rotation/observation.ts';
 
-/** The bundle for the current stage. The issuing CA is first, for clients that read only one certificate. */
+/** The root CA bundle for the current stage. The issuing CA is first, for clients that read only one certificate. */
 export function bundleOf({ status }: TalosOperation, material: TargetMaterial): readonly [Certificate, Certificate] {
   return isAtLeast(status.stage, 'Issuing') ? [material.new, material.old] : [material.old, material.new];
 }
 
-/** Compares every namespace's `kube-root-ca.crt` with the bundle, and reads the admission policy. */
+/** Compares each namespace's `kube-root-ca.crt` with the root CA bundle, and reads the admission policy guarding it. */
 export async function readRootCaBundle(
   client: KubeClient,
   bundle: readonly Certificate[],

@@ -48,7 +48,8 @@ export async function readSavedConfig(
     return { keptDigest: digestOf(file), ...(stored === running && { isSaving: true }), ...problem };
   const hidden = { hidesState: true, ...problem } as const;
   if (stored !== undefined) return { keptDigest: stored === running ? active.digest : digestOf(stored), ...hidden };
-  // A boot from disk leaves version 1 and no `persistent` resource. Only a trial raises the version without creating one.
+  // With no `persistent` resource, a config version above 1 means that a trial was applied, so the saved config is
+  // unknown. A boot from disk leaves version 1, and any other apply creates that resource.
   return active.version > 1n ? { keptDigest: UNKNOWN_DIGEST, ...hidden } : hidden;
 }
 

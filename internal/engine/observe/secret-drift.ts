@@ -35,7 +35,7 @@ interface ConfigSecrets {
   readonly join: JoinFingerprints;
   readonly bootstrapTokenId: string | undefined;
   readonly hasKubeSpan: boolean;
-  /** Absent on workers. */
+  /** The service-account and encryption keys. Absent on workers. */
   readonly keys?: {
     readonly signer: string | undefined;
     readonly encryption: readonly string[];
@@ -119,7 +119,7 @@ async function expectedOf(store: Store): Promise<Expected> {
     join: [joinSecretsOf(bundle), joining?.old ?? {}, joining?.new ?? {}].map(joinFingerprints),
     signer: bundle.serviceAccount.fingerprint,
     encryption: key && digestOf(key),
-    // A damaged record blocks its operation with a better message than drift would give.
+    // If the key rotation record is damaged, report no key drift. The blocked operation gives a better message.
     rotating: await readKeyRecord(store, bundle).then(
       (record) => record?.targets ?? [],
       () => KEY_TARGETS,

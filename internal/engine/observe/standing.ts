@@ -23,7 +23,7 @@ export interface ReadConfig {
   /** SHA-256 of its bytes, lower-case hex. */
   readonly digest: string;
   readonly standing: Readonly<Record<CaTarget, ConfigStanding>>;
-  /** The first reason for which it cannot be rendered, with field and line. */
+  /** The first problem that keeps Ichor from editing this config, with its field and line. */
   readonly unfit?: string;
   /** Where kube-apiserver listens; control planes only. */
   readonly apiServerPort?: number;

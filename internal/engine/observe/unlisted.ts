@@ -5,7 +5,7 @@ import type { ListedMachine } from '../machines.ts';
 import type { Session } from '../session.ts';
 import { readingOf } from '../unknown.ts';
 
-/** What one run remembers about the members that Talos discovery lists. */
+/** What the engine remembers about the members that Talos discovery lists. */
 export interface Members {
   /** The results of probing each member. Times are from the monotonic clock. */
   readonly asked: Map<string, History>;
@@ -55,8 +55,8 @@ const ASK_AGAIN_MS = 30_000;
 const HEARD_MS = 600_000;
 
 /**
- * Starts searching discovery for machines that have no Node, in parallel with the other readings of an observation. The
- * result leaves out machines that have a Node under another name and address.
+ * Starts searching discovery for machines that have no Node, in parallel with the rest of an observation. The result
+ * leaves out machines that have a Node under another name and address.
  */
 export function lookForUnlisted(
   input: UnlistedInput,

@@ -19,19 +19,19 @@ interface Seen {
 
 const last = new WeakMap<Memory, Seen>();
 
-/** Adds a reading to what was seen before, and leaves the stalled Jobs out of `jobs`. */
+/** Records when each upgrade Job was first seen, and removes stalled Jobs from each upgrade controller's list. */
 export function withoutStalled(before: Seen | undefined, read: readonly UpgraderReading[], at: number): Seen {
   const jobs = new Map(read.flatMap((each) => each.jobs).map((job) => [job, before?.jobs.get(job) ?? at]));
   const isLive = (job: string): boolean => at - (jobs.get(job) ?? at) < STALLED_MS;
   return { at, jobs, upgraders: read.map((each) => ({ ...each, jobs: each.jobs.filter(isLive) })) };
 }
 
-/** Adds the upgrade controllers to an observation. While no API server answers, the last reading is reused. */
+/** Adds the upgrade controllers to an observation. While no API server answers, the last result is reused. */
 export async function observeUpgraders(
   { ports, session, memory }: ObserveInput,
   observed: Observed,
 ): Promise<Observed> {
-  // A simulated cluster has no custom resources.
+  // Skip simulated clusters, which are recognized by their lack of logs. They have no custom resources.
   if (!hasLogs(ports.connections)) return observed;
   const { observation } = observed;
   const now = ports.clock.monotonic();

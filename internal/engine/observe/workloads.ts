@@ -8,8 +8,8 @@ import { type Entry, entryOf, readRollouts } from '../workloads/rollouts.ts';
 export { ownerText, parseOwner } from '../workloads/owner.ts';
 
 /**
- * The last scan for stale pods. A pod that starts with the new CA never becomes stale, so an old scan errs on the safe
- * side, and all pods are listed once per stage instead of once per reconcile.
+ * Caches the last search for pods that may lack the new CA. A pod that starts with the new CA keeps it, so an old
+ * result errs on the safe side, and all pods are listed once per stage instead of once per reconcile.
  */
 export interface WorkloadMemory {
   scan?: Scan;
@@ -23,15 +23,15 @@ interface Scan {
   entries: Entry[];
 }
 
-/** What decides whether a pod is stale. Times are the operation's, in ms since the epoch. */
+/** The input for finding pods that may lack the new CA. Times are on the operation's clock, in ms since the epoch. */
 export interface WorkloadQuery {
   readonly operation: TalosOperation;
   readonly now: number;
-  /** How far the wall clock, which pods use, is ahead of the operation's time. */
+  /** How far the wall clock, which pod timestamps use, is ahead of `now`. */
   readonly aheadMs: number;
   /** When each namespace got the root CA bundle. */
   readonly bundledAt: ReadonlyMap<string, number>;
-  /** When the other namespaces got the new CA; Infinity if they have not. */
+  /** When the namespaces that are not in `bundledAt` got the new CA; Infinity if they have not. */
   readonly publishedAt: number;
 }
 

@@ -60,7 +60,7 @@ export class KubeClients {
     } catch (error) {
       const [only, ...others] = this.#with.network.controlPlanes();
       if (only?.name !== machine.name || others.length > 0 || !this.mayBeFirewalled(machine, error)) throw error;
-      // With one control plane, every endpoint leads to it.
+      // Fall back to the user's endpoints. With only one control plane, they all lead to its API server.
       return firstSuccess(await this.#fallbacks([machine], work), error);
     }
   }

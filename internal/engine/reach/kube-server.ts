@@ -58,7 +58,7 @@ export class KubeServer {
         throw error;
       }
     };
-    // A concurrent call may have opened one first. This client has no connection yet.
+    // Keep the client that a concurrent call may have stored first. The new one has no connection to close yet.
     this.#client ??= { ...client, request };
     return this.#client;
   }
@@ -67,7 +67,7 @@ export class KubeServer {
     if (!isKubeError(error)) return;
     const now = this.#clock.monotonic();
     this.hasAnswered ||= error.status !== undefined;
-    // A failure of the socket has a cause; our own deadline has none.
+    // Remember the failure only if Ichor's own deadline expired. Unlike a socket error, such an error has no `cause`.
     if (isKubeError(error, 'unreachable', 'timeout') && error.cause === undefined) this.timedOut = { at: now, error };
     // A Retry-After from a PodDisruptionBudget applies to that one eviction, not to all requests to the server.
     if (error.retryAfterMs === undefined || error.causes.some(({ reason }) => reason === 'DisruptionBudget')) return;

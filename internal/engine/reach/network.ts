@@ -19,11 +19,11 @@ export interface NetworkNode extends MachineRef {
 
 /** What a session knows about the routes to a cluster's nodes. */
 export interface Network {
-  /** By name. Empty until the Nodes have been listed. */
+  /** The cluster's nodes by name. Empty until the Nodes have been listed. */
   nodes: ReadonlyMap<string, NetworkNode>;
-  /** Set when the caller names endpoints other than the store's. */
+  /** The Talos endpoints that the caller gave to override those in the store, if any. */
   givenEndpoints: readonly string[] | undefined;
-  /** As of the last `load`. */
+  /** The addresses and proxies that the user configured, as of the last `load`. */
   access: ClusterAccess;
   endpoints(): Promise<readonly string[]>;
   controlPlanes(): readonly NetworkNode[];

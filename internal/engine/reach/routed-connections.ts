@@ -35,8 +35,8 @@ export function createRoutedConnections(
     if (route === undefined || route.via !== undefined) return { host, port };
     const apid = splitAddress(route.address, APID_PORT);
     if (port === APID_PORT) return apid;
-    // If apid is reached through a forwarded port, keep the node's own address: the forwarding host's other ports may
-    // lead anywhere.
+    // If apid is reached through a port forward, dial other services at the node's own address. The other ports of the
+    // forwarding host may lead anywhere.
     return { host: apid.port === APID_PORT ? apid.host : host, port };
   }
 

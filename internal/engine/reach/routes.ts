@@ -1,7 +1,7 @@
 import type { TalosRoute } from '../ports.ts';
 import { explicitAddress, type MachineRef, type Network } from './network.ts';
 
-/** One way to a node's Talos API. */
+/** A network path to a node's Talos API: either direct, or through another node's apid. */
 export interface Route extends TalosRoute {
   /** The control plane or endpoint whose apid forwards the calls. Absent on a direct route. */
   readonly via?: string;
@@ -25,7 +25,7 @@ function aliasRoute(machine: MachineRef, address: string): Route {
 /** The most endpoints to try. A longer list is a `nodes` list of workers, which do not forward calls. */
 const MAX_ENDPOINTS = 7;
 
-/** Every route to a node, direct ones first. `routeOf` gives the current route to a control plane. */
+/** Every network path to a node's Talos API, direct ones first. `routeOf` gives the path in use for a control plane. */
 export async function routesTo(
   machine: MachineRef,
   network: Network,

@@ -8,15 +8,15 @@ import { defaultRoute, isSameRoute, type Route, routesTo } from './routes.ts';
 /** Workers that are connected at once. Control planes don't count, so they never queue behind workers. */
 const MAX_WORKER_CONNECTIONS = 32;
 
-/** Time for one route to answer during a search. */
+/** The timeout for each network path that is tried while searching for one that reaches a node. */
 const SEARCH_MS = 10_000;
 
-/** A node that was once reached on its default route is tried there again after this long on another route. */
+/** How long a fallback network path to a node is used before its default path, if that ever worked, is tried again. */
 const DETOUR_MS = 60_000;
 
 type Work<T> = (client: TalosMachine) => Promise<T>;
 
-/** A client on one route. */
+/** A Talos client, and the network path over which it reaches its node. */
 interface Link {
   readonly route: Route;
   readonly client: TalosMachine;
@@ -26,20 +26,22 @@ interface Link {
 
 interface Entry {
   readonly machine: MachineRef;
-  /** The default route and proxy that this entry was made for. */
+  /** The node's default network path and proxy at the time that this entry was created. */
   readonly settings: string;
   link: Link;
   hasAnswered: boolean;
   defaultHasWorked: boolean;
-  /** The route answered or carried a change in this observation, and stays until the next one. */
+  /**
+   * Whether the network path is fixed until the next observation, because a call succeeded or sent a change over it.
+   */
   isPinned: boolean;
-  /** This observation's search for another route. Resolves with the routes that it tried. */
+  /** The current observation's search for another network path to the node. Resolves with the paths that it tried. */
   search: Promise<readonly Route[]> | undefined;
 }
 
 /**
- * One Talos client per node, on a route that works. A route changes only on its first use in an observation,
- * so a change travels the route that was observed and recorded for it, and is never repeated on another.
+ * Keeps one Talos client per node, over a network path that works. The path can switch only at the first call of an
+ * observation, so a change to a node is sent over the path recorded for it, and is never repeated over another.
  */
 export class TalosClients {
   readonly #ports: Pick<Ports, 'connections' | 'clock'>;
@@ -55,7 +57,7 @@ export class TalosClients {
     this.#network = network;
   }
 
-  /** Starts an observation with these identities. */
+  /** Starts a new observation of the cluster, in which calls authenticate with these client certificates. */
   use(identities: readonly Identity[]): void {
     this.#identities = identities;
     for (const entry of this.#entries.values()) {
@@ -124,7 +126,7 @@ export class TalosClients {
 
   async #route<T>(entry: Entry, work: Work<T>): Promise<T> {
     if (isEndpoint(entry.machine, this.#network)) return this.#attempt(entry, work);
-    // Where one node is firewalled, most are: don't wait out a connect timeout for each.
+    // If another node needed a fallback path, this one is probably firewalled too. Search now to avoid a timeout.
     if (this.#hasDetours && !entry.hasAnswered) await this.#search(entry);
     const { link } = entry;
     try {
@@ -151,7 +153,7 @@ export class TalosClients {
     return result;
   }
 
-  /** Runs `work` with the first identity that the node accepts. */
+  /** Runs `work` with the first client certificate that the node accepts. */
   async #authenticated<T>(link: Link, work: Work<T>): Promise<T> {
     const [first] = this.#identities;
     // Replace an identity that is no longer offered, because it was renewed or its CA is gone.
@@ -187,7 +189,7 @@ export class TalosClients {
   }
 }
 
-/** Whether another route could succeed where this one failed. */
+/** Whether a call that failed with this error could succeed over another network path to the node. */
 function isRouteFailure(error: unknown, route: Route, { hasAnswered }: Entry): error is TalosError {
   if (isTalosError(error, 'unreachable')) return true;
   // Seen from here, a private address can belong to some other machine.

@@ -41,7 +41,7 @@ export async function observeLeftovers(
       ({ status }) => (status.stage === 'Done' && status.joinRotation?.secrets.map(({ old }) => old)) || [],
     ),
   ];
-  // A control plane's own stale token counts as that node's drift.
+  // Leave out an old bootstrap token that is still in a control plane's config. It is reported as that node's drift.
   const inUse = report.drift.filter(({ machine }) => ask.some(({ name }) => name === machine));
   const kept = [bootstrapTokenId(bundle.bootstrapToken), ...inUse.flatMap((each) => each.bootstrapTokenId ?? [])];
   const [oldTokenIds, policy] = await Promise.all([
@@ -53,7 +53,7 @@ export async function observeLeftovers(
   return { ...keys, oldTokenIds, rootCaBundle };
 }
 
-/** The IDs of the tokens that a rotation replaced or that Talos created. One that a user created is theirs to delete. */
+/** The IDs of the bootstrap tokens that a rotation replaced or Talos created. Users must delete their own tokens. */
 async function oldTokens(client: KubeClient, retired: readonly string[]): Promise<string[]> {
   return (await listBootstrapTokens(client))
     .filter(

@@ -137,7 +137,7 @@ function withRetired(identities: Identities, retired: readonly SecretsBundle[]):
     ...identities,
     async talos(state) {
       const own = await identities.talos(state, false);
-      // A retired CA may have expired.
+      // Also issue client certificates from the retired Talos CAs. Ignore failures, because such a CA may have expired.
       const older = await Promise.all(
         retired.map((bundle) => identities.talos({ ...state, bundle }, false).catch(() => [])),
       );

@@ -22,7 +22,7 @@ import { refuseOldToken } from '../act/guard.ts';
 import type { EngineTrack } from '../track.ts';
 import { observeDrift, observeNodes } from './observe.ts';
 
-/** The track that repairs drift. It brings the nodes in line with the bundle, so it has no new secrets to store. */
+/** The part of the engine that repairs drift. It makes the nodes match the bundle, so it stores no new secrets. */
 export const repairTrack: EngineTrack = {
   readsWorkers: true,
   observeNodes,
@@ -60,14 +60,15 @@ function restoreLayout(
   if (includesCipher(names, writerFor(own, 'secrets')))
     return renderLayout(config, withKeyNames([...own, ...current.slice(own.length)], names), where);
   const layout = withKeyNames(current, names);
-  // The bundle does not say whether plain objects are readable: that depends on the shape that a config was generated in.
+  // Check whether the node's own config can read unencrypted objects. The bundle does not say, because that depends on
+  // the format in which the config was generated.
   const readsPlain = ciphersOf(own).some(({ provider }) => provider === 'identity');
   if (readsPlain || needsPatch(current)) return renderLayout(config, layout, where);
   const keysOnly = layout.map((rule) => ({ ...rule, ciphers: rule.ciphers.filter(isLocalKey) }));
   return renderLayout(config, keysOnly, where);
 }
 
-/** Makes sure that the bundle's bootstrap token has its Secret, then deletes those of the stale ones. Safe to repeat. */
+/** Creates the Secret of the bundle's bootstrap token if needed, then deletes old tokens' Secrets. Safe to repeat. */
 export async function revokeStaleTokens({ ports, session, observed }: Actor): Promise<void> {
   const { record } = repairOf(observed);
   const current = observed.state.bundle.bootstrapToken;

@@ -52,7 +52,7 @@ export function createAnnouncer({ ports, host, onLost, readers }: AnnouncerOptio
   const { clock } = ports;
   const session = createSession(ports, readers);
   const identities = createIdentities(clock);
-  /** The last text about each object. */
+  /** The text of the last event about each object. */
   const said = new Map<string, string>();
   const ending = new AbortController();
   let waiting = 0;

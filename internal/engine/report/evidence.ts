@@ -9,7 +9,10 @@ import type { Evidence } from '../../store/evidence.ts';
 import { confirmationsOf } from './confirmations.ts';
 import { leftOutProbes } from './left-out.ts';
 
-/** The evidence for the audit report. The old keys are discarded on completion, so the probes cannot be repeated later. */
+/**
+ * Collects an operation's details and check results for the audit report. The checks cannot be repeated later, because
+ * the old keys are discarded on completion.
+ */
 export function evidenceOf({
   operation,
   now,

@@ -20,17 +20,17 @@ import { engineTracks } from '../tracks.ts';
 /** How many changes of reason or message the status keeps. */
 const HISTORY_LENGTH = 50;
 
-/** The status that a decision leads to, before its effect (`mark`) or after it (`after`). */
+/** The input for computing an operation's next status, once the engine has decided what to do. */
 export interface StatusInput {
   readonly operation: TalosOperation;
   readonly decision: Decision;
   readonly observation: Observation;
   readonly patch: StatusPatch | undefined;
-  /** The stage to enter. Set only after the effect that leads to it has finished. */
+  /** The stage to enter. Set only after the action that leads to it has finished. */
   readonly stage?: OperationStage | undefined;
 }
 
-/** Renders a decision as the operation's status. This is the only place that produces its human-readable text. */
+/** Computes an operation's status from what the engine decided to do. Only this function produces the status text. */
 export function statusOf(input: StatusInput): OperationStatus {
   const { operation, decision, observation, patch } = input;
   const { remedies: previous, ...status } = operation.status;
@@ -39,7 +39,7 @@ export function statusOf(input: StatusInput): OperationStatus {
   const stage = input.stage ?? status.stage;
   const update = { operation, decision, observation, patch, stage, now };
   const waits = waitsAfter(status.caRotation.waits ?? [], decision, observation.now);
-  // An operation that an earlier release stored as blocked stays blocked.
+  // Earlier releases stored no wait timers. Add none while such an operation is blocked, so that it stays blocked.
   const isUntimed = status.caRotation.waits === undefined && decision.kind === 'blocked';
   const caRotation = { ...rolloutAfter(update), ...(!isUntimed && { waits }) };
   const reports = engineTracks(operation).map((track) => track.report(update, caRotation));
@@ -137,7 +137,7 @@ function withoutNumbers(message: string): string {
   return message.replaceAll(/\d+ s\b/g, 's');
 }
 
-/** What else is written together with the status. */
+/** Builds the update of an operation: its status and, when due, removal of its hand-off annotation or finalizer. */
 export function changeOf(operation: TalosOperation, decision: Decision, status: OperationStatus): OperationChange {
   const effect = decision.kind === 'act' ? decision.effect.kind : undefined;
   const released = operation.metadata.finalizers.filter((each) => each !== ROTATION_FINALIZER);

@@ -39,7 +39,7 @@ export async function releaseSource({ ports: { store }, observed }: Actor): Prom
   const isDone = operation.status.stage === 'Done';
   const rotated = isDone ? targetsOfOperation(operation) : [];
   const hasStarted = operation.status.stage !== 'Pending';
-  // A rotation after a leak that never started passes its options to the next rotation only if it recorded the leak.
+  // A leak response that never started passes its options on to the next rotation only if it listed secrets as leaked.
   const isOpen = hasStarted || (await readLeaks(store)).some((each) => each.operation === operation.metadata.name);
   if (source?.known && hasStarted && (isDone || hasAnyOf(bundle, source.value, operation)))
     await notePartialRotation(store, bundle, kept, { name: sourceName(to), bundle: source.value, rotated });

@@ -53,7 +53,7 @@ export async function observeSource(input: ObserveInput, observed: Observed): Pr
     const used = new Set([...own, ...usedValues(isResponse ? [] : await publishedIn(input.session, machines))]);
     const listed = await knownLeaks(ports.store, input.session, machines);
     const declared = isResponse ? await leakedSecrets(ports, operation, listed) : [];
-    // A leak response may be waiting for another operation, which removes its own records when it ends.
+    // Ignore existing rotation records if a leak response waits for another operation, which removes them when it ends.
     const keepsRecords = !isResponse || observed.observation.store.otherOperations.length === 0;
     return compare(
       { store: ports.store, state: observed.state, operation, next, used, listed, declared, keepsRecords },
@@ -131,7 +131,8 @@ async function compare(comparison: Comparison, now: number): Promise<SourceReadi
  */
 function leaked({ listed, declared, operation, next }: Comparison, differing: readonly Target[]): SourceProblem[] {
   const refusesBundle = operation.spec.rotation?.compromised === true;
-  // Ichor cannot distinguish a rerun of a finished leak response from a response to a second leak.
+  // Whether the source bundle's secret is already in use for a target that once leaked. This may be a rerun of a
+  // finished leak response or a response to a second leak, and Ichor cannot tell which.
   const isAnswer = (target: Target): boolean =>
     !differing.includes(target) && listed.some((each) => each.target === target);
   return namesOf(next).flatMap((secret) => {

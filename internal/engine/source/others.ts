@@ -20,7 +20,7 @@ export async function takenByOthers(store: EngineStore, source: SecretsBundle): 
   const taken: Taken[] = [];
   for (const { name, store: other } of (await store.otherClusters?.()) ?? []) {
     const found = await sharedWith(other, added).catch(() => []);
-    // The user may read nothing in another namespace, not even that a cluster there has had a leak.
+    // Give no details about a cluster in another namespace. The user must not learn even that it has had a leak.
     const problem = (isLeaked: boolean): string =>
       name === undefined
         ? 'belongs to another registered cluster'

@@ -21,14 +21,14 @@ export type EvictionProgress = Pick<
   'restart' | 'heldBy' | 'stalled' | 'budgets' | 'evict' | 'replacements'
 >;
 
-/** A workload, and how it is read. Times are in ms since the epoch. */
+/** A workload to restart, and what is needed to read its progress. Times are in ms since the epoch. */
 export interface Subject {
   readonly client: KubeClient;
   readonly placement: Placement;
   readonly name: WorkloadName;
   readonly object: WorkloadObject;
   readonly now: number;
-  /** Since when new pods get the change. */
+  /** The time from which new pods get the new CA, or a token of the new service-account key. */
   readonly changedAt: number;
   /** Whether a workload without a ready pod is left alone. Otherwise its pods are evicted, and not waited for. */
   readonly leavesUnready?: boolean | undefined;
@@ -61,8 +61,8 @@ function heldBefore(heldBy: string | undefined): EvictionProgress | undefined {
 }
 
 /**
- * Explains missing pods. Only a Deployment reports that it cannot create a pod. A working controller creates one within
- * seconds.
+ * Returns a message if a workload still lacks pods after its controller has had time to create them. The pods are
+ * counted because only a Deployment reports that it cannot create one.
  */
 function whyMissing({ name, object, now, changedAt }: Subject, pods: readonly WorkloadPod[]): string | undefined {
   const wanted = wantedPods(name.kind, object);
@@ -84,12 +84,13 @@ function whyNotEvicted(
   if (first === undefined) return undefined;
   const ready = pods.length - stuck.length;
   const { updatedNumberScheduled = 0, desiredNumberScheduled = 0 } = object.status ?? {};
-  // A StatefulSet may lose its quorum, or not recreate the pod. A DaemonSet would recreate it from a revision that fails.
+  // Do not evict from a StatefulSet, which may lose its quorum or not recreate the pod. Nor from a partly updated
+  // DaemonSet, which would recreate the pod from a failing template.
   if (name.kind === 'StatefulSet' || updatedNumberScheduled < desiredNumberScheduled) return troubleText(first);
   if (ready === 0) return leavesUnready || nextToEvict(pods) === undefined ? troubleText(first) : undefined;
-  // A recent pod may be the failed replacement of one that an earlier process evicted.
+  // Do not evict if a stuck pod is recent: it may be the failed replacement of a pod that an earlier process evicted.
   const recent = stuck.find(({ createdAt }) => createdAt >= changedAt);
-  // The only ready pod's replacement may fail in the same way.
+  // Do not evict a Deployment's only ready pod while another is failing: its replacement may fail in the same way.
   const failing =
     ready === 1 ? stuck.find(({ trouble }) => ['failing', 'unready'].includes(trouble?.kind ?? '')) : undefined;
   const warning = recent ?? (name.kind === 'Deployment' ? failing : undefined);
@@ -120,7 +121,7 @@ function nextToEvict(pods: readonly WorkloadPod[]): WorkloadPod | undefined {
 
 /**
  * Continues a restart by evictions, once as many pods are ready as before. A replacement pod created less than `skewMs`
- * after the change would look stale by its age, so it gets the restart annotation.
+ * after `changedAt` would seem to predate the new CA or key, so it gets the restart annotation.
  */
 export async function nextRestartStep(
   { client, name, object, now, changedAt }: Subject,
@@ -138,8 +139,8 @@ export async function nextRestartStep(
       ? { heldBy, stalled: 'by-restart' }
       : { restart: { message: `${ready} of ${wanted} pods are ready`, since } };
   }
-  // Evict every pod, stale or not: the CA and the service-account key share this restart, and each considers different
-  // pods stale.
+  // Evict every pod that predates the restart. One restart serves both a new CA and a new service-account key, and the
+  // two may affect different pods.
   const next = nextToEvict(old);
   if (next !== undefined) return { evict: { name: next.name, uid: next.uid, why: 'a rollout could not finish' } };
   const young = pods.filter((pod) => !old.includes(pod) && skewMs !== undefined && pod.createdAt < changedAt + skewMs);
@@ -149,8 +150,8 @@ export async function nextRestartStep(
 }
 
 /**
- * Why a replacement pod fails. Pods that were already stuck do not count, nor does a surplus pod while its sibling
- * starts.
+ * Why the replacement of an evicted pod fails. Ignores pods that were stuck before the restart, and reports nothing
+ * while another new pod is still starting.
  */
 function whyReplacementFails(
   object: WorkloadObject,

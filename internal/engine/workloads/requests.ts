@@ -4,17 +4,17 @@ import type { StaleWorkload } from '../../rotation/workloads/model.ts';
 export interface RestartRequest {
   /** The time in the restart annotation, or of the first eviction, in ms since the epoch. */
   readonly at: number;
-  /** The workload's generation with that annotation. */
+  /** The workload's generation once the restart annotation was set. */
   readonly generation: number;
-  /** UIDs of its pods at that time. Any other pod is newer than the request, whatever the clocks say. */
+  /** The UIDs of the workload's pods at the time of the request. Any other pod is newer, whatever the clocks say. */
   readonly pods: ReadonlySet<string>;
   readonly system: StaleWorkload['system'];
-  /** Set if it evicts pods in place of a rollout: how many were ready before, and must be after each eviction. */
+  /** For a restart by evictions: how many pods were ready before it, and must be ready again after each eviction. */
   readonly ready?: number;
   evictedAt?: number;
-  /** Whether the pods that replaced the evicted ones have been marked. */
+  /** Whether the pods that replaced the evicted ones have been given the restart annotation. */
   isMarked?: boolean;
-  /** When its pods were first seen replaced and ready. */
+  /** When the workload's pods were first seen replaced and ready. */
   replacedAt?: number | undefined;
   /** Set once the workload's PodDisruptionBudgets count the new pods too. */
   isFinished?: boolean;

@@ -24,7 +24,7 @@ import { ownerText, parseOwner } from './owner.ts';
 import type { RestartRequest, RestartRequests } from './requests.ts';
 import { mayHaveStalled, whyStalled } from './stalls.ts';
 
-/** A stale workload, and what was last read about its rollout. */
+/** A workload that needs a restart, and what was last read about its rollout. */
 export interface Entry {
   readonly namespace: string;
   readonly workload: StaleWorkload;
@@ -34,17 +34,17 @@ export interface Entry {
 
 type Rollout = EvictionProgress | 'replaced';
 
-/** Which rollouts are read. Times are the operation's, in ms since the epoch. */
+/** The input for reading workloads' rollouts. Times are on the operation's clock, in ms since the epoch. */
 export interface RolloutQuery {
   readonly policy: OperationSpec['restartWorkloads'];
   readonly now: number;
-  /** Since when new pods in a namespace get the change. */
+  /** The time from which new pods in a namespace get the new CA, or a token of the new service-account key. */
   readonly changedAt: (namespace: string) => number;
   readonly requests: RestartRequests;
   /** Nodes whose pods may never be replaced. */
   readonly excluded?: readonly string[] | undefined;
   readonly leavesUnready?: Subject['leavesUnready'];
-  /** For how long after the change a new pod still counts as stale. */
+  /** The allowance for clock skew: a pod created within this time after `changedAt` still needs a restart. */
   readonly skewMs?: number;
 }
 
@@ -77,7 +77,7 @@ export async function readRollouts(
   };
   const [started, waiting] = partition(selected, (each) => requestOf(query, each) !== undefined);
   for (const entry of started) await read(entry);
-  // A finished restart may have freed a budget.
+  // Recheck the waiting workloads at once if a restart has finished, because it may have freed a PodDisruptionBudget.
   const recheckMs = started.some(({ rollout }) => rollout === 'replaced') ? 0 : HELD_RECHECK_MS;
   for (const entry of waiting) {
     const { rollout, readAt = 0 } = entry;
@@ -127,7 +127,7 @@ function canStart(rollout: Rollout | undefined, all: readonly Entry[]): boolean 
 
 /**
  * Reads the progress of a workload's restart. Returns `replaced` if the workload is gone, or has finished a restart
- * that was requested after the change.
+ * that was requested after the CA or key changed.
  */
 async function readRollout(
   client: KubeClient,
