@@ -4,7 +4,7 @@ import type { Approval, PolicyObservation, Tracked } from './model.ts';
 import type { Side } from './pair.ts';
 import { bundlesOf, isCompletedBy } from './revisions.ts';
 
-/** The approval, if any, that lets this side of a pair start to encrypt with the key that it has loaded. */
+/** The approval, if any, that lets a cluster of a pair start to encrypt with the new key that it has loaded. */
 export function approvalOf(observation: PolicyObservation, { status }: Tracked, side: Side): Approval | undefined {
   const { policy, now, clusters } = observation;
   const { phase, standby, checkValue, replacesLeakedKey } = side.status;
@@ -22,8 +22,9 @@ export function approvalOf(observation: PolicyObservation, { status }: Tracked, 
   const { annotations = {} } = policy.metadata;
   if (annotations[APPROVE_ANNOTATION] === checkValue)
     return approvedBy(annotations[APPROVED_BY_ANNOTATION] || 'A user whose name was not recorded');
-  // The timer needs a report from the Standby in two more cases. If this policy also selects the Standby, no report
-  // means that it is unprepared. After a leak the old keys are removed, so only a person may continue without it.
+  // Whether timed approval must wait for the Standby to report that it has the key. Unless configured, that applies in
+  // two cases. If this policy also selects the Standby, silence means that it is unprepared. After a leak the old keys
+  // are removed, so only a person may approve without the report.
   const needsReport =
     policy.spec.etcdEncryption?.deterministic?.requireStandbyReport || clusters.length > 1 || replacesLeakedKey;
   const mayBePrepared = standby === 'Prepared' || (standby === 'Unknown' && !needsReport);

@@ -10,7 +10,7 @@ export interface Candidate {
   readonly due: readonly Due[];
 }
 
-/** Whether the canary has already done what a follower is about to do. */
+/** Whether the canary cluster has already completed the rotation that is due on the cluster `follower`. */
 function isAhead({ settings }: PolicyObservation, canary: Tracked, follower: Tracked, due: Due): boolean {
   if (due.kind === 'etcdEncryption' && canary.status.settings !== settings) return false;
   return due.isChange || lastCompleted(canary, due.kind) > lastCompleted(follower, due.kind);
@@ -37,8 +37,8 @@ export function canaryGate(
 }
 
 /**
- * What the canary should rotate now. It rotates early if another cluster is due first. It does not start another round
- * while other clusters still wait for this one: with a long soak or short windows they would never get a turn.
+ * What the canary cluster should rotate now. It rotates early if another cluster is due first. It does not rotate again
+ * until the other due clusters have caught up: with a long soak or short windows they would never get a turn.
  */
 export function canaryTurn(
   observation: PolicyObservation,

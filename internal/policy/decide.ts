@@ -33,7 +33,7 @@ export function decidePolicy(observation: PolicyObservation): PolicyDecision {
 function statusOf(observation: PolicyObservation, tracked: Tracked): PolicyClusterStatus {
   const { status, cluster } = tracked;
   const [due] = status.current === undefined && cluster.rival === undefined ? dueRotations(observation, tracked) : [];
-  // A CA can have been due for years. The policy is late only from the time that it selected the cluster.
+  // Count a rotation as due no earlier than when the policy selected the cluster. A CA may have been due for years.
   const dueAt = due && Math.max(due.at, Date.parse(status.adoptedAt));
   const isStuck = status.reason === 'OperationBlocked' && tracked.operation?.spec.paused === false;
   return {

@@ -16,7 +16,7 @@ export function dueRotations(observation: PolicyObservation, tracked: Tracked): 
   const { now, settings, policy } = observation;
   const { etcdEncryption } = policy.spec;
   const encryption = tracked.cluster.side?.role === 'Standby' ? undefined : etcdEncryption;
-  // A manual rotation on the Active makes a new revision due, because the Standby does not have the manual key.
+  // After a manual key rotation on the Active, a new shared key is due, because the Standby lacks the manual key.
   const isOffPair = encryption?.deterministic !== undefined && tracked.status.replacedBy !== undefined;
   const isChanged =
     encryption !== undefined &&

@@ -1,13 +1,15 @@
 import type { LeakedSecret } from '../../api/v1alpha1/leaked-secrets.ts';
 import type { PolicyObservation } from './model.ts';
 
-// A leak retires every key revision that was issued before the leak was known. The first safe revision is the one whose
-// seed bundle first lists the leaked key, so both sides find it without comparing clocks or keys.
+// A pair numbers its shared keys as revisions. A leak retires every revision issued before the leak was known. The
+// first safe revision is the one whose seed bundle first lists the leaked key, so both clusters find it without
+// comparing clocks or keys.
 
 type Lists = Pick<PolicyObservation, 'clusters' | 'seeds' | 'reports'>;
 
 /**
- * Every secret that either side of the pair lists as leaked. `revoked` is omitted, because it is specific to a cluster.
+ * Every secret that either cluster of the pair lists as leaked. `revoked` is omitted, because it is specific to a
+ * cluster.
  */
 export function pairLeaks({ clusters, seeds, reports }: Lists): LeakedSecret[] {
   const all = [...clusters, ...seeds.map(({ bundle }) => bundle), ...reports].flatMap(({ leaked = [] }) => leaked);
@@ -19,14 +21,14 @@ export function pairLeaks({ clusters, seeds, reports }: Lists): LeakedSecret[] {
   });
 }
 
-/** The leaked secrets that no seed bundle lists yet. Each side lists them in its report until a seed bundle does. */
+/** The leaked secrets that no seed bundle lists yet. Until one does, the pair's clusters report them to each other. */
 export function unpublishedLeaks(lists: Lists): LeakedSecret[] {
   return pairLeaks(lists).filter((entry) => firstListing(lists, entry) === Number.POSITIVE_INFINITY);
 }
 
 /**
- * The oldest revision that no leak has retired. It is 0 if nothing leaked, and Infinity after a leak until the Active
- * has issued a new revision.
+ * The pair's oldest key revision that no leak affects. It is 0 if nothing leaked, and Infinity after a leak until the
+ * Active has issued a new revision.
  */
 export function firstCleanRevision(lists: Lists): number {
   const keys = pairLeaks(lists).filter(({ target }) => target === 'etcd-encryption');
@@ -38,14 +40,17 @@ function firstListing({ seeds }: Lists, { fingerprint }: LeakedSecret): number {
   return seed?.bundle.revision ?? Number.POSITIVE_INFINITY;
 }
 
-/** The leak entry, if any, which shows that this side's root secret leaked: the current root still derives that key. */
+/** Finds a leaked encryption key whose root secret leaked too, if the pair still derives its keys from that secret. */
 export function leakedRoot(lists: Lists): LeakedSecret | undefined {
   return pairLeaks(lists).find(
     ({ withRoot, fingerprint }) => withRoot && lists.seeds.some(({ keyFingerprint }) => keyFingerprint === fingerprint),
   );
 }
 
-/** What a new seed bundle lists: the unpublished leaks and, after a leaked key, the keys of the revisions that it skips. */
+/**
+ * The leaked secrets to list in a new seed bundle: those that no earlier one lists. If an encryption key is among them,
+ * the unused keys of the seed bundles after number `follows` are listed too.
+ */
 export function leaksForSeed(lists: Lists, follows: number): LeakedSecret[] {
   const unpublished = unpublishedLeaks(lists);
   const cause = unpublished.find(({ target }) => target === 'etcd-encryption');

@@ -13,13 +13,13 @@ import type {
   TalosClusterStatus,
 } from '../../api/v1alpha1/resources/index.ts';
 
-/** Everything that one decision about a policy is based on. */
+/** The observed state from which the controller decides what a RotationPolicy does next. */
 export interface PolicyObservation {
   readonly now: number;
   readonly policy: RotationPolicy;
   /** A fault in something that the spec refers to, starting with the field's path. */
   readonly problem?: string | undefined;
-  /** Why an action of the previous decision failed. */
+  /** Why an action failed in the policy's previous reconcile. */
   readonly failure?: string | undefined;
   /** Digest of the encryption settings, including referenced keys. */
   readonly settings?: string | undefined;
@@ -46,17 +46,17 @@ export interface ObservedCluster {
   readonly isRunUnverified?: boolean | undefined;
   /** Whether the cluster already encrypts as the policy declares. Read when the policy first selects the cluster. */
   readonly matchesSettings?: boolean | undefined;
-  /** The KMS plugin reports another key than the one that the objects were verified under. */
+  /** Whether the KMS plugin now reports a key other than the one that the objects in etcd were last verified with. */
   readonly kmsKeyChanged?: boolean | undefined;
-  /** In a pair: its detected role, and its name in reports. */
+  /** In a pair: whether the cluster is the Active or the Standby, and the name under which it reports to the other. */
   readonly side?: { readonly role: PairRole; readonly member: string } | undefined;
-  /** In a pair: the keys on its nodes, if they could be read. */
+  /** In a pair: the encryption keys on the cluster's nodes, if they could be read. */
   readonly keys?: PairKeys | undefined;
-  /** In a pair: its list of leaked secrets. */
+  /** In a pair: the cluster's list of leaked secrets. */
   readonly leaked?: readonly LeakedSecret[] | undefined;
 }
 
-/** A seed bundle, and the values that this side derives from it with its own root secret, group and dimension. */
+/** A seed bundle, and digests of the key that is derived from it with this policy's own root secret and settings. */
 export interface ObservedSeed {
   readonly bundle: SeedBundle;
   readonly checkValue: string;
@@ -86,19 +86,19 @@ export interface RunTarget {
   readonly number: number;
   readonly settings: string | undefined;
   readonly seed: SeedBundle | undefined;
-  /** The keys that the nodes hold may be known to others, so none is kept and the history of etcd is purged. */
+  /** Whether to keep no old encryption key and to purge etcd's history, because others may know the old keys. */
   readonly dropsOldKeys?: boolean;
 }
 
-/** Why a side of a pair may write with its pending key. */
+/** The permission for a cluster of a pair to start encrypting with its new key. */
 export interface Approval {
   /** A sentence for the Event and the report. */
   readonly text: string;
-  /** The Standby may be unable to read what the Active will write. */
+  /** True if the Standby has not confirmed that it has the new key, and so may be unable to read the Active's data. */
   readonly isUnconfirmed: boolean;
 }
 
-/** A write that follows the status update. Each is idempotent. */
+/** A change that the controller makes for one cluster after it has updated the policy's status. Each is idempotent. */
 export type PolicyAction = { readonly cluster: string } & (
   | { readonly kind: 'create-seed'; readonly revision: number; readonly follows: number }
   | { readonly kind: 'create'; readonly target: RunTarget }
@@ -109,8 +109,8 @@ export type PolicyAction = { readonly cluster: string } & (
 );
 
 /**
- * The result of one decision. Store the status before running the actions, on the observed version of the policy,
- * because that write claims the runs.
+ * A policy's next status and actions. Write the status first, with the observed resource version of the policy, so that
+ * only one replica can start each rotation.
  */
 export interface PolicyDecision {
   readonly status: RotationPolicyStatus;

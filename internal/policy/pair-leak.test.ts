@@ -28,7 +28,7 @@ function peerSays(world, fields) {
   world.reports = [{ ...report, changedAt: START, ...fields }];
 }
 
-/** A side that has completed revision 1. Its only maintenance window has closed. */
+/** Builds a cluster of a pair that has rolled out the first shared key. Its only maintenance window has closed. */
 function atRevisionOne(role, activationPolicy?) {
   const world = member(role, activationPolicy);
   world.seeds = [aSeed(1)];
@@ -44,7 +44,7 @@ function load(world) {
   return world.step();
 }
 
-/** The same side with revision 2 loaded for reading. */
+/** Builds a cluster of a pair that encrypts with the first shared key and has loaded the second for decryption. */
 function withPendingRevision(role) {
   const world = atRevisionOne(role);
   world.seeds.push(aSeed(2));

@@ -31,7 +31,7 @@ function side(role: PairRole, activation: Activation = 'manual'): PolicyWorld {
   return world;
 }
 
-/** A side that has loaded revision 1 for reading. */
+/** Builds a cluster of a pair that has loaded the first shared key for decryption only. */
 function loaded(role: PairRole, activation?: Activation): PolicyWorld {
   const world = side(role, activation);
   if (role === 'Active') expect(world.step()).toEqual(['create-seed a']);

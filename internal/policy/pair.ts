@@ -5,20 +5,20 @@ import { bundlesOf, derivedRevision, isSkipped, nextRevision } from './revisions
 
 const HAS_KEY: readonly string[] = ['Prepared', 'Activating', 'Active'];
 
-/** One side of an Active/Standby pair. */
+/** The state of one cluster in an Active/Standby pair. */
 export interface Side {
   readonly status: PairStatus;
-  /** The revision that this side rolls out now or next, and its seed bundle if that exists. */
+  /** The revision of the pair's key that this cluster rolls out now or next. `seed` is its seed bundle, if any. */
   readonly next: number;
   readonly seed: ObservedSeed | undefined;
-  /** Whether revision `next` was issued before a leak became known, so that its key is not safe. */
+  /** Whether key revision `next` was issued before a leak became known, so that its key is not safe. */
   readonly isRetired: boolean;
-  /** Why nothing may start or be approved. */
+  /** Why no key rotation may start or be approved on this cluster. */
   readonly blocker: Verdict | undefined;
   readonly peers: readonly PairReport[];
 }
 
-/** A cluster's state as one side of a pair. Undefined unless the policy uses deterministic keys. */
+/** A cluster's state as a member of a pair. Undefined unless the policy uses deterministic keys. */
 export function sideOf(observation: PolicyObservation, tracked: Tracked): Side | undefined {
   const { policy, reports } = observation;
   if (policy.spec.etcdEncryption?.deterministic === undefined) return undefined;
@@ -56,8 +56,8 @@ export function sideOf(observation: PolicyObservation, tracked: Tracked): Side |
 }
 
 /**
- * The revision that this side works on. A run is claimed with a revision before its operation exists, and a leak may
- * retire that revision in between.
+ * The revision of the pair's key that this cluster rolls out. The policy's status names a revision before the operation
+ * exists. If that revision is skipped or leaks in between, a later one is chosen.
  */
 function revisionOf(observation: PolicyObservation, tracked: Tracked, peers: readonly PairReport[]): number {
   const { revision, state } = tracked.status.current ?? {};
@@ -69,8 +69,8 @@ function revisionOf(observation: PolicyObservation, tracked: Tracked, peers: rea
 }
 
 /**
- * Finds the seed bundle for a revision. A Standby that has loaded its key still has that key after its root secret is
- * replaced.
+ * Finds the seed bundle for a revision of the pair's key. If a Standby has already loaded that key, its key check value
+ * counts as matching, even if the root secret that the key was derived from has since been replaced.
  */
 function seedOf(
   { seeds }: PolicyObservation,
@@ -93,7 +93,7 @@ function rootBlocker(observation: PolicyObservation): Verdict | undefined {
   );
 }
 
-/** Whether a side has loaded the key of the revision that it reports. */
+/** Whether a cluster of a pair reports that it has loaded the key that it is rolling out. */
 export function hasKeyOf({ phase, checkValue }: Pick<PairReport, 'phase' | 'checkValue'>): boolean {
   return checkValue !== undefined && phase !== undefined && HAS_KEY.includes(phase);
 }
@@ -127,7 +127,7 @@ function mismatch({ policy }: PolicyObservation, seed: ObservedSeed | undefined)
 function phaseOf({ operation, status, cluster }: Tracked, seed: ObservedSeed | undefined): PairStatus['phase'] {
   if (seed !== undefined && seed.checkValue !== seed.bundle.checkValue) return 'Failed';
   if (operation === undefined || status.current?.revision === undefined) return 'Preparing';
-  // A run from before the policy became deterministic has a random key.
+  // A rotation that began before the policy used derived keys has a random key, so the pair's key is not loaded yet.
   if (status.current.checkValue === undefined) return 'Preparing';
   if (!operation.spec.keyRotation?.awaitApproval) return 'Activating';
   const { generation, annotations, deletionTimestamp } = operation.metadata;
@@ -150,7 +150,7 @@ function standbyOf(peers: readonly PairReport[], seed: ObservedSeed | undefined)
   return prepared.length === peers.length ? 'Prepared' : 'NotPrepared';
 }
 
-/** What a side with a revision in progress is waiting for, if that is the other side or a person. */
+/** What a cluster that is rolling out a pair's key waits for, if that is the other cluster or a person. */
 export function pairVerdict({ status, seed, next, blocker }: Side): Verdict | undefined {
   if (status.phase === 'Activating') return undefined;
   if (blocker !== undefined) return blocker;

@@ -5,7 +5,10 @@ import { derivedRevision } from './revisions.ts';
 
 type Member = Pick<PairReport, 'member' | 'role' | 'activeRevision' | 'revision' | 'phase' | 'checkValue' | 'keys'>;
 
-/** Why the Standby could not read what the Active writes, as far as this side knows. Replication starts after revision 1. */
+/**
+ * Why the Standby could not decrypt what the Active writes, as far as this policy knows. Reports nothing until the
+ * Active has rolled out the first shared key, because replication starts only then.
+ */
 export function whyUnreadable(
   { clusters, reports }: PolicyObservation,
   statuses: readonly PolicyClusterStatus[],

@@ -10,7 +10,7 @@ import { wrongKey } from './wrong-key.ts';
 const RETRY_AFTER_ABORT_MS = 3_600_000;
 const UP_TO_DATE: Verdict = { state: 'UpToDate', reason: 'Scheduled', message: 'no rotation is due' };
 
-/** Decides which clusters start a run, and gives every cluster its state. */
+/** Decides which clusters start a rotation, and sets each cluster's state in the policy's status. */
 export function rollOut(observation: PolicyObservation, clusters: readonly Tracked[]): Tracked[] {
   const { now, policy } = observation;
   const results = new Map<string, Tracked>();
@@ -56,7 +56,8 @@ function ownVerdict(observation: PolicyObservation, tracked: Tracked): Verdict |
     return waiting('PolicyConflict', `the older policy ${cluster.rival} also selects it`);
   const retryAt = Date.parse(status.abortedAt ?? '') + RETRY_AFTER_ABORT_MS;
   const side = sideOf(observation, tracked);
-  // A revision that replaces a leaked key skips the retry delay after an abort, unless it was the aborted revision.
+  // Skip the retry delay after an abort if the pair's next key replaces a leaked one, unless the aborted rotation was
+  // for that same next key.
   const isUrgent = side?.status.replacesLeakedKey === true && side.next !== status.abortedRevision;
   if (retryAt > observation.now && !isUrgent)
     return blocked('OperationAborted', `its operation was deleted; retrying after ${timestamp(retryAt)}`);
@@ -70,8 +71,8 @@ function ownVerdict(observation: PolicyObservation, tracked: Tracked): Verdict |
 }
 
 /**
- * Whether a revision must start regardless of windows and limits: the other side depends on it, a leak requires it, or
- * a user requested it.
+ * Whether a rotation of the pair's key must start regardless of maintenance windows and limits: the other cluster
+ * depends on it, a leak requires it, or a user requested it.
  */
 function mustFollow(observation: PolicyObservation, tracked: Tracked): boolean {
   const { spec, metadata } = observation.policy;

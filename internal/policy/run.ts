@@ -32,7 +32,7 @@ const WITHOUT_DEADLINE: readonly Reason[] = [
   'AwaitingClients',
 ];
 
-/** Starts a run by naming its operation in the status. Every controller replica computes the same name. */
+/** Starts a rotation by naming its future operation in the policy's status. Every replica computes the same name. */
 export function claim(observation: PolicyObservation, tracked: Tracked, kind: RunKind): Tracked {
   const { now, policy } = observation;
   const { cluster, status } = tracked;
@@ -50,7 +50,8 @@ export function claim(observation: PolicyObservation, tracked: Tracked, kind: Ru
 }
 
 /**
- * Applies spec changes to a run. The approval timer is set only when a run starts, so a stopped timer stays stopped.
+ * Applies changes of the policy's spec to a rotation in progress. They can cancel its timed approval, but never restart
+ * it, because the timer is set only when a rotation starts.
  */
 export function amend(observation: PolicyObservation, tracked: Tracked): Tracked {
   const { spec } = observation.policy;
@@ -66,7 +67,7 @@ export function amend(observation: PolicyObservation, tracked: Tracked): Tracked
   return { ...tracked, status: { ...status, current } };
 }
 
-/** The state of a cluster that has a run in progress. */
+/** The state of a cluster that has a rotation in progress. */
 export function runVerdict(observation: PolicyObservation, tracked: Tracked, run: PolicyRun): Verdict {
   const { operation } = tracked;
   const side = run.kind === 'etcdEncryption' ? sideOf(observation, tracked) : undefined;
@@ -92,7 +93,8 @@ export function runVerdict(observation: PolicyObservation, tracked: Tracked, run
 }
 
 /**
- * The state of a run whose operation does not exist yet. The policy must report it, because no operation metric can.
+ * The state of a cluster whose TalosOperation has not been created yet. The policy must report a failure to create it,
+ * because there are no operation metrics to show that.
  */
 function claimVerdict({ policy: { spec }, now, failure }: PolicyObservation, run: PolicyRun): Verdict {
   if (spec.suspend) return waiting('Suspended', 'the policy is suspended');
@@ -114,7 +116,7 @@ function lastProgress({ metadata, status }: TalosOperation): number {
   return Math.max(...times.map((time) => (time === undefined ? 0 : Date.parse(time))));
 }
 
-/** The write that a run in progress needs next, if any. */
+/** The next action for a cluster's rotation in progress, if any, such as creating its operation. */
 export function runAction(observation: PolicyObservation, tracked: Tracked): PolicyAction | undefined {
   const { current: run, name: cluster, runs: number } = tracked.status;
   const { operation } = tracked;
@@ -124,7 +126,8 @@ export function runAction(observation: PolicyObservation, tracked: Tracked): Pol
   const side = isEncryption ? sideOf(observation, tracked) : undefined;
   if (side !== undefined) return pairAction(observation, tracked, side, target);
   if (operation === undefined) return { kind: 'create', cluster, target };
-  // New settings go to the canary first. A blocked cluster takes them at once, because it keeps the canary from starting.
+  // Switch a running operation to changed settings only on the canary cluster, which goes first, or on a blocked
+  // cluster, which would otherwise keep the canary from starting.
   const { canary = cluster } = observation.policy.spec.rollout;
   const mayLead = canary === cluster || tracked.status.state === 'Blocked';
   return run.settings !== target.settings && mayLead && canRetarget(operation)
@@ -133,8 +136,8 @@ export function runAction(observation: PolicyObservation, tracked: Tracked): Pol
 }
 
 /**
- * The write that a run needs next on one side of a pair. The run takes its settings from the seed bundle, so a change
- * of the policy's spec applies only from the next revision.
+ * The next action for a key rotation on one cluster of a pair. The rotation takes its settings from the seed bundle, so
+ * a change of the policy's spec applies only from the next key.
  */
 function pairAction(
   observation: PolicyObservation,

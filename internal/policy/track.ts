@@ -18,7 +18,7 @@ import { timestamp } from './time.ts';
 
 type LastRun = PolicyClusterStatus['lastRuns'][number];
 
-/** The reasons which mean that an object is blocking the rewrite. */
+/** The status reasons which mean that an object in etcd is blocking re-encryption. */
 const FAILED_MIGRATION: readonly string[] = ['MigrationFailed', 'ObjectUnreadable', 'ObjectChanged'];
 
 /** Brings a cluster's status up to date with its operations. A lost status is rebuilt from them. */
@@ -39,8 +39,8 @@ export function track({ policy, now, settings }: PolicyObservation, cluster: Obs
 }
 
 /**
- * Accounts for a manual rotation. The status already includes the policy's own runs, so a newer entry in `lastRuns` was
- * manual and used a different key.
+ * Sets `replacedBy` if a manual rotation has replaced the policy's encryption key. The status already includes the
+ * policy's own rotations, so a newer entry in `lastRuns` must be manual.
  */
 function withManualRotation(status: PolicyClusterStatus, lastRuns: readonly LastRun[]): PolicyClusterStatus {
   const [known, last] = [newestOfEachKind(status.lastRuns), lastRuns].map(

@@ -4,7 +4,7 @@ import type { PolicyObservation, Tracked } from './model.ts';
 import type { Side } from './pair.ts';
 import { bundlesOf, isSkipped, isUsedBy } from './revisions.ts';
 
-/** Why a side must abort the revision that it has loaded and not yet approved, if it must. */
+/** Why a cluster of a pair must abort a key rotation that is not approved yet, or `undefined` if it need not. */
 export function whyWithdrawn(observation: PolicyObservation, tracked: Tracked, side: Side): string | undefined {
   const { operation, cluster } = tracked;
   if (operation?.spec.keyRotation?.awaitApproval !== true || operation.metadata.deletionTimestamp) return undefined;
@@ -14,7 +14,7 @@ export function whyWithdrawn(observation: PolicyObservation, tracked: Tracked, s
   if (isLoaded && isUsedBy(side.peers, seeds, side.next)) return undefined;
   const queued = cluster.operations.find(isQueuedLeakResponse);
   if (queued !== undefined) return `${queued.metadata.name} responds to a leak and goes first`;
-  // Until the Active has heard of the leak it may approve the revision, so a Standby keeps the key.
+  // A Standby keeps a leaked key that it has loaded: the Active may start using that key before it learns of the leak.
   const mayDrop = cluster.side?.role === 'Active' || !isLoaded;
   return mayDrop && side.next < firstCleanRevision(observation)
     ? `a leak has retired revision ${side.next}`

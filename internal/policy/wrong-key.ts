@@ -1,7 +1,7 @@
 import { blocked, type PolicyObservation, type Tracked, type Verdict } from './model.ts';
 import { sideOf } from './pair.ts';
 
-/** Why a cluster with no rotation due does not have the key that it should. The next revision corrects that. */
+/** Why a cluster with no rotation due does not have the key that it should. The next key rotation corrects that. */
 export function wrongKey(observation: PolicyObservation, tracked: Tracked): Verdict | undefined {
   const { replacedBy, revision, checkValue } = tracked.status;
   if (replacedBy !== undefined && observation.policy.spec.etcdEncryption?.keySecretRef !== undefined) {
@@ -14,8 +14,8 @@ export function wrongKey(observation: PolicyObservation, tracked: Tracked): Verd
       : 'waiting for the Active to issue a revision';
     return blocked('KeyLeaked', `its encryption key has leaked; ${why}`);
   }
-  // Find a peer with a different key for the same revision. That happens if both were Active while they
-  // could not see each other.
+  // Check whether the pair's other cluster has a different key under the same revision number. That happens if both
+  // were Active while they could not see each other.
   const other = side?.peers.find(
     (peer) => peer.phase === 'Active' && peer.revision === revision && peer.checkValue !== checkValue,
   );
