@@ -135,8 +135,8 @@ class ManagedWatch extends Watch {
       } catch (error) {
         log.warn('watch interrupted', { error: String(error) });
         await pause(clock, 1_000, signal);
-        // Report 410 Gone, so that the informer lists again instead of resuming. After an etcd restore, the server
-        // would never reach the informer's last resource version.
+        // Report 410 Gone, so that the informer lists all objects again instead of resuming its watch. After an etcd
+        // restore, the server would never reach the informer's last resource version.
         return { statusCode: 410 };
       }
     };

@@ -31,12 +31,14 @@ import type { ControllerContext } from '../context.ts';
 import { sharedSecretProblem } from './shared-secret.ts';
 import { driftVerdict, exportCommand, type Nodes } from './status.ts';
 
-/** The keys that the controller works with. */
+/** A cluster's stored keys, together with its parsed bundle and the history of its rotations. */
 export interface ClusterKeys extends StoredKeys {
   readonly bundle: SecretsBundle;
   readonly history: ClusterHistory;
   readonly rotated: TalosClusterStatus['rotated'];
-  /** The files that neither a user's nor a policy's export holds, apart from those of a rotation in progress. */
+  /**
+   * The store's files that no export contains, whether a user or a policy made it. Omits a running rotation's files.
+   */
   readonly notBackedUp: readonly string[];
 }
 
@@ -57,8 +59,8 @@ export async function loadKeys(
     const { bundle } = await store.readState();
     const before = await readHistory(store);
     const stored = (await takeBundleSecret(store, cluster, found, before)) ? await store.protectKeys(cluster) : found;
-    // The first time, copy the past key changes that other stored files show into the cluster's history, before a
-    // retention limit or a user deletes those files.
+    // Once per cluster, copy the past changes of secrets from the other stored files into the cluster's history, before
+    // a retention limit or a user deletes those files.
     const history = before.recalled ? before : { ...before, changes: await keepChanges(store) };
     const values = await readValues(store, bundle);
     const rotated = TARGETS.flatMap((name) => {
@@ -114,8 +116,8 @@ export async function secretVerdict(
 }
 
 /**
- * Whether another bundle may be overwritten. It could be the only copy of a live key, so the nodes must match our
- * bundle, or the history must show that the other one is older.
+ * Whether the bundle in use may overwrite `other`. `other` could be the only copy of a live key, so the nodes must
+ * match the bundle in use, or the history must show that `other` is older.
  */
 function mayOverwrite({ bundle, history }: ClusterKeys, other: SecretsBundle, nodes: Nodes): boolean {
   if (driftVerdict(nodes).status === 'False') return true;

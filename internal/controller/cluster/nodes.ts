@@ -34,8 +34,8 @@ async function layoutOf({ session }: ClusterView, plane: MachineObservation): Pr
 }
 
 /**
- * When the bundle Secret and the recovery Secret disagree, the nodes decide. If they do not match the copy in use and
- * all match the other one, switches to that one and returns a sentence for an Event.
+ * Chooses between two differing copies of the bundle, in the bundle Secret and the recovery Secret. If all nodes match
+ * the unused copy instead of the one in use, switches to it and returns a sentence for an Event.
  */
 export async function followNodes(
   context: ControllerContext,
@@ -53,7 +53,7 @@ export async function followNodes(
   // Do not switch bundles because of unreachable nodes, unless the two Talos CAs differ, which could be the cause.
   if (drifted === 'Unknown' && bundle.talos.certificate.fingerprint === inUse.talos.certificate.fingerprint)
     return undefined;
-  // The other copy may be an export that includes the encryption patch which the nodes use.
+  // Compare the nodes with the other copy's files too: an export may include the encryption config patch that they use.
   const documents = bundleDocuments(store.stored, { read: async () => document, detach: async () => undefined });
   const withOther: ClusterStore = {
     ...store,

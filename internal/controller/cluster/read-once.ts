@@ -30,7 +30,8 @@ function rememberingClient(client: KubeClient, isIdle: () => boolean): KubeClien
       try {
         return structuredClone(await answer) as T;
       } catch (error) {
-        // Cache "not found" too, because most documents do not exist.
+        // Drop a failed read from the cache, but keep "not found": most of the Secrets that a refresh reads do not
+        // exist.
         if (!isKubeError(error, 'not-found')) answers.delete(key);
         throw error;
       }

@@ -47,8 +47,8 @@ export function clusterReconciler(context: ControllerContext): Reconciler {
 }
 
 /**
- * Whether to refresh the cluster sooner: it is not Ready, or nothing was running its operation at the last refresh. A
- * replica that takes that operation over changes no input, so nothing else would trigger a refresh.
+ * Whether to refresh the cluster's status sooner: the cluster is not Ready, or no process was running its operation at
+ * the last refresh. No refresh is triggered when a replica takes such an operation over.
  */
 function isFailing({ status }: TalosCluster): boolean {
   const wasUnattended = status?.findings?.some(({ kind, operation }) => kind === 'Unfinished' && operation);

@@ -73,7 +73,7 @@ interface Activity extends Pick<ClusterFacts, 'changing' | 'stranded'> {
 function activityOf(operations: readonly OperationResource[], files: readonly string[]): Activity {
   const started = operations.filter(isRunning);
   const running = started.find((each) => !blocksNothing(each)) ?? started[0];
-  // An operation that is blocked in preflight has resumed nothing, so a rotation record still counts as orphaned.
+  // Leave out operations that are blocked in preflight: they have not taken over any existing rotation record yet.
   const resuming = started.filter(({ status }) => status?.stage !== 'Pending' || status.phase !== 'Paused');
   return {
     running,

@@ -12,7 +12,7 @@ export function staleStatusReconciler({ clusters, client, clock, events }: Contr
   return {
     name: 'stale-status',
     concurrency: 4,
-    // It writes only conditions, which every release of the CRD has.
+    // This reconciler writes only conditions, which every release of the CRD has.
     runsWithOutdatedCrds: true,
     watch: (enqueue) => clusters.onChange(({ metadata }) => enqueue(metadata)),
     async reconcile(name) {

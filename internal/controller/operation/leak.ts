@@ -10,9 +10,8 @@ import type { Obstacle } from './order.ts';
 import { checkStart } from './start-checks.ts';
 
 /**
- * Runs the start checks of a leak response (a `--compromised` rotation) while another operation runs. If they pass, it
- * marks the secrets as leaked and has the other operation end. Returns why the response waits (reason
- * `ForeignOperation`), or why it is refused.
+ * Runs the start checks of a leak response while the operation `ahead` runs. If they pass, lists the secrets as leaked
+ * and asks `ahead` to end. Returns why the leak response waits (reason `ForeignOperation`), or why it is refused.
  */
 export async function preempt(
   context: ControllerContext,

@@ -44,8 +44,8 @@ export async function reportObstacle(
 }
 
 /**
- * The remedies for an obstacle that has none of its own. A refused operation can also be deleted, but that is not
- * offered for a leak response, because it would end the finding and leave the leak.
+ * The default remedies for an operation that cannot run. They include deleting a refused operation, except for a leak
+ * response: deleting that would clear the finding while the leaked secrets still work.
  */
 function generalRemedies(operation: OperationResource, reason: Reason): Remedy[] {
   const { metadata, status = pendingStatus() } = operation;

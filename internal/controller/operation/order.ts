@@ -14,7 +14,7 @@ export interface Obstacle {
   readonly reason: Reason;
   readonly message: string;
   readonly remedies?: Remedies;
-  /** Set for a failed preflight check, which also moves a pending operation to this phase. */
+  /** The phase to move a pending operation to. Set only if a preflight check failed. */
   readonly phase?: 'Paused';
 }
 

@@ -60,7 +60,7 @@ export function pendingReconciler(context: ControllerContext): Reconciler {
     next: OperationResource,
   ): Promise<Obstacle | undefined> {
     const ahead = parseOperation(next);
-    // Do not interrupt a repair: the blocked leak response may depend on it.
+    // Do not interrupt a repair for a leak response that has started and is blocked: it may need that repair.
     if (isRepair(ahead.spec) && !isPendingOperation(response)) return undefined;
     const { uid, generation } = response.metadata;
     const isBlocked = ahead.status.phase === 'Paused';

@@ -77,14 +77,14 @@ export function operationReconciler(context: ControllerContext): Reconciler {
 interface Round {
   /** The uid of the operation that ran last. */
   last?: string;
-  /** The operations that were already tried in this round, each with its phase at that time. */
+  /** The operations tried since the Lease was acquired, each with its phase at that time. */
   readonly tried: Set<string>;
   recheckMs: number;
 }
 
 /**
  * Acquires the cluster's Lease, runs its operations, and returns the delay until the next reconcile. If all remaining
- * operations were tried and cannot start, it releases the Lease and returns the `Round` instead.
+ * operations were tried and cannot start, it releases the Lease and returns what was tried instead.
  */
 async function runUnderLease(context: ControllerContext, name: ObjectName): Promise<number | Round | undefined> {
   const { leases, signal } = context;
@@ -156,7 +156,7 @@ async function takeTurn(
     const { obstacle: refusal, ...found } = isUnstarted(next) ? await prepare(context, store, next) : {};
     if (refusal) {
       await reportObstacle(context, next, refusal);
-      // Recheck sooner if the refusal has no remedies. Such a check is cheap, because it failed before reading a node.
+      // Retry sooner after a refusal without remedies. It occurs before any node is read, so the retry is cheap.
       if (refusal.remedies === undefined) round.recheckMs = BLOCKED_MS;
       if (refusal.reason === 'ForeignOperation') await pause(clock, BLOCKED_MS, signal);
       return 'ran';
@@ -186,9 +186,10 @@ async function prepare(
 ): Promise<Omit<Resolved, 'bundle'>> {
   using view = createClusterView({ store, connections: context.connections, clock: context.clock });
   const { bundle, obstacle, isPreflight, ...found } = await checkStart(context, { store, view }, operation);
-  // The engine reports a new operation's preflight failure, unless that would store the keys of its source Secret.
+  // Leave a new operation's failed preflight for the engine to report, unless starting the engine would first copy the
+  // keys from the operation's source Secret into the store.
   const isNew = isPendingOperation(operation) && !lacksSourceCopy(operation);
-  // The engine also pauses an operation, or retires a node, before its preflight.
+  // Also run the engine if it has to pause the operation or retire a node, because it does both before the preflight.
   const isEngines = isNew || operation.spec.paused || pendingRetirements(parseOperation(operation)).length > 0;
   if (obstacle && !isPreflight) return { obstacle };
   if (obstacle && !isEngines) return { obstacle: { ...obstacle, phase: 'Paused' } };

@@ -51,7 +51,10 @@ export async function checkStart(
   return { ...resolved, isPreflight, obstacle: { reason, message, remedies: await waysOut(move, refusal, facts) } };
 }
 
-/** If a leak requires only a pair's encryption key to be replaced, lists that key as leaked. The policy replaces it. */
+/**
+ * Handles a leak response whose only target is a pair's encryption key: lists the key as leaked, so that the pair's
+ * RotationPolicy replaces it, and refuses the operation.
+ */
 async function leaveKeyToPair(cluster: ClusterContext, operation: TalosOperation): Promise<Obstacle | undefined> {
   const isOnlyKey = isLeakResponse(operation) && targetsOfOperation(operation).join() === 'etcd-encryption';
   const policy = isOnlyKey ? await policyForKey(cluster.store) : undefined;

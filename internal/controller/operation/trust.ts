@@ -28,7 +28,7 @@ export function trustReconciler({ operations, management }: ControllerContext): 
       try {
         await openKubernetesStore(management, name).readState();
       } catch (error) {
-        // The other reconcilers report a missing or invalid bundle.
+        // Retry only Kubernetes API errors. The other reconcilers report a missing or invalid bundle.
         if (isKubeError(error)) throw error;
       }
       return undefined;

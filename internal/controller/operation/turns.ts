@@ -13,7 +13,7 @@ import { isRunning, nextOperation } from './order.ts';
 /** How long an operation that is blocked in preflight is retried before the next blocked operation is tried. */
 const TURN_MS = 120_000;
 
-/** The uid of the operation that has already stored its new keys, if that affects which of these runs next. */
+/** The uid of the operation that has already stored its new keys, if that affects which operation goes next. */
 export async function keyOwnerAmong(
   store: KubernetesStore,
   operations: readonly OperationResource[],
@@ -44,7 +44,8 @@ export async function shouldYield(
   // Only `ichor config apply --trust-retired-ca` may repair a node on a retired Talos CA, and it needs the Lease.
   if (isRepair(spec) && status.phase === 'Paused' && status.reason === 'MachineUntrusted') return 'cli';
   if (!blocksNothing(operation) || (await readRecordOwner(store)) === metadata.uid) return undefined;
-  // Once the operation yields, the start checks retry it, and the Lease stays free between the attempts.
+  // Yield if the operation is paused or cannot start. Its start checks are then retried, with the Lease free in
+  // between.
   if (spec.paused || startBlocker(observation, settings) !== undefined) return 'operation';
   const others = operations.ofCluster(store).filter((each) => each.metadata.uid !== metadata.uid);
   const next = nextOperation(others, clusters.get(store), allowedHooks);

@@ -116,8 +116,8 @@ async function operationSpec(store: DocumentStore, observed: ObservedPolicy, tar
 }
 
 /**
- * Builds the spec of a policy's encryption key rotation. A supplied or derived key is written to a secret document in
- * the store, which `keyFrom` names.
+ * Builds the spec of a policy's encryption key rotation. A supplied or derived key is written to a file in the store,
+ * which `keyFrom` names.
  */
 async function encryptionSpec(
   store: DocumentStore,
@@ -149,7 +149,7 @@ function documentPrefix(operation: string): string {
   return `key-for-${operation}-`;
 }
 
-/** Removes the key documents of a run that has ended. */
+/** Removes the key files that the policy stored for an operation that has now ended. */
 export async function removeKeyDocuments(store: DocumentStore, operation: string): Promise<void> {
   for (const name of await store.listDocuments()) {
     if (name.startsWith(documentPrefix(operation))) await store.removeDocument(name);

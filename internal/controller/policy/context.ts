@@ -12,6 +12,6 @@ export interface PolicyContext extends ControllerContext {
   readonly policies: Informer<RotationPolicy>;
   readonly parsed: WeakMap<OperationResource, TalosOperation[]>;
   readonly answers: WeakMap<TalosCluster, { readonly topic: string; readonly facts: LiveFacts }>;
-  /** For each cluster, the recipients and operations at the time that its export was last found to be current. */
+  /** For each cluster, the age recipients and the operation UIDs at the last check that found its export up to date. */
   readonly exported: WeakMap<TalosCluster, string>;
 }

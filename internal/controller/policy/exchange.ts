@@ -7,7 +7,7 @@ import { addLeaks } from '../../store/leaked-secrets.ts';
 import type { ControllerContext } from '../context.ts';
 import type { ObservedPolicy } from './observe.ts';
 
-/** Publishes this side's report for the other side of the pair. */
+/** Publishes a cluster's role, keys and rotation progress, for the other cluster of its pair to read. */
 export async function publishReport(
   { client }: ControllerContext,
   observed: ObservedPolicy,
@@ -35,7 +35,7 @@ export async function publishReport(
   await writeReport(client, observed.policy.metadata, { ...facts, changedAt });
 }
 
-/** Adds the other side's leaked secrets to this cluster's list, so that it also reports the shared key as exposed. */
+/** Copies the pair's leaked secrets to this cluster's list, so that both clusters report the shared key as exposed. */
 export async function adoptLeaks(
   { management }: ControllerContext,
   observed: ObservedPolicy,

@@ -24,8 +24,8 @@ const EXPORT_KEY = 'secrets.yaml.age';
 const CONTENT_ANNOTATION = 'ichor.maesh.dev/export-of';
 
 /**
- * Keeps the Secret `CLUSTER-export` current while the cluster is idle, whoever rotated it. This export does not remove
- * the protection of any other Secret, because deleting the namespace deletes the export too.
+ * Keeps the export in the Secret `CLUSTER-export` current while no operation runs, whoever rotated the cluster. The
+ * cluster's other Secrets keep their finalizers, because deleting the namespace would delete this export too.
  */
 export async function exportIfStale(
   context: PolicyContext,

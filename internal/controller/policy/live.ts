@@ -39,8 +39,8 @@ export async function detectSide(
   );
   const { bundle } = await cluster.store.readBundle();
   const role = marker === undefined || marker.spec?.replicas === 0 ? 'Active' : 'Standby';
-  // Name the member after its original cluster ID, not a rotated one. If the name changed, the cluster would mistake
-  // its own earlier report for its peer's.
+  // Build the cluster's name within the pair from its original cluster ID. If a rotation of the ID changed that name,
+  // the cluster would mistake the status that it published earlier for the other cluster's.
   const [firstIdentity] = await readClusterIdDigests(cluster.store, bundle);
   const keys = await liveLayout(cluster.view).then(pairKeysOf, () => undefined);
   return { side: { role, member: `${name}-${firstIdentity.slice(0, 8)}` }, keys };

@@ -116,7 +116,8 @@ async function operationsOf(
   const current = status?.clusters.find((each) => each.name === name)?.current?.operation;
   const fresh =
     current && (await objectsOf<OperationResource>(context.client, TALOS_OPERATION, namespace).get(current));
-  // The policy does not wait for an operation that cannot start, unless it responds to a leak and may start soon.
+  // Leave out operations that cannot start, so that the policy does not wait for them. The exception is a leak response
+  // that may start soon.
   const cached = context.operations
     .ofCluster({ namespace, name })
     .filter(

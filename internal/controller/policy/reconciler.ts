@@ -19,15 +19,15 @@ import { exportIfStale } from './export.ts';
 import { registerPolicyMetrics } from './metrics.ts';
 import { type ObservedPolicy, observePolicy } from './observe.ts';
 
-/** A fleet changes many objects a second, so the changes within this time trigger a single reconcile. */
+/** Changes within this time trigger a single reconcile, because in a large fleet many objects change every second. */
 const DEBOUNCE_MS = 500;
 /** How often a policy's Secrets, seed bundles, pair roles and timers are polled while a cluster is not UpToDate. */
 const BUSY_POLL_MS = 5_000;
 const IDLE_POLL_MS = 15_000;
 
 /**
- * Turns RotationPolicies into TalosOperations. It runs on every replica without a Lease: a run is claimed by a status
- * update that only one replica can win, and its operation has a name that all of them agree on.
+ * Turns RotationPolicies into TalosOperations. It runs on every replica without a Lease: each rotation begins with a
+ * status update that only one replica can win, and all replicas compute the same name for its TalosOperation.
  */
 export function policyReconciler(shared: ControllerContext): Reconciler {
   const policies = startInformer<RotationPolicy>(ROTATION_POLICY, shared);
@@ -102,7 +102,7 @@ function readyOf(status: RotationPolicyStatus | undefined): RotationPolicyStatus
   return status?.conditions.find(({ type }) => type === 'Ready');
 }
 
-/** Carries out a policy's decision, and returns the first error. A failure on one cluster does not stop the others. */
+/** Carries out a policy's actions, and returns the first error. A failure on one cluster does not stop the others. */
 async function carryOut(
   context: PolicyContext,
   observed: ObservedPolicy,
