@@ -7,7 +7,7 @@ import { createCluster } from './journeys/cluster.ts';
 import { createTerminal } from './journeys/terminal.ts';
 import { createWitness } from './journeys/witness.ts';
 
-it('the CLI can finish a repair that blocks the controller because a node is on a retired Talos CA', async () => {
+it('if a node on a retired Talos CA blocks a repair in the controller, the CLI can finish that repair', async () => {
   using home = aFolder();
   const world = await createCluster(1, { controlPlanes: 1, workers: 0, version: '1.14.1', shape: 'typed' });
   const witness = createWitness(world);

@@ -1,5 +1,5 @@
-import { BRISK } from '../../../internal/simulator/index.ts';
-import type { Scenario } from '../harness/index.ts';
+import { BRISK, createMint } from '../../../internal/simulator/index.ts';
+import { run, type Scenario } from '../harness/index.ts';
 import { edit, type Mutant } from '../mutants/mutant.ts';
 import { brisk, plain } from '../scenarios.ts';
 
@@ -11,6 +11,16 @@ export interface Followed {
 
 const SLOW = { ...plain('3+0', ['etcd']), timing: { ...BRISK, shutdown: [420_000, 420_000] as const } };
 
+/** Finds the repeated request in a run without faults, because its number changes whenever the engine gains a call. */
+async function refusedRepetition(): Promise<Scenario> {
+  const { calls } = await run(SLOW, { mint: await createMint(2), checkers: [] });
+  const at = calls.indexOf('Reboot cp2', calls.indexOf('Reboot cp2') + 1);
+  return { ...SLOW, faults: [{ at, outcome: 'refused' }] };
+}
+
+/** The run in which a repeated reboot request is refused while the node takes seven minutes to shut down. */
+export const REFUSED_REPETITION: Scenario = await refusedRepetition();
+
 /** Bugs that the exploration once found in the product, planted again. */
 const FOUND: readonly Followed[] = [
   {
@@ -20,12 +30,11 @@ const FOUND: readonly Followed[] = [
         edit('internal/engine/perform.ts', 'mark?.etcdRebooting !== undefined', 'mark?.etcdRestartedAt !== undefined'),
       ],
     },
-    // Ichor repeats the request for cp2's second reboot while the node takes seven minutes to shut down.
-    scenarios: [{ ...SLOW, faults: [{ at: 27, outcome: 'refused' }] }],
+    scenarios: [REFUSED_REPETITION],
   },
   {
     mutant: {
-      name: 'a control plane is told while another one that was told is not proved',
+      name: 'a control plane gets its config before the previous one is verified',
       edits: [
         edit(
           'internal/rotation/pass.ts',
@@ -62,6 +71,3 @@ export const FOLLOWED: readonly Followed[] = [
   },
   ...FOUND,
 ];
-
-/** The run in which a repeated reboot request is refused while the node shuts down. */
-export const REFUSED_REPETITION: Scenario = FOUND[0]?.scenarios[0] ?? SLOW;
