@@ -52,9 +52,9 @@ export function toRepair(description: string, request: ApplyRequest = PLAIN_REPA
 }
 
 /** A step that replaces expired CAs. */
-export function toReplaceExpired(targets: readonly CaTarget[]): AdvisedStep {
+export function toReplaceExpired(description: string, targets: readonly CaTarget[]): AdvisedStep {
   return {
-    advice: run('First replace the expired CA, which is an outage.', replacingWords(targets).split(' ')),
+    advice: run(description, replacingWords(targets).split(' ')),
     move: { kind: 'replace-expired', request: PLAIN_REPAIR },
   };
 }

@@ -31,7 +31,8 @@ export async function expiredCa({ store, clock }: Facts): Promise<Refusal | unde
   const targets = expiredCas(state, clock.now());
   if (targets.length === 0) return undefined;
   const message = `${expiryText(state, targets)}, and every other operation needs a healthy cluster`;
-  return { reason: 'MachineListIncomplete', message, first: [toReplaceExpired(targets)] };
+  const replace = toReplaceExpired('First replace the expired CA, which is an outage.', targets);
+  return { reason: 'MachineListIncomplete', message, first: [replace] };
 }
 
 /** Refuses while a rotation record without an operation exists, unless `resuming` is the operation that resumes it. */

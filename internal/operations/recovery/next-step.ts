@@ -1,5 +1,5 @@
 import { adviceFor, type NextStep, type TalosOperation } from '../../../api/v1alpha1/index.ts';
-import { expiredCas, outlivedCa } from '../../engine/expired-cas.ts';
+import { expiredCas, expiryText, outlivedCa } from '../../engine/expired-cas.ts';
 import { RESET_WORKER } from '../../rotation/membership/exclusions.ts';
 import { someNames } from '../../rotation/names.ts';
 import { isLeakResponse } from '../../rotation/queue.ts';
@@ -40,8 +40,10 @@ export async function nextStep(facts: Facts, stored: Stored, nodes: Compared): P
 async function wanted(facts: Facts, stored: Stored, nodes: Compared): Promise<AdvisedStep[]> {
   const { underWay, unstarted = [], stranded, lost, partial, kept } = stored;
   const { exposed, drift, rebootRequired, unconfirmed, unread, leftOut, workers, revived = [] } = nodes;
-  const expired = expiredCas(await facts.store.readState(), facts.clock.now());
-  if (expired.length > 0) return [toReplaceExpired(expired)];
+  const state = await facts.store.readState();
+  const expired = expiredCas(state, facts.clock.now());
+  if (expired.length > 0)
+    return [toReplaceExpired(`Replace what has expired, which is an outage: ${expiryText(state, expired)}.`, expired)];
   if (underWay !== undefined) {
     const isDown = drift.length > 0 || nodes.incomplete !== undefined;
     const lacksCa = isDown && (await outlivedCa(facts.store, underWay));
