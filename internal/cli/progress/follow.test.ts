@@ -84,7 +84,7 @@ describe('the live progress display on a terminal', () => {
     const advice = wrap(adviceFor('ProvingMachine'), 100);
 
     progress.look(aLook('cp2 is down, 3 min so far', {}, 'blocked'));
-    assert.ok(printed.stdout.endsWith(`${advice}\n`));
+    assert.ok(printed.stdout.endsWith(`it resumes by itself once the cause is gone.\n${advice}\n`));
     printed.stdout = '';
     progress.look(aLook('cp2 is down, 4 min so far', {}, 'blocked'));
 

@@ -40,6 +40,8 @@ interface Frame {
   readonly advice: string;
 }
 
+const RESUMES = 'While Ichor runs, it resumes by itself once the cause is gone.';
+
 function livePicture(output: Output, clock: Clock, estimator: Estimator, commandText?: CommandText): Progress {
   const { people, color } = output;
   const area = createLiveArea(people);
@@ -70,11 +72,12 @@ function livePicture(output: Output, clock: Clock, estimator: Estimator, command
     look(look) {
       const picture = rotationPictureOf(look);
       const { metadata, status } = look.operation;
+      const remedies = (): string => adviceText({ reason: picture.reason, remedies: status.remedies }, commandText);
       frame = {
         picture,
         createdAt: Date.parse(metadata.creationTimestamp),
         leftMs: estimator.look(picture, clock.monotonic()),
-        advice: picture.isBlocked ? adviceText({ reason: picture.reason, remedies: status.remedies }, commandText) : '',
+        advice: picture.isBlocked ? `${RESUMES}\n${remedies()}` : '',
       };
       draw(frame, '');
     },

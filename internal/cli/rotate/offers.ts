@@ -33,7 +33,7 @@ export async function offerBackup(
   cluster: ClusterContext & { readonly directory: string },
 ): Promise<void> {
   if (isFreshBackup(value.lastBackupAt, cluster.clock.now()) || value.outages.length === 0) return;
-  const caveat = value.compromised ? ' The leaked bundle opens it, so replace it afterwards.' : '';
+  const caveat = value.compromised ? ' The leaked bundle can decrypt this backup, so replace it afterwards.' : '';
   if (!(await offer(`Back up etcd first? Recommended.${caveat}`))) return;
   const { path } = await takeBackup(cluster, {
     directory: join(cluster.directory, 'backups'),

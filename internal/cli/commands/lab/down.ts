@@ -1,3 +1,4 @@
+import { readdir } from 'node:fs/promises';
 import { createSystemClock } from '../../../../pkg/clock/index.ts';
 import { askLab, isReleased, LabError, type LabStatus, readLabRecord, releaseDirectory } from '../../../lab/index.ts';
 import type { Invocation } from '../../command.ts';
@@ -16,7 +17,8 @@ export async function down(invocation: Invocation): Promise<ExitName> {
   const found = await readLabRecord(directory);
   if (found?.isAlive === false) {
     await releaseDirectory(directory);
-    await output.result({ directory, wasRunning: false }, 'the lab was not running; deleted its leftover files');
+    const text = `the lab was not running; deleted its leftover files${await keptNote(directory)}`;
+    await output.result({ directory, wasRunning: false }, text);
     return 'ok';
   }
   await askLab<LabStatus>(directory, { do: 'down' });
@@ -35,7 +37,13 @@ export async function down(invocation: Invocation): Promise<ExitName> {
   }
   await output.result(
     { directory, wasRunning: true },
-    `the lab in ${directory} was stopped and its files were deleted`,
+    `the lab in ${directory} was stopped and its files were deleted${await keptNote(directory)}`,
   );
   return 'ok';
+}
+
+/** A line that names what the lab did not create and so left in its directory, such as etcd backups. */
+async function keptNote(directory: string): Promise<string> {
+  const names = await readdir(directory).catch((): string[] => []);
+  return names.length === 0 ? '' : `\nNot deleted: ${names.join(', ')}`;
 }
