@@ -101,6 +101,8 @@ const CaRotationStatus = z.strictObject({
   virtualIpMove: z
     .strictObject({ machine: z.string(), requestedAt: Timestamp, addresses: z.array(z.string()).optional() })
     .optional(),
+  /** When the last completed move of a virtual IP was requested. */
+  virtualIpMovedAt: Timestamp.optional(),
   /** What Ichor has waited for since its last progress, each with the time at which the wait becomes a block. */
   waits: z.array(z.strictObject({ cause: z.string(), until: Timestamp })).optional(),
   evacuation: Evacuation.optional(),

@@ -64,6 +64,15 @@ describe('after a control plane has given up the virtual IP', () => {
     });
   });
 
+  it('Ichor stops the next API server only when clients of the virtual IP have had time to reconnect', () => {
+    const held = withAddresses([ADDRESS], [ADDRESS]);
+    const movedAgo = (ms) => decideWith(held, { virtualIpMovedAt: new Date(NOW - ms).toISOString() });
+
+    expect(decideWith(held, { virtualIpMove }).after.virtualIpMovedAt).toBe(virtualIpMove.requestedAt);
+    expect(movedAgo(23_000)).toMatchObject({ kind: 'wait', message: expect.stringContaining('reconnect') });
+    expect(movedAgo(35_000)).toMatchObject({ stop: { kind: 'stop-api-server' } });
+  });
+
   it.each([
     ['has a holder', withAddresses([ADDRESS], [ADDRESS])],
     ['has a holder, and another one never had any', withAddresses([ADDRESS, '192.0.2.11'], [ADDRESS])],

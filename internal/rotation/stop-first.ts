@@ -2,7 +2,7 @@ import { type Context, controlPlanes, isKnown, type KnownMachine } from './conte
 import { type Act, type Decision, isConfigEffect, machinesOf, RECHECK_MS, waitFor } from './decision.ts';
 import { sinceLastChange } from './hold.ts';
 import { isServing } from './restart.ts';
-import { awaitVirtualIp, movableAddresses, moveVirtualIp } from './virtual-ip.ts';
+import { awaitReconnects, awaitVirtualIp, movableAddresses, moveVirtualIp } from './virtual-ip.ts';
 
 /** Talos kills a container this long after it has sent SIGTERM. */
 const STOP_TIMEOUT_MS = 10_000;
@@ -27,9 +27,9 @@ export function withStopFirst(context: Context, decision: Decision): Decision {
   // Do not stop kube-apiserver first if this kubelet restart moves a virtual IP: it would be down before the move.
   if (decision.effect.kind === 'restart-kubelet')
     return movableAddresses(machine.talos.value).length > 0 ? decision : { ...decision, stop };
-  return (
-    moveVirtualIp(context, machine) ?? { ...decision, stop, after: { ...decision.after, virtualIpMove: undefined } }
-  );
+  const { virtualIpMove: move } = context.status;
+  const after = { ...decision.after, virtualIpMove: undefined, ...(move && { virtualIpMovedAt: move.requestedAt }) };
+  return awaitReconnects(context, machine) ?? moveVirtualIp(context, machine) ?? { ...decision, stop, after };
 }
 
 /** KubePrism checks its servers every 20 s, and may need two checks before it uses one again. */

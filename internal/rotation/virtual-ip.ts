@@ -1,10 +1,21 @@
-import { type Context, controlPlanes, isKnown, type KnownMachine, timestamp, waitedSince } from './context.ts';
-import { act, type Decision, PROVING_RECHECK_MS, waitFor } from './decision.ts';
+import {
+  type Context,
+  controlPlanes,
+  elapsedSince,
+  isKnown,
+  type KnownMachine,
+  timestamp,
+  waitedSince,
+} from './context.ts';
+import { act, type Decision, PROVING_RECHECK_MS, RECHECK_MS, waitFor } from './decision.ts';
 import { hold } from './hold.ts';
 import type { TalosReading } from './observation.ts';
 
 /** How long to wait for a virtual IP to move. Talos normally takes about two seconds. */
 const MOVE_MS = 15_000;
+
+/** How long clients may need to reconnect after a move is requested: the move itself, and a keepalive of 30 s. */
+const RECONNECT_MS = 35_000;
 
 /** Whether a control plane holds a virtual IP. It changes last where possible, so that the address moves only once. */
 export function holdsVirtualIp({ talos }: KnownMachine): boolean {
@@ -58,4 +69,16 @@ export function awaitVirtualIp(context: Context): Decision | undefined {
     : '';
   const message = `no control plane holds the virtual IP ${lost.join(', ')} since ${machine} gave it up${cause}`;
   return hold(context, { reason: 'VirtualIpLost', message });
+}
+
+/**
+ * Delays the stop of the next API server after a move. A kube-proxy that watched through the virtual IP has lost its
+ * watch without noticing, and would keep sending requests to the stopped server.
+ */
+export function awaitReconnects(context: Context, { name }: KnownMachine): Decision | undefined {
+  const leftMs = RECONNECT_MS - elapsedSince(context, context.status.virtualIpMovedAt);
+  // More than the whole delay is left only if the clock was set back.
+  if (leftMs <= 0 || leftMs > RECONNECT_MS) return undefined;
+  const message = `${name}: waiting for clients of the virtual IP to reconnect, before this API server stops`;
+  return waitFor({ reason: 'ProvingMachine', message, machines: [name] }, Math.min(leftMs, RECHECK_MS));
 }

@@ -77,6 +77,7 @@ export const OPERATION_DESCRIPTIONS: Readonly<Record<string, string>> = {
   'status.caRotation.drainTriedAt': 'When evictions were last requested.',
   'status.caRotation.etcdForfeited': 'The control plane that was asked to give up etcd leadership.',
   'status.caRotation.virtualIpMove': 'The control plane that was asked to give up the virtual IP.',
+  'status.caRotation.virtualIpMovedAt': 'When Ichor last moved the virtual IP.',
   'status.caRotation.waits': 'What Ichor has waited for since its last progress, and when each cause blocks.',
   'status.caRotation.rootCaBundle': 'Whether both Kubernetes CAs are published in kube-root-ca.crt.',
   'status.caRotation.staleWorkloads':

@@ -744,6 +744,10 @@ spec:
                           type: array
                           items:
                             type: string
+                    virtualIpMovedAt:
+                      description: When Ichor last moved the virtual IP.
+                      type: string
+                      format: date-time
                     waits:
                       description: What Ichor has waited for since its last progress, and when each cause blocks.
                       type: array
