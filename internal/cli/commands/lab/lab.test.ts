@@ -200,6 +200,13 @@ describe('ichor lab', () => {
     assert.match(again.stdout, /^note: deleted the leftover files of an earlier lab\n/);
   });
 
+  it('keeps the files that the lab did not create on `ichor lab down`, and names them', async () => {
+    await up();
+    writeFileSync(join(directory, 'notes.txt'), '');
+
+    assert.match((await lab('down')).stdout, /\nNot deleted: notes.txt\n$/);
+  });
+
   it('stops the lab process when the lab directory is removed', async () => {
     const { pid } = await up();
 
