@@ -59,6 +59,17 @@ describe('a rotation on a cluster with a virtual IP', () => {
     expect((await rotate(['kubernetes', 'etcd'])).end).toBe('done');
   });
 
+  it("stops no other node's API server until clients have had 30 s to reconnect after a move", async () => {
+    const { effects } = await rotate(['etcd', 'kubernetes-aggregator']);
+
+    const gaps = effects.flatMap(({ message, machine, time }, at) => {
+      const stop = effects.slice(at).find((each) => each.effect === 'stop-api-server' && each.machine !== machine);
+      return stop && message.includes('virtual IP') ? Date.parse(stop.time) - Date.parse(time) : [];
+    });
+    expect(gaps.length).toBeGreaterThan(2);
+    expect(Math.min(...gaps)).toBeGreaterThan(30_000);
+  });
+
   it('moves the IP away before an abort reverts a config', async () => {
     const { end, effects, moves } = await rotate(['kubernetes-aggregator'], {
       happenings: [{ at: 20_000, what: 'delete' }],
