@@ -11,9 +11,9 @@ const COMMAND = /(?<=: |^ +|[Rr]un "?|with )ichor ((?:cluster|config|operation|e
 const READS =
   /^(cluster (status|clients|access|bundle-export)|operation (get|list|explain|report|join-config)|etcd backup)/;
 
-/** The commands that an output tells the user to run, in its order. Each must parse. */
-export async function commandsIn(output: string): Promise<string[]> {
-  const sentences = output.replaceAll(/([.;]) (?=[A-Za-z])/g, '$1\n');
+/** The commands that `part` of an output tells the user to run, in its order. Each must parse. */
+export async function commandsIn(output: string, part: string = output): Promise<string[]> {
+  const sentences = part.replaceAll(/([.;]) (?=[A-Za-z])/g, '$1\n');
   // Fill in the FILE placeholder. The simulated user keeps each bundle both as a Secret and as a file.
   const file = /FILE is a copy of Secret (own-\d)/.exec(output)?.[1];
   const lines = [...sentences.matchAll(COMMAND)].map(([, text = '']) =>

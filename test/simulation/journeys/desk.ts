@@ -103,7 +103,7 @@ export function createDesk(witness: Witness, terminal: Terminal, machines: Machi
     if (code === 0) return { complaint: undefined };
     if (CHOICE.test(output)) return { complaint: complaintIn(code, output), decision: 'choice' };
     if (takeOtherCopy(output) || (await machines.followText(output))) return undefined;
-    const [advised] = await commandsIn(/^Next: .*(Run: ichor .*)/m.exec(output)?.[1] ?? '');
+    const [advised] = await commandsIn(output, /^Next: .*(Run: ichor .*)/m.exec(output)?.[1] ?? '');
     const next = [advised ?? [], await commandsIn(output)].flat().find((each) => !tried.has(each));
     if (next === undefined) return giveUp(code, output);
     if (followed.filter((each) => each === next).length >= MOST_REPEATS) return { complaint: CIRCLES };

@@ -96,10 +96,11 @@ export async function createTerminal(witness: Witness, home: string, kind: Journ
   async function run(line: string, options: RunOptions = {}): Promise<Result> {
     const args = line.split(' ');
     const command = commandOf(args, { ...options, isStopped: options.stop !== undefined });
+    // The checks must see the store and the nodes at the same moment. The controller runs while the views are read.
     const earlier = await stored();
+    witness.ask((check) => check.started?.(command));
     const views = command.name === 'cluster status' ? await store().views?.() : undefined;
     const before = snapshot();
-    witness.ask((check) => check.started?.(command));
     const { code, stdout, stderr = '' } = await execute(command, args, options);
     const after = snapshot();
     const names = before && after ? [...new Set([...before.keys(), ...after.keys()])] : [];

@@ -60,11 +60,14 @@ export function successIsTrue({ world, leaked }: Facts): Check {
       const { before, after, code, output } = result;
       const earlier = ({ metadata }: TalosOperation) =>
         before.operations.find((each) => each.metadata.uid === metadata.uid);
-      for (const { metadata, spec } of after.operations.filter((each) => earlier(each) === undefined)) {
+      const created = after.operations.filter((each) => earlier(each) === undefined);
+      // After a lost rotation, the plan may say that only the second of two rotations installs the `--to` bundle.
+      const interim = output.includes('A second one follows') ? created[0]?.metadata : undefined;
+      for (const { metadata, spec } of created) {
         // Note the secrets that this operation must replace. For `config apply` there are none, because it removes a
         // retired key by rotating to the key already in use.
         const old = result.name === 'config apply' ? [] : onNodes.filter((each) => !has(before.recorded, each));
-        origins.set(metadata.uid, { old, given: spec.rotation?.to && result.given });
+        origins.set(metadata.uid, { old, given: metadata === interim ? undefined : spec.rotation?.to && result.given });
       }
       const done = after.operations.filter(
         (each) => !isRepair(each.spec) && each.status.stage === 'Done' && earlier(each)?.status.stage !== 'Done',
