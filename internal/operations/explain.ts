@@ -26,7 +26,7 @@ type Live = ConfigPorts & { readonly view: ClusterView };
 
 /**
  * If the store is outdated, puts the remedy for that first. After a store was restored in mid-operation, the engine's
- * own remedies wrongly blame the nodes.
+ * own remedies wrongly blame the nodes, or ask for a hand-off that is long over.
  */
 async function withStoreFirst(remedies: Remedies, live: Live): Promise<Remedies> {
   const assessed = await assessCluster(live, live.view).catch(() => undefined);
@@ -50,7 +50,9 @@ function stillBlocked({ status }: TalosOperation, decision: Decision): Decision 
   // If the status says that an action failed, assume that it still fails: `explain` cannot run the action to find out.
   const keepsFailing =
     wasBlocked && decision.kind === 'act' && ['CallFailed', 'SecretLeaked', 'ObjectUnreadable'].includes(status.reason);
-  if (keepsFailing) return blockedBy({ reason: status.reason, message: status.message });
+  // A scan for unreadable objects only looks for the cause of a block.
+  const seeksCause = wasBlocked && decision.kind === 'act' && decision.effect.kind === 'find-unreadable';
+  if (keepsFailing || seeksCause) return blockedBy({ reason: status.reason, message: status.message });
   const waitsAgain = wasBlocked && decision.kind === 'wait' && decision.reason === status.reason;
   return waitsAgain || retriesBlock(status, decision) ? blockedBy(decision) : decision;
 }
@@ -67,7 +69,7 @@ export async function diagnoseOperation(operation: TalosOperation, live?: Live):
     const observation = await live.view.observe(await asHurried(live.store, operation));
     const decision = stillBlocked(operation, decide(observation, DEFAULT_SETTINGS));
     const own = remediesOf(decision, observation);
-    const remedies = own && decision.kind === 'blocked' ? await withStoreFirst(own, live) : own;
+    const remedies = own && (await withStoreFirst(own, live));
     return { explanation: explain(operation, decision, remedies), source: { looked: 'now' } };
   } catch (error) {
     const problem = error instanceof Error ? error.message : String(error);
