@@ -27,9 +27,9 @@ export function forControlPlanes(
   const foreign = planes.filter(isUntrusted).map(({ name }) => name);
   if (reason === 'MachineUntrusted' && foreign.length > 0)
     return [byHand(`${resetText(foreign)}${isLost ? ` ${JOIN_CONFIG}` : ''}.`)];
-  const unready = planes.find(
-    ({ name, apiServer }) => named?.includes(name) || (apiServer?.known && !apiServer.value.ready),
-  );
+  const unready =
+    planes.find(({ name, apiServer }) => named?.includes(name) || (apiServer?.known && !apiServer.value.ready)) ??
+    planes.find(({ node }) => node.known && !node.value?.ready);
   if (!isLost || unready === undefined || !['ApiServerNotReady', 'NodeNotReady', 'EtcdNotWhole'].includes(reason))
     return [];
   return [
