@@ -29,6 +29,11 @@ export function isRefused(operation: Queued): boolean {
   return blocksNothing(operation) && operation.status?.reason !== 'PausedByUser';
 }
 
+/** Whether an operation cannot start because of the bundle that it rotates to. Fixing the cluster does not help it. */
+export function hasRefusedSource({ status }: Queued): boolean {
+  return status?.reason === 'SourceRefused';
+}
+
 /** Whether an operation rotates to a Secret that the controller has not copied yet. The engine cannot run it before. */
 export function lacksSourceCopy(operation: {
   readonly spec: Pick<OperationSpec, 'rotation'>;

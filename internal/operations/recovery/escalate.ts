@@ -1,6 +1,6 @@
 import { isRepair, ROTATION_FINALIZER, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { declareLeak } from '../../engine/leaks/declare.ts';
-import { isLeakResponse } from '../../rotation/queue.ts';
+import { hasRefusedSource, isLeakResponse } from '../../rotation/queue.ts';
 import type { ClusterStore } from '../../store/index.ts';
 import { abortability } from '../abortability.ts';
 import { isResumedBy } from '../admission/operation.ts';
@@ -14,14 +14,20 @@ import { admittedBehind } from './hurry.ts';
 // A leak response (a `--compromised` rotation) can be checked and stored while another operation runs. The process that
 // runs the cluster's operations then marks the secrets as leaked, and ends the other operation as soon as is safe.
 
-/** The operation that a request resumes, if any. A `--compromised` request never resumes an ordinary operation. */
+/**
+ * The operation that a request resumes, if any. A `--compromised` request never resumes an ordinary operation, and one
+ * that names its secrets never resumes an operation whose source bundle is refused.
+ */
 export async function operationToResume(
   store: ClusterStore,
   request: RotationRequest,
 ): Promise<TalosOperation | undefined> {
   const isLeak = request.rotation?.compromised === true;
   const fits = (each: TalosOperation): boolean =>
-    isStoppedBeforeStart(each) && isResumedBy(each, request) && (!isLeak || isLeakResponse(each));
+    isStoppedBeforeStart(each) &&
+    isResumedBy(each, request) &&
+    (!isLeak || isLeakResponse(each)) &&
+    (request.targets === undefined || !hasRefusedSource(each));
   return (await (isLeak ? openResponse(store) : operationUnderWay(store))) ?? (await store.listOperations()).find(fits);
 }
 

@@ -7,7 +7,7 @@ import {
 } from '../../../api/v1alpha1/index.ts';
 import { isKnown } from '../../rotation/context.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
-import { isLeakResponse, isRefused } from '../../rotation/queue.ts';
+import { hasRefusedSource, isLeakResponse, isRefused } from '../../rotation/queue.ts';
 import { fix, run } from '../../rotation/remedies/remedy.ts';
 import { type ClusterStore, createProcesses, type RejectedOperation } from '../../store/index.ts';
 import { CLAIM_MS, isRenewed, readClaim } from '../claim.ts';
@@ -84,16 +84,36 @@ function refusalFinding({ metadata: { name }, status, leavesLeak }: RefusedOpera
 }
 
 /**
- * The next step for a refused operation. It suggests no abort command for a leak response, because that would clear the
+ * The next step for a refused operation. An abort is never the default for a leak response, because it would clear the
  * finding while the leaked secrets stay in use.
  */
 function refusalStep({ metadata: { name }, status, leavesLeak }: RefusedOperation): NextStep {
   const remedy = status.remedies?.[0] ?? fix(adviceFor(status.reason));
   const description = `For operation ${name}: ${remedy.description}`;
-  if (status.reason === 'SourceRefused' && remedy.args === undefined && !leavesLeak)
-    return { ...run(description, ['operation', 'abort', name]), operation: name };
+  if (hasRefusedSource({ status }) && remedy.args === undefined)
+    return { ...(leavesLeak ? leakChoice(name) : run(description, ['operation', 'abort', name])), operation: name };
   const withdraw = /\bdelete\b/i.test(remedy.description) ? '' : ' If it is no longer wanted, delete it instead.';
   return { ...remedy, description: description + withdraw, operation: name };
+}
+
+/**
+ * The advice for a leak response whose source bundle is refused. GitOps may have recreated a finished response, which
+ * Ichor cannot tell from the response to a second leak.
+ */
+function leakChoice(name: string): NextStep {
+  return {
+    ...fix(`The leak response ${name} cannot use its bundle. Find out which of these is true.`),
+    choices: [
+      {
+        label: 'The secrets in use have leaked',
+        ...fix('Fix what the finding names, or start another leak response without that bundle.'),
+      },
+      {
+        label: 'An earlier response has replaced the leaked secrets',
+        ...run('Delete this one.', ['operation', 'abort', name]),
+      },
+    ],
+  };
 }
 
 /**

@@ -3,7 +3,7 @@ import { type Exposure, readExposure } from '../../engine/leaks/exposure.ts';
 import { type SecretDriftReport, secretDrift } from '../../engine/observe/secret-drift.ts';
 import { isKnown } from '../../rotation/context.ts';
 import type { Observation } from '../../rotation/observation.ts';
-import { isRefused } from '../../rotation/queue.ts';
+import { hasRefusedSource, isRefused } from '../../rotation/queue.ts';
 import { repairOf } from '../../rotation/repair/model.ts';
 import type { ClusterStore } from '../../store/index.ts';
 import { readKeptOptions, readPartialRotation } from '../../store/source-bundle.ts';
@@ -100,9 +100,9 @@ function isListed({ name, address }: Observation['machines'][number]): boolean {
   return name !== address;
 }
 
-/** Whether a refused operation would start once the cluster is fixed. One whose source bundle is refused would not. */
+/** Whether a refused operation would start once the cluster is fixed. */
 function waitsForCluster(operation: TalosOperation): boolean {
-  return isStoppedBeforeStart(operation) && isRefused(operation) && operation.status.reason !== 'SourceRefused';
+  return isStoppedBeforeStart(operation) && isRefused(operation) && !hasRefusedSource(operation);
 }
 
 async function readStored(store: ClusterStore): Promise<Stored> {

@@ -60,7 +60,7 @@ describe('the status of a TalosCluster', () => {
     expect(await reported(cluster)).toEqual({
       healthy: 'False',
       kinds: ['Exposed'],
-      next: expect.stringContaining('typo'),
+      next: expect.stringContaining('The leak response typo cannot use its bundle'),
     });
 
     await cluster.rotate('leak', response);
