@@ -390,7 +390,7 @@ export const FOUND: Readonly<Record<string, Journey>> = {
     cluster: { controlPlanes: 1, workers: 0, version: '1.14.1', shape: 'typed', past: 'aesgcm' },
     steps: [
       { do: 'backup' },
-      { do: 'rotate', only: ['talos-token', 'talos'], to: 1, excludes: true },
+      { do: 'rotate', only: ['talos-token', 'talos'], excludes: true },
       { do: 'restore-store', back: 1 },
       { do: 'backup' },
       { do: 'config-apply' },
@@ -708,7 +708,7 @@ export const FOUND: Readonly<Record<string, Journey>> = {
     cluster: { controlPlanes: 3, workers: 0, version: '1.14.1', shape: 'typed', past: 'intermediate-ca' },
     steps: [
       { do: 'backup' },
-      { do: 'rotate', only: ['etcd-encryption'], stop: { applies: 9, laterMs: 0 }, excludes: true },
+      { do: 'rotate', only: ['etcd-encryption'], stop: { applies: 8, laterMs: 0 }, excludes: true },
       { do: 'export' },
       { do: 'lose-store', importsExport: true },
       { do: 'revert-node', node: 'cp1' },

@@ -77,4 +77,45 @@ export const LIMITS: Readonly<Record<string, { readonly check: string; readonly 
       isFrugal: true,
     },
   },
+  // Fails because no config shows that cp1 wrote objects under the key's final name. The rotation gives cp1 an earlier
+  // step's config, which cannot read them, and blocks. The other API servers read everything.
+  "the only node that wrote under the key's final name is reverted, and the rotation is resumed from an export": {
+    check: 'ends-clean',
+    journey: {
+      seed: 50221,
+      store: 'controller',
+      cluster: { controlPlanes: 3, workers: 0, version: '1.14.1', shape: 'typed', past: 'intermediate-ca' },
+      steps: [
+        { do: 'backup' },
+        { do: 'rotate', only: ['etcd-encryption'], stop: { applies: 9, laterMs: 0 }, excludes: true },
+        { do: 'export' },
+        { do: 'lose-store', importsExport: true },
+        { do: 'revert-node', node: 'cp1' },
+        { do: 'lose-store', importsExport: true },
+        { do: 'power-on' },
+        { do: 'follow' },
+        { do: 'rotate', only: ['etcd-encryption'], prunes: true },
+      ],
+      isFrugal: true,
+    },
+  },
+  // Fails because the restored store does not name the supplied bundle, so the advice is to generate new secrets.
+  'the bundle Secret and the only control plane are both reverted after a rotation to a supplied bundle': {
+    check: 'ends-on-given-bundle',
+    journey: {
+      seed: 8454,
+      store: 'controller',
+      cluster: { controlPlanes: 1, workers: 0, version: '1.14.1', shape: 'typed', past: 'aesgcm' },
+      steps: [
+        { do: 'backup' },
+        { do: 'rotate', only: ['talos-token', 'talos'], to: 1, excludes: true },
+        { do: 'restore-store', back: 1 },
+        { do: 'backup' },
+        { do: 'config-apply' },
+        { do: 'revert-node', node: 'cp1' },
+        { do: 'config-apply' },
+      ],
+      isFrugal: true,
+    },
+  },
 };
