@@ -30,8 +30,8 @@ export function isRefused(operation: Queued): boolean {
 }
 
 /** Whether an operation cannot start because of the bundle that it rotates to. Fixing the cluster does not help it. */
-export function hasRefusedSource({ status }: Queued): boolean {
-  return status?.reason === 'SourceRefused';
+export function hasRefusedSource({ status }: { readonly status: Pick<OperationStatus, 'reason'> }): boolean {
+  return status.reason === 'SourceRefused';
 }
 
 /** Whether an operation rotates to a Secret that the controller has not copied yet. The engine cannot run it before. */
