@@ -118,4 +118,30 @@ export const LIMITS: Readonly<Record<string, { readonly check: string; readonly 
       isFrugal: true,
     },
   },
+  // Fails because an export does not name the supplied bundle, so the advice is to generate the remaining secrets.
+  'only an export is left of a store that has rotated some secrets to a supplied bundle': {
+    check: 'ends-on-given-bundle',
+    journey: {
+      seed: 263630003,
+      cluster: { controlPlanes: 1, workers: 0, version: '1.14.1', shape: 'typed' },
+      steps: [
+        { do: 'leak', only: ['cluster-identity'], to: 2, triesFirst: false, fillsList: false },
+        { do: 'use-export' },
+      ],
+      isFrugal: false,
+    },
+  },
+  // Fails because the history lists the supplied identity as used, but no node has it for the import to read.
+  'the store of a cluster without an identity is lost during a rotation to a supplied bundle': {
+    check: 'advice-is-accepted',
+    journey: {
+      seed: 263630103,
+      cluster: { controlPlanes: 1, workers: 0, version: '1.12.4', shape: 'legacy', past: 'no-identity' },
+      steps: [
+        { do: 'rotate', to: 1, stop: 'hand-off', triesFirst: false },
+        { do: 'lose-store', importsExport: false },
+      ],
+      isFrugal: true,
+    },
+  },
 };
