@@ -9,6 +9,7 @@ import {
   targetsOfOperation,
   tracksOf,
 } from '../../../api/v1alpha1/index.ts';
+import { isKubeError } from '../../../pkg/kube/index.ts';
 import { routeRequest } from '../../rotation/keys/route.ts';
 import { confirmedBy } from '../../rotation/membership/approvals.ts';
 import { invalidExclusion } from '../../rotation/membership/exclusions.ts';
@@ -154,8 +155,7 @@ export async function abortRefusal({ operation }: Abort, facts: Facts): Promise<
   const { metadata, spec, status } = operation;
   if (!isUnderWay(operation) || status.stage === 'Done') return undefined;
   const { abandonable, why, stage } = await abortability(operation, facts.store.directory ? facts.view : undefined);
-  // A rollback needs the Kubernetes API, so refuse it while a CA is expired.
-  if (abandonable) return stage === 'Pending' || isRepair(spec) ? undefined : expiredCa(facts);
+  if (abandonable) return stage === 'Pending' || isRepair(spec) ? undefined : rollbackRefusal(facts);
   const refusal = { reason: 'PastPointOfNoReturn', first: [toFinish(facts, operation)] } as const;
   if (stage !== status.stage) {
     return {
@@ -168,4 +168,14 @@ export async function abortRefusal({ operation }: Abort, facts: Facts): Promise<
   return status.reason === 'RecordLost'
     ? { ...refusal, message, first: [byHand(REASONS.RecordLost)] }
     : { ...refusal, message, advice: 'Finish the rotation. You can delete the operation after it completes.' };
+}
+
+/**
+ * Refuses a rollback while a CA is expired, because it needs the Kubernetes API. A user whose role may abort, but may
+ * not read the bundle Secret, is not checked.
+ */
+function rollbackRefusal(facts: Facts): Promise<Refusal | undefined> {
+  return expiredCa(facts).catch((error: unknown) =>
+    isKubeError(error, 'forbidden') ? undefined : Promise.reject(error),
+  );
 }

@@ -166,7 +166,7 @@ describeReal('a user with the role ichor-operator', NEEDS, () => {
 
     const explained = await ichor('operation explain');
     expect(explained.stderr).toBe('');
-    expect(explained.stdout.split('\n').slice(0, 5).join('\n')).toMatch(/AwaitingCredentials[\s\S]*--acknowledge/);
+    expect(explained.stdout.split('\n').slice(-6).join('\n')).toMatch(/AwaitingCredentials[\s\S]*--acknowledge/);
     await ichor('operation pause');
     await managed.until('first', { reason: 'PausedByUser' });
     await shell((await managed.operations.get('first')).status.advice.match(/kubectl .*/)[0]);
