@@ -144,4 +144,21 @@ export const LIMITS: Readonly<Record<string, { readonly check: string; readonly 
       isFrugal: true,
     },
   },
+  // Fails because the controller takes over the interrupted repair, and holds the Lease that the advised command needs.
+  'a repair is interrupted, and the controller then blocks on a worker that needs approval': {
+    check: 'advice-is-accepted',
+    journey: {
+      seed: 263630091,
+      store: 'controller',
+      cluster: { controlPlanes: 1, workers: 1, version: '1.14.1', shape: 'typed' },
+      steps: [
+        { do: 'backup' },
+        { do: 'cut-off', node: 'w1' },
+        { do: 'leak', only: ['bootstrap-token'], excludes: true, fillsList: false },
+        { do: 'restore-etcd' },
+        { do: 'config-apply' },
+      ],
+      isFrugal: false,
+    },
+  },
 };
