@@ -29,7 +29,7 @@ export function isRefused(operation: Queued): boolean {
   return blocksNothing(operation) && operation.status?.reason !== 'PausedByUser';
 }
 
-/** Whether an operation cannot start because of the bundle that it rotates to. Fixing the cluster does not help it. */
+/** Whether an operation cannot start because of the bundle that it rotates to. */
 export function hasRefusedSource({ status }: { readonly status: Pick<OperationStatus, 'reason'> }): boolean {
   return status.reason === 'SourceRefused';
 }
