@@ -86,4 +86,4 @@ export {
   type JoinTarget,
   sortCaTargets,
 } from './targets.ts';
-export { MAX_NAMED_WORKLOADS } from './workloads.ts';
+export { MAX_NAMED_WORKLOADS, SKIP_RESTART_ANNOTATION } from './workloads.ts';

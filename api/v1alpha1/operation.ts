@@ -8,7 +8,7 @@ import { Remedy } from './remedy.ts';
 import { RepairSpec, RepairStatus } from './repair.ts';
 import { ApidRestart, ApprovedNode, JoinRotationStatus, RotationSpec, SourceStatus } from './rotation.ts';
 import { CA_TARGETS } from './targets.ts';
-import { RootCaBundleStatus, StaleWorkloadsStatus } from './workloads.ts';
+import { RootCaBundleStatus, SkipWorkloads, StaleWorkloadsStatus } from './workloads.ts';
 
 /** Group and version of every Ichor object. */
 export const API_VERSION = 'ichor.maesh.dev/v1alpha1';
@@ -142,9 +142,10 @@ export const TalosOperation = z.strictObject({
     paused: z.boolean(),
     /**
      * Which workloads are restarted to load the new Kubernetes CA: `System` (kube-proxy, CNI, DNS and CSR approvers),
-     * `Rolling` (all), `Never`, or `Wait` until their owners have restarted them.
+     * `Needed` (those that may use the API), `Rolling` (all), `Never`, or `Wait` until their owners have restarted them.
      */
-    restartWorkloads: z.enum(['Never', 'Rolling', 'System', 'Wait']),
+    restartWorkloads: z.enum(['Never', 'Rolling', 'System', 'Wait', 'Needed']),
+    skipWorkloads: SkipWorkloads.optional(),
     /** `Publish` (the default) keeps both Kubernetes CAs in every kube-root-ca.crt during the rotation. */
     rootCaBundle: z.enum(['Publish', 'Skip']).optional(),
     /** Whether a control plane is cordoned and drained before its reboot. `Auto` (the default) skips a single-node cluster. */

@@ -4,6 +4,12 @@ import { Timestamp } from './fields.ts';
 /** How many workloads the status names. `total` counts all of them. */
 export const MAX_NAMED_WORKLOADS = 200;
 
+/** With the value `true` on a workload or its pods, Ichor never restarts it. */
+export const SKIP_RESTART_ANNOTATION = 'ichor.maesh.dev/skip-restart';
+
+/** Workloads that Ichor does not restart or wait for, each as `namespace/Kind/name` or `namespace/name`. */
+export const SkipWorkloads = z.array(z.string().min(1).max(400)).max(500);
+
 /** Progress of the root CA bundle: the old and the new Kubernetes CA in every `kube-root-ca.crt`. */
 export const RootCaBundleStatus = z.strictObject({
   /** `Publishing` and `Removing` are written before the change, `Published` and `Removed` after it. */

@@ -2,7 +2,13 @@ import type { OperationSpec } from '../../api/v1alpha1/index.ts';
 import { CliError } from './cli-error.ts';
 import { type Command, flag, list, type OptionSpec, type OptionValues, text } from './command.ts';
 
-const RESTART_POLICIES = { system: 'System', rolling: 'Rolling', wait: 'Wait', never: 'Never' } as const;
+const RESTART_POLICIES = {
+  system: 'System',
+  needed: 'Needed',
+  rolling: 'Rolling',
+  wait: 'Wait',
+  never: 'Never',
+} as const;
 const BUNDLE_CHOICES = { publish: 'Publish', skip: 'Skip' } as const;
 const DRAIN_CHOICES = { auto: 'Auto', always: 'Always', never: 'Never' } as const;
 const REBOOT_MODES = { default: 'Default', powercycle: 'PowerCycle' } as const;

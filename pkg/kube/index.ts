@@ -27,6 +27,7 @@ export {
   type WatchEvent,
   type WatchRequest,
 } from './client.ts';
+export { type NoComeback, refusalText, whyPodCannotReturn, whyWorkloadCannotReturn } from './comeback.ts';
 export { type CordonRequest, type CordonResult, cordonNode, type UncordonResult, uncordonNode } from './cordon.ts';
 export { listSigningRequests, type SigningRequest } from './csrs.ts';
 export { drainRound, type HeldPod } from './drain.ts';

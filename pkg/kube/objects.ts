@@ -61,18 +61,24 @@ export interface LeaseObject extends KubeObject {
   };
 }
 
+/** A Secret or ConfigMap that a pod uses. */
+interface Reference {
+  readonly name?: string;
+  readonly optional?: boolean;
+}
+
 export interface Volume {
   readonly name: string;
   readonly emptyDir?: object;
   readonly hostPath?: { readonly path: string };
-  readonly configMap?: { readonly name?: string };
-  readonly secret?: { readonly secretName?: string };
+  readonly configMap?: Reference;
+  readonly secret?: { readonly secretName?: string; readonly optional?: boolean };
   readonly persistentVolumeClaim?: { readonly claimName: string };
   readonly projected?: {
     readonly sources?: readonly {
-      readonly configMap?: { readonly name?: string };
-      readonly secret?: { readonly name?: string };
-      readonly serviceAccountToken?: { readonly expirationSeconds?: number };
+      readonly configMap?: Reference;
+      readonly secret?: Reference;
+      readonly serviceAccountToken?: { readonly expirationSeconds?: number; readonly audience?: string };
     }[];
   };
 }
@@ -87,11 +93,25 @@ export interface Toleration {
 
 type Requirements = NonNullable<LabelSelector['matchExpressions']>;
 
+interface Container {
+  readonly ports?: readonly { readonly hostPort?: number }[];
+  readonly env?: readonly {
+    readonly valueFrom?: { readonly configMapKeyRef?: Reference; readonly secretKeyRef?: Reference };
+  }[];
+  readonly envFrom?: readonly { readonly configMapRef?: Reference; readonly secretRef?: Reference }[];
+  readonly volumeDevices?: readonly object[];
+}
+
 export interface PodSpec {
+  readonly serviceAccountName?: string;
+  readonly priority?: number;
+  readonly overhead?: object;
   readonly nodeName?: string;
   readonly nodeSelector?: Readonly<Record<string, string>>;
   readonly hostNetwork?: boolean;
-  readonly containers?: readonly { readonly ports?: readonly { readonly hostPort?: number }[] }[];
+  readonly containers?: readonly Container[];
+  readonly initContainers?: readonly Container[];
+  readonly ephemeralContainers?: readonly Container[];
   readonly volumes?: readonly Volume[];
   readonly tolerations?: readonly Toleration[];
   readonly affinity?: {
@@ -131,6 +151,7 @@ interface ContainerStatus {
   readonly state?: {
     readonly running?: { readonly startedAt: string };
     readonly waiting?: { readonly reason?: string };
+    readonly terminated?: { readonly exitCode?: number };
   };
 }
 
@@ -175,6 +196,7 @@ export interface WorkloadObject extends KubeObject {
     readonly selector?: LabelSelector;
     readonly strategy?: Strategy;
     readonly updateStrategy?: Strategy;
+    readonly volumeClaimTemplates?: readonly { readonly metadata: { readonly name: string } }[];
     readonly template: {
       readonly metadata?: {
         readonly labels?: Readonly<Record<string, string>>;

@@ -32,5 +32,11 @@ export function troubleOf(pod: PodObject): PodTrouble | undefined {
   const reasons = [...initContainerStatuses, ...containerStatuses].flatMap(({ state }) => state?.waiting?.reason ?? []);
   const failure = reasons.find((reason) => FAILURES.test(reason));
   if (failure !== undefined) return { kind: 'failing', since, text: `is in ${failure}` };
+  // A crash loop alternates between waiting and terminated. An init container that succeeded is not in one.
+  const crashed = [
+    ...initContainerStatuses.filter(({ state }) => state?.terminated?.exitCode !== 0),
+    ...containerStatuses,
+  ].find(({ state, restartCount = 0 }) => state?.terminated !== undefined && restartCount > 0);
+  if (crashed !== undefined) return { kind: 'failing', since, text: 'is in CrashLoopBackOff' };
   return { kind: 'unready', since, text: reasons.length > 0 ? `is in ${reasons[0]}` : 'is not ready' };
 }

@@ -220,32 +220,38 @@ export interface WorkloadPod {
   readonly trouble: PodTrouble | undefined;
 }
 
+/** What `pick` returns for each pod of a workload that has not finished, terminating ones included. */
+export async function podsOfWorkload<Kept>(
+  client: KubeClient,
+  of: WorkloadName,
+  { spec: { selector } }: WorkloadObject,
+  pick: (pod: PodObject) => Kept,
+): Promise<readonly Kept[]> {
+  const labelSelector = Object.entries(selector?.matchLabels ?? {}).map(([key, value]) => `${key}=${value}`);
+  return await scanPods(client, { namespace: of.namespace, labelSelector: labelSelector.join() || undefined }, (pod) =>
+    !isFinished(pod) && selects(selector, pod.metadata.labels ?? {}) && isControlledBy(pod, of) ? pick(pod) : undefined,
+  );
+}
+
 /** The pods of a workload that have not finished, terminating ones included. */
 export async function listWorkloadPods(
   client: KubeClient,
   of: WorkloadName,
-  { spec: { selector } }: WorkloadObject,
+  workload: WorkloadObject,
 ): Promise<readonly WorkloadPod[]> {
-  const labelSelector = Object.entries(selector?.matchLabels ?? {}).map(([key, value]) => `${key}=${value}`);
-  return await scanPods(
-    client,
-    { namespace: of.namespace, labelSelector: labelSelector.join() || undefined },
-    (pod) => {
-      const { name, uid, labels = {}, deletionTimestamp } = pod.metadata;
-      if (isFinished(pod) || !selects(selector, labels) || !isControlledBy(pod, of)) return undefined;
-      const isReady =
-        pod.status?.conditions?.some(({ type, status }) => type === 'Ready' && status === 'True') === true;
-      return {
-        name,
-        uid,
-        node: pod.spec.nodeName,
-        isReady: isReady && deletionTimestamp === undefined,
-        system: systemRoleOf(pod),
-        createdAt: parseTime(pod.metadata.creationTimestamp) ?? 0,
-        trouble: troubleOf(pod),
-      };
-    },
-  );
+  return await podsOfWorkload(client, of, workload, (pod) => {
+    const { name, uid, creationTimestamp } = pod.metadata;
+    const trouble = troubleOf(pod);
+    return {
+      name,
+      uid,
+      node: pod.spec.nodeName,
+      isReady: trouble === undefined,
+      system: systemRoleOf(pod),
+      createdAt: parseTime(creationTimestamp) ?? 0,
+      trouble,
+    };
+  });
 }
 
 /**

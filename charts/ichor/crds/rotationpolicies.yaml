@@ -387,6 +387,7 @@ spec:
                     - Rolling
                     - System
                     - Wait
+                    - Needed
                 windows:
                   description: "When rotations may start. A rotation continues after its window closes. Default: any time."
                   maxItems: 16

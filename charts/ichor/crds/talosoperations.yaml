@@ -327,7 +327,7 @@ spec:
                   default: false
                   type: boolean
                 restartWorkloads:
-                  description: "Which workloads are restarted for a new Kubernetes CA or service-account key: System (kube-proxy, CNI, DNS and CSR approvers), Rolling (all), Never, or Wait until their owners have restarted them."
+                  description: "Which workloads are restarted for a new Kubernetes CA or service-account key: System (kube-proxy, CNI, DNS and CSR approvers), Needed (also those that may use the API; recommended), Rolling (all), Never, or Wait until their owners have restarted them."
                   default: System
                   type: string
                   enum:
@@ -335,6 +335,15 @@ spec:
                     - Rolling
                     - System
                     - Wait
+                    - Needed
+                skipWorkloads:
+                  description: Workloads that Ichor does not restart or wait for, as namespace/Kind/name or namespace/name. A name that matches nothing is an error.
+                  maxItems: 500
+                  type: array
+                  items:
+                    type: string
+                    minLength: 1
+                    maxLength: 400
                 rootCaBundle:
                   description: Publish (the default) keeps both Kubernetes CAs in every kube-root-ca.crt during the rotation. Skip leaves the ConfigMaps alone.
                   type: string

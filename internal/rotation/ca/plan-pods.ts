@@ -8,6 +8,7 @@ const RESTARTS: Readonly<Record<OperationSpec['restartWorkloads'], readonly [Ran
     'background',
     'Ichor restarts kube-proxy, the CNI, DNS and CSR approvers. Any other pod that reads ca.crt only at startup loses API access in Issuing unless it is restarted.',
   ],
+  Needed: ['background', 'Ichor restarts the workloads that may use the Kubernetes API, networking and DNS first.'],
   Rolling: [
     'background',
     'Ichor restarts every Deployment, StatefulSet and DaemonSet that mounts ca.crt, networking and DNS first.',
