@@ -20,7 +20,7 @@ The file gets mode 0600. Keys are never printed to a terminal.`,
   argument: { name: '[NAME]', summary: 'the TalosCluster, or a cluster directory below this one' },
   options: [
     ...TARGET_OPTIONS,
-    { flags: '--to <file>', summary: 'file to write, or - for a pipe (required)', completes: 'file' },
+    { flags: '--to <file>', summary: 'file to write, or - for a pipe (default: a new file here)', completes: 'file' },
     {
       flags: '--format <format>',
       summary: 'what to export',

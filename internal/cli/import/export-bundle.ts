@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto';
 import { basename, join, resolve } from 'node:path';
 import { openBundle } from '../../../pkg/bundle/index.ts';
 import { readLimited } from '../../../pkg/files/index.ts';
@@ -49,9 +50,10 @@ const READERS: Readonly<Record<string, string>> = { terraform: 'terraform import
 /** `ichor cluster bundle-export` */
 export async function runExport(invocation: Invocation): Promise<ExitName> {
   const { argument, options, environment, output } = invocation;
-  const path = destinationOf(invocation);
+  checkOptions(invocation);
   await using cluster = await openSource(invocation);
   if (argument !== undefined && cluster.kind === 'directory') await checkName(argument, cluster);
+  const path = await destinationOf(invocation, cluster);
   const outdated = await (cluster.kind === 'directory'
     ? whyOutdated(cluster.store)
     : whyRegisteredOutdated(cluster.store));
@@ -117,14 +119,36 @@ function backUp(target: OpenedTarget | DeletedCluster, how: ExportOptions): Prom
 }
 
 /** The file to write; `undefined` for standard output. */
-function destinationOf({ options, environment, output }: Invocation): string | undefined {
+async function destinationOf(
+  invocation: Invocation,
+  cluster: OpenedTarget | DeletedCluster,
+): Promise<string | undefined> {
+  const to = text(invocation.options, 'to') ?? (await newFileName(invocation, cluster));
+  return to === '-' ? undefined : resolve(invocation.environment.workingDirectory, to);
+}
+
+/** A file name that no earlier export has, such as `prod-export-20260131-120000-3fa9c1.yaml`. */
+async function newFileName(
+  { options, environment }: Invocation,
+  cluster: OpenedTarget | DeletedCluster,
+): Promise<string> {
+  const name = cluster.kind === 'directory' ? basename(cluster.directory) : cluster.store.name;
+  const time = new Date(environment.clock.now()).toISOString().slice(0, 19).replaceAll(/[-:]/g, '').replace('T', '-');
+  const format = FORMATS[text(options, 'format') ?? ''];
+  const isAge =
+    list(options, 'recipient') !== undefined ||
+    (format === undefined && (await cluster.store.readBundle()).encryption === 'age');
+  const extension = `${format === 'changed-fields' ? 'json' : 'yaml'}${isAge ? '.age' : ''}`;
+  return `${name}-export-${time}-${randomBytes(3).toString('hex')}.${extension}`;
+}
+
+function checkOptions({ options, environment, output }: Invocation): void {
   const [to, format] = [text(options, 'to'), text(options, 'format')];
-  if (to === undefined) throw new CliError('usage', '--to is required');
   const reader = READERS[format ?? ''];
   if (reader !== undefined && list(options, 'recipient') !== undefined) {
     throw new CliError('usage', `${reader} cannot read an encrypted file`, 'Omit --recipient.');
   }
-  if (to !== '-') return resolve(environment.workingDirectory, to);
+  if (to !== '-') return;
   if (environment.stdout.isTerminal) {
     throw new CliError(
       'usage',
@@ -135,7 +159,6 @@ function destinationOf({ options, environment, output }: Invocation): string | u
   if ((format !== 'talosctl' && format !== 'changed-fields') || output.format !== 'text') {
     throw new CliError('usage', '--to - requires --format talosctl or changed-fields, and no --output');
   }
-  return undefined;
 }
 
 async function checkDestination(

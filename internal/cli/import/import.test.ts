@@ -355,6 +355,19 @@ describe('ichor cluster bundle-export', () => {
     );
   });
 
+  it('writes a new private file each time without --to, and says where', async () => {
+    using folder = aClusterFolder();
+    const run = (...more: string[]) => runInProcess(['cluster', 'bundle-export', ...more], { directory: folder.path });
+
+    const runs = [await run(), await run(), await run('--recipient', RECIPIENT)];
+
+    const paths = runs.map(({ stdout }) => /^Exported to (\S+)/.exec(stdout)?.[1] ?? '');
+    assert.equal(new Set(paths).size, 3);
+    for (const path of paths) assert.equal(statSync(path).mode & 0o777, 0o600);
+    assert.deepEqual(readFileSync(paths[0] ?? ''), readFileSync(join(folder.path, 'secrets.yaml')));
+    assert.match(paths[2] ?? '', /-export-\d{8}-\d{6}-\w{6}\.yaml\.age$/);
+  });
+
   it('encrypts the export for the given recipients', async () => {
     using folder = aClusterFolder();
 
@@ -465,7 +478,7 @@ describe('ichor cluster bundle-export', () => {
     assert.equal(readFileSync(join(folder.path, 'rotation.yaml'), 'utf8'), 'the record of a rotation');
   });
 
-  it('refuses to overwrite an existing file or to print keys', async () => {
+  it('refuses to overwrite an existing file, a link or a device', async () => {
     using folder = aClusterFolder();
 
     writeFileSync(join(folder.path, 'copy'), '');
@@ -476,13 +489,11 @@ describe('ichor cluster bundle-export', () => {
     const itself = await runInProcess([...exported, 'secrets.yaml', '--force'], { directory: folder.path });
     const link = await runInProcess([...exported, 'link', '--force'], { directory: folder.path });
     const device = await runInProcess([...exported, '/dev/null', '--force'], { directory: folder.path });
-    const printed = await runInProcess(['cluster', 'bundle-export'], { directory: folder.path });
 
-    assert.deepEqual([taken.code, itself.code, link.code, device.code, printed.code], [4, 4, 6, 6, 2]);
+    assert.deepEqual([taken.code, itself.code, link.code, device.code], [4, 4, 6, 6]);
     assert.equal(
       device.stderr,
       'error: /dev/null is not a regular file\nUse the path of a regular file. Nothing was changed.\n',
     );
-    assert.equal(printed.stderr, 'error: --to is required\n');
   });
 });
