@@ -11,6 +11,7 @@ export {
   stepText,
 } from './assessment.ts';
 export { ACKNOWLEDGED_BY_ANNOTATION, APPROVAL_ANNOTATION, APPROVED_BY_ANNOTATION } from './confirmations.ts';
+export { intentOf, subjectOf } from './earlier-statuses.ts';
 export {
   DEFAULT_KEY_TARGETS,
   EncryptedResource,
@@ -54,7 +55,15 @@ export {
   withRotationDefaults,
 } from './operation-type.ts';
 export { adviceFor, REASONS, type Reason } from './reasons.ts';
-export { adviceText, type CommandText, type Remedies, Remedy, remedyCommand } from './remedy.ts';
+export {
+  adviceText,
+  type CommandText,
+  type Intent,
+  type Remedies,
+  Remedy,
+  remedyCommand,
+  remedyText,
+} from './remedy.ts';
 export type { RepairStatus } from './repair.ts';
 export { RESUME_COMMANDS, resumeArgs } from './resume-command.ts';
 export {
@@ -76,6 +85,7 @@ export {
   OPERATION_STAGES,
   type OperationStage,
 } from './stages.ts';
+export type { Subject } from './subject.ts';
 export {
   CA_TARGETS,
   type CaTarget,

@@ -7,6 +7,7 @@ import { REASONS, type Reason } from './reasons.ts';
 import { Remedy } from './remedy.ts';
 import { RepairSpec, RepairStatus } from './repair.ts';
 import { ApidRestart, ApprovedNode, JoinRotationStatus, RotationSpec, SourceStatus } from './rotation.ts';
+import { Subject } from './subject.ts';
 import { CA_TARGETS } from './targets.ts';
 import { RootCaBundleStatus, SkipWorkloads, StaleWorkloadsStatus } from './workloads.ts';
 
@@ -116,7 +117,13 @@ const CaRotationStatus = z.strictObject({
   approvedNodes: z.array(ApprovedNode).optional(),
 });
 
-const HistoryEntry = z.strictObject({ time: Timestamp, stage: Stage, reason: ReasonName, message: z.string() });
+const HistoryEntry = z.strictObject({
+  time: Timestamp,
+  stage: Stage,
+  reason: ReasonName,
+  message: z.string(),
+  subject: Subject.optional(),
+});
 
 /** Desired and observed state of one rotation: what users write (`spec`) and read (`status`). */
 export const TalosOperation = z.strictObject({
@@ -173,6 +180,7 @@ export const TalosOperation = z.strictObject({
     stage: Stage,
     reason: ReasonName,
     message: z.string(),
+    subject: Subject.optional(),
     /** The ways to unblock the operation, best first. Present while the operation needs the user. */
     remedies: z.array(Remedy).optional(),
     conditions: z.array(Condition),

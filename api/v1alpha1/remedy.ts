@@ -1,6 +1,20 @@
 import { z } from 'zod';
 import { adviceFor, type Reason } from './reasons.ts';
 
+/** What a remedy does, for code that must tell remedies apart. Descriptions and arguments are only for printing. */
+export const Intent = z.strictObject({
+  /** `exclude` continues without some workers, and `rejoin` brings back those that a rotation left out. */
+  kind: z.enum(['abort', 'repair', 'exclude', 'rejoin']),
+  /** The operation to abort. */
+  operation: z.string().optional(),
+  approveNodes: z.array(z.string()).optional(),
+  excludeNodes: z.array(z.string()).optional(),
+  trustRetiredCa: z.boolean().optional(),
+});
+
+/** See the schema of the same name. */
+export type Intent = z.infer<typeof Intent>;
+
 /** One way to unblock an operation. Each remedy is sufficient alone: they are alternatives, listed best first. */
 export const Remedy = z.strictObject({
   /**
@@ -35,6 +49,7 @@ export const Remedy = z.strictObject({
   field: z.string().optional(),
   /** The JSON merge patch of the operation that sets that field as the command does. */
   patch: z.string().optional(),
+  intent: Intent.optional(),
 });
 
 /** See the schema of the same name. */

@@ -145,10 +145,11 @@ async function failed(
   shell.failures.count = count;
   const recheckAfterMs = Math.min(AFTER_FAILURE_MS * 2 ** (count - 1), BLOCKED_RECHECK_MS);
   const kind = count >= FAILURES_TO_BLOCK ? 'blocked' : 'wait';
+  const about = machine === undefined ? {} : { subject: { node: machine } };
   const decision: Decision =
     what.failure instanceof OldSecretError
-      ? { kind: 'blocked', reason: what.failure.reason, message, recheckAfterMs }
-      : { kind, reason: 'CallFailed', message, recheckAfterMs };
+      ? { kind: 'blocked', reason: what.failure.reason, message, ...about, recheckAfterMs }
+      : { kind, reason: 'CallFailed', message, ...about, recheckAfterMs };
   const stored = await write(shell, observation, operation, { decision, patch });
   return { decision, observation, operation: stored, recheckAfterMs };
 }

@@ -11,6 +11,7 @@ import type {
   Reason,
   Remedies,
   RepairStatus,
+  Subject,
 } from '../../api/v1alpha1/index.ts';
 import type { KeyEffect } from './keys/effects.ts';
 import type { Position } from './keys/route.ts';
@@ -151,6 +152,7 @@ export type Decision =
       readonly kind: 'wait';
       readonly reason: Reason;
       readonly message: string;
+      readonly subject?: Subject;
       readonly recheckAfterMs: number;
       /**
        * The nodes whose state can end the wait. Empty if only the user or time can end it, and absent if any node can.
@@ -173,6 +175,8 @@ export interface Blocker {
   readonly reason: Reason;
   /** Names the machine, what was found and what was expected. */
   readonly message: string;
+  /** What the message is about. By default, that is the first of `machines`. */
+  readonly subject?: Subject;
   /** The nodes whose state causes the block. Absent if the block also depends on anything else. */
   readonly machines?: readonly string[];
   /** Replaces the remedies that `remedies/table.ts` has for the reason. */
@@ -204,8 +208,15 @@ export function updateStatus(reason: Reason, message: string, mark: StatusPatch)
 }
 
 /** A wait for something that is expected to happen by itself. */
-export function waitFor({ reason, message, machines }: Blocker, recheckAfterMs: number = RECHECK_MS): Waiting {
-  return { kind: 'wait', reason, message, recheckAfterMs, ...(machines === undefined ? {} : { watch: machines }) };
+export function waitFor({ reason, message, machines, subject }: Blocker, recheckAfterMs: number = RECHECK_MS): Waiting {
+  return {
+    kind: 'wait',
+    reason,
+    message,
+    ...(subject && { subject }),
+    recheckAfterMs,
+    ...(machines === undefined ? {} : { watch: machines }),
+  };
 }
 
 /** A wait for a period to end. */
@@ -214,8 +225,16 @@ export function waitOut(blocker: Blocker, leftMs: number): Decision {
 }
 
 /** A stop that needs the user. */
-export function blockedBy({ reason, message, remedies }: Blocker): Decision {
-  return { kind: 'blocked', reason, message, ...(remedies && { remedies }), recheckAfterMs: BLOCKED_RECHECK_MS };
+export function blockedBy({ reason, message, remedies, machines: [node] = [], subject: given }: Blocker): Decision {
+  const subject = node === undefined ? given : { node, ...given };
+  return {
+    kind: 'blocked',
+    reason,
+    message,
+    ...(subject && { subject }),
+    ...(remedies && { remedies }),
+    recheckAfterMs: BLOCKED_RECHECK_MS,
+  };
 }
 
 /** Whether the chosen action retries the step that the operation is blocked on. A retry does not count as progress. */

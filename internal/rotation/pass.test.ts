@@ -336,14 +336,19 @@ describe('the gates of the config rollout', () => {
   ];
 
   it.each(inTheWay)('block the rollout given %s', (_what, options, reason, message) => {
-    expect(decide(atStart('Accepting', options))).toEqual({ kind: 'blocked', reason, message, recheckAfterMs: 30_000 });
+    expect(decide(atStart('Accepting', options))).toMatchObject({
+      kind: 'blocked',
+      reason,
+      message,
+      recheckAfterMs: 30_000,
+    });
   });
 
   it('block the update of workers while an etcd member is unhealthy', () => {
     const sick = { talos: { etcdService: { running: true, healthy: false } } };
     const except = { ...done('Accepting', 'cp1', 'cp2'), cp3: { stands: 'Accepting', ...sick } as const };
 
-    expect(decide(atStart('Accepting', { except }))).toEqual({
+    expect(decide(atStart('Accepting', { except }))).toMatchObject({
       kind: 'blocked',
       reason: 'EtcdNotWhole',
       message: 'etcd on cp3 is running but not healthy; expected healthy',

@@ -201,7 +201,7 @@ describe('when a control plane is verified after a config apply, its kube-apiser
   it('must be a new container if the Kubernetes CA changed', () => {
     const except = { cp1: { instance: 'container-1-of-before' } };
 
-    expect(ask('cp1', { targets: ['kubernetes'], except, status: { applied: [inThisBoot] } })).toEqual({
+    expect(ask('cp1', { targets: ['kubernetes'], except, status: { applied: [inThisBoot] } })).toMatchObject({
       reason: 'ProvingMachine',
       message: 'cp1: its kube-apiserver is still container container-1-; expected a new one',
       machines: ['cp1'],
@@ -219,24 +219,28 @@ describe('when a control plane is verified after a config apply, its kube-apiser
       ['container-1-of-before', 'container-2'],
     ]) {
       const except = { cp1: { instance } };
-      expect(ask('cp1', { targets: ['kubernetes'], except, status: { applied: [inThisBoot] } })).toEqual(expected);
+      expect(ask('cp1', { targets: ['kubernetes'], except, status: { applied: [inThisBoot] } })).toMatchObject(
+        expected,
+      );
     }
   });
 
   it('must be running', () => {
     const except = { cp1: { instance: undefined } };
 
-    expect(ask('cp1', { targets: ['kubernetes-aggregator'], except, status: { applied: [inThisBoot] } })).toEqual({
-      reason: 'ProvingMachine',
-      message: 'cp1: its kube-apiserver is not running',
-      machines: ['cp1'],
-    });
+    expect(ask('cp1', { targets: ['kubernetes-aggregator'], except, status: { applied: [inThisBoot] } })).toMatchObject(
+      {
+        reason: 'ProvingMachine',
+        message: 'cp1: its kube-apiserver is not running',
+        machines: ['cp1'],
+      },
+    );
   });
 
   it('must answer /readyz on its own node after the restart', () => {
     const except = { cp1: { apiServer: 'failing: etcd' } };
 
-    expect(ask('cp1', { targets: ['kubernetes'], except, status: { applied: [inThisBoot] } })).toEqual({
+    expect(ask('cp1', { targets: ['kubernetes'], except, status: { applied: [inThisBoot] } })).toMatchObject({
       reason: 'ProvingMachine',
       message: 'cp1: its kube-apiserver does not answer /readyz: failing: etcd',
       machines: ['cp1'],
@@ -350,7 +354,7 @@ describe('a node that keeps failing verification', () => {
   });
 
   it('blocks the rotation after three minutes', () => {
-    expect(decide(anObservation({ except, status: { applied: told(180) } }))).toEqual({
+    expect(decide(anObservation({ except, status: { applied: told(180) } }))).toMatchObject({
       kind: 'blocked',
       reason: 'ProvingMachine',
       message: 'cp2: its kube-apiserver is still container container-0; expected a new one',

@@ -68,8 +68,9 @@ export function unproved(context: Context, machine: KnownMachine): Blocker | und
       `its kubelet is still the one that started at ${before?.kubeletStartedAt}; expected a new one`,
     );
   if (machine.talos.value.lacksServingCertificate) return servingCertificatePending(context, machine);
-  const problem =
-    whyNotRestarted(context, machine, before) ?? askTracks(context, (track) => track.unloaded?.(context, machine));
+  const restart = whyNotRestarted(context, machine, before);
+  if (restart !== undefined) return { ...proving(machine, restart), subject: { component: 'kube-apiserver' } };
+  const problem = askTracks(context, (track) => track.unloaded?.(context, machine));
   return problem === undefined ? undefined : proving(machine, problem);
 }
 
@@ -87,7 +88,7 @@ function servingCertificatePending({ observation }: Context, { name, talos }: Kn
     : undefined;
   const found = request === undefined ? '' : `; CSR ${request.name} is ${request.state}`;
   const message = `${name}: the kubelet has no serving certificate from the new CA${found}`;
-  return { reason: 'KubeletCertificatePending', message };
+  return { reason: 'KubeletCertificatePending', message, subject: { node: name } };
 }
 
 function isSameKubelet(machine: KnownMachine, before: Applied | undefined): boolean {

@@ -57,7 +57,7 @@ describe('after the reply to an apply or reboot call to a node is lost', () => {
   });
 
   it('nothing is sent to any node while the called node is unreachable', () => {
-    expect(decideAfter([lost(600)], { unknown: 'unreachable' })).toEqual({
+    expect(decideAfter([lost(600)], { unknown: 'unreachable' })).toMatchObject({
       kind: 'blocked',
       reason: 'MachineUnknown',
       message: 'the reply of cp2 to apply was lost, and it has been unreachable since',

@@ -17,7 +17,11 @@ export function allRefused(context: Context, proofs: readonly RefusalProof[]): D
   }
   const unknown = proofs.find((proof) => proof.outcome === 'unknown') ?? untried(proofs)[0];
   if (unknown === undefined) return undefined;
-  const decision = hold(context, { reason: 'ProvingRefusal', message: `${unknown.what}: ${unknown.message}` });
+  const decision = hold(context, {
+    reason: 'ProvingRefusal',
+    message: `${unknown.what}: ${unknown.message}`,
+    subject: { error: unknown.message },
+  });
   // An endpoint may just be restarting. If it stays unreachable, it is skipped only if the spec allows that.
   const isReported = context.observation.operation.spec.unreachableEndpoints === 'Report';
   return unknown.outcome === 'unreachable' && decision.kind === 'blocked' && isReported ? undefined : decision;

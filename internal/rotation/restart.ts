@@ -31,7 +31,14 @@ function openRestart(context: Context, machine: KnownMachine): Blocker | undefin
     return undefined;
   if (settledSince(context, applied.appliedAt) >= settings.graceMs) return undefined;
   const why = whyNotRestarted(context, machine, applied);
-  return why === undefined ? undefined : { reason: 'ProvingMachine', message: `${name}: ${why}`, machines: [name] };
+  return why === undefined
+    ? undefined
+    : {
+        reason: 'ProvingMachine',
+        message: `${name}: ${why}`,
+        machines: [name],
+        subject: { component: 'kube-apiserver' },
+      };
 }
 
 /**

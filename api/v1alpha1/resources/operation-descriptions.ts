@@ -54,6 +54,7 @@ export const OPERATION_DESCRIPTIONS: Readonly<Record<string, string>> = {
   'status.stage': 'The stage that the cluster is being brought to.',
   'status.reason': 'Reason code for the current step or wait.',
   'status.message': 'What the operation is doing or waiting for.',
+  'status.subject': 'What the message is about, such as a `node`. Read this instead of parsing the message.',
   'status.remedies':
     'The ways out while the operation needs you, best first. Each has a `description`. One with `args` names an ichor command, `field` is the field that the command sets, and `patch` is a JSON merge patch that does the same.',
   'status.advice':

@@ -512,6 +512,20 @@ spec:
                 message:
                   description: What the operation is doing or waiting for.
                   type: string
+                subject:
+                  description: What the message is about, such as a `node`. Read this instead of parsing the message.
+                  type: object
+                  properties:
+                    node:
+                      type: string
+                    component:
+                      type: string
+                      enum:
+                        - kube-apiserver
+                    error:
+                      type: string
+                    admittedBehind:
+                      type: string
                 remedies:
                   description: The ways out while the operation needs you, best first. Each has a `description`. One with `args` names an ichor command, `field` is the field that the command sets, and `patch` is a JSON merge patch that does the same.
                   type: array
@@ -550,6 +564,30 @@ spec:
                         type: string
                       patch:
                         type: string
+                      intent:
+                        type: object
+                        required:
+                          - kind
+                        properties:
+                          kind:
+                            type: string
+                            enum:
+                              - abort
+                              - repair
+                              - exclude
+                              - rejoin
+                          operation:
+                            type: string
+                          approveNodes:
+                            type: array
+                            items:
+                              type: string
+                          excludeNodes:
+                            type: array
+                            items:
+                              type: string
+                          trustRetiredCa:
+                            type: boolean
                 conditions:
                   description: "`Complete` is true once the rotation is verified. Until then either `Stalled` is true, while the operation is refused or blocked, or `Reconciling` is. `DeletionHeld` is true if a delete came too late to abort it. The others track single steps."
                   type: array
@@ -1592,6 +1630,19 @@ spec:
                         type: string
                       message:
                         type: string
+                      subject:
+                        type: object
+                        properties:
+                          node:
+                            type: string
+                          component:
+                            type: string
+                            enum:
+                              - kube-apiserver
+                          error:
+                            type: string
+                          admittedBehind:
+                            type: string
                 completedAt:
                   description: When the rotation completed.
                   type: string

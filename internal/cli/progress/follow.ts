@@ -1,4 +1,4 @@
-import { adviceText, type CommandText } from '../../../api/v1alpha1/index.ts';
+import { adviceText, type CommandText, type Subject } from '../../../api/v1alpha1/index.ts';
 import type { Clock } from '../../../pkg/clock/index.ts';
 import { briefly } from '../../operations/status/briefly.ts';
 import { wrap } from '../layout/wrap.ts';
@@ -34,6 +34,7 @@ export function createProgress(
 /** What the live display shows. */
 interface Frame {
   readonly picture: Picture;
+  readonly subject: Subject | undefined;
   readonly createdAt: number;
   readonly leftMs: number;
   /** The remedies for a blocked operation, or empty. */
@@ -48,7 +49,7 @@ function livePicture(output: Output, clock: Clock, estimator: Estimator, command
   let frame: Frame | undefined;
   let advisedAbove = '';
 
-  function draw({ picture, createdAt, leftMs, advice }: Frame, said: string): void {
+  function draw({ picture, subject, createdAt, leftMs, advice }: Frame, said: string): void {
     const { columns, rows = Number.POSITIVE_INFINITY } = people;
     const wrapped = advice === '' ? '' : `${wrap(advice, columns)}\n`;
     // Advice that is too tall to fit under the live display is printed once above it.
@@ -56,7 +57,7 @@ function livePicture(output: Output, clock: Clock, estimator: Estimator, command
     const above = below === '' && advice !== advisedAbove ? wrapped : '';
     advisedAbove = advice;
     const lines = renderPicture(
-      { ...picture, message: briefly({ ...picture, nodes: nodesIn(picture) }) },
+      { ...picture, message: briefly({ ...picture, subject, nodes: nodesIn(picture) }) },
       {
         columns,
         rows: rows - heightOf(below, columns),
@@ -75,6 +76,7 @@ function livePicture(output: Output, clock: Clock, estimator: Estimator, command
       const remedies = (): string => adviceText({ reason: picture.reason, remedies: status.remedies }, commandText);
       frame = {
         picture,
+        subject: status.subject,
         createdAt: Date.parse(metadata.creationTimestamp),
         leftMs: estimator.look(picture, clock.monotonic()),
         advice: picture.isBlocked ? `${RESUMES}\n${remedies()}` : '',
@@ -95,8 +97,8 @@ function plainLines(output: Output, clock: Clock, estimator: Estimator, commandT
     look(look) {
       const picture = rotationPictureOf(look);
       const leftMs = estimator.look(picture, clock.monotonic());
-      const { stage, remedies } = look.operation.status;
-      printStep({ ...picture, nodes: nodesIn(picture), stage, remedies, leftMs });
+      const { stage, remedies, subject } = look.operation.status;
+      printStep({ ...picture, nodes: nodesIn(picture), stage, remedies, subject, leftMs });
     },
     say: (line) => output.say(line),
     end: () => undefined,

@@ -133,7 +133,7 @@ function limitLines(operation: TalosOperation, { probes }: Evidence, { next }: A
   return [
     unverifiedChecks(probes).replace(/^; /, '') || false,
     apidFailures(operation.status.caRotation.apidRestarts),
-    leftOut !== undefined && !next?.description.includes(leftOut) && leftOut,
+    leftOut !== undefined && next?.intent?.kind !== 'rejoin' && leftOut,
   ].filter((line) => typeof line === 'string');
 }
 

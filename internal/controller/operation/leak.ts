@@ -3,7 +3,7 @@ import type { OperationResource } from '../../../api/v1alpha1/resources/index.ts
 import { asStarted } from '../../../api/v1alpha1/resources/operation-conversion.ts';
 import { messageOf } from '../../engine/unknown.ts';
 import { createClusterView } from '../../operations/cluster-view.ts';
-import { makeWay, waitingText } from '../../operations/recovery/escalate.ts';
+import { makeWay, waitingStatus } from '../../operations/recovery/escalate.ts';
 import { type KubernetesStore, parseOperation } from '../../store/kubernetes/index.ts';
 import type { ControllerContext } from '../context.ts';
 import type { Obstacle } from './order.ts';
@@ -27,7 +27,7 @@ export async function preempt(
     const { obstacle, ...start } = await checkStart(context, { store, view }, resource);
     if (obstacle) return obstacle;
     const ending = await makeWay({ store, view, clock }, asStarted(parseOperation(resource), start), ahead);
-    return { reason: 'ForeignOperation', message: waitingText(ahead, ending) };
+    return waitingStatus(ahead, ending);
   } catch (error) {
     return { reason: 'CallFailed', message: messageOf(error) };
   }

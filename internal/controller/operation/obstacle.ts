@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { adviceFor, pendingStatus, type Reason, type Remedy } from '../../../api/v1alpha1/index.ts';
+import { adviceFor, pendingStatus, type Reason, type Remedy, subjectOf } from '../../../api/v1alpha1/index.ts';
 import {
   type OperationResource,
   type OperationResourceStatus,
@@ -8,7 +8,7 @@ import {
   TYPE_ALIASES,
 } from '../../../api/v1alpha1/resources/index.ts';
 import { isLeakResponse, isRefused } from '../../rotation/queue.ts';
-import { fix, run } from '../../rotation/remedies/remedy.ts';
+import { fix, runAbort } from '../../rotation/remedies/remedy.ts';
 import { lacksHealthCondition, objectsOf, statusAdvice, withHealthCondition } from '../../store/kubernetes/index.ts';
 import type { ControllerContext } from '../context.ts';
 import { clusterOf } from '../informer.ts';
@@ -18,11 +18,14 @@ import type { Obstacle } from './order.ts';
 export async function reportObstacle(
   { client, clock, events }: ControllerContext,
   operation: OperationResource,
-  { reason, message, remedies: given, phase }: Obstacle,
+  { reason, message, subject = {}, remedies: given, phase }: Obstacle,
 ): Promise<void> {
   const { metadata, spec, status = pendingStatus() } = operation;
   const isSame =
-    status.reason === reason && status.message === message && (!given || isDeepStrictEqual(status.remedies, given));
+    status.reason === reason &&
+    status.message === message &&
+    subjectOf(status).admittedBehind === subject.admittedBehind &&
+    (!given || isDeepStrictEqual(status.remedies, given));
   if (isSame && status.observedGeneration === metadata.generation && !lacksHealthCondition(status)) return;
   const types = [TYPE_ALIASES[spec.type] ?? spec.type, 'Complete'];
   const blocked = types.map((type) => ({ type, status: 'False' as const, reason, message }));
@@ -34,6 +37,7 @@ export async function reportObstacle(
     phase: phase ?? (status.phase === 'Pending' ? 'Pending' : 'Paused'),
     reason,
     message,
+    subject,
     remedies,
     advice: statusAdvice(clusterOf(operation), metadata.name, { ...status, reason, message, remedies }),
     conditions: stampConditions(status.conditions, [...others, ...blocked], clock.now()),
@@ -49,7 +53,7 @@ export async function reportObstacle(
  */
 function generalRemedies(operation: OperationResource, reason: Reason): Remedy[] {
   const { metadata, status = pendingStatus() } = operation;
-  const withdraw = run('If the operation is no longer wanted, delete it.', ['operation', 'abort', metadata.name]);
+  const withdraw = runAbort('If the operation is no longer wanted, delete it.', metadata.name);
   const mayWithdraw = isRefused({ status: { ...status, reason } }) && !isLeakResponse(operation);
   return [fix(adviceFor(reason)), ...(mayWithdraw ? [withdraw] : [])];
 }

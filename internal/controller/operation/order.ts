@@ -1,4 +1,4 @@
-import { type Reason, type Remedies, ROTATION_FINALIZER } from '../../../api/v1alpha1/index.ts';
+import { type Reason, type Remedies, ROTATION_FINALIZER, type Subject } from '../../../api/v1alpha1/index.ts';
 import {
   COMPLETED_ANNOTATION,
   type OperationResource,
@@ -13,6 +13,7 @@ import { ignoresRecords } from './interrupted.ts';
 export interface Obstacle {
   readonly reason: Reason;
   readonly message: string;
+  readonly subject?: Subject | undefined;
   readonly remedies?: Remedies;
   /** The phase to move a pending operation to. Set only if a preflight check failed. */
   readonly phase?: 'Paused';

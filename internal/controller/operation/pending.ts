@@ -79,7 +79,10 @@ export function pendingReconciler(context: ControllerContext): Reconciler {
       response.status?.reason === 'ForeignOperation' && response.status.observedGeneration === generation;
     if (reason === 'CallFailed' && wasAdmitted) return undefined;
     if (reason !== 'ForeignOperation' || !isBlocked) return check.obstacle;
-    return { reason, message: `${message} It is blocked (${ahead.status.reason}); its status has the remedies.` };
+    return {
+      ...check.obstacle,
+      message: `${message} It is blocked (${ahead.status.reason}); its status has the remedies.`,
+    };
   }
 
   return {

@@ -13,6 +13,7 @@ import { waitsAfter } from '../../rotation/hold.ts';
 import { merged } from '../../rotation/merged.ts';
 import type { Observation } from '../../rotation/observation.ts';
 import { remediesOf } from '../../rotation/remedies/index.ts';
+import { subjectFor } from '../../rotation/subject.ts';
 import type { OperationChange } from '../ports.ts';
 import { partOf, patched, type StatusUpdate, type TrackStatus } from '../track.ts';
 import { engineTracks } from '../tracks.ts';
@@ -35,6 +36,7 @@ export function statusOf(input: StatusInput): OperationStatus {
   const { operation, decision, observation, patch } = input;
   const { remedies: previous, ...status } = operation.status;
   const remedies = retriesBlock(status, decision) ? previous : remediesOf(decision, observation);
+  const subject = subjectFor(decision, observation, remedies);
   const now = new Date(observation.now).toISOString();
   const stage = input.stage ?? status.stage;
   const update = { operation, decision, observation, patch, stage, now };
@@ -51,12 +53,13 @@ export function statusOf(input: StatusInput): OperationStatus {
     stage,
     reason: decision.reason,
     message: decision.message,
+    subject,
     ...(remedies && { remedies: [...remedies] }),
     caRotation,
     ...merged(reports),
     ...(observation.clients && { clients: bounded(observation.clients) }),
     conditions: conditionsOf(operation, decision, conditions, now),
-    history: historyOf(status, { time: now, stage, reason: decision.reason, message: decision.message }),
+    history: historyOf(status, { time: now, stage, reason: decision.reason, message: decision.message, subject }),
     ...(stage === 'Done' && status.completedAt === undefined ? { completedAt: now } : {}),
   };
 }

@@ -1,4 +1,5 @@
 import {
+  intentOf,
   isAtLeast,
   isRepair,
   operationAbandonable,
@@ -127,9 +128,9 @@ async function wrongExclusion(
   // and the controller have recorded.
   const machines = (await knownNodes?.().catch(() => [])) ?? [];
   const known = [...machines, ...(confirmedBy(operation) ?? [])];
-  const offered = (operation.status.remedies ?? []).flatMap(({ field, args = [] }) =>
-    field === 'spec.excludeNodes' ? (args.at(-1)?.split(',') ?? []) : [],
-  );
+  const offered = (operation.status.remedies ?? [])
+    .map(intentOf)
+    .flatMap((intent) => (intent?.kind === 'exclude' ? (intent.excludeNodes ?? []) : []));
   const unchecked = names.filter((name) => !offered.includes(name));
   return exclusionRefusal(invalidExclusion(operation, unchecked, known, known.length > 0));
 }

@@ -198,7 +198,7 @@ function blockedAtOnce(move: Repair, facts: Facts, draft: RepairDraft): Refusal 
   // Drop the remedy that recommends `config apply`. It is meant for a TalosOperation, and here that is the command
   // being refused.
   const remedies = remediesFor({ reason, message }, observation).filter(
-    ({ args }) => args?.join(' ') !== 'config apply',
+    ({ intent }) => intent?.kind !== 'repair' || intent.approveNodes !== undefined,
   );
   const steps = [...forControlPlanes({ reason, message }, observation), ...stepsOf(facts, move, remedies)];
   const away = contextOf(observation).observation.machines.filter(

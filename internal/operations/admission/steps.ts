@@ -10,7 +10,7 @@ import {
   targetsOfOperation,
 } from '../../../api/v1alpha1/index.ts';
 import { replacingWords } from '../../engine/expired-cas.ts';
-import { fix, run } from '../../rotation/remedies/remedy.ts';
+import { fix, run, runAbort, runRepair } from '../../rotation/remedies/remedy.ts';
 import { draftOperation } from '../operations.ts';
 import type { ApplyRequest } from '../recovery/draft-repair.ts';
 import { specOf } from '../request.ts';
@@ -42,13 +42,12 @@ export function toRotate({ clock }: Facts, description: string, advised: Advised
 /** A step that starts a repair. */
 export function toRepair(description: string, request: ApplyRequest = PLAIN_REPAIR): AdvisedStep {
   const { approved = [], trustRetiredCa, spec } = request;
-  const args = [
-    ...['config', 'apply'],
-    ...(approved.length === 0 ? [] : ['--approve-node', approved.join()]),
-    ...(spec.excludeNodes?.length ? ['--exclude-node', spec.excludeNodes.join()] : []),
-    ...(trustRetiredCa ? ['--trust-retired-ca'] : []),
-  ];
-  return { advice: run(description, args), move: { kind: 'repair', request } };
+  const advice = runRepair(description, {
+    ...(approved.length > 0 && { approveNodes: [...approved] }),
+    ...(spec.excludeNodes?.length && { excludeNodes: spec.excludeNodes }),
+    ...(trustRetiredCa && { trustRetiredCa }),
+  });
+  return { advice, move: { kind: 'repair', request } };
 }
 
 /** A step that replaces expired CAs. */
@@ -75,7 +74,7 @@ export function toFinish({ store }: Pick<Facts, 'store'>, operation: TalosOperat
 export function toEnd(facts: Pick<Facts, 'store'>, operation: TalosOperation): [AdvisedStep, ...AdvisedStep[]] {
   const { name } = operation.metadata;
   const abort: AdvisedStep = {
-    advice: { ...run(`Abort operation ${name}.`, ['operation', 'abort', name]), operation: name },
+    advice: { ...runAbort(`Abort operation ${name}.`, name), operation: name },
     move: { kind: 'abort', operation },
   };
   return [toFinish(facts, operation), ...(operationAbandonable(operation).abandonable ? [abort] : [])];
@@ -99,18 +98,24 @@ export function repairWithout({ request }: Repair, workers: readonly string[], d
   const excludeNodes = [...new Set([...(request.spec.excludeNodes ?? []), ...workers])];
   return {
     ...toRepair(description, { ...request, spec: { ...request.spec, excludeNodes } }),
-    option: { action: 'rerun', description, args: ['--exclude-node', excludeNodes.join()], field: 'spec.excludeNodes' },
+    option: {
+      action: 'rerun',
+      description,
+      args: ['--exclude-node', excludeNodes.join()],
+      field: 'spec.excludeNodes',
+      intent: { kind: 'exclude', excludeNodes },
+    },
   };
 }
 
 /** Converts the engine's remedies to steps. A step that starts a repair or excludes a node must pass admission too. */
 export function stepsOf(facts: Facts, move: Rotate | Repair, remedies: readonly Remedy[]): AdvisedStep[] {
   return remedies.map((remedy) => {
-    const { description, field, args = [] } = remedy;
-    const names = args.at(-1)?.split(',') ?? [];
-    if (args[0] === 'config')
-      return toRepair(description, { ...PLAIN_REPAIR, ...(args.includes('--approve-node') && { approved: names }) });
-    if (field !== 'spec.excludeNodes') return { advice: remedy };
+    const { description, intent } = remedy;
+    if (intent?.kind === 'repair')
+      return toRepair(description, { ...PLAIN_REPAIR, ...(intent.approveNodes && { approved: intent.approveNodes }) });
+    if (intent?.kind !== 'exclude') return { advice: remedy };
+    const names = intent.excludeNodes ?? [];
     return move.kind === 'repair'
       ? repairWithout(move, names, description)
       : changedRotation(facts, move, { excludeNodes: names }, remedy);

@@ -1,4 +1,9 @@
-import { isRepair, ROTATION_FINALIZER, type TalosOperation } from '../../../api/v1alpha1/index.ts';
+import {
+  isRepair,
+  type OperationStatus,
+  ROTATION_FINALIZER,
+  type TalosOperation,
+} from '../../../api/v1alpha1/index.ts';
 import { declareLeak } from '../../engine/leaks/declare.ts';
 import { hasRefusedSource, isLeakResponse } from '../../rotation/queue.ts';
 import type { ClusterStore } from '../../store/index.ts';
@@ -9,7 +14,6 @@ import { isStoppedBeforeStart, isUnderWay, openResponse, operationUnderWay } fro
 import { revisionOf } from '../policy/leak.ts';
 import type { RotationRequest } from '../request.ts';
 import type { RunOutcome } from '../run.ts';
-import { admittedBehind } from './hurry.ts';
 
 // A leak response (a `--compromised` rotation) can be checked and stored while another operation runs. The process that
 // runs the cluster's operations then marks the secrets as leaked, and ends the other operation as soon as is safe.
@@ -70,20 +74,25 @@ export async function makeWay(
   if (current === undefined || !isUnderWay(current) || revisionOf(ahead) !== undefined) return ending;
   await declareLeak(cluster, response);
   // Write the waiting status only in a cluster directory. The controller writes it itself, with the conditions.
-  if (store.directory !== undefined) await markWaiting(store, response.metadata.name, waitingText(ahead, ending));
+  if (store.directory !== undefined) await markWaiting(store, response.metadata.name, waitingStatus(ahead, ending));
   if (ending.aborts) await store.deleteOperation(name);
   return ending;
 }
 
-/** The status message of a leak response that has passed its start checks and waits for `ahead`. */
-export function waitingText(ahead: TalosOperation, { text }: Ending): string {
-  return admittedBehind(ahead) + text;
+type WaitingStatus = Pick<OperationStatus, 'reason' | 'message' | 'subject'>;
+
+/** The status of a leak response that has passed its start checks and waits for this operation. */
+export function waitingStatus({ metadata: { name } }: TalosOperation, { text }: Ending): WaitingStatus {
+  return {
+    reason: 'ForeignOperation',
+    message: `waiting for operation ${name}. ${text}`,
+    subject: { admittedBehind: name },
+  };
 }
 
-async function markWaiting(store: ClusterStore, name: string, message: string): Promise<void> {
+async function markWaiting(store: ClusterStore, name: string, waiting: WaitingStatus): Promise<void> {
   const response = await store.readOperation(name);
-  if (response !== undefined)
-    await store.updateOperation(response, { status: { ...response.status, reason: 'ForeignOperation', message } });
+  if (response !== undefined) await store.updateOperation(response, { status: { ...response.status, ...waiting } });
 }
 
 /**

@@ -1,6 +1,7 @@
 import {
   type OperationSpec,
   operationAbandonable,
+  subjectOf,
   type TalosOperation,
   tracksOf,
 } from '../../../api/v1alpha1/index.ts';
@@ -13,17 +14,12 @@ import { revisionOf } from '../policy/leak.ts';
 
 type Operations = Pick<ClusterStore, 'listOperations'>;
 
-/** The start of the status message of a leak response that has passed its start checks and waits for `ahead`. */
-export function admittedBehind(ahead: TalosOperation): string {
-  return `waiting for operation ${ahead.metadata.name}. `;
-}
-
 /** The leak response that has passed its start checks and waits for `ahead` to end, if there is one. */
 export async function hurryingResponse(store: Operations, ahead: TalosOperation): Promise<TalosOperation | undefined> {
   if (isLeakResponse(ahead) || revisionOf(ahead) !== undefined) return undefined;
   return (await store.listOperations()).find((each) => {
     const { metadata, spec, status } = each;
-    const isAdmitted = status.reason === 'ForeignOperation' && status.message.startsWith(admittedBehind(ahead));
+    const isAdmitted = status.reason === 'ForeignOperation' && subjectOf(status).admittedBehind === ahead.metadata.name;
     return isLeakResponse(each) && isAdmitted && !spec.paused && metadata.deletionTimestamp === undefined;
   });
 }

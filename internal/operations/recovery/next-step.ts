@@ -1,4 +1,4 @@
-import { adviceFor, type NextStep, type TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { adviceFor, intentOf, type NextStep, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { expiredCas, expiryText, outlivedCa } from '../../engine/expired-cas.ts';
 import { RESET_WORKER } from '../../rotation/membership/exclusions.ts';
 import { someNames } from '../../rotation/names.ts';
@@ -19,6 +19,9 @@ import { outdatedStep } from './outdated-store.ts';
 const STALE_SERVICES =
   'If no API server answers since a control plane got another config, reboot it so that etcd loads its certificates.';
 
+const NO_ANSWER =
+  "No node answers. Check the cluster's Talos endpoints, that the control planes are running, and that this host has a route to their TCP port 50000.";
+
 /**
  * The next step for a cluster's findings: the most urgent action that Ichor would allow now, or an allowed step that
  * unblocks it. If there is none, the step is manual. Called only for a cluster with findings.
@@ -33,7 +36,7 @@ export async function nextStep(facts: Facts, stored: Stored, nodes: Compared): P
     if (found?.isMove || found?.advice.node !== undefined) return found.advice;
     byHand ??= found?.advice;
   }
-  return byHand ?? nodeWork(stored, nodes);
+  return nodes.isUnreachable ? fix(NO_ANSWER) : (byHand ?? nodeWork(stored, nodes));
 }
 
 /** The actions that the findings call for, most urgent first. Admission decides whether each can run now. */
@@ -102,7 +105,8 @@ function operationStep(facts: Facts, operation: TalosOperation): AdvisedStep {
 
 /** The next step for an operation that has not started. The remedies in its status may be out of date. */
 function startStep(facts: Facts, operation: TalosOperation): AdvisedStep {
-  const isCurrent = facts.store.directory === undefined && operation.status.remedies?.[0]?.args?.[0] !== 'config';
+  const [best] = (operation.status.remedies ?? []).map(intentOf);
+  const isCurrent = facts.store.directory === undefined && best?.kind !== 'repair';
   const { advice } = isCurrent ? operationStep(facts, operation) : toFinish(facts, operation);
   return { advice, move: { kind: 'rotate', operation } };
 }
@@ -118,7 +122,7 @@ function nodeWork({ directory }: Stored, nodes: Compared): NextStep {
     const unless = directory === undefined ? ', unless ichor config apply can read it' : '';
     return fix(`${why}${planes.length > 0 ? resetText(planes) : resetText(untrusted, RESET_WORKER)}${unless}.`);
   }
-  if (leftOut !== undefined) return fix(`${leftOut.message}.`);
+  if (leftOut !== undefined) return { ...fix(`${leftOut.message}.`), intent: { kind: 'rejoin' } };
   const server = notReady.find(({ isApiServer }) => isApiServer)?.name;
   if (server !== undefined) {
     return fix(

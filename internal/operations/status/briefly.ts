@@ -1,9 +1,9 @@
-import type { OperationStatus, Reason } from '../../../api/v1alpha1/index.ts';
+import { type OperationStatus, type Reason, subjectOf } from '../../../api/v1alpha1/index.ts';
 
 /** The status text of an operation at one moment. */
-export interface StepText extends Pick<OperationStatus, 'reason' | 'message'> {
+export interface StepText extends Pick<OperationStatus, 'reason' | 'message' | 'subject'> {
   readonly isBlocked: boolean;
-  /** The node names that the message may mention. */
+  /** The node names that a message of an earlier release may mention. */
   readonly nodes: readonly string[];
 }
 
@@ -11,7 +11,6 @@ export interface StepText extends Pick<OperationStatus, 'reason' | 'message'> {
 const EXPECTED: Readonly<Partial<Record<Reason, (node: string) => string>>> = {
   ProvingMachine: (node) => `verifying ${node}`,
   ApiServerNotReady: (node) => `waiting for kube-apiserver on ${node}`,
-  ControlPlanePodNotReady: (node) => `waiting for the control plane pods on ${node}`,
   EtcdNotWhole: (node) => `waiting for etcd on ${node}`,
   EtcdPkiNotLoaded: (node) => `waiting for etcd on ${node}`,
   NodeNotReady: (node) => `waiting for ${node} to be Ready`,
@@ -20,21 +19,25 @@ const EXPECTED: Readonly<Partial<Record<Reason, (node: string) => string>>> = {
   RebootingEtcd: (node) => `rebooting ${node}`,
 };
 
-/** Matches a Talos or Kubernetes client error at the end of a message. Such an error starts with its kind. */
-export const CONNECTION_ERROR = /[:;] (unreachable|timeout|interrupted|untrusted-\w+|unauthorized|server-error): .*/s;
+/** A message up to the error that it quotes. */
+export function beforeError(message: string, error: string | undefined): string {
+  const at = error ? message.indexOf(error) : -1;
+  return at > 0 ? message.slice(0, at).replace(/[:; ]+$/, '') : message;
+}
 
 /**
  * Shortens a status message by removing connection errors and container IDs, which are normal during a wait. The
  * message of a blocked operation is returned unchanged.
  */
-export function briefly({ reason, message, nodes, isBlocked }: StepText): string {
+export function briefly({ reason, message, subject, nodes, isBlocked }: StepText): string {
   if (isBlocked) return message;
   if (reason === 'KubernetesUnknown') return 'waiting for the Kubernetes API';
+  if (reason === 'ControlPlanePodNotReady') return 'waiting for the control plane pods';
   if (reason === 'MachineListIncomplete') return 'waiting for a complete list of nodes';
-  const node = message.split(/[\s:;,()']+/).find((word) => nodes.includes(word));
+  const { node, component, error } = subjectOf({ message, subject }, nodes);
   const describe =
-    EXPECTED[reason === 'ProvingMachine' && message.includes('kube-apiserver') ? 'ApiServerNotReady' : reason];
-  return node !== undefined && describe !== undefined ? describe(node) : message.replace(CONNECTION_ERROR, '');
+    EXPECTED[reason === 'ProvingMachine' && component === 'kube-apiserver' ? 'ApiServerNotReady' : reason];
+  return node !== undefined && describe !== undefined ? describe(node) : beforeError(message, error);
 }
 
 /** A history in which each expected wait is one short entry. The stored status keeps the details. */

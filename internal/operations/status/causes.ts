@@ -1,6 +1,12 @@
-import { FINDING_KINDS, type Finding } from '../../../api/v1alpha1/index.ts';
+import {
+  FINDING_KINDS,
+  type Finding,
+  type Subject,
+  subjectOf,
+  type TalosOperation,
+} from '../../../api/v1alpha1/index.ts';
 import type { MachineObservation, UnknownWhy } from '../../rotation/observation.ts';
-import { CONNECTION_ERROR } from './briefly.ts';
+import { beforeError } from './briefly.ts';
 import type { Compared } from './facts.ts';
 
 /** The errors behind the findings. */
@@ -8,6 +14,7 @@ export interface Errors {
   readonly machines: readonly Pick<MachineObservation, 'name' | 'talos'>[];
   /** Why the keys of a node that answered could not be read. */
   readonly unread: ReadonlyMap<string, string>;
+  readonly operations: readonly TalosOperation[];
 }
 
 const WHY: Readonly<Record<UnknownWhy, string>> = {
@@ -26,14 +33,22 @@ export function withCauses(findings: readonly Finding[], nodes: Compared, errors
   return findings
     .toSorted((a, b) => rank(a) - rank(b))
     .map((finding) => {
-      const causedBy = causeOf(finding, findings, nodes);
+      const causedBy = causeOf(finding, findings, nodes, errors);
       return { ...finding, ...inPlainWords(finding, nodes, errors), ...(causedBy && { causedBy }) };
     });
 }
 
-function inPlainWords({ kind, message, nodes }: Finding, { incomplete }: Compared, errors: Errors): Partial<Finding> {
-  const error = kind === 'Blocked' ? CONNECTION_ERROR.exec(message) : null;
-  if (error) return { message: message.slice(0, error.index), detail: error[0].slice(2) };
+/** What the operation of a `Blocked` finding waits for. */
+function blockOf({ kind, operation }: Finding, { operations, machines }: Errors): Subject {
+  const status = operations.find(({ metadata }) => metadata.name === operation)?.status;
+  const names = machines.map(({ name }) => name);
+  return kind === 'Blocked' && status ? subjectOf(status, names) : {};
+}
+
+function inPlainWords(finding: Finding, { incomplete }: Compared, errors: Errors): Partial<Finding> {
+  const { kind, message, nodes } = finding;
+  const { error } = blockOf(finding, errors);
+  if (error) return { message: beforeError(message, error), detail: error };
   if (kind !== 'Unreadable') return {};
   const [name] = nodes ?? [];
   const talos = errors.machines.find((each) => each.name === name)?.talos;
@@ -45,7 +60,12 @@ function inPlainWords({ kind, message, nodes }: Finding, { incomplete }: Compare
   return detail === undefined ? {} : { detail };
 }
 
-function causeOf(finding: Finding, all: readonly Finding[], nodes: Compared): Finding['kind'] | undefined {
+function causeOf(
+  finding: Finding,
+  all: readonly Finding[],
+  nodes: Compared,
+  errors: Errors,
+): Finding['kind'] | undefined {
   const { outdated, untrusted, exposed, drift, unread } = nodes;
   const [name] = finding.nodes ?? [];
   if (finding.kind === 'Drift') {
@@ -57,7 +77,5 @@ function causeOf(finding: Finding, all: readonly Finding[], nodes: Compared): Fi
   }
   if (finding.kind !== 'Unreadable') return undefined;
   if (outdated.includes('talos') && (name === undefined || untrusted.includes(name))) return 'StoreOutdated';
-  const isNamed = ({ kind, message }: Finding): boolean =>
-    kind === 'Blocked' && name !== undefined && message.split(/[\s:;,()']+/).includes(name);
-  return all.some(isNamed) ? 'Blocked' : undefined;
+  return name !== undefined && all.some((each) => blockOf(each, errors).node === name) ? 'Blocked' : undefined;
 }

@@ -41,6 +41,8 @@ export interface Compared {
   readonly workers: readonly string[];
   /** Why the list of nodes may be incomplete. */
   readonly incomplete?: string | undefined;
+  /** Whether no node and no endpoint answers at all. */
+  readonly isUnreachable?: boolean;
   readonly leftOut?: LeftOut | undefined;
 }
 

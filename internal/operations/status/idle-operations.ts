@@ -2,13 +2,15 @@ import {
   adviceFor,
   CHECK_CONTROLLER,
   type Finding,
+  intentOf,
   type NextStep,
+  type Reason,
   type TalosOperation,
 } from '../../../api/v1alpha1/index.ts';
 import { isKnown } from '../../rotation/context.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
 import { hasRefusedSource, isLeakResponse, isRefused } from '../../rotation/queue.ts';
-import { fix, run } from '../../rotation/remedies/remedy.ts';
+import { fix, runAbort } from '../../rotation/remedies/remedy.ts';
 import { type ClusterStore, createProcesses, type RejectedOperation } from '../../store/index.ts';
 import { CLAIM_MS, isRenewed, readClaim } from '../claim.ts';
 import type { ClusterContext } from '../cluster-view.ts';
@@ -83,6 +85,13 @@ function refusalFinding({ metadata: { name }, status, leavesLeak }: RefusedOpera
   return { kind: leavesLeak ? 'Exposed' : 'Blocked', message: `${what}: ${status.message}`, operation: name };
 }
 
+/** The refusals for which deleting the operation is part of the general advice. */
+const ADVISES_DELETION: ReadonlySet<Reason> = new Set<Reason>([
+  'NameReused',
+  'ClusterNotFound',
+  'CompletionUnverified',
+]);
+
 /**
  * The next step for a refused operation. An abort is never the default for a leak response, because it would clear the
  * finding while the leaked secrets stay in use.
@@ -91,8 +100,9 @@ function refusalStep({ metadata: { name }, status, leavesLeak }: RefusedOperatio
   const remedy = status.remedies?.[0] ?? fix(adviceFor(status.reason));
   const description = `For operation ${name}: ${remedy.description}`;
   if (hasRefusedSource({ status }) && remedy.args === undefined)
-    return { ...(leavesLeak ? leakChoice(name) : run(description, ['operation', 'abort', name])), operation: name };
-  const withdraw = /\bdelete\b/i.test(remedy.description) ? '' : ' If it is no longer wanted, delete it instead.';
+    return { ...(leavesLeak ? leakChoice(name) : runAbort(description, name)), operation: name };
+  const offersDeletion = intentOf(remedy)?.kind === 'abort' || ADVISES_DELETION.has(status.reason);
+  const withdraw = offersDeletion ? '' : ' If it is no longer wanted, delete it instead.';
   return { ...remedy, description: description + withdraw, operation: name };
 }
 
@@ -110,7 +120,7 @@ function leakChoice(name: string): NextStep {
       },
       {
         label: 'An earlier response has replaced the leaked secrets',
-        ...run('Delete this one.', ['operation', 'abort', name]),
+        ...runAbort('Delete this one.', name),
       },
     ],
   };

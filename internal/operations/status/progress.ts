@@ -6,6 +6,7 @@ import {
   operationAbandonable,
   type Remedy,
   rolloutOf,
+  subjectOf,
   type TalosOperation,
   targetsOfOperation,
   tracksOf,
@@ -157,17 +158,14 @@ function currentCells({ spec, status }: TalosOperation, nodes: readonly NodeName
   return cells;
 }
 
-/**
- * The node that is unreachable or blocks the operation. It is the first node that the status message names; later names
- * are proxies or peers.
- */
+/** The node that is unreachable or blocks the operation. */
 function troubleOf(
   operation: TalosOperation,
   nodes: readonly NodeName[],
 ): { name: string | undefined; cell: Cell } | undefined {
-  const { state, reason, message } = operationStanding(operation);
+  const { state, reason } = operationStanding(operation);
   if (state !== 'Blocked' && reason !== 'MachineUnknown') return undefined;
-  const names = new Set(nodes.map(({ name }) => name));
-  const name = message.match(/\w(?:[\w.-]*\w)?/g)?.find((word) => names.has(word));
+  const names = nodes.map(({ name }) => name);
+  const name = subjectOf(operation.status, names).node;
   return { name, cell: reason === 'MachineUnknown' ? 'unreachable' : 'blocked' };
 }

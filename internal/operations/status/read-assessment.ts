@@ -73,6 +73,7 @@ async function assessOnce(ports: ConfigPorts, view: ClusterView): Promise<Assess
     controlPlanes: machines.filter(({ role }) => role === 'controlplane').map(({ name }) => name),
     workers: machines.filter(({ role }) => role === 'worker').map(({ name }) => name),
     incomplete: seen.machinesIncomplete,
+    isUnreachable: answering.length > 0 && answering.every(({ talos }) => !talos.known && talos.why === 'unreachable'),
     leftOut: leftOutOf(operations, observation.machines),
   };
   const back = approvedSinceRotation(operations);
@@ -82,7 +83,7 @@ async function assessOnce(ports: ConfigPorts, view: ClusterView): Promise<Assess
   );
   const found = assess(stored, compared);
   const idle = await readIdleOperations({ store, view, clock }, stored.underWay, seen.machines);
-  const findings = withCauses([...idle.findings, ...found], compared, { machines, unread: secrets.unread });
+  const findings = withCauses([...idle.findings, ...found], compared, { machines, unread: secrets.unread, operations });
   const facts = factsOf({ store, view, clock }, report && (async () => report));
   const next =
     (found.length === 0 && !stored.unstarted?.length && idle.step) ||

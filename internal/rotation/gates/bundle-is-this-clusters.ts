@@ -10,7 +10,7 @@ export function bundleIsThisClusters(context: Context): Blocker | undefined {
       if (standing.stage === 'Before' || standing.stage === 'NotConcerned') continue;
       const found = standing.stage === 'Foreign' ? standing.why : `it is already at stage ${standing.stage}`;
       const message = `${name}, ${target.name}: ${found}; expected what secrets.yaml holds`;
-      return { reason: 'BundleMismatch', message };
+      return { reason: 'BundleMismatch', message, subject: { node: name } };
     }
   }
   return nodesApproved(context);

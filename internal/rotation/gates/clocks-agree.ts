@@ -14,7 +14,7 @@ export function clocksAgree(context: Context): Blocker | undefined {
     const aheadMs = node.known ? (node.value?.clockAheadMs ?? 0) : 0;
     if (Math.abs(aheadMs) <= CLOCKS_APART_MS) return undefined;
     const message = `the clock of ${name} is ${spanText(Math.abs(aheadMs))} ${aheadMs > 0 ? 'ahead of' : 'behind'} that of this host; expected at most ${spanText(CLOCKS_APART_MS)}`;
-    return { reason: 'ClocksDisagree', message };
+    return { reason: 'ClocksDisagree', message, subject: { node: name } };
   });
 }
 

@@ -5,5 +5,5 @@ import type { Blocker } from '../decision.ts';
 export function configurationsFit(context: Context): Blocker | undefined {
   const node = context.observation.machines.filter(isKnown).find(({ talos }) => talos.value.unfit !== undefined);
   const message = `${node?.name}: its config cannot be rotated: ${node?.talos.value.unfit}`;
-  return node && { reason: 'ConfigurationRefused', message };
+  return node && { reason: 'ConfigurationRefused', message, subject: { node: node.name } };
 }

@@ -35,7 +35,11 @@ function memberOn(machine: MachineObservation): Member | Blocker {
   if (etcd === undefined || !etcd.known) return unwell(`has an unknown status: ${etcd?.message ?? 'not asked'}`);
   const { leaderId, alarms } = etcd.value;
   if (alarms.length > 0)
-    return { reason: 'EtcdAlarm', message: `${where} reports ${alarms.join(', ')}; expected no alarm` };
+    return {
+      reason: 'EtcdAlarm',
+      message: `${where} reports ${alarms.join(', ')}; expected no alarm`,
+      subject: { node: machine.name },
+    };
   if (leaderId === undefined) return unwell('sees no leader');
   return { where, etcd: etcd.value };
 }

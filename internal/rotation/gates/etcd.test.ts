@@ -115,7 +115,7 @@ describe('etcdIsWhole, the gate for etcd health,', () => {
   });
 
   it('reports an etcd alarm by name', () => {
-    expect(whole({ except: { cp3: { etcd: { alarms: ['NOSPACE of member 0000000000637033'] } } } })).toEqual({
+    expect(whole({ except: { cp3: { etcd: { alarms: ['NOSPACE of member 0000000000637033'] } } } })).toMatchObject({
       reason: 'EtcdAlarm',
       message: 'etcd on cp3 reports NOSPACE of member 0000000000637033; expected no alarm',
     });

@@ -161,7 +161,7 @@ describe('the nodesReady gate', () => {
   });
 
   it.each(unready)('fails for a machine that %s', (_what, w1, message) => {
-    expect(nodesReady(context({ except: { w1 } }))).toEqual({ reason: 'NodeNotReady', message });
+    expect(nodesReady(context({ except: { w1 } }))).toMatchObject({ reason: 'NodeNotReady', message });
   });
 
   it('fails if the Nodes cannot be read', () => {
@@ -198,7 +198,7 @@ describe("clocksAgree, the gate that compares node clocks with Ichor's clock,", 
     [7_200_000, 'the clock of w1 is 2 hours ahead of that of this host; expected at most 2 minutes'],
     [86_400_000, 'the clock of w1 is 24 hours ahead of that of this host; expected at most 2 minutes'],
   ])('fails if a clock is off by more than two minutes (%i ms)', (ms, message) => {
-    expect(aheadBy(ms)).toEqual({ reason: 'ClocksDisagree', message });
+    expect(aheadBy(ms)).toMatchObject({ reason: 'ClocksDisagree', message });
   });
 
   it('skips a machine whose Node is missing or unreadable, which other gates report', () => {

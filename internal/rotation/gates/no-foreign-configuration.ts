@@ -7,7 +7,11 @@ export function noForeignConfiguration(context: Context): Blocker | undefined {
     firstAnswer(context.targets, ({ name }) => {
       const standing = machine.talos.value.standing[name];
       if (standing.stage !== 'Foreign') return undefined;
-      return { reason: 'ForeignConfiguration', message: `${machine.name}, ${name}: ${standing.why}` };
+      return {
+        reason: 'ForeignConfiguration',
+        message: `${machine.name}, ${name}: ${standing.why}`,
+        subject: { node: machine.name },
+      };
     }),
   );
 }

@@ -13,13 +13,14 @@ export function nodesReady(context: Context): Blocker | undefined {
     if (!machine.node.known)
       return { reason: 'KubernetesUnknown', message: `the Node of ${machine.name}: ${machine.node.message}` };
     const node = machine.node.value;
+    const subject = { node: machine.name };
     if (node === undefined)
-      return { reason: 'NodeNotReady', message: `${machine.name} has no Node; expected one that is Ready` };
+      return { reason: 'NodeNotReady', message: `${machine.name} has no Node; expected one that is Ready`, subject };
     if (!node.ready)
-      return { reason: 'NodeNotReady', message: `Node ${node.name}: ${node.readyMessage}; expected Ready` };
+      return { reason: 'NodeNotReady', message: `Node ${node.name}: ${node.readyMessage}; expected Ready`, subject };
     if (machine.talos.known && node.bootId !== '' && node.bootId !== machine.talos.value.bootId) {
       const message = `Node ${node.name} last reported Ready before its reboot; expected its kubelet to report boot ${machine.talos.value.bootId}`;
-      return { reason: 'NodeNotReady', message };
+      return { reason: 'NodeNotReady', message, subject };
     }
   }
   return undefined;

@@ -6,7 +6,7 @@ import { unsavedConfig } from '../node-disk.ts';
 export function nothingStaged(context: Context): Blocker | undefined {
   for (const { name, talos } of context.observation.machines.filter(isKnown)) {
     const message = unsavedConfig(name, talos.value);
-    if (message !== undefined) return { reason: 'ForeignConfiguration', message };
+    if (message !== undefined) return { reason: 'ForeignConfiguration', message, subject: { node: name } };
   }
   return undefined;
 }

@@ -10,14 +10,21 @@ export function safeToReboot({ observation, rebooted }: Context): Blocker | unde
   return firstAnswer(observation.machines, ({ name, rebootRisks }) => {
     if (rebootRisks === undefined || name !== (rebooted ?? name)) return undefined;
     if (!rebootRisks.known)
-      return { reason: 'MachineUnknown', message: `cannot check that ${name} can reboot: ${rebootRisks.message}` };
+      return {
+        reason: 'MachineUnknown',
+        message: `cannot check that ${name} can reboot: ${rebootRisks.message}`,
+        subject: { node: name },
+      };
     const { stagedUpgrade, timeProblem } = rebootRisks.value;
     if (stagedUpgrade !== undefined)
       return {
         reason: 'UpgradeStaged',
         message: `a reboot of ${name} would install the staged upgrade ${stagedUpgrade}`,
+        subject: { node: name },
       };
     const message = `${name} cannot reach any time server, so etcd would not start after a reboot (${timeProblem})`;
-    return timeProblem === undefined ? undefined : { reason: 'TimeServerUnreachable', message };
+    return timeProblem === undefined
+      ? undefined
+      : { reason: 'TimeServerUnreachable', message, subject: { node: name } };
   });
 }

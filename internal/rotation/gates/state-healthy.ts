@@ -5,5 +5,5 @@ import type { Blocker } from '../decision.ts';
 export function stateHealthy(context: Context): Blocker | undefined {
   const node = context.observation.machines.filter(isKnown).find(({ talos }) => talos.value.stateProblem);
   const message = `${node?.name} cannot save its config: the STATE volume ${node?.talos.value.stateProblem}`;
-  return node && { reason: 'StateUnhealthy', message };
+  return node && { reason: 'StateUnhealthy', message, subject: { node: node.name } };
 }

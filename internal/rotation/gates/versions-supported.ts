@@ -8,6 +8,6 @@ export function versionsSupported(context: Context): Blocker | undefined {
     const target = context.targets.find(({ concerns }) => concerns === 'all' || role === 'controlplane');
     if (target === undefined || major > 1 || (major === 1 && minor >= 9)) return undefined;
     const message = `${name} runs Talos ${value.version}; the ${target.title} needs 1.9 or later`;
-    return { reason: 'VersionUnsupported', message };
+    return { reason: 'VersionUnsupported', message, subject: { node: name } };
   });
 }

@@ -88,5 +88,6 @@ function lostOnBoot({ name }: KnownMachine, what: string): Blocker {
   return {
     reason: 'StateUnhealthy',
     message: `${name} booted ${MOST_BOOTS} times without ${what} that Ichor staged. Free its STATE partition, then apply the value from joinrotation.yaml with talosctl`,
+    subject: { node: name },
   };
 }

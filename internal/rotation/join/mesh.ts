@@ -105,7 +105,11 @@ function missingTunnel(
     const labels = new Set(up.map(({ label }) => label));
     const down = members.filter((each) => each !== node && !labels.has(each.name)).map(({ name }) => name);
     if (down.length > 0)
-      return { reason: 'MeshDown', message: `${node.name} has no KubeSpan tunnel to ${someNames(down)}` };
+      return {
+        reason: 'MeshDown',
+        message: `${node.name} has no KubeSpan tunnel to ${someNames(down)}`,
+        subject: { node: node.name },
+      };
   }
   return undefined;
 }

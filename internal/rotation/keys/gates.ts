@@ -25,7 +25,7 @@ export function noForeignKeys(context: KeyContext): Blocker | undefined {
   if (node === undefined) return undefined;
   const { layout, serviceAccount } = node.keys.value;
   const message = `the keys of ${node.name} match no step of this rotation: it has ${ciphersOf(layout).map(cipherLabel).join(', ')} and signs tokens with ${serviceAccount ? shortFingerprint(serviceAccount.issuer) : 'no key'}`;
-  return { reason: 'ForeignConfiguration', message };
+  return { reason: 'ForeignConfiguration', message, subject: { node: node.name } };
 }
 
 /** etcd has exactly its members, and the API servers and Nodes are ready, except on nodes that need a config to recover. */

@@ -43,7 +43,7 @@ export function nodesApproved({ observation }: Pick<Context, 'observation'>): Bl
   const why = strangers.some(({ name }) => observation.unconfirmed?.includes(name))
     ? 'not confirmed in the rotation after a leak, and without the current secrets'
     : 'not among the nodes that this rotation started with';
-  return { reason: 'NodeNotApproved', message: `${why}: ${names}` };
+  return { reason: 'NodeNotApproved', message: `${why}: ${names}`, subject: { node: strangers[0]?.name } };
 }
 
 /** Records the approved nodes at the start, if the spec lists none. */

@@ -106,7 +106,7 @@ describe('the rotation, while a control plane reboots,', () => {
       'cp2 (10.0.0.2): it waits for its first configuration',
     ],
   ] as const)('does not mistake a node that %s for a rebooting one', (_what, unknown, reason, message) => {
-    expect(decide(asked(200, { unknown }))).toEqual({ kind: 'blocked', reason, message, recheckAfterMs: 30_000 });
+    expect(decide(asked(200, { unknown }))).toMatchObject({ kind: 'blocked', reason, message, recheckAfterMs: 30_000 });
   });
 
   it('keeps waiting for the reboot instead of attending to an outdated, unreachable worker', () => {
@@ -183,7 +183,7 @@ describe('a requested reboot that has not happened', () => {
       'cp2 still reports boot boot-1; there are 2 control planes; expected an odd number',
     ],
   ])('is not retried while %s', (_what, options, reason, message) => {
-    expect(decide(asked(300, {}, options))).toEqual({ kind: 'blocked', reason, message, recheckAfterMs: 30_000 });
+    expect(decide(asked(300, {}, options))).toMatchObject({ kind: 'blocked', reason, message, recheckAfterMs: 30_000 });
   });
 
   it('is retried even if another node reverted to an earlier stage, because updating that node waits for this reboot', () => {
@@ -337,7 +337,7 @@ describe('a control plane that is back from a reboot that Ichor requested', () =
   ];
 
   it.each(notYet)('makes the rotation wait while %s', (_what, options, message, watch) => {
-    expect(decide(asked(60, { ...ANOTHER, ...options }))).toEqual({
+    expect(decide(asked(60, { ...ANOTHER, ...options }))).toMatchObject({
       kind: 'wait',
       reason: 'RebootingEtcd',
       message,
@@ -394,7 +394,7 @@ describe('a control plane that is back from a reboot that Ichor requested', () =
   it("leaves the rotation blocked at once if another node's config was changed outside Ichor", () => {
     const standing = { etcd: { stage: 'Foreign' as const, why: 'a third CA' } };
 
-    expect(decide(asked(60, ANOTHER, { except: { cp3: { standing } } }))).toEqual({
+    expect(decide(asked(60, ANOTHER, { except: { cp3: { standing } } }))).toMatchObject({
       kind: 'blocked',
       reason: 'ForeignConfiguration',
       message: 'cp2 is back; cp3, etcd: a third CA',

@@ -225,13 +225,13 @@ describe('the gates before a control plane reboots', () => {
   ];
 
   it.each(inTheWay)('block the reboot of an already drained node given %s', (_what, options, reason, message) => {
-    expect(decide(draining(10, options))).toEqual({ kind: 'blocked', reason, message, recheckAfterMs: 30_000 });
+    expect(decide(draining(10, options))).toMatchObject({ kind: 'blocked', reason, message, recheckAfterMs: 30_000 });
   });
 
   it.each(inTheWay)('keep the node from being cordoned given %s', (_what, options, reason, message) => {
     const { cp1: _ours, ...except } = options.except ?? {};
 
-    expect(decide(toRoll({ ...options, except }))).toEqual({
+    expect(decide(toRoll({ ...options, except }))).toMatchObject({
       kind: 'blocked',
       reason,
       message,

@@ -5,7 +5,7 @@ import type { Observation } from '../observation.ts';
 import { abandonableNow } from '../position.ts';
 import { isLeakResponse } from '../queue.ts';
 import { contextOf } from '../tracks.ts';
-import { fix, isDraft, orElse, run } from './remedy.ts';
+import { fix, isDraft, orElse, runAbort } from './remedy.ts';
 import { ADVISERS } from './table.ts';
 
 /** Waits that only the user can end, although nothing is wrong. */
@@ -32,9 +32,9 @@ export function remediesOf(decision: Decision, observation: Observation): Remedi
 
 function abort(context: Context, others: readonly Remedy[]): Remedy[] {
   const { operation } = context.observation;
-  const isOffered = others.some(({ args }) => args?.[1] === 'abort');
+  const isOffered = others.some(({ intent }) => intent?.kind === 'abort');
   if (isOffered || isDraft(context) || operation.metadata.deletionTimestamp !== undefined) return [];
   if (!abandonableNow(context).abandonable) return [];
   const cost = isLeakResponse(operation) ? ' The leaked CAs and keys then stay valid.' : '';
-  return [run(`Abort the operation.${cost}`, ['operation', 'abort', operation.metadata.name])];
+  return [runAbort(`Abort the operation.${cost}`, operation.metadata.name)];
 }

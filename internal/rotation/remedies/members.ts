@@ -9,11 +9,12 @@ import { fix, isDraft, resumeWith, run, type Setting } from './remedy.ts';
 /** The remedy that continues the operation without these workers, or without these Nodes that have no machine. */
 export function exclude(context: Context, nodes: string | readonly string[], description: string): Remedy {
   const names = (context.observation.operation.spec.excludeNodes ?? []).concat(nodes);
-  return resumeWith(context, description, {
+  const remedy = resumeWith(context, description, {
     flags: ['--exclude-node', names.join(',')],
     field: 'spec.excludeNodes',
     value: names,
   });
+  return { ...remedy, intent: { kind: 'exclude', excludeNodes: names } };
 }
 
 /** The remedies for the first Node that has no machine of its own. Empty if there is none. */

@@ -15,7 +15,7 @@ import {
   restore,
   withoutControlPlane,
 } from './members.ts';
-import { fix, run } from './remedy.ts';
+import { fix, runRepair } from './remedy.ts';
 
 /**
  * The remedies for an unhealthy node or cluster. Gates report the first symptom, which may be on another node than the
@@ -46,7 +46,7 @@ function forUnreadable(context: Context, machine: MachineObservation): Remedy[] 
   if (why === 'untrusted') {
     const compare = `${node} and Ichor do not trust each other's certificates. Check that this is the cluster's current bundle, and that no other machine has the address of ${node}.`;
     const wipe = `If ${node} has returned with old secrets, reset it at its console and apply`;
-    const retry = run('Run the repair from the CLI, which also reads nodes on a retired CA.', ['config', 'apply']);
+    const retry = runRepair('Run the repair from the CLI, which also reads nodes on a retired CA.');
     return [
       isRepair(context.observation.operation.spec) ? retry : fix(compare),
       configure(context, machine, wipe),

@@ -1,4 +1,10 @@
-import { type OperationSpec, type Remedies, type Remedy, resumeArgs } from '../../../api/v1alpha1/index.ts';
+import {
+  type Intent,
+  type OperationSpec,
+  type Remedies,
+  type Remedy,
+  resumeArgs,
+} from '../../../api/v1alpha1/index.ts';
 import type { Context } from '../context.ts';
 import type { Blocker } from '../decision.ts';
 
@@ -30,6 +36,27 @@ export function run(description: string, args: readonly string[], setting?: Sett
   if (setting === undefined) return remedy;
   const patch = setting.field.split('.').reduceRight((inner, key) => ({ [key]: inner }), setting.value);
   return { ...remedy, field: setting.field, patch: JSON.stringify(patch) };
+}
+
+/** A remedy that aborts an operation. */
+export function runAbort(description: string, operation: string): Remedy {
+  return { ...run(description, ['operation', 'abort', operation]), intent: { kind: 'abort', operation } };
+}
+
+/** A remedy that starts a repair. */
+export function runRepair(
+  description: string,
+  options: Omit<Intent, 'kind' | 'operation'> = {},
+  setting?: Setting,
+): Remedy {
+  const { approveNodes, excludeNodes, trustRetiredCa } = options;
+  const args = [
+    ...['config', 'apply'],
+    ...(approveNodes ? ['--approve-node', approveNodes.join()] : []),
+    ...(excludeNodes ? ['--exclude-node', excludeNodes.join()] : []),
+    ...(trustRetiredCa ? ['--trust-retired-ca'] : []),
+  ];
+  return { ...run(description, args, setting), intent: { kind: 'repair', ...options } };
 }
 
 /** A change of the operation's options, as flags and as the field that they set. */

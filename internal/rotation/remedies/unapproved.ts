@@ -2,7 +2,7 @@ import { isRepair, type Remedy } from '../../../api/v1alpha1/index.ts';
 import type { Context } from '../context.ts';
 import { isApproved } from '../membership/approvals.ts';
 import type { MachineObservation } from '../observation.ts';
-import { fix, isDraft, rotateWith, run } from './remedy.ts';
+import { fix, isDraft, rotateWith, runRepair } from './remedy.ts';
 
 /** The remedies for the first node that may not receive secrets. */
 export function forUnapproved(context: Context): Remedy[] {
@@ -25,10 +25,14 @@ function approval(context: Context, { name: node, address }: MachineObservation)
   const { spec } = observation.operation;
   const flags = ['--approve-node', node];
   if (isDraft(context) || isRepair(spec))
-    return run(`If ${node} is yours, give it the current secrets.`, ['config', 'apply', ...flags], {
-      field: 'spec.repair.nodes',
-      value: [...(spec.repair?.nodes ?? []), { name: node, address }],
-    });
+    return runRepair(
+      `If ${node} is yours, give it the current secrets.`,
+      { approveNodes: [node] },
+      {
+        field: 'spec.repair.nodes',
+        value: [...(spec.repair?.nodes ?? []), { name: node, address }],
+      },
+    );
   if (spec.rotation?.compromised !== true)
     return fix(`If ${node} is yours, give it a config from ichor operation join-config, with talosctl apply-config.`);
   // Before the start, setting `spec.rotation.nodes` overrides the default approvals, so list those nodes too.

@@ -69,7 +69,11 @@ function unread(context: Context): Blocker | undefined {
   const { unread: failures } = repairOf(context);
   const node = context.observation.machines.find(({ name }) => failures.has(name));
   return (
-    node && { reason: 'MachineUnknown', message: `cannot read the secrets of ${node.name}: ${failures.get(node.name)}` }
+    node && {
+      reason: 'MachineUnknown',
+      message: `cannot read the secrets of ${node.name}: ${failures.get(node.name)}`,
+      subject: { node: node.name },
+    }
   );
 }
 

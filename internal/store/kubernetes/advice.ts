@@ -2,6 +2,7 @@ import {
   API_VERSION,
   HANDOFF_ANNOTATION,
   handoffToken,
+  intentOf,
   type NextStep,
   type OperationStatus,
   type Remedy,
@@ -22,10 +23,11 @@ function kubectl({ namespace }: ObjectName, verb: string, operation: string, ...
 }
 
 /** The kubectl command that carries out a remedy, if there is one. It needs no right on Secrets. */
-function kubectlRemedy(cluster: ObjectName, operation: string, { args, patch }: Remedy): string | undefined {
+function kubectlRemedy(cluster: ObjectName, operation: string, remedy: Remedy): string | undefined {
+  const { patch } = remedy;
   if (patch !== undefined) return kubectl(cluster, 'patch', operation, '--type', 'merge', '-p', patch);
-  const [group, verb, named = operation] = args ?? [];
-  return group === 'operation' && verb === 'abort' ? kubectl(cluster, 'delete', named) : undefined;
+  const intent = intentOf(remedy);
+  return intent?.kind === 'abort' ? kubectl(cluster, 'delete', intent.operation ?? operation) : undefined;
 }
 
 /** The commands that each carry out a remedy on an operation of the controller: one with ichor, one with kubectl. */
@@ -58,22 +60,18 @@ export function nextStepCommands(cluster: ObjectName, step: NextStep): string[] 
  * The TalosOperation spec for a recommended next step. `undefined` if a manifest cannot express the step, as when it
  * names a local file or trusts a retired CA.
  */
-function specOf({
-  args = [],
-  rotation,
-  excludeNodes,
-}: NextStep): { type: string; [field: string]: unknown } | undefined {
+function specOf(step: NextStep): { type: string; [field: string]: unknown } | undefined {
+  const { rotation, excludeNodes } = step;
   if (rotation !== undefined) {
     const { to } = rotation;
     if (to !== undefined && to.secretRef === undefined) return undefined;
     const source = to && { secretRef: to.secretRef, fingerprint: to.fingerprint };
     return { type: 'rotation', rotation: { ...rotation, to: source }, excludeNodes };
   }
-  if (args[0] !== 'config' || args.includes('--trust-retired-ca')) return undefined;
-  const named = (flag: string): string[] | undefined =>
-    args.includes(flag) ? args[args.indexOf(flag) + 1]?.split(',') : undefined;
-  const nodes = named('--approve-node')?.map((name) => ({ name }));
-  return { type: 'repair', repair: nodes && { nodes }, excludeNodes: named('--exclude-node') };
+  const intent = intentOf(step);
+  if (intent?.kind !== 'repair' || intent.trustRetiredCa) return undefined;
+  const nodes = intent.approveNodes?.map((name) => ({ name }));
+  return { type: 'repair', repair: nodes && { nodes }, excludeNodes: intent.excludeNodes };
 }
 
 /** The kubectl command that acknowledges a hand-off. It issues no credentials. */

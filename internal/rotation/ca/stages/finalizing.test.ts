@@ -54,7 +54,7 @@ describe('the Finalizing stage', () => {
       kind: 'wait',
       recheckAfterMs: 1500,
     });
-    expect(decide(finalizing({ refusals, status: { stageStartedAt: ago(180) } }))).toEqual({
+    expect(decide(finalizing({ refusals, status: { stageStartedAt: ago(180) } }))).toMatchObject({
       ...expected,
       kind: 'blocked',
       recheckAfterMs: 30_000,

@@ -149,7 +149,7 @@ describe('the Pending stage', () => {
   ];
 
   it.each(refused)('refuses to start the rotation given %s', (_what, options, reason, message) => {
-    expect(decide(anObservation({ stage: 'Pending', ...options }))).toEqual({
+    expect(decide(anObservation({ stage: 'Pending', ...options }))).toMatchObject({
       kind: 'blocked',
       reason,
       message,
