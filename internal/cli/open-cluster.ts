@@ -12,6 +12,7 @@ import { CliError } from './cli-error.ts';
 import { flag, type Invocation, list, text } from './command.ts';
 import type { CliEnvironment } from './environment.ts';
 import { printLine } from './output.ts';
+import { isRegistered, registeredWarning } from './registration.ts';
 
 /** A cluster directory that was opened for one command. */
 export interface OpenCluster extends AsyncDisposable {
@@ -46,7 +47,7 @@ export function directoryOf({
   if (given !== undefined) return resolve(workingDirectory, given);
   if (findBundle(workingDirectory) !== undefined || argument === undefined) return workingDirectory;
   const named = resolve(workingDirectory, argument);
-  return findBundle(named) === undefined ? workingDirectory : named;
+  return findBundle(named) === undefined && !isRegistered(named) ? workingDirectory : named;
 }
 
 /** The talosconfig that talosctl would use in this environment. */
@@ -58,6 +59,7 @@ export function defaultTalosconfigOf({ env, homeDirectory, workingDirectory }: C
 export async function openCluster(invocation: Invocation, { purpose, bundle }: OpenOptions): Promise<OpenCluster> {
   const { environment, output } = invocation;
   const directory = directoryOf(invocation);
+  if (isRegistered(directory)) printLine(environment.stderr, `warning: ${await registeredWarning(directory)}`);
   const location = {
     directory,
     defaultTalosconfig: defaultTalosconfigOf(environment),

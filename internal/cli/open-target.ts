@@ -7,7 +7,8 @@ import { StoreError } from '../store/index.ts';
 import { CliError } from './cli-error.ts';
 import { type Command, type Invocation, type OptionValues, text } from './command.ts';
 import type { RegisteredCluster } from './kubernetes/open-registered.ts';
-import { liveLockOwner, type OpenCluster, type OpenOptions, openCluster } from './open-cluster.ts';
+import { directoryOf, liveLockOwner, type OpenCluster, type OpenOptions, openCluster } from './open-cluster.ts';
+import { isRegistered } from './registration.ts';
 
 /** The cluster that a command works on: in a directory, or registered with the controller. */
 export type OpenedTarget = OpenCluster | RegisteredCluster;
@@ -24,7 +25,8 @@ const CONTROLLER_OPTIONS = ['kubeconfig', 'context', 'namespace', 'cluster', 'cr
 
 /**
  * Opens the cluster of a command. `--dir` selects a directory, and any Kubernetes option selects the controller.
- * With neither, a cluster directory is tried first and the current kubeconfig context second.
+ * With neither, a cluster directory is tried first and the current kubeconfig context second. A directory that was
+ * registered stands for its TalosCluster.
  */
 export async function openTarget(invocation: Invocation, how: TargetOptions): Promise<OpenedTarget> {
   const { options, argument } = invocation;
@@ -36,6 +38,11 @@ export async function openTarget(invocation: Invocation, how: TargetOptions): Pr
   if (CONTROLLER_OPTIONS.some((name) => options[name] !== undefined)) {
     const { openRegistered } = await import('./kubernetes/open-registered.ts');
     return openRegistered(invocation, names);
+  }
+  const directory = directoryOf(invocation);
+  if (isRegistered(directory)) {
+    const { followRegistration } = await import('./kubernetes/follow-registration.ts');
+    return followRegistration(invocation, names, directory);
   }
   try {
     return await openCluster(invocation, how);

@@ -11,6 +11,7 @@ import type { ExitName } from '../exit-codes.ts';
 import { readImportSource } from '../import/read-source.ts';
 import { directoryOf, type OpenCluster, openCluster } from '../open-cluster.ts';
 import { refuseOptions } from '../open-target.ts';
+import { writeRegistration } from '../registration.ts';
 import { managementOptions, withAdvice } from './select-cluster.ts';
 
 interface Source {
@@ -50,6 +51,7 @@ export async function register(invocation: Invocation): Promise<ExitName> {
     encryptionPatch,
     from: directory?.store,
   });
+  if (directory) await writeRegistration(directory.directory, { context, namespace, name, uid: resource.metadata.uid });
   const store = openKubernetesStore({ client }, resource.metadata);
   for (const warning of await noteExpiry(store, { talosconfig, kubeconfig: undefined })) output.say(warning);
   await output.result(
@@ -58,6 +60,7 @@ export async function register(invocation: Invocation): Promise<ExitName> {
       `${heading} is registered as TalosCluster ${namespace}/${name} (context ${context}).`,
       `Its bundle is in the Secret ${resource.spec.bundleSecretRef.name}. The controller updates only that copy.`,
       `To work through the controller, run commands with: -n ${namespace} --cluster ${name}`,
+      ...(directory ? [`Commands that find ${directory.directory} without --dir now use the controller too.`] : []),
     ].join('\n'),
   );
   return 'ok';

@@ -21,6 +21,9 @@ export const RENDERED_DIRECTORY = 'clusterconfig';
 /** Records where `ichor cluster import` read the bundle from. Holds no secret. */
 export const ORIGIN_NAME = 'imported-from.json';
 
+/** Records the TalosCluster that `ichor cluster register` handed the directory to. Holds no secret. */
+export const REGISTRATION_NAME = 'registered-as.json';
+
 /** The bundle that the directory's `topf.yaml` names with `secretsPath`, relative to the directory. */
 export function topfBundleName(directory: string): string | undefined {
   const path = join(directory, 'topf.yaml');
@@ -79,7 +82,7 @@ export function isOwnDocument(name: string): boolean {
 export function isStoreName(name: string): boolean {
   return (
     isOwnFile(name) ||
-    [...BUNDLE_NAMES, ORIGIN_NAME].includes(name) ||
+    [...BUNDLE_NAMES, ORIGIN_NAME, REGISTRATION_NAME].includes(name) ||
     /^(operations|documents|archive|lock|talosconfig|kubeconfig)$/.test(name)
   );
 }

@@ -1,4 +1,4 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { describeReal } from '../../support/real.ts';
@@ -27,7 +27,20 @@ describeReal('the CLI against the controller', { tools: MANAGEMENT_TOOLS }, () =
     await ichor('cluster register prod --dir nodes --yes');
     await ichor('cluster register prod --talosconfig nodes/talosconfig --yes');
     expect((await ichor('cluster status')).json).toMatchObject({ talosCluster: { name: 'prod' }, drift: [] });
-    expect((await ichor('cluster status', 0, { directory: join(home, 'nodes') })).json.talosCluster).toBeUndefined();
+    const inside = { directory: join(home, 'nodes') };
+    expect((await ichor('cluster status', 0, inside)).json.talosCluster).toMatchObject({ name: 'prod' });
+    expect((await ichor('cluster status nodes')).json.talosCluster).toMatchObject({ name: 'prod' });
+    const own = await ichor('cluster status --dir nodes');
+    expect(own.json.talosCluster).toBeUndefined();
+    expect(own.text).toContain('-n default --cluster prod');
+    const registration = join(home, 'nodes', 'registered-as.json');
+    const recorded = JSON.parse(readFileSync(registration, 'utf8'));
+    writeFileSync(registration, JSON.stringify({ ...recorded, context: 'of-a-colleague' }));
+    await ichor('operation list', 0, inside);
+    writeFileSync(registration, JSON.stringify({ ...recorded, uid: 'another' }));
+    expect((await ichor('cluster rotate-ca --yes', 6, inside)).text).toContain('has another UID');
+    writeFileSync(registration, '{');
+    expect((await ichor('cluster bundle-export nodes', 6)).text).toContain('registered-as.json');
     await eventually(async () => expect((await ichor('cluster rotate-ca prod --dry-run')).json.blocked).toBeNull());
     await ichor('cluster rotate-ca --yes', 6);
     await ichor('cluster rotate-ca prod --yes --settle 1s', 2);
