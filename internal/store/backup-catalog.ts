@@ -32,6 +32,8 @@ export const Backup = z.object({
   /** The node's Talos version. Absent in backups of earlier releases, or if it could not be read. */
   talosVersion: z.string().optional(),
   kubernetesVersion: z.string().optional(),
+  /** The node's installer image, at `talosVersion`. */
+  installImage: z.string().optional(),
   /** Size and SHA-256 of the snapshot before encryption. */
   bytes: z.int().nonnegative(),
   sha256: z.string(),

@@ -101,7 +101,7 @@ export const RotationPolicySpec = z.object({
     .describe("The clusters in the policy's namespace that match either field, at most 500."),
   etcdEncryption: EtcdEncryption.optional().describe('Rotates the etcd encryption key. `{}` uses the defaults.'),
   serviceAccount: Interval.optional().describe('Rotates the service-account key.'),
-  talosToken: Interval.optional().describe('Rotates `machine.token`. Needs Talos 1.14.'),
+  talosToken: Interval.optional().describe('Rotates `machine.token`. Before Talos 1.14, that reboots every node.'),
   bootstrapToken: Interval.optional().describe('Rotates `cluster.token`, with which kubelets join.'),
   clusterIdentity: Interval.optional().describe('Rotates `cluster.id` and `cluster.secret`. Not with KubeSpan.'),
   certificateAuthorities: z

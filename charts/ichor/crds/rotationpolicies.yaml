@@ -314,7 +314,7 @@ spec:
                       maxLength: 32
                       pattern: ^([0-9]{1,5}d)?([0-9]{1,6}h)?([0-9]{1,6}m)?([0-9]{1,9}s)?$
                 talosToken:
-                  description: Rotates `machine.token`. Needs Talos 1.14.
+                  description: Rotates `machine.token`. Before Talos 1.14, that reboots every node.
                   type: object
                   properties:
                     interval:

@@ -162,13 +162,14 @@ export async function backupDecrypt(invocation: Invocation): Promise<ExitName> {
 }
 
 /**
- * The restore step that runs `talosctl gen config`. It pins the Talos and Kubernetes versions of the backup, because
+ * The restore step that runs `talosctl gen config`. It pins the installer and the versions of the backup, because
  * talosctl defaults to its own versions, which may be several releases later.
  */
-function generateLine({ talosVersion, kubernetesVersion, patch }: DecryptedBackup): string {
+export function generateLine({ talosVersion, kubernetesVersion, installImage, patch }: DecryptedBackup): string {
   const takesPatch = patch !== undefined && (!talosVersion || talosHas(talosVersion, 'kubernetesDocuments'));
   const command = [
     'talosctl gen config NAME https://ENDPOINT:6443 --with-secrets current.yaml --output-types controlplane',
+    `--install-image ${shellQuote(installImage ?? `YOUR_INSTALLER:${talosVersion || 'TALOS_VERSION'}`)}`,
     `--talos-version ${shellQuote(talosVersion || 'TALOS_VERSION')}`,
     `--kubernetes-version ${shellQuote(kubernetesVersion ?? 'KUBERNETES_VERSION')}`,
     ...(takesPatch ? [`--config-patch-control-plane ${shellQuote(`@${patch}`)}`] : []),

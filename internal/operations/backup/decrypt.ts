@@ -81,6 +81,7 @@ export async function decryptBackup(store: BackupStore, { from, to }: DecryptReq
     snapshot,
     talosVersion: backup?.talosVersion,
     kubernetesVersion: backup?.kubernetesVersion,
+    installImage: backup?.installImage,
     patch: isUseful ? patch : undefined,
     keys,
     missingKeys: missing.map((key) => recordedAs(key, backup)),

@@ -8,6 +8,7 @@ import {
   layoutDigest,
   readLayout,
 } from '../../../pkg/machineconfig/index.ts';
+import { readInstallImage } from '../../../pkg/machineconfig/install-image.ts';
 import { readKubernetesVersion } from '../../../pkg/machineconfig/kubernetes-version.ts';
 import type { EncryptionKey } from '../../../pkg/pki/index.ts';
 import type { ListedMachine } from '../../engine/machines.ts';
@@ -27,7 +28,7 @@ export const MAX_BACKUPS = 200;
 const SNAPSHOT_DEADLINE_MS = 3_600_000;
 
 /** The versions that a restored control plane must run. */
-export type Versions = Pick<Backup, 'talosVersion' | 'kubernetesVersion'>;
+export type Versions = Pick<Backup, 'talosVersion' | 'kubernetesVersion' | 'installImage'>;
 
 /** A control plane to back up from. */
 export interface BackupSource {
@@ -61,11 +62,13 @@ export async function takeBackup(
     signal.throwIfAborted();
     return view.session.talos(machine, async (client) => {
       const config = async (): Promise<string> => (await client.configuration('active')).config.expose();
+      const [{ tag }, active] = [await client.version(), await config()];
       const source: BackupSource = {
         node: machine.name,
         versions: {
-          talosVersion: (await client.version()).tag,
-          kubernetesVersion: readKubernetesVersion(await config()) ?? machine.node?.kubeletVersion?.replace(/^v/, ''),
+          talosVersion: tag,
+          installImage: readInstallImage(active, tag),
+          kubernetesVersion: readKubernetesVersion(active) ?? machine.node?.kubeletVersion?.replace(/^v/, ''),
         },
         layout: async () => readLayout(await config(), machine.name),
         snapshot: () => client.etcd.snapshot({ deadlineMs: SNAPSHOT_DEADLINE_MS, signal }),

@@ -73,7 +73,7 @@ export function encryptionBeyond(config: string, bundle: SecretsBundle, where: s
 }
 
 const AESCBC_KEY =
-  'the cluster encrypts with aescbc. talosctl gen config writes that key only with --talos-version v1.2, and a control plane without it cannot read Secrets. Rotating etcd-encryption moves to secretbox';
+  'the cluster encrypts with aescbc. talosctl gen config writes that key only with --talos-version v1.2, and a control plane without it cannot read Secrets. To move to secretbox, rotate etcd-encryption with --provider secretbox';
 
 const TWO_KEYS =
   'the cluster has both a secretbox and an aescbc key, and talosctl gen config refuses a bundle with both. Rotating etcd-encryption leaves one key';

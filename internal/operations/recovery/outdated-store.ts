@@ -46,7 +46,7 @@ export function outdatedStep(
   const follow = { action: 'run' as const, description, args: [...args, '--talosconfig', talosconfig] };
   if (!isUnordered(targets, unordered)) return follow;
   const restore = fix(
-    'Save the config of each control plane. Then apply one generated from this bundle with talosctl apply-config --mode reboot, which may need the old talosconfig.',
+    'Save the config of each control plane. Then apply one generated from this bundle with talosctl apply-config, which may need the old talosconfig. If that changes the etcd CA, also run talosctl reboot.',
   );
   return {
     ...fix('Find out which of these happened. The wrong choice brings old secrets back.'),

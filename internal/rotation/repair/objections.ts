@@ -108,7 +108,7 @@ export function secretObjection(seen: Seen): Objection | undefined {
     if (old !== undefined) {
       return refused(
         `${old.name} runs Talos ${old.talos.value.version}, which needs a reboot to change machine.token`,
-        'Apply a config generated from the current bundle with talosctl apply-config --mode reboot.',
+        'Apply a config generated from the current bundle with talosctl apply-config, which reboots it.',
       );
     }
   }
@@ -142,7 +142,7 @@ function keyObjection(seen: Seen): Objection | undefined {
 }
 
 const byHand = (node: string): string =>
-  `If the bundle is current, save the config of ${node}, and replace it with one generated from the bundle, with talosctl apply-config --mode reboot`;
+  `If the bundle is current, save the config of ${node}, and replace it with one generated from the bundle, with talosctl apply-config. If that changes the etcd CA, also run talosctl reboot`;
 
 function refused(problem: string, advice: string): Objection {
   return { problem, advice };
