@@ -2,6 +2,8 @@ import type { TalosOperation } from '../../api/v1alpha1/index.ts';
 import { generatorSteps } from '../rotation/keys/generator-advice.ts';
 import { HISTORY_REMAINS } from '../rotation/keys/purged.ts';
 import { matchesNeither } from '../rotation/source/plan.ts';
+import type { Evidence } from '../store/evidence.ts';
+import { copyStep } from './copies/notes.ts';
 import type { SourceOutcome } from './source/outcome.ts';
 import { hasHandoff } from './status/progress.ts';
 
@@ -25,7 +27,15 @@ export function afterBundleChange(source?: SourceOutcome): FollowUp[] {
  */
 export function nextSteps(
   operation: TalosOperation,
-  { merges, source }: { readonly merges: boolean; readonly source?: SourceOutcome | undefined },
+  {
+    merges,
+    source,
+    evidence,
+  }: {
+    readonly merges: boolean;
+    readonly evidence?: Evidence | undefined;
+    readonly source?: SourceOutcome | undefined;
+  },
 ): FollowUp[] {
   const { keyRotation } = operation.status;
   const { needsPatch, purgedAt, history } = keyRotation ?? {};
@@ -38,13 +48,24 @@ export function nextSteps(
     ...(purgedAt === undefined ? [HISTORY_REMAINS] : []),
     `Older snapshots need ${oldKey}.`,
   ];
+  const copies = copyStep(operation);
   return [
+    ...(evidence?.externalIssuer === undefined ? [] : [republishStep(operation, evidence.externalIssuer)]),
     ...(merges && hasHandoff(operation)
       ? [{ text: 'Update talosctl and kubectl', command: 'cluster credentials --merge' }]
       : []),
+    ...(copies === undefined ? [] : [{ text: copies }]),
     ...afterBundleChange(source),
     ...(needsPatch === undefined ? [] : encryption.map((text) => ({ text }))),
   ];
+}
+
+/** A JWKS that was published during the rotation holds both keys. */
+function republishStep({ spec }: TalosOperation, issuer: string): FollowUp {
+  const key = spec.rotation?.compromised ? 'leaked' : 'old';
+  return {
+    text: `Publish the JWKS again for ${issuer}. Until then, its verifiers accept the ${key} key. To get it: kubectl get --raw /openid/v1/jwks`,
+  };
 }
 
 function bundleSteps(source: SourceOutcome | undefined): FollowUp[] {

@@ -2,6 +2,7 @@ import { ROTATION_FINALIZER, type TalosOperation } from '../../api/v1alpha1/inde
 import type { ClusterStore } from '../store/index.ts';
 import { saveSourceBundle } from '../store/source-bundle.ts';
 import { notItsTurn } from './admission/rotation.ts';
+import { copyAnnotations } from './copies/notes.ts';
 import { OperationError } from './error.ts';
 import { draftOperation, operationUnderWay } from './operations.ts';
 import type { RotationPlan } from './plan/plan.ts';
@@ -9,7 +10,7 @@ import type { RotationPlan } from './plan/plan.ts';
 /** Stores the operation for a plan. Errors: `refused` if the plan is blocked or must not wait for the active operation. */
 export async function startOperation(
   store: ClusterStore,
-  plan: Pick<RotationPlan, 'blocked' | 'spec' | 'source'>,
+  plan: Pick<RotationPlan, 'blocked' | 'spec' | 'source' | 'copies'>,
   name: string,
   annotations: Readonly<Record<string, string>> = {},
 ): Promise<TalosOperation> {
@@ -22,5 +23,10 @@ export async function startOperation(
   if (plan.source && plan.spec.rotation?.to?.secretRef === undefined) await saveSourceBundle(store, plan.source);
   // A queued operation gets no finalizer: it has nothing to undo, and its abort must not touch the running one's
   // records.
-  return store.createOperation({ name, annotations, spec: plan.spec, finalizers: ahead ? [] : [ROTATION_FINALIZER] });
+  return store.createOperation({
+    name,
+    annotations: { ...annotations, ...copyAnnotations(plan.copies) },
+    spec: plan.spec,
+    finalizers: ahead ? [] : [ROTATION_FINALIZER],
+  });
 }

@@ -23,6 +23,7 @@ export async function resultOf(
     secrets: secretRows(evidence),
     nextSteps: nextSteps(operation, {
       merges: files !== undefined,
+      evidence,
       source: await sourceOutcome(store, operation).catch(() => undefined),
     }).map(({ text, command }) => ({
       text,

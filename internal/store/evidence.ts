@@ -27,6 +27,8 @@ const Evidence = z.object({
   ...CLIENT_EVIDENCE_FIELDS,
   /** What the operation skipped or left to the user, one sentence each. */
   gaps: z.array(z.string()),
+  /** Where the replaced service-account key was published outside the cluster. */
+  externalIssuer: z.string().optional(),
   /** After a leak, what only the user can change. */
   leftToUser: z.array(z.string()).optional(),
 });

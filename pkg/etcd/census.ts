@@ -53,6 +53,8 @@ export interface CensusOptions {
   readonly keys?: readonly EncryptionKey[] | undefined;
   /** kube-apiserver's `--etcd-prefix`, with a slash at each end. Default `/registry/`. */
   readonly prefix?: string | undefined;
+  /** Gets each entry, with its resource's directory and the key that decrypts it. */
+  readonly visit?: ((entry: EtcdEntry, directory: string, openedBy: EncryptionKey | undefined) => void) | undefined;
 }
 
 interface GroupResource {
@@ -76,7 +78,7 @@ export async function takeCensus(options: CensusOptions): Promise<Census> {
 /** Counts the given entries by resource directory and encryption key. */
 export async function countEntries(
   entries: AsyncIterable<EtcdEntry>,
-  { watch = [], keys = [], prefix = REGISTRY }: Omit<CensusOptions, 'direct' | 'snapshot'>,
+  { watch = [], keys = [], prefix = REGISTRY, visit }: Omit<CensusOptions, 'direct' | 'snapshot'>,
 ): Promise<Omit<Census, 'source'>> {
   const groups = new Map<string, Omit<CensusGroup, keyof ObjectCount> & { count: number; examples: string[] }>();
   const watched: Record<string, Storage> = {};
@@ -86,6 +88,7 @@ export async function countEntries(
     const openedBy = keyThatOpens(keys, entry);
     const stored = { ...storedKeyOf(value), ...(openedBy && { openedBy }) };
     const directory = directoryOf(key, prefix);
+    visit?.(entry, directory, openedBy);
     const id = `${directory}:${stored.provider}:${stored.keyName}:${stored.kmsKeyId}:${openedBy && keys.indexOf(openedBy)}`;
     const group = groups.get(id) ?? { directory, ...stored, count: 0, examples: [] };
     groups.set(id, group);

@@ -115,7 +115,8 @@ interface Opened<Key> {
   readonly plaintext: Uint8Array;
 }
 
-function decrypt<Key extends EncryptionKey>(keys: readonly Key[], entry: EtcdEntry): Opened<Key> | undefined {
+/** Like `keyThatOpens`, with the plaintext. */
+export function decrypt<Key extends EncryptionKey>(keys: readonly Key[], entry: EtcdEntry): Opened<Key> | undefined {
   return firstToOpen(keys, entry.value, (format, key, body) => format.decrypt(key, body, entry.key));
 }
 

@@ -2,6 +2,7 @@ import { REQUESTED_BY_ANNOTATION, type TalosOperation } from '../../../api/v1alp
 import { apidFailures } from '../../rotation/ca/stages/apid-restarted.ts';
 import { oldCredentialUse } from '../../rotation/clients/report.ts';
 import { replacementsOf } from '../../rotation/history/changes.ts';
+import type { KeyMachine } from '../../rotation/keys/observation.ts';
 import { changesSigner } from '../../rotation/keys/targets.ts';
 import { leftOutNote } from '../../rotation/membership/exclusions.ts';
 import type { Observation } from '../../rotation/observation.ts';
@@ -48,8 +49,13 @@ export function evidenceOf({
     objectsRewritten: status.keyRotation?.rewrite?.done,
     oldCredentialUse: oldCredentialUse({ operation, clients }),
     accessChanges,
+    externalIssuer: changesSigner(status.keyRotation?.targets ?? []) ? externalIssuerIn(machines) : undefined,
     gaps: [leftOutNote(operation) ?? [], gapsOf(operation)].flat(),
   };
+}
+
+function externalIssuerIn(machines: readonly Partial<KeyMachine>[]): string | undefined {
+  return machines.map(({ keys }) => (keys?.known ? keys.value.externalIssuer : undefined)).find(Boolean);
 }
 
 function repairsOf({ status }: TalosOperation, now: number): Evidence['checks'] {

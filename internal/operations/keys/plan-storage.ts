@@ -1,3 +1,4 @@
+import type { CensusOptions } from '../../../pkg/etcd/index.ts';
 import { storageMigrationApi } from '../../../pkg/kube/index.ts';
 import { createIdentities } from '../../engine/index.ts';
 import { inspectStorage, type StorageFindings } from '../../engine/keys/inspect.ts';
@@ -13,8 +14,15 @@ export async function storageFindings(
   { store, view, clock }: ClusterContext,
   context: KeyContext,
   { encryption }: KeyPlan,
+  visit?: CensusOptions['visit'],
 ): Promise<StorageFindings> {
-  const inspector = { session: view.session, context, ports: { store, clock }, identities: createIdentities(clock) };
+  const inspector = {
+    session: view.session,
+    context,
+    ports: { store, clock },
+    identities: createIdentities(clock),
+    visit,
+  };
   const usesMigration = encryption !== undefined && context.spec.rewrite?.backend === 'StorageVersionMigration';
   if (usesMigration && (await view.session.anyKube(context.nodes, storageMigrationApi)) === undefined) {
     const message = 'the cluster does not serve StorageVersionMigration; use the built-in rewriter';

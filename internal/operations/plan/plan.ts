@@ -26,6 +26,8 @@ import { type Asking, type Facts, factsOf } from '../admission/facts.ts';
 import type { Refusal, Rotate } from '../admission/move.ts';
 import { limitsText, observeStart, possibleTargets } from '../admission/rotation.ts';
 import { waysOut } from '../admission/ways-out.ts';
+import { copyNotes, type SecretCopies } from '../copies/notes.ts';
+import { searchCopies } from '../copies/search.ts';
 import { OperationError } from '../error.ts';
 import { retryHandoff } from '../handoff/retry.ts';
 import { storageFindings } from '../keys/plan-storage.ts';
@@ -69,6 +71,8 @@ export interface RotationPlan {
   readonly ahead?: TalosOperation | undefined;
   /** The bundle to rotate to. It holds secrets. */
   readonly source?: SecretsBundle | undefined;
+  /** The cluster's Secrets that the rotation makes stale. Absent if it is refused. */
+  readonly copies?: SecretCopies | undefined;
   /** The pods that have loaded the current Kubernetes CA. */
   readonly podsToRestart: readonly PodsToRestart[];
   /** The workloads that hold the current Kubernetes CA or a token of the current key. */
@@ -109,9 +113,11 @@ async function planFrom(facts: Facts, request: RotationRequest, observation: Obs
   const nodes = plan.nodes.map(({ name, address }) => ({ name, address }));
   const planned = plan.compromised ? { ...spec, rotation: { ...spec.rotation, nodes } } : spec;
 
+  const search = await searchCopies(facts, plan.targets);
   let storage: StorageFindings | undefined;
   async function trial(found: Blocker | undefined): Promise<Blocker | undefined> {
-    if (keys && (!found || keys.plan.refusal)) storage = await storageFindings(facts, keys.context, keys.plan);
+    if (keys && (!found || keys.plan.refusal))
+      storage = await storageFindings(facts, keys.context, keys.plan, search.visit);
     return (
       storage?.problem ??
       found ??
@@ -121,9 +127,10 @@ async function planFrom(facts: Facts, request: RotationRequest, observation: Obs
   const move = { kind: 'rotate', operation, source, observation, trial } as const;
   const refusal = await admit(move, facts);
 
-  const [dependents, routes] = await Promise.all([
+  const [dependents, routes, copies] = await Promise.all([
     dependentsOf(view, observation, plan.targets),
     reachabilityNotes(view, observation),
+    refusal ? undefined : search.finish(),
   ]);
   const tokens = keys?.context.observation.tokens;
   const listed = [
@@ -153,6 +160,7 @@ async function planFrom(facts: Facts, request: RotationRequest, observation: Obs
       ? await workloadNotes(view, spec, plan.targets.includes('kubernetes'), workloads, clock.now())
       : []),
     ...dependents.notes,
+    ...(copies ? copyNotes(copies) : []),
     ...routes,
     ...notes('check', isMetal && reboots && measured.rebootMs === undefined && SLOW_BOOT_WARNING),
   ];
@@ -171,6 +179,7 @@ async function planFrom(facts: Facts, request: RotationRequest, observation: Obs
     blocked: refusal && (await blockedBy(move, refusal, facts)),
     observation,
     source,
+    copies,
     podsToRestart: dependents.pods ?? [],
     workloads,
   };

@@ -164,6 +164,6 @@ function approved(context: KeyContext): Decision | undefined {
   const message =
     issuer === undefined
       ? 'every API server accepts the new keys; waiting for approval to use them'
-      : `tokens name the external issuer ${issuer}; publish the cluster's /openid/v1/jwks there, then approve`;
+      : `tokens name the external issuer ${issuer}; publish the cluster's /openid/v1/jwks there, then approve. Publish it again after the rotation, to remove the old key`;
   return waitFor({ reason: 'WaitingApproval', message }, SETTLE_RECHECK_MS);
 }

@@ -1,0 +1,38 @@
+import { gzipSync } from 'node:zlib';
+import { expect, it } from 'vitest';
+import { TARGETS } from '../../../api/v1alpha1/index.ts';
+import { issueLeaf, signToken } from '../../../pkg/pki/index.ts';
+import { aBundleDocument, aNewCa, TEST_DAY_MS } from '../../../test/builders/bundle.ts';
+import { aTalosconfig } from '../../../test/builders/talosconfig.ts';
+import { copyMatcher } from './match.ts';
+
+const { bundle } = await aBundleDocument();
+const key = { provider: 'secretbox', name: 'key2', secret: bundle.secretboxEncryptionSecret };
+const leafOf = async (ca) =>
+  (await issueLeaf(ca, { subject: { cn: 'client' }, usages: ['client'], now: TEST_DAY_MS })).certificate.pem;
+const worker = `token: ${bundle.trustdToken.expose()}\ncrt: ${btoa(bundle.talos.certificate.pem)}\nkey: ""\n`;
+const token = signToken({ sub: 'ci' }, bundle.serviceAccount).expose();
+
+it.each([
+  ['a worker config', worker, ['talos', 'talos-token']],
+  [
+    'compressed user data in JSON',
+    btoa(JSON.stringify([gzipSync(worker).toString('base64')])),
+    ['talos', 'talos-token'],
+  ],
+  ['wrapped base64', btoa(worker).replaceAll(/.{76}/g, '$&\r\n'), ['talos', 'talos-token']],
+  ['a talosconfig', await aTalosconfig(bundle.talos, TEST_DAY_MS), ['talos']],
+  ['a CA in a JSON string', JSON.stringify({ ca: bundle.etcd.certificate.pem }), ['etcd']],
+  ['a client certificate alone', await leafOf(bundle.kubernetes), ['kubernetes']],
+  ['a certificate of the nameless aggregator CA', await leafOf(bundle.aggregator), ['kubernetes-aggregator']],
+  ['an indented private key', bundle.etcd.key.expose().replaceAll('\n', '\n    '), ['etcd']],
+  ['a token', `{"bearerToken":"${token}"}`, ['service-account']],
+  ['the encryption key', key.secret.expose(), ['etcd-encryption']],
+  ['the bootstrap token', btoa(bundle.bootstrapToken.expose()), ['bootstrap-token']],
+  ["another cluster's certificate", await leafOf(await aNewCa('kubernetes')), []],
+  ['a token with another signature', token.replace(/[^.]+$/, 'AAAA'), []],
+  ['a damaged certificate', '-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----', []],
+  ['a value that expands beyond the limit', gzipSync(worker.padEnd(2 ** 23)), []],
+])('finds the targets that make %s stale', (_, value, expected) => {
+  expect(TARGETS.filter((target) => copyMatcher(bundle, [key], [target])(Buffer.from(value)))).toEqual(expected);
+});
