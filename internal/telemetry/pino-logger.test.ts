@@ -6,7 +6,7 @@ import { describe, it } from 'vitest';
 import { openPinoLogger } from './pino-logger.ts';
 
 describe('the file logger', () => {
-  it('appends JSON lines to a file that only its owner can read', async () => {
+  it('appends JSON lines to a file that only its owner can read, and drops those that come after it is closed', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'ichor-log-'));
     const file = join(folder, 'ichor.log');
     try {
@@ -14,6 +14,8 @@ describe('the file logger', () => {
         const log = await openPinoLogger(file);
         log.info('act', { machine, stage: 'Accepting', effect: undefined });
         await log.close();
+        await new Promise((resolve) => setTimeout(resolve, 20));
+        log.warn('an event is lost');
       }
 
       const lines = readFileSync(file, 'utf8')

@@ -17,10 +17,14 @@ export async function openPinoLogger(file: string): Promise<Logger> {
     { base: { program: 'ichor' }, timestamp: pino.stdTimeFunctions.isoTime, messageKey: 'event' },
     destination,
   );
+  // Background work, such as an event that is given up at the exit, can outlive the log. pino would throw.
+  let isOpen = true;
   return {
-    info: (event, fields) => log.info(fields ?? {}, event),
-    warn: (event, fields) => log.warn(fields ?? {}, event),
+    info: (event, fields) => (isOpen ? log.info(fields ?? {}, event) : undefined),
+    warn: (event, fields) => (isOpen ? log.warn(fields ?? {}, event) : undefined),
     close: async () => {
+      if (!isOpen) return;
+      isOpen = false;
       destination.flushSync();
       destination.end();
     },
