@@ -49,7 +49,7 @@ export interface KubeClientOptions {
   readonly proxy?: string | undefined;
   /** Opens each connection in place of TCP and the proxy. The server is verified inside it as usual. */
   readonly tunnel?: Binding['tunnel'];
-  /** Timeout for one call in ms, including connecting and reading the reply. Default 30,000. */
+  /** Timeout for one call in ms, including connecting. It is renewed while a reply keeps arriving. Default 30,000. */
   readonly deadlineMs?: number | undefined;
   /** Timeout for connecting and completing the TLS handshake, in ms. Default 5,000. */
   readonly connectDeadlineMs?: number | undefined;

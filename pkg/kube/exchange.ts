@@ -1,5 +1,7 @@
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import { type Agent, request as open } from 'node:https';
+import { pipeline } from 'node:stream';
+import { createGunzip } from 'node:zlib';
 import type { KubeRequest } from './client.ts';
 import { type Binding, createAgent } from './connect.ts';
 import { KubeError, type KubeErrorKind } from './errors.ts';
@@ -29,6 +31,9 @@ export interface Call {
   phase: 'connecting' | 'waiting for the reply' | 'reading the reply';
 }
 
+/** A reply is still arriving if this much of it came within the last period of the deadline. */
+const FLOWING_BYTES = 32 * 1024;
+
 /**
  * Sends one request and reads its whole reply. Uses the pool `kept`, or a new connection if the request is `fresh`.
  * Never retries. Throws a KubeError.
@@ -45,7 +50,14 @@ export async function exchange(
   const onCancel = (): void => call.stop.abort(failed(call, 'cancelled', 'the request was cancelled'));
   request.signal?.addEventListener('abort', onCancel, { once: true });
   if (request.signal?.aborted) onCancel();
-  binding.clock.sleep(limits.deadlineMs, done.signal).then(
+  const read = { bytes: 0 };
+  // The caller's own deadline is absolute. The default one must not discard a large reply on a slow link.
+  async function untilStalled(): Promise<void> {
+    const before = read.bytes;
+    await binding.clock.sleep(limits.deadlineMs, done.signal);
+    if (request.deadlineMs === undefined && read.bytes - before >= FLOWING_BYTES) await untilStalled();
+  }
+  untilStalled().then(
     () => {
       call.stop.abort(failed(call, 'timeout', `not finished within ${limits.deadlineMs} ms, while ${call.phase}`));
       closeIdle(agent);
@@ -56,8 +68,8 @@ export async function exchange(
   try {
     // A fresh call has its own connection, so it does not wait for the pool.
     release = request.fresh ? undefined : await kept.turns.take(call.stop.signal);
-    const message = await send(call, agent);
-    return { status: message.statusCode ?? 0, headers: message.headers, body: await readBody(message, limits) };
+    const message = await send(call, agent, { 'accept-encoding': 'gzip' });
+    return { status: message.statusCode ?? 0, headers: message.headers, body: await readBody(message, limits, read) };
   } catch (error) {
     throw explain(error, call);
   } finally {
@@ -71,7 +83,11 @@ export async function exchange(
 /**
  * Sends one request, and resolves once the response headers arrive. Rejects with Node's error or the reason of `stop`.
  */
-export async function send(call: Call, agent: Agent): Promise<IncomingMessage> {
+export async function send(
+  call: Call,
+  agent: Agent,
+  headers: Readonly<Record<string, string>> = {},
+): Promise<IncomingMessage> {
   const { binding, request, stop } = call;
   // A plugin may wait for an interactive login, so stop waiting for it when the call is aborted.
   const { token } = await unlessStopped(identityFor(binding.credentials, binding.server), stop.signal);
@@ -88,6 +104,7 @@ export async function send(call: Call, agent: Agent): Promise<IncomingMessage> {
       method: request.method,
       path: request.path + queryOf(request),
       headers: {
+        ...headers,
         accept: ACCEPT[request.reply ?? 'json'],
         'user-agent': 'ichor',
         ...(token === undefined ? {} : { authorization: `Bearer ${token.expose()}` }),
@@ -140,12 +157,17 @@ function queryOf(request: Pick<KubeRequest, 'query'>): string {
   return query.size === 0 ? '' : `?${query}`;
 }
 
-async function readBody(message: IncomingMessage, limits: { readonly maxReplyBytes: number }): Promise<Buffer> {
+async function readBody(
+  message: IncomingMessage,
+  limits: { readonly maxReplyBytes: number },
+  read: { bytes: number },
+): Promise<Buffer> {
   const chunks: Buffer[] = [];
-  let size = 0;
-  for await (const chunk of message as AsyncIterable<Buffer>) {
-    size += chunk.length;
-    if (size > limits.maxReplyBytes) {
+  const isCompressed = message.headers['content-encoding'] === 'gzip';
+  const body = isCompressed ? pipeline(message, createGunzip(), () => undefined) : message;
+  for await (const chunk of body as AsyncIterable<Buffer>) {
+    read.bytes += chunk.length;
+    if (read.bytes > limits.maxReplyBytes) {
       message.destroy();
       throw new ConnectFailure('too-large', `the reply is larger than ${limits.maxReplyBytes} bytes`, {});
     }

@@ -26,6 +26,13 @@ const REQUEST = { path: '/api/v1/nodes', doing: 'list the nodes', pageSize: 2 } 
 const EXPIRED = aStatus(410, 'Expired', 'The provided continue parameter is too old');
 
 describe('listing Kubernetes objects page by page', () => {
+  it('continues with smaller pages after one that is too large', async () => {
+    await using server = await startKubeServer({ answer: pagesOf(NAMES, { 2: { json: 'x'.repeat(2_000) } }) });
+
+    expect((await listAll(server.client({ maxReplyBytes: 1_000 }), REQUEST)).items).toHaveLength(5);
+    expect(server.seen.map(({ query }) => query.get('limit'))).toEqual(['2', '2', '1', '1', '1']);
+  });
+
   it('returns the items of every page', async () => {
     await using server = await startKubeServer({ answer: pagesOf(NAMES) });
 

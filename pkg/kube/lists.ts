@@ -24,6 +24,8 @@ interface ListPage<T> {
 }
 
 const PAGE_SIZE = 500;
+/** A page that is too large is divided by this, after which even the largest objects fit into a reply. */
+const SHRINKAGE = 25;
 
 /** How many times to start a list whose continue token expires. That happens only if paging takes minutes. */
 const STARTS = 3;
@@ -58,8 +60,16 @@ async function listOnce<T, Kept>(
 ): Promise<CompleteList<Kept>> {
   const items: Kept[] = [];
   let next: string | undefined;
+  let { pageSize = PAGE_SIZE } = request;
   for (;;) {
-    const page: ListPage<T> = await client.request<ListPage<T>>(pageRequest(request, next));
+    let page: ListPage<T>;
+    try {
+      page = await client.request<ListPage<T>>(pageRequest({ ...request, pageSize }, next));
+    } catch (error) {
+      if (!isKubeError(error, 'too-large') || pageSize === 1) throw error;
+      pageSize = Math.ceil(pageSize / SHRINKAGE);
+      continue;
+    }
     items.push(...(page.items ?? []).map(pick).filter((item) => item !== undefined));
     next = page.metadata?.continue;
     if (next === undefined || next === '') return { items, resourceVersion: page.metadata?.resourceVersion ?? '' };
@@ -70,7 +80,7 @@ function pageRequest(request: ListRequest, next: string | undefined): KubeReques
   return {
     method: 'GET',
     path: request.path,
-    query: { ...request.query, limit: request.pageSize ?? PAGE_SIZE, continue: next },
+    query: { ...request.query, limit: request.pageSize, continue: next },
     reply: request.metadataOnly ? 'metadata' : 'json',
     doing: request.doing,
     signal: request.signal,

@@ -3,7 +3,7 @@ import type { KubeRequest } from './client.ts';
 import { isKubeError, type KubeError } from './errors.ts';
 import type { KubeObject } from './objects.ts';
 import type { RewriteFailure } from './rewrite-progress.ts';
-import { mayChange, type RewriteTarget } from './rewrite-target.ts';
+import { listsMetadata, mayChange, type RewriteTarget } from './rewrite-target.ts';
 import { resourcePath, type StoredResource } from './stored-resources.ts';
 
 /** Sends a request within the rate limit, and retries transient failures. */
@@ -14,6 +14,29 @@ type Cause = Pick<RewriteFailure, 'kind' | 'message'>;
 /** Fields that the comparison ignores: the API server sets them on every write, or omits them from list items. */
 const BOOKKEEPING = ['apiVersion', 'kind', 'metadata.resourceVersion', 'metadata.managedFields'];
 const NAMED_FIELDS = 3;
+/** Kubernetes's limit for the data of a Secret or a ConfigMap. */
+export const LARGEST_DATA_BYTES = 1024 * 1024;
+/** The approximate overhead per object: etcd's metadata, and the encryption prefix and nonce. */
+const RECORD_BYTES = 512;
+
+/**
+ * What a rewrite learns about an object. `content`: whether any field changed. `size`: its size, and whether its
+ * metadata changed. `metadata`: only whether that changed, so the content stays in the cluster.
+ */
+export type Depth = 'content' | 'size' | 'metadata';
+
+/** The result for one object. */
+export interface Rewritten {
+  readonly failure?: RewriteFailure | undefined;
+  /** How much the rewrite may have added to etcd. */
+  readonly bytes: number;
+}
+
+interface Outcome {
+  readonly cause: Cause | undefined;
+  /** The whole object, if it was downloaded. */
+  readonly whole?: KubeObject;
+}
 
 /**
  * Re-encrypts one object with a no-op update, unless a dry run shows that the update would change its content. The
@@ -25,25 +48,82 @@ const NAMED_FIELDS = 3;
 export async function rewriteObject(
   send: Send,
   target: RewriteTarget,
-  object: KubeObject,
-  dryRun: boolean,
-): Promise<RewriteFailure | undefined> {
-  const { namespace, name } = object.metadata;
-  let cause: Cause | undefined;
-  try {
-    if (dryRun || mayChange(target)) cause = await predictChange(send, target, object);
-    if (!dryRun) cause ??= await store(send, target, object);
-  } catch (error) {
+  listed: KubeObject,
+  { dryRun, depth }: { readonly dryRun: boolean; readonly depth: Depth },
+): Promise<Rewritten> {
+  const { namespace, name } = listed.metadata;
+  const attempt =
+    depth === 'content'
+      ? compareContent(send, target, listed, dryRun)
+      : compareMetadata(send, target, listed, { dryRun, depth });
+  const { cause, whole } = await attempt.catch(async (error: unknown): Promise<Outcome> => {
     if (!isKubeError(error)) throw error;
-    cause = await causeOf(error, () => read(send, target, object), object);
+    return { cause: await causeOf(error, () => read(send, target, listed), listed), whole: listed };
+  });
+  return {
+    failure: cause && { resource: target.name, ...(namespace && { namespace }), name, ...cause },
+    bytes: Buffer.byteLength(JSON.stringify(whole ?? listed)) + RECORD_BYTES + (whole ? 0 : LARGEST_DATA_BYTES),
+  };
+}
+
+async function compareMetadata(
+  send: Send,
+  target: RewriteTarget,
+  listed: KubeObject,
+  { dryRun, depth }: { readonly dryRun: boolean; readonly depth: Depth },
+): Promise<Outcome> {
+  const reply = depth === 'size' ? 'json' : 'object-metadata';
+  const after = await send<KubeObject>({ ...emptyPatch(target, listed, dryRun), reply });
+  const cause = (dryRun ? wouldChange : didChange)(target, { metadata: listed.metadata }, { metadata: after.metadata });
+  return { cause, ...(depth === 'size' && { whole: after }) };
+}
+
+async function compareContent(
+  send: Send,
+  target: RewriteTarget,
+  listed: KubeObject,
+  dryRun: boolean,
+): Promise<Outcome> {
+  const stored =
+    !dryRun && target.name === 'secrets' && mayChange(target) && (await storeIfPredicted(send, target, listed));
+  if (stored) return stored;
+  const whole = listsMetadata(target) ? await read(send, target, listed) : listed;
+  const predicted = dryRun || mayChange(target) ? await predictChange(send, target, whole) : undefined;
+  if (dryRun || predicted !== undefined) return { cause: predicted, whole };
+  return { cause: didChange(target, whole, await update(send, target, whole, false)), whole };
+}
+
+/**
+ * Stores a Secret on the condition that it equals the result of a dry run. The API server compares the two, which saves
+ * one of three downloads. Returns `undefined`, and stores nothing, if they may differ.
+ */
+async function storeIfPredicted(send: Send, target: RewriteTarget, listed: KubeObject): Promise<Outcome | undefined> {
+  const whole = await update(send, target, listed, true);
+  const { metadata, ...content } = whole;
+  // A test cannot show that the dry run removed a field. Validation allows that only for `data`.
+  if (!('data' in content) || changedFields({ metadata: listed.metadata }, { metadata }) !== undefined)
+    return undefined;
+  const body = [
+    { op: 'replace', path: '/metadata/resourceVersion', value: listed.metadata.resourceVersion },
+    ...Object.entries(content).map(([field, value]) => ({ op: 'test', path: `/${field}`, value })),
+  ];
+  try {
+    const request: KubeRequest = {
+      ...emptyPatch(target, listed, false),
+      body,
+      contentType: 'application/json-patch+json',
+    };
+    return { cause: didChange(target, whole, await send(request)), whole };
+  } catch (error) {
+    if (isKubeError(error, 'invalid')) return undefined;
+    throw error;
   }
-  return cause && { resource: target.name, ...(namespace && { namespace }), name, ...cause };
 }
 
 /** Reports what an update would change, from a dry run, which also goes through admission, conversion and pruning. */
 async function predictChange(send: Send, target: RewriteTarget, object: KubeObject): Promise<Cause | undefined> {
-  const fields = changedFields(object, await update(send, target, object, true));
-  if (fields !== undefined) return { message: `an update would change ${fields}${suspects(target)}` };
+  const cause = wouldChange(target, object, await update(send, target, object, true));
+  if (cause !== undefined) return cause;
   for (const version of target.earlierVersions) {
     const earlier = { ...target, version };
     const before = await read(send, earlier, object);
@@ -53,8 +133,12 @@ async function predictChange(send: Send, target: RewriteTarget, object: KubeObje
   return undefined;
 }
 
-async function store(send: Send, target: RewriteTarget, object: KubeObject): Promise<Cause | undefined> {
-  const after = await update(send, target, object, false);
+function wouldChange(target: RewriteTarget, object: KubeObject, after: KubeObject): Cause | undefined {
+  const fields = changedFields(object, after);
+  return fields === undefined ? undefined : { message: `an update would change ${fields}${suspects(target)}` };
+}
+
+function didChange(target: RewriteTarget, object: KubeObject, after: KubeObject): Cause | undefined {
   const wasStored = after.metadata?.resourceVersion !== object.metadata.resourceVersion;
   const fields = wasStored ? changedFields(object, after) : undefined;
   return fields === undefined
@@ -66,22 +150,23 @@ function suspects({ mutators }: RewriteTarget): string {
   return mutators.length === 0 ? '' : ` (mutating admission: ${mutators.join(', ')})`;
 }
 
+function update(send: Send, resource: StoredResource, object: KubeObject, dryRun: boolean): Promise<KubeObject> {
+  return send(emptyPatch(resource, object, dryRun));
+}
+
 /**
- * Updates the object with an empty patch, because a PUT could round a 64-bit integer. Secrets have no such integers, so
- * they use a PUT, which is cheaper for the API server. The resource version makes either request fail after a
+ * A PUT would upload the object, and could round a 64-bit integer. The resource version makes the request fail after a
  * concurrent write, so that another writer's change is not mistaken for ours.
  */
-function update(send: Send, resource: StoredResource, object: KubeObject, dryRun: boolean): Promise<KubeObject> {
-  const { metadata } = object;
-  const emptyPatch = { metadata: { resourceVersion: metadata.resourceVersion } };
-  return send({
-    ...(resource.name === 'secrets'
-      ? { method: 'PUT', body: object, contentType: 'application/json' }
-      : { method: 'PATCH', body: emptyPatch, contentType: 'application/merge-patch+json' }),
+function emptyPatch(resource: StoredResource, { metadata }: KubeObject, dryRun: boolean): KubeRequest {
+  return {
+    method: 'PATCH',
     path: resourcePath(resource, metadata),
     query: { fieldValidation: 'Ignore', ...(dryRun && { dryRun: 'All' }) },
+    body: { metadata: { resourceVersion: metadata.resourceVersion } },
+    contentType: 'application/merge-patch+json',
     doing: `rewrite ${resource.name} ${fullName(metadata)}`,
-  });
+  };
 }
 
 function read(send: Send, resource: StoredResource, { metadata }: KubeObject): Promise<KubeObject> {

@@ -13,6 +13,8 @@ export interface RewriteTarget extends StoredResource {
   readonly mutators: readonly string[];
 }
 
+const PLAIN = ['secrets', 'configmaps'];
+
 interface Definition {
   readonly spec?: {
     readonly versions: readonly { readonly name: string; readonly served: boolean; readonly storage: boolean }[];
@@ -58,5 +60,13 @@ export async function rewriteTargetOf(
  * any other resource, kube-apiserver itself might change a field.
  */
 export function mayChange({ name, mutators }: RewriteTarget): boolean {
-  return mutators.length > 0 || !['secrets', 'configmaps'].includes(name);
+  return mutators.length > 0 || !PLAIN.includes(name);
+}
+
+/**
+ * Whether a rewrite lists only the objects' metadata. It does where it needs no content, and always for Secrets, of
+ * which one page could hold hundreds of megabytes.
+ */
+export function listsMetadata(target: RewriteTarget): boolean {
+  return target.name === 'secrets' || !mayChange(target);
 }

@@ -27,7 +27,9 @@ function aServer(count: number, intercept: (request: KubeRequest) => Answer | un
     if (path === '/api/v1')
       return [200, { resources: [{ name: 'secrets', namespaced: true, verbs: ['list', 'patch'] }] }];
     if (path.startsWith('/apis')) return refusal(404);
-    if (method === 'PUT') return [200, { number: stored.push(path.split('/').at(-1) ?? '') }];
+    const name = /secrets\/(.+)/.exec(path)?.[1];
+    if (name !== undefined && method === 'PATCH') stored.push(name);
+    if (name !== undefined) return [200, { metadata: { namespace: 'a', name, uid: name.replace('s', 'u') } }];
     const from = Number(query?.continue ?? 0);
     const to = Math.min(count, from + Number(query?.limit));
     const items = Array.from({ length: to - from }, (_, index) => ({
@@ -46,12 +48,13 @@ function aServer(count: number, intercept: (request: KubeRequest) => Answer | un
 }
 
 describe('rewriteSlice, which re-encrypts stored objects in time-limited slices', () => {
-  it('stops in the middle of a list page when its time is up, and the following slices rewrite each remaining object once', async () => {
+  it('stops when its time is up, and the following slices rewrite each remaining object once', async () => {
     const { client, stored, options } = aServer(1_100);
     const slow = { ...options, maxPerSecond: 100, budgetMs: 1_000 };
 
     let progress = await rewriteSlice(client, slow);
-    expect(progress).toMatchObject({ done: false, rewritten: 99, total: 1_100 });
+    expect(progress).toMatchObject({ done: false, total: 1_100 });
+    expect(progress.rewritten).toBeLessThan(200);
     while (!progress.done) progress = await rewriteSlice(client, { ...slow, progress });
 
     expect(progress).toEqual({ done: true, rewritten: 1_100, total: 1_100, failed: 0, failures: [] });
@@ -59,8 +62,8 @@ describe('rewriteSlice, which re-encrypts stored objects in time-limited slices'
   });
 
   it.each([
-    ['continues from the token of a 410', { metadata: { continue: '500' } }, 600],
-    ['starts again after a 410 without a token', {}, 1_100],
+    ['continues from the token of a 410', { metadata: { continue: '16' } }, 600],
+    ['starts again after a 410 without a token', {}, 616],
   ])('rewrites every object even if a paged list expires: %s', async (_name, fields, calls) => {
     const answers = [refusal(410, fields)];
     const { client, stored, options } = aServer(600, ({ query }) => (query?.continue ? answers.pop() : undefined));
@@ -71,7 +74,7 @@ describe('rewriteSlice, which re-encrypts stored objects in time-limited slices'
 
   it('retries a conflict, and waits as long as a 429 asks', async () => {
     const answers = [refusal(409), refusal(429, { details: { retryAfterSeconds: 3 } })];
-    const { client, clock, options } = aServer(1, ({ method }) => (method === 'PUT' ? answers.pop() : undefined));
+    const { client, clock, options } = aServer(1, ({ method }) => (method === 'PATCH' ? answers.pop() : undefined));
 
     expect(await rewriteSlice(client, options)).toMatchObject({ done: true, rewritten: 1, failed: 0 });
     expect(clock.now()).toBeGreaterThanOrEqual(3_000);
@@ -81,7 +84,7 @@ describe('rewriteSlice, which re-encrypts stored objects in time-limited slices'
     [404, 0, 0],
     [403, 30, 20],
   ])('counts a 403 on update as a failure, but not a 404 (%i: %i failed, %i named)', async (status, failed, named) => {
-    const { client, options } = aServer(30, ({ method }) => (method === 'PUT' ? refusal(status) : undefined));
+    const { client, options } = aServer(30, ({ method }) => (method === 'PATCH' ? refusal(status) : undefined));
 
     const progress = await rewriteSlice(client, options);
 
@@ -99,10 +102,10 @@ describe('rewriteSlice, which re-encrypts stored objects in time-limited slices'
     const { client, options } = aServer(40, ({ method, path }) => {
       if (path.endsWith('/mutatingwebhookconfigurations'))
         return [200, { items: [{ metadata: { name: 'hook' }, webhooks: [{ rules }] }] }];
-      if (method !== 'PUT') return undefined;
-      count += 1;
-      const name = path.split('/').at(-1);
-      return [200, { kind: 'Secret', metadata: { namespace: 'a', name, uid: name.replace('s', 'u') } }];
+      const name = /secrets\/(.+)/.exec(path)?.[1];
+      if (name === undefined) return undefined;
+      if (method === 'PATCH') count += 1;
+      return [200, { kind: 'Secret', metadata: { namespace: 'a', name, uid: name.replace('s', 'u') }, data: {} }];
     });
 
     expect(await rewriteSlice(client, options)).toMatchObject({ rewritten: 40, failed: 0 });
@@ -111,7 +114,7 @@ describe('rewriteSlice, which re-encrypts stored objects in time-limited slices'
 
   it('stops if a rewrite unexpectedly changes the content of an object, and names the changed fields without their values', async () => {
     const changed = { metadata: { namespace: 'a', name: 's0', uid: 'u0', resourceVersion: '2' }, data: 'hidden' };
-    const { client, options } = aServer(40, ({ method }) => (method === 'PUT' ? [200, changed] : undefined));
+    const { client, options } = aServer(40, ({ method }) => (method === 'PATCH' ? [200, changed] : undefined));
 
     expect(await rewriteSlice(client, options)).toMatchObject({
       ...{ done: true, rewritten: 0, total: 40 },
@@ -121,38 +124,46 @@ describe('rewriteSlice, which re-encrypts stored objects in time-limited slices'
 
   it('names an object that outlived its namespace, which Kubernetes 1.34 refuses to update', async () => {
     const gone = refusal(404, { message: 'namespaces "a" not found', details: { name: 'a' } });
-    const { client, options } = aServer(1, ({ method }) => (method === 'PUT' ? gone : undefined));
+    const { client, options } = aServer(1, ({ method }) => (method === 'PATCH' ? gone : undefined));
 
     expect((await rewriteSlice(client, options)).failures).toMatchObject([
       { name: 's0', message: expect.stringContaining('create the namespace a again') },
     ]);
   });
 
-  it('requests smaller list pages in the next slice after it finds large objects', async () => {
-    const limits: unknown[] = [];
-    const items = [{ metadata: { namespace: 'a', name: 'large', uid: 'u' }, data: 'x'.repeat(1_000_000) }];
-    const { client, options } = aServer(1, ({ path, query }) =>
-      path === '/api/v1/secrets' && Number(query?.limit) > 1
-        ? [200, { items, metadata: { continue: `page-${limits.push(query?.limit)}` } }]
-        : undefined,
-    );
+  it('keeps the work that was done before a request timed out', async () => {
+    const answers = [refusal(504)];
+    const { client, stored, options } = aServer(10, ({ path }) => (path.endsWith('/s5') ? answers.pop() : undefined));
 
-    const progress = await rewriteSlice(client, { ...options, budgetBytes: 1 });
-    await rewriteSlice(client, { ...options, budgetBytes: 1, progress });
+    const progress = await rewriteSlice(client, { ...options, concurrency: 1 });
 
-    expect(limits).toEqual([500, 5]);
+    expect(progress).toMatchObject({ done: false, rewritten: 5 });
+    expect(await rewriteSlice(client, { ...options, progress })).toMatchObject({ done: true, rewritten: 10 });
+    expect(stored).toHaveLength(10);
+  });
+
+  it('resumes in the middle of a page of 500, where an earlier release stopped', async () => {
+    const { client, stored, options } = aServer(600);
+    const position = { resource: 'secrets', continue: ' u32', pageSize: 500, rewritten: 33 };
+
+    await rewriteSlice(client, {
+      ...options,
+      progress: { ...position, done: false, total: 600, failed: 0, failures: [] },
+    });
+
+    expect([stored[0], stored.length]).toEqual(['s33', 567]);
   });
 
   it('ends a slice early once the rewritten objects exceed the byte budget of the slice', async () => {
     const { client, stored, options } = aServer(100);
 
-    expect((await rewriteSlice(client, { ...options, budgetBytes: 5_000 })).done).toBe(false);
+    expect((await rewriteSlice(client, { ...options, budgetBytes: 5_000, concurrency: 1 })).done).toBe(false);
     expect(stored).toHaveLength(9);
   });
 
   it('throws if etcd is unavailable, instead of counting the objects as failed', async () => {
     const outage = refusal(500, { message: 'etcdserver: request timed out' });
-    const { client, options } = aServer(3, ({ method }) => (method === 'PUT' ? outage : undefined));
+    const { client, options } = aServer(3, ({ method }) => (method === 'PATCH' ? outage : undefined));
 
     await expect(rewriteSlice(client, options)).rejects.toMatchObject({ kind: 'server-error' });
   });

@@ -3,7 +3,8 @@ import { type Admitters, readAdmitters } from './admission-rules.ts';
 import type { KubeClient, KubeRequest } from './client.ts';
 import { isKubeError } from './errors.ts';
 import type { KubeObject } from './objects.ts';
-import { isUnreadable, rewriteObject } from './rewrite-object.ts';
+import { type Depth, isUnreadable, rewriteObject } from './rewrite-object.ts';
+import { concurrencyFor, depthFor, FIRST_PAGE_SIZE, nextPageSize } from './rewrite-pace.ts';
 import {
   hasChanged,
   moveTo,
@@ -12,7 +13,7 @@ import {
   startingPoint,
   tally,
 } from './rewrite-progress.ts';
-import { mayChange, type RewriteTarget, rewriteTargetOf } from './rewrite-target.ts';
+import { listsMetadata, mayChange, type RewriteTarget, rewriteTargetOf } from './rewrite-target.ts';
 import { resolveResources, resourcePath, type StoredResource } from './stored-resources.ts';
 
 /** Options for one call of `rewriteSlice`, which re-encrypts objects for a limited time. */
@@ -22,11 +23,11 @@ export interface RewriteOptions {
   /** Where to resume: the result of the previous `rewriteSlice` call. */
   readonly progress?: RewriteProgress | undefined;
   readonly clock: Clock;
-  /** The time limit for one call, in ms. Updates that are already in flight still finish. Default 10,000. */
+  /** No page is begun after this many ms. One that has begun may take as long again. Default 10,000. */
   readonly budgetMs?: number | undefined;
   /** Stop once this call has rewritten this many bytes of objects, because each rewrite adds a copy to etcd. */
   readonly budgetBytes?: number | undefined;
-  /** The maximum number of concurrent requests. Default 16. */
+  /** The maximum number of concurrent requests. Default 16, or 4 while whole Secrets are downloaded. */
   readonly concurrency?: number | undefined;
   /** The request rate limit. Default 1,000. */
   readonly maxPerSecond?: number | undefined;
@@ -37,6 +38,8 @@ export interface RewriteOptions {
 
 interface Slice extends RewriteOptions {
   readonly client: KubeClient;
+  readonly budgetMs: number;
+  readonly budgetBytes: number;
   readonly endsAt: number;
   /** The validating admission rules. They are loaded only for a dry run. */
   readonly validators: Admitters | undefined;
@@ -45,6 +48,10 @@ interface Slice extends RewriteOptions {
   bytes: number;
   /** How many objects to list at once. It is reduced when a page is too large. */
   pageSize: number;
+  /** The resources of which this call has rewritten an object. */
+  readonly begun: Set<string>;
+  /** Set when another page would probably be left unfinished. */
+  isOver: boolean;
 }
 
 /** A page of a list, or the Status (410 Gone) that reports an expired continue token. */
@@ -54,14 +61,9 @@ interface Page {
   readonly items?: readonly KubeObject[] | null;
 }
 
-const PAGE_SIZE = 500;
-/** Pages of large objects are shortened to about this size. */
-const PAGE_BYTES = 4 * 1024 * 1024;
 const ATTEMPTS = 5;
 const FIRST_BACKOFF_MS = 100;
 const LONGEST_BACKOFF_MS = 8_000;
-/** The approximate overhead per object: etcd's metadata, and the encryption prefix and nonce. */
-const RECORD_BYTES = 512;
 
 /**
  * Makes the API server store objects again under its current write key, for a bounded time. Repeating a call is
@@ -84,12 +86,15 @@ export async function rewriteResources(
   from: RewriteProgress,
   options: RewriteOptions,
 ): Promise<RewriteProgress> {
-  const { clock, signal } = options;
+  const { clock, signal, budgetMs = 10_000, budgetBytes = Number.POSITIVE_INFINITY } = options;
   const mutators = await readAdmitters(client, 'mutating', { signal });
   const validators = options.dryRun ? await readAdmitters(client, 'validating', { signal }) : undefined;
   const now = clock.monotonic();
-  const endsAt = now + (options.budgetMs ?? 10_000);
-  const slice: Slice = { ...options, client, endsAt, validators, nextRequestAt: now, bytes: 0, pageSize: PAGE_SIZE };
+  const slice: Slice = {
+    ...options,
+    ...{ client, budgetMs, budgetBytes, endsAt: now + budgetMs, validators, nextRequestAt: now },
+    ...{ bytes: 0, pageSize: FIRST_PAGE_SIZE, begun: new Set(), isOver: false },
+  };
   let progress = from;
   for (const [index, resource] of resources.entries()) {
     if (resource.name !== progress.resource) continue;
@@ -104,8 +109,8 @@ export async function rewriteResources(
   return progress;
 }
 
-function hasBudget({ clock, nextRequestAt, endsAt, bytes, budgetBytes = Number.POSITIVE_INFINITY }: Slice): boolean {
-  return Math.max(clock.monotonic(), nextRequestAt) < endsAt && bytes < budgetBytes;
+function hasBudget({ clock, nextRequestAt, endsAt, bytes, budgetBytes, isOver }: Slice, graceMs: number = 0): boolean {
+  return !isOver && Math.max(clock.monotonic(), nextRequestAt) < endsAt + graceMs && bytes < budgetBytes;
 }
 
 /**
@@ -119,7 +124,8 @@ async function rewritePage(slice: Slice, target: RewriteTarget, progress: Rewrit
     continue: undefined,
   });
   let page: Page;
-  slice.pageSize = progress.pageSize ?? PAGE_SIZE;
+  slice.pageSize = progress.pageSize ?? FIRST_PAGE_SIZE;
+  const startedAt = slice.clock.monotonic();
   try {
     page = await readPage(slice, target, token);
   } catch (error) {
@@ -141,20 +147,30 @@ async function rewritePage(slice: Slice, target: RewriteTarget, progress: Rewrit
   const pending = items.slice(items.findIndex(({ metadata }) => metadata.uid === lastUid) + 1);
   const bytesBefore = slice.bytes;
   const { count, failures } = await rewriteObjects(slice, target, pending);
-  const position = count < pending.length ? `${token} ${pending[count - 1]?.metadata.uid}` : page.metadata?.continue;
-  // Change the page size only after a finished page. A partly done page is listed again, and must still include the
-  // last object that was rewritten.
-  const fitting = Math.ceil((PAGE_BYTES * count) / (slice.bytes - bytesBefore)) || PAGE_SIZE;
-  const pageSize = count < pending.length ? slice.pageSize : Math.min(fitting, PAGE_SIZE);
-  return { ...tally(progress, count - failures.length, failures), continue: position || undefined, pageSize };
+  const tallied = tally(progress, count - failures.length, failures);
+  // Only a list gives a token for a position. So the next call lists the finished part again, and no more than that.
+  if (count < pending.length) {
+    const pageSize = items.length - pending.length + count;
+    return { ...tallied, continue: `${token} ${pending[count - 1]?.metadata.uid}`, pageSize };
+  }
+  const cost = {
+    objects: count,
+    ms: slice.clock.monotonic() - startedAt,
+    listedBytes: pending.reduce((sum, object) => sum + JSON.stringify(object).length, 0),
+    storedBytes: slice.bytes - bytesBefore,
+  };
+  const pageSize = count === 0 ? slice.pageSize : nextPageSize(target, cost, slice);
+  slice.isOver ||= count > 0 && slice.bytes + (pageSize * cost.storedBytes) / count > slice.budgetBytes;
+  return { ...tallied, continue: page.metadata?.continue || undefined, pageSize };
 }
 
-async function readPage(slice: Slice, resource: StoredResource, token: string): Promise<Page> {
+async function readPage(slice: Slice, resource: RewriteTarget, token: string): Promise<Page> {
   try {
     return await send<Page>(slice, {
       method: 'GET',
       path: resourcePath(resource),
       query: { limit: slice.pageSize, continue: token || undefined },
+      reply: listsMetadata(resource) ? 'metadata' : 'json',
       alsoAccept: [410],
       doing: `list ${resource.name}`,
     });
@@ -193,28 +209,42 @@ async function rewriteObjects(
   // Without admission rules, whether an update fails depends only on the namespace, so a dry run tries one object per
   // namespace.
   const isSampled = dryRun && !mayChange(target) && validators?.(target).length === 0;
-  const failures: RewriteFailure[] = [];
-  const errors: unknown[] = [];
+  const usual = depthFor(target, slice.budgetBytes);
+  const failures = new Map<number, RewriteFailure>();
+  const errors = new Map<number, unknown>();
+  const isChanged = (): boolean => hasChanged([...failures.values()]);
   let count = 0;
-  async function next(): Promise<void> {
-    const [previous, object] = [objects[count - 1], objects[count]];
+  async function next(depth: Depth): Promise<void> {
+    const [index, previous, object] = [count, objects[count - 1], objects[count]];
     if (object === undefined) return;
     count += 1;
     if (isSampled && previous?.metadata.namespace === object.metadata.namespace) return;
-    slice.bytes += Buffer.byteLength(JSON.stringify(object)) + RECORD_BYTES;
-    const failure = await rewriteObject((request) => send(slice, request), target, object, dryRun);
-    if (failure !== undefined) failures.push(failure);
+    try {
+      const { failure, bytes } = await rewriteObject((request) => send(slice, request), target, object, {
+        dryRun,
+        depth,
+      });
+      slice.bytes += bytes;
+      if (failure !== undefined) failures.set(index, failure);
+    } catch (error) {
+      errors.set(index, error);
+    }
   }
   async function work(): Promise<void> {
-    while (count < objects.length && errors.length === 0 && !hasChanged(failures) && hasBudget(slice)) await next();
+    while (count < objects.length && errors.size === 0 && !isChanged() && hasBudget(slice, slice.budgetMs))
+      await next(usual);
   }
   // Rewrite the first object before starting concurrent requests. If a webhook mutates real updates but not dry runs,
-  // it then alters only one object.
-  await next();
-  // Wait for every concurrent loop even if one fails, so that no request is in flight after this function returns.
-  await Promise.all(Array.from({ length: slice.concurrency ?? 16 }, () => work().catch((error) => errors.push(error))));
-  if (errors.length > 0 && !hasChanged(failures)) throw errors[0];
-  return { count, failures };
+  // it then alters only one object. Each call compares one in full, in case of admission that the API does not list.
+  await next(slice.begun.has(target.name) ? usual : 'content');
+  if (count > 0) slice.begun.add(target.name);
+  await Promise.all(Array.from({ length: slice.concurrency ?? concurrencyFor(target, usual) }, work));
+  if (errors.size === 0 || isChanged()) return { count, failures: [...failures.values()] };
+  // A link that is too slow for several objects at once may still carry one, so keep what was done before a timeout.
+  const done = Math.min(...errors.keys());
+  if (done === 0 || !isKubeError(errors.get(done), 'timeout')) throw errors.get(done);
+  slice.isOver = true;
+  return { count: done, failures: [...failures].flatMap(([index, failure]) => (index < done ? [failure] : [])) };
 }
 
 /** Sends a request within the rate limit. A 429 delays all concurrent requests, not only the one that got it. */
