@@ -5,6 +5,7 @@ import { Secret } from '../../pkg/pki/index.ts';
 import { defaultTalosconfigPath } from '../../pkg/talos/index.ts';
 import { decodeText, YAML_LIMITS } from '../../pkg/yaml/index.ts';
 import { type CredentialFiles, credentialFiles } from '../operations/handoff/credential-files.ts';
+import { isRegistered, registeredWarning } from '../operations/registration.ts';
 import { ALL_RECIPIENTS } from '../store/command-line.ts';
 import { createProcesses, type EmbeddedStore, findBundle, type LockOwner, StoreError } from '../store/index.ts';
 import { accessOf, defaultKubeconfigsOf } from './access.ts';
@@ -12,7 +13,6 @@ import { CliError } from './cli-error.ts';
 import { flag, type Invocation, list, text } from './command.ts';
 import type { CliEnvironment } from './environment.ts';
 import { printLine } from './output.ts';
-import { isRegistered, registeredWarning } from './registration.ts';
 
 /** A cluster directory that was opened for one command. */
 export interface OpenCluster extends AsyncDisposable {

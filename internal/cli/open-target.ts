@@ -2,13 +2,13 @@ import type { CommandText } from '../../api/v1alpha1/index.ts';
 import { shellQuote } from '../../pkg/files/index.ts';
 import { isKubeError } from '../../pkg/kube/index.ts';
 import type { Runner } from '../operations/operations.ts';
+import { isRegistered } from '../operations/registration.ts';
 import { ALL_RECIPIENTS, commandLine } from '../store/command-line.ts';
 import { StoreError } from '../store/index.ts';
 import { CliError } from './cli-error.ts';
 import { type Command, type Invocation, type OptionValues, text } from './command.ts';
 import type { RegisteredCluster } from './kubernetes/open-registered.ts';
 import { directoryOf, liveLockOwner, type OpenCluster, type OpenOptions, openCluster } from './open-cluster.ts';
-import { isRegistered } from './registration.ts';
 
 /** The cluster that a command works on: in a directory, or registered with the controller. */
 export type OpenedTarget = OpenCluster | RegisteredCluster;

@@ -1,8 +1,8 @@
+import { type Registration, readRegistration, registrationAdvice } from '../../operations/registration.ts';
 import { loadKubeconfig } from '../../store/kubernetes/kubeconfig.ts';
 import { CliError, explainError } from '../cli-error.ts';
 import type { Invocation } from '../command.ts';
 import { printLine } from '../output.ts';
-import { type Registration, readRegistration, registrationAdvice } from '../registration.ts';
 import { openRegistered, type RegisteredCluster } from './open-registered.ts';
 import { managementOptions } from './select-cluster.ts';
 

@@ -3,6 +3,7 @@ import { parseTalosconfig, selectContext } from '../../../pkg/talos/index.ts';
 import { noteExpiry } from '../../operations/handoff/note-expiry.ts';
 import { type VerifiedBundle, verifyBundle } from '../../operations/import/read-cluster.ts';
 import { checkIdle, registerWithController } from '../../operations/register.ts';
+import { writeRegistration } from '../../operations/registration.ts';
 import { findBundle } from '../../store/index.ts';
 import { connectManagement, listClusters, openKubernetesStore } from '../../store/kubernetes/index.ts';
 import { flag, type Invocation, list, text } from '../command.ts';
@@ -11,7 +12,6 @@ import type { ExitName } from '../exit-codes.ts';
 import { readImportSource } from '../import/read-source.ts';
 import { directoryOf, type OpenCluster, openCluster } from '../open-cluster.ts';
 import { refuseOptions } from '../open-target.ts';
-import { writeRegistration } from '../registration.ts';
 import { managementOptions, withAdvice } from './select-cluster.ts';
 
 interface Source {

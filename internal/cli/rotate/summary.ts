@@ -64,7 +64,7 @@ export async function summaryOf(
   const source = await sourceOutcome(cluster.store, operation);
   const keys = operation.status.keyRotation;
   const leftToPair = keyLeftToPair(await cluster.store.policies?.(), operation);
-  const left = nextSteps(operation, { merges: cluster.kind === 'directory', source });
+  const left = nextSteps(operation, { merges: cluster.kind === 'directory', source, evidence });
   const steps = followUpLines(
     invocation,
     cluster,

@@ -2,14 +2,15 @@ import { gzipSync } from 'node:zlib';
 import { expect, it } from 'vitest';
 import { TARGETS } from '../../../api/v1alpha1/index.ts';
 import { issueLeaf, signToken } from '../../../pkg/pki/index.ts';
-import { aBundleDocument, aNewCa, TEST_DAY_MS } from '../../../test/builders/bundle.ts';
+import { aBundleDocument, aNewCa } from '../../../test/builders/bundle.ts';
 import { aTalosconfig } from '../../../test/builders/talosconfig.ts';
 import { copyMatcher } from './match.ts';
 
 const { bundle } = await aBundleDocument();
+const now = bundle.talos.certificate.notBefore;
 const key = { provider: 'secretbox', name: 'key2', secret: bundle.secretboxEncryptionSecret };
 const leafOf = async (ca) =>
-  (await issueLeaf(ca, { subject: { cn: 'client' }, usages: ['client'], now: TEST_DAY_MS })).certificate.pem;
+  (await issueLeaf(ca, { subject: { cn: 'client' }, usages: ['client'], now })).certificate.pem;
 const worker = `token: ${bundle.trustdToken.expose()}\ncrt: ${btoa(bundle.talos.certificate.pem)}\nkey: ""\n`;
 const token = signToken({ sub: 'ci' }, bundle.serviceAccount).expose();
 
@@ -21,7 +22,7 @@ it.each([
     ['talos', 'talos-token'],
   ],
   ['wrapped base64', btoa(worker).replaceAll(/.{76}/g, '$&\r\n'), ['talos', 'talos-token']],
-  ['a talosconfig', await aTalosconfig(bundle.talos, TEST_DAY_MS), ['talos']],
+  ['a talosconfig', await aTalosconfig(bundle.talos, now), ['talos']],
   ['a CA in a JSON string', JSON.stringify({ ca: bundle.etcd.certificate.pem }), ['etcd']],
   ['a client certificate alone', await leafOf(bundle.kubernetes), ['kubernetes']],
   ['a certificate of the nameless aggregator CA', await leafOf(bundle.aggregator), ['kubernetes-aggregator']],

@@ -1,9 +1,9 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
-import { readPrivateFile, writePrivateFile } from '../operations/handoff/private-file.ts';
 import { REGISTRATION_NAME } from '../store/directory/layout.ts';
-import { CliError } from './cli-error.ts';
+import { OperationError } from './error.ts';
+import { readPrivateFile, writePrivateFile } from './handoff/private-file.ts';
 
 const Name = z.string().regex(/^[a-z0-9][a-z0-9.-]*$/);
 const Registration = z.object({ context: z.string(), namespace: Name, name: Name, uid: z.string() });
@@ -24,9 +24,9 @@ export async function readRegistration(directory: string): Promise<Registration>
   const path = join(directory, REGISTRATION_NAME);
   try {
     return Registration.parse(JSON.parse((await readPrivateFile(path))?.trim() ?? ''));
-  } catch (cause) {
+  } catch {
     const problem = `${path} is not readable JSON with a TalosCluster's context, namespace, name and uid`;
-    throw new CliError('directory', problem, registrationAdvice(directory), cause);
+    throw new OperationError('directory', problem, registrationAdvice(directory));
   }
 }
 
