@@ -9,6 +9,8 @@ import {
   recordStanding,
   type SecretsBundle,
 } from '../../pkg/bundle/index.ts';
+import { cipherFingerprint } from '../../pkg/machineconfig/index.ts';
+import { joinFingerprints } from '../../pkg/pki/index.ts';
 import { type Attachments, splitAttachments } from './attachments.ts';
 import {
   documentsIn,
@@ -30,6 +32,8 @@ export interface ExportContent {
   readonly rotation: Attachments;
   /** Whether the export's rotation records hold new secrets that its bundle lacks. */
   readonly hasNewSecrets: boolean;
+  /** The fingerprints of the secrets in those records. */
+  readonly pending: readonly string[];
 }
 
 const known = new WeakMap<BundleDocument, Promise<ExportContent>>();
@@ -55,23 +59,34 @@ async function contentOf(document: BundleDocument): Promise<ExportContent> {
   const { bundle: plain, blocks } = splitAttachments(document);
   const documents = new Map<string, string>();
   for (const block of blocks) await mergeDocuments(documentsIn(documents), block, document.bundle);
-  const pending = blocks.findLast((block) => [...block].some((file) => isPending(file, document.bundle)));
-  const latest = pending ?? blocks.findLast((block) => !block.has(HISTORY_DOCUMENT)) ?? [];
-  const rotation = new Map([...latest].filter(([name]) => isRotationFile(name)));
-  return { plain, documents, rotation, hasNewSecrets: pending !== undefined };
+  const pendingIn = (block: Attachments): string[] => [...block].flatMap((file) => newSecretsIn(file, document.bundle));
+  const latest =
+    blocks.findLast((block) => pendingIn(block).length > 0) ?? blocks.findLast((block) => !block.has(HISTORY_DOCUMENT));
+  const rotation = new Map([...(latest ?? [])].filter(([name]) => isRotationFile(name)));
+  const pending = pendingIn(rotation);
+  return { plain, documents, rotation, pending, hasNewSecrets: pending.length > 0 };
 }
 
-function isPending([name, text]: readonly [string, string], bundle: SecretsBundle): boolean {
-  const standings: Readonly<Record<string, () => object>> = {
-    'rotation.yaml': () => recordStanding(parseRotationRecord(text, name, bundle), bundle),
-    [KEY_RECORD_DOCUMENT]: () => keyRecordStanding(parseKeyRotationRecord(text, name, bundle), bundle),
-    [JOIN_RECORD_DOCUMENT]: () => joinRecordStanding(parseJoinRotationRecord(text, name, bundle), bundle),
-  };
+function newSecretsIn([name, text]: readonly [string, string], bundle: SecretsBundle): string[] {
+  const ifPending = (standing: object, secrets: readonly (string | undefined)[]): string[] =>
+    Object.values(standing).includes('pending') ? secrets.filter((each) => each !== undefined) : [];
   try {
-    return Object.values(standings[name]?.() ?? {}).includes('pending');
+    if (name === 'rotation.yaml') {
+      const record = parseRotationRecord(text, name, bundle);
+      const secrets = Object.values(record.targets).map((ca) => ca.certificate.fingerprint);
+      return ifPending(recordStanding(record, bundle), secrets);
+    }
+    if (name === KEY_RECORD_DOCUMENT) {
+      const record = parseKeyRotationRecord(text, name, bundle);
+      const { 'etcd-encryption': key, 'service-account': signer } = record.targets;
+      return ifPending(keyRecordStanding(record, bundle), [key && cipherFingerprint(key), signer?.fingerprint]);
+    }
+    if (name !== JOIN_RECORD_DOCUMENT) return [];
+    const record = parseJoinRotationRecord(text, name, bundle);
+    return ifPending(joinRecordStanding(record, bundle), Object.values(joinFingerprints(record.new)));
   } catch (error) {
     // Ignore a rotation record that no longer matches the bundle, which has been rotated since the export.
-    if (error instanceof BundleError) return false;
+    if (error instanceof BundleError) return [];
     throw error;
   }
 }

@@ -7,8 +7,8 @@ import { pruneRetiredKeys, readRetiredKeys, retireKeys } from './retired-keys.ts
 
 const key = (number: number) => createEncryptionKey('secretbox', 'key2', (bytes) => Buffer.alloc(bytes, number));
 
-async function storeWith(count: number) {
-  const store = documentsIn(new Map());
+async function storeWith(count: number, exported = [1, 2, 3, 4, 5]) {
+  const store = { ...documentsIn(new Map()), exportedKeys: async () => exported.map(key).map(cipherFingerprint) };
   for (let number = 1; number <= count; number += 1) {
     await retireKeys(store, [key(number)], { now: 0, operation: String(number) });
   }
@@ -37,6 +37,14 @@ it('pruning old retired keys keeps a key for as long as a listed backup needs it
   await unlistBackup(store, 'b');
   expect(await pruneRetiredKeys(store, { keep: 2, operation: '6' })).toEqual(labels(2));
   expect(await kept()).toEqual([5, 4]);
+});
+
+it('pruning keeps a key that no export holds', async () => {
+  const { store, kept } = await storeWith(4, [1, 2]);
+
+  await pruneRetiredKeys(store, { keep: 1, operation: '4' });
+
+  expect(await kept()).toEqual([4, 3]);
 });
 
 it.each(['retired-keys.yaml', 'backups.yaml'])('pruning keys neither changes nor prints a damaged %s', async (name) => {

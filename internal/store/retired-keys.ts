@@ -11,6 +11,7 @@ import {
   layoutFrom,
 } from '../../pkg/machineconfig/index.ts';
 import { type EncryptionKey, parseEncryptionKey, shortFingerprint } from '../../pkg/pki/index.ts';
+import { lossOf } from '../rotation/history/custody.ts';
 import { readBackups } from './backup-catalog.ts';
 import { type DocumentStore, ENCRYPTION_PATCH_DOCUMENT } from './documents.ts';
 import { readTyped, updateTyped } from './typed-document.ts';
@@ -118,19 +119,20 @@ export async function retireKeys(
 }
 
 /**
- * Discards all keys but the newest `keep`, those that `operation` retired and those that a listed backup needs. The same
- * bytes under two names count once. Idempotent.
+ * Discards all keys but the newest `keep`, those that `operation` retired, those that a listed backup needs and those
+ * that no export holds. The same bytes under two names count once. Idempotent.
  *
  * @returns a label for each key that this operation has discarded, now or before it was interrupted
  */
 export async function pruneRetiredKeys(
-  store: DocumentStore,
+  store: DocumentStore & { exportedKeys?(): Promise<readonly string[]> },
   { keep, operation }: { readonly keep: number; readonly operation: string },
 ): Promise<readonly string[]> {
   let labels: string[] = [];
   await updateTyped(store, RETIRED_KEYS_DOCUMENT, RetiredKeys, async (document) => {
     const all = keysIn(document);
     const kept = new Set([
+      ...lossOf({ keys: all.map(cipherFingerprint) }, [{ keys: (await store.exportedKeys?.()) ?? [] }]).keys,
       ...all.filter((key) => key.operation === operation).map(cipherFingerprint),
       ...[...new Set(all.map(cipherFingerprint))].slice(0, keep),
       ...(await readBackups(store)).flatMap((backup) => backup.keys.map(({ fingerprint }) => fingerprint)),

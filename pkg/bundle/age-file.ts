@@ -24,6 +24,21 @@ export function readAgeHeader(bytes: Uint8Array, path: string): AgeHeader | unde
   return { armored, stanzas: stanzas.filter((name) => !name.endsWith('-grease')) };
 }
 
+/**
+ * The type of the header stanza that holds a label. An age client skips a type that it does not know, and the suffix
+ * keeps every release of Ichor from counting it as a recipient.
+ */
+export const LABEL_STANZA = 'ichor-label-grease';
+
+/** The public label of an age file, if it has one. Only decrypting the file would show that it has been altered. */
+export function ageLabelOf(bytes: Uint8Array, path: string): string | undefined {
+  const header = readAgeHeader(bytes, path);
+  if (header === undefined) return undefined;
+  const binary = Buffer.from(header.armored ? decodeArmor(bytes, path) : bytes).toString('latin1');
+  const body = new RegExp(`\n-> ${LABEL_STANZA}\n([^-]*)`).exec(binary.slice(0, binary.indexOf('\n--- ')))?.[1];
+  return body && Buffer.from(body, 'base64').toString('utf8');
+}
+
 /** Decodes an armored age file. Lines have 64 characters (RFC 7468); surrounding white space is ignored. */
 export function decodeArmor(bytes: Uint8Array, path: string): Uint8Array {
   const lines = Buffer.from(bytes)

@@ -1,6 +1,6 @@
 import type { Decrypter } from 'age-encryption';
 import { Secret } from '../pki/index.ts';
-import { type AgeHeader, decodeArmor, encodeArmor, readAgeHeader } from './age-file.ts';
+import { type AgeHeader, decodeArmor, encodeArmor, LABEL_STANZA, readAgeHeader } from './age-file.ts';
 import { BundleError } from './error.ts';
 
 /** The credentials that decrypt an age file, and the recipients to encrypt it for again. */
@@ -34,14 +34,17 @@ export function isAgeEncrypted(bytes: Uint8Array, path: string): boolean {
   return readAgeHeader(bytes, path) !== undefined;
 }
 
-/** Creates an envelope for `credentials`. Sealing fails without a passphrase, an identity or a recipient. */
-export function createEnvelope(credentials: AgeCredentials, options: { armored: boolean }): Envelope {
+/**
+ * Creates an envelope for `credentials`. Sealing fails without a passphrase, an identity or a recipient. Anyone can read
+ * `label`. A file with a passphrase has no place for one.
+ */
+export function createEnvelope(credentials: AgeCredentials, options: { armored: boolean; label?: string }): Envelope {
   return {
     armored: options.armored,
     byPassphrase: credentials.passphrase !== undefined,
     open: (sealed, path) => openFile(sealed, credentials, path),
     async seal(plain, path) {
-      const binary = await sealFile(plain, credentials, path);
+      const binary = await sealFile(plain, credentials, path, options.label);
       const sealed = options.armored ? encodeArmor(binary) : binary;
       // Verifying needs a passphrase or an identity. A file for other recipients only cannot be checked.
       if (credentials.passphrase !== undefined || credentials.identity !== undefined) {
@@ -177,7 +180,12 @@ function addIdentity(decrypter: Decrypter, identity: string, path: string): void
   }
 }
 
-async function sealFile(plain: Uint8Array, credentials: AgeCredentials, path: string): Promise<Uint8Array> {
+async function sealFile(
+  plain: Uint8Array,
+  credentials: AgeCredentials,
+  path: string,
+  label?: string,
+): Promise<Uint8Array> {
   // Loaded on first use: most bundles are plain, and a command should start fast.
   const age = await import('age-encryption');
   const encrypter = new age.Encrypter();
@@ -203,6 +211,7 @@ async function sealFile(plain: Uint8Array, credentials: AgeCredentials, path: st
       throw new BundleError('recipient', { path }, `the age recipient ${recipient} is not valid; expected age1…`);
     }
   }
+  if (label) encrypter.addRecipient({ wrapFileKey: () => [new age.Stanza([LABEL_STANZA], Buffer.from(label))] });
   return encrypter.encrypt(plain);
 }
 

@@ -1,4 +1,5 @@
 // The public API of this package.
+export { ageLabelOf } from './age-file.ts';
 export {
   type BundleReplacements,
   CA_TARGETS,

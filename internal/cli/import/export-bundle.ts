@@ -1,10 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { basename, join, resolve } from 'node:path';
-import { openBundle } from '../../../pkg/bundle/index.ts';
-import { readLimited } from '../../../pkg/files/index.ts';
 import { shortFingerprint } from '../../../pkg/pki/index.ts';
 import { parseTalosconfig } from '../../../pkg/talos/index.ts';
-import { YAML_LIMITS } from '../../../pkg/yaml/index.ts';
 import { checkAdmitted } from '../../operations/admission/ways-out.ts';
 import { checkClusterName } from '../../operations/cluster-name.ts';
 import { createClusterView } from '../../operations/cluster-view.ts';
@@ -20,14 +17,14 @@ import {
   exportClusterApi,
   writeExport,
 } from '../../operations/export/export-bundle.ts';
-import { checkOverwrite, outdatedWarning, whyOutdated } from '../../operations/export/outdated.ts';
+import { outdatedWarning, whyOutdated } from '../../operations/export/outdated.ts';
+import { checkOverwrite, type EarlierExport } from '../../operations/export/overwrite.ts';
 import type { RecoveryBundle } from '../../operations/export/recovery.ts';
 import { backUpRegistered, whyRegisteredOutdated } from '../../operations/export/registered.ts';
 import { terraformSteps } from '../../operations/export/terraform-steps.ts';
 import type { StoreExport } from '../../operations/export/write-export.ts';
 import { isPlainFileThere } from '../../operations/handoff/private-file.ts';
 import { readOrigin } from '../../operations/import/origin.ts';
-import { readExport } from '../../store/read-export.ts';
 import { CliError } from '../cli-error.ts';
 import { flag, type Invocation, list, text } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
@@ -57,9 +54,14 @@ export async function runExport(invocation: Invocation): Promise<ExitName> {
   const outdated = await (cluster.kind === 'directory'
     ? whyOutdated(cluster.store)
     : whyRegisteredOutdated(cluster.store));
-  if (path !== undefined) await checkDestination(invocation, path, cluster, outdated !== undefined);
+  const earlier = await checkDestination(invocation, path, cluster, outdated !== undefined);
   const format = FORMATS[text(options, 'format') ?? ''] ?? 'original';
-  const how = { path: path ?? 'standard output', format, recipients: list(options, 'recipient') };
+  const how = {
+    path: path ?? 'standard output',
+    format,
+    recipients: list(options, 'recipient'),
+    earlier: earlier?.document,
+  };
   const { bundle, ...checked } = format === 'original' ? { warnings: [] } : await checkedForTool(invocation, cluster);
   const warnings = [...(outdated ? [outdatedWarning(outdated)] : []), ...checked.warnings];
   // Check for missing keys before the export, because saving it may allow their Secrets to be deleted.
@@ -74,8 +76,9 @@ export async function runExport(invocation: Invocation): Promise<ExitName> {
     environment.stdout.write(Buffer.from(bytes).toString('utf8'));
     return 'ok';
   }
+  const kept = (await earlier?.keepBeside(exported)) ?? [];
   await writeExport(path, exported);
-  const notes = [...missing, ...((await backup?.recordSaved()) ?? [])];
+  const notes = [...missing, ...kept, ...((await backup?.recordSaved(lastingKeys(invocation, exported))) ?? [])];
   for (const note of notes) output.say(`note: ${note}`);
   const all = [...warnings, ...notes];
   await output.result(
@@ -95,6 +98,14 @@ export async function runExport(invocation: Invocation): Promise<ExitName> {
     ].join('\n'),
   );
   return 'ok';
+}
+
+/**
+ * The keys that the store may prune because of this export. A job that keeps overwriting a file for age recipients
+ * cannot carry keys over from it, so they must stay in the store.
+ */
+function lastingKeys({ options }: Invocation, { inventory }: ExportedBundle): string[] {
+  return flag(options, 'force') && list(options, 'recipient') ? [] : [...inventory.keys, ...inventory.attached];
 }
 
 /**
@@ -163,24 +174,20 @@ function checkOptions({ options, environment, output }: Invocation): void {
 
 async function checkDestination(
   invocation: Invocation,
-  path: string,
+  path: string | undefined,
   { directory, store }: OpenedTarget | DeletedCluster,
   isOutdated: boolean,
-): Promise<void> {
+): Promise<EarlierExport | undefined> {
+  if (path === undefined) return undefined;
   if (directory !== undefined) await refuseOwnFile(path, directory);
-  if (!(await isPlainFileThere(path))) return;
+  if (!(await isPlainFileThere(path))) return undefined;
   if (!flag(invocation.options, 'force'))
     throw new CliError(
       'refused',
       `${path} already exists`,
       'Choose another file, or use --force. Nothing was changed.',
     );
-  const credentials = await credentialsOf(invocation);
-  const existing = await readLimited(path, YAML_LIMITS.bytes)
-    .then((bytes) => openBundle(bytes, { path, ...credentials }))
-    .then((document) => readExport(document).then(() => document))
-    .catch(() => undefined);
-  await checkOverwrite(store, path, existing, isOutdated);
+  return checkOverwrite(store, { path, ...(await credentialsOf(invocation)) }, isOutdated);
 }
 
 /**

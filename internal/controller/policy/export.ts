@@ -5,18 +5,25 @@ import {
   POLICY_LABEL,
   type RotationPolicy,
   TALOS_CLUSTER,
+  type TalosCluster,
 } from '../../../api/v1alpha1/resources/index.ts';
-import type { KubeObject } from '../../../pkg/kube/index.ts';
+import { labelledInventory } from '../../operations/export/inventory.ts';
+import { historyForExport } from '../../operations/export/outdated.ts';
+import { keptSuffix } from '../../operations/export/overwrite.ts';
 import { backUpRegistered, whyRegisteredOutdated } from '../../operations/export/registered.ts';
 import type { ObservedCluster } from '../../policy/index.ts';
+import { type Inventory, lossOf } from '../../rotation/history/custody.ts';
 import {
   fingerprintOfKeys,
+  type KubernetesStore,
   labelsFor,
   objectsOf,
   openKubernetesStore,
   receiptsOf,
   SECRET,
+  type SecretObject,
 } from '../../store/kubernetes/index.ts';
+import { selectsCluster } from '../../store/kubernetes/policies.ts';
 import type { PolicyContext } from './context.ts';
 
 const EXPORT_KEY = 'secrets.yaml.age';
@@ -46,20 +53,22 @@ export async function exportIfStale(
   if (context.exported.get(cluster) === checked) return;
 
   const store = openKubernetesStore(context.management, cluster.metadata);
-  const secrets = objectsOf<KubeObject>(client, SECRET, namespace);
+  const secrets = objectsOf<SecretObject>(client, SECRET, namespace);
   const path = `${name}-export`;
   const present = await secrets.get(path);
-  if (present !== undefined && present.metadata.labels?.[POLICY_LABEL] !== policy.metadata.name) {
-    throw new Error(`Secret ${path} was not created by this policy, so the export does not replace it`);
-  }
+  const maker = present?.metadata.labels?.[POLICY_LABEL];
+  if (present !== undefined && maker !== policy.metadata.name) checkAbandoned(context, cluster, path, maker);
   const keys = await store.readKeys();
   const fingerprint = fingerprintOfKeys((await store.readBundle()).bundle, keys.files);
   const receipts = receiptsOf(keys.files).sort().join();
   const content = hash('sha256', [receipts, ...recipients].join());
-  if (present?.metadata.annotations?.[CONTENT_ANNOTATION] !== content) {
-    const outdated = present && (await whyRegisteredOutdated(store));
-    if (outdated) throw new Error(`an outdated bundle does not replace Secret ${path}: ${outdated}`);
-    const { bytes } = await backUpRegistered({ store }, { path, recipients }, keys);
+  if (present?.metadata.annotations?.[CONTENT_ANNOTATION] !== content || maker !== policy.metadata.name) {
+    // A job copies this Secret over the last good export, so wait until the nodes have been compared with these keys.
+    if (cluster.status?.bundleFingerprint !== fingerprint) return;
+    const doubt = (await whyRegisteredOutdated(store)) ?? (await whyUnconfirmed(store));
+    if (doubt) throw new Error(`Secret ${path} is not written, because the bundle may be outdated: ${doubt}`);
+    const { bytes, inventory } = await backUpRegistered({ store }, { path, recipients }, keys);
+    await keepBeside(context, policy, store, { present, inventory });
     const labels = { ...labelsFor(name, 'export'), [POLICY_LABEL]: policy.metadata.name };
     const fields = {
       metadata: { labels, annotations: { [CONTENT_ANNOTATION]: content, [EXPORT_RECEIPTS_ANNOTATION]: receipts } },
@@ -74,4 +83,51 @@ export async function exportIfStale(
     });
   }
   context.exported.set(cluster, checked);
+}
+
+/** Throws unless the Secret was made by a policy that no longer exports this cluster, as after a rename. */
+function checkAbandoned(
+  { policies }: PolicyContext,
+  cluster: TalosCluster,
+  path: string,
+  maker: string | undefined,
+): void {
+  if (maker === undefined)
+    throw new Error(`Secret ${path} was not created by a policy, so the export does not replace it`);
+  const other = policies.get({ namespace: cluster.metadata.namespace, name: maker });
+  if (other?.spec.export !== undefined && selectsCluster(other, cluster))
+    throw new Error(`Secret ${path} is the export of the policy ${maker}. Set spec.export in only one policy`);
+}
+
+async function whyUnconfirmed(store: KubernetesStore): Promise<string | undefined> {
+  const isRead = (await store.listMachines()).some(
+    ({ status }) =>
+      status?.role === 'controlplane' && status.conditions.every(({ reason }) => reason !== 'Unreachable'),
+  );
+  return isRead ? undefined : 'no control plane could be read';
+}
+
+/** Copies the present export to another Secret, unless its keys are known to survive. The controller cannot open it. */
+async function keepBeside(
+  { client, events }: PolicyContext,
+  policy: RotationPolicy,
+  store: KubernetesStore,
+  { present, inventory }: { readonly present: SecretObject | undefined; readonly inventory: Inventory },
+): Promise<void> {
+  const sealed = present?.data?.[EXPORT_KEY];
+  if (present === undefined || !sealed) return;
+  const bytes = Buffer.from(sealed, 'base64');
+  const held = labelledInventory(bytes);
+  const { live, keys } = lossOf(
+    held ?? {},
+    [inventory, { keys: await store.exportedKeys() }],
+    await historyForExport(store),
+  );
+  if (held !== undefined && live.length + keys.length === 0) return;
+  const secrets = objectsOf<SecretObject>(client, SECRET, store.namespace);
+  const copy = `${present.metadata.name}.${keptSuffix(bytes, held)}`;
+  if ((await secrets.get(copy)) !== undefined) return;
+  await secrets.create(copy, { metadata: { labels: labelsFor(store.name, 'export') }, data: { [EXPORT_KEY]: sealed } });
+  const note = `the earlier export may have keys that the new one lacks, and is now the Secret ${copy}`;
+  events.record(policy, { type: 'Warning', reason: 'ExportKept', note });
 }

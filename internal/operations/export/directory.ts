@@ -1,7 +1,9 @@
 import { join } from 'node:path';
 import { isRepair } from '../../../api/v1alpha1/index.ts';
 import { keepsKey } from '../../../api/v1alpha1/key-source.ts';
+import { cipherFingerprint } from '../../../pkg/machineconfig/index.ts';
 import type { Attachments } from '../../store/attachments.ts';
+import { EXPORT_MARKER } from '../../store/directory/layout.ts';
 import { documentsIn } from '../../store/documents.ts';
 import type { ClusterStore } from '../../store/index.ts';
 import { readExportedDocuments } from '../../store/merge-documents.ts';
@@ -11,9 +13,6 @@ import { pendingNotes } from './completeness.ts';
 import type { ExportOptions } from './export-bundle.ts';
 import { whyOutdated } from './outdated.ts';
 import { exportStore, type StoreExport } from './write-export.ts';
-
-/** The file that holds the time of the last bundle change that has been exported. */
-const MARKER = 'bundle-exported';
 
 interface ClusterDirectory {
   readonly store: ClusterStore;
@@ -31,9 +30,9 @@ export async function backUpDirectory(
   const exported = await exportStore(store, await store.readBundle(), options);
   return {
     ...exported,
-    async recordSaved() {
+    async recordSaved(lasting = []) {
       try {
-        if (changedAt !== undefined) await writePrivateFile(join(directory, MARKER), `${changedAt}\n`);
+        if (changedAt !== undefined) await writeMarker(directory, changedAt, lasting);
         return notes;
       } catch (error) {
         return [...notes, `cannot clear BundleBackupStale: ${(error as Error).message}`];
@@ -44,15 +43,22 @@ export async function backUpDirectory(
 
 /** Marks the retired keys of a new directory as exported, because they were imported from an export. */
 export async function recordImported(directory: string, attachments: Attachments): Promise<void> {
-  const times = (await readRetiredKeys(documentsIn(new Map(attachments)))).map(({ retiredAt }) => retiredAt);
-  if (times.length > 0) await writePrivateFile(join(directory, MARKER), `${times.sort().at(-1)}\n`);
+  const keys = await readRetiredKeys(documentsIn(new Map(attachments)));
+  const times = keys.map(({ retiredAt }) => retiredAt).sort();
+  if (keys.length > 0) await writeMarker(directory, times.at(-1) ?? '', keys.map(cipherFingerprint));
+}
+
+function writeMarker(directory: string, changedAt: string, keys: readonly string[]): Promise<void> {
+  return writePrivateFile(join(directory, EXPORT_MARKER), `${[changedAt, ...keys].join('\n')}\n`);
 }
 
 /** Whether a rotation has changed a CA or key since the last export. */
 export async function isBundleBackupStale({ store, directory }: ClusterDirectory): Promise<boolean> {
   // Throw if the files that an export includes cannot be decrypted, as after a change of the bundle's recipients.
   await readExportedDocuments(store, []);
-  return ((await lastChange(store)) ?? '') > ((await readPrivateFile(join(directory, MARKER)))?.trim() ?? '');
+  return (
+    ((await lastChange(store)) ?? '') > ((await readPrivateFile(join(directory, EXPORT_MARKER)))?.split(/\s/)[0] ?? '')
+  );
 }
 
 async function lastChange(store: ClusterStore): Promise<string | undefined> {

@@ -11,10 +11,12 @@ import {
   TALOSCTL_LAYOUT,
 } from '../../../pkg/bundle/index.ts';
 import type { CaTarget } from '../../../pkg/pki/index.ts';
+import type { Inventory } from '../../rotation/history/custody.ts';
 import type { ClusterStore } from '../../store/index.ts';
 import { OperationError } from '../error.ts';
 import { writeKeyFile, writePrivateFile } from '../handoff/private-file.ts';
 import { clusterApiSecrets } from './cluster-api.ts';
+import { inventoryOf, inventoryOfExport } from './inventory.ts';
 
 /**
  * - `original`: the stored file, still encrypted if it is.
@@ -29,12 +31,15 @@ export interface ExportOptions {
   readonly path: string;
   /** Encrypts the export for these age recipients only. */
   readonly recipients?: readonly string[] | undefined;
+  /** The export that this one replaces. In the default format, its retired keys are carried over. */
+  readonly earlier?: BundleDocument | undefined;
 }
 
 /** An export. Only `bytes` is secret. */
 export interface ExportedBundle {
   readonly bytes: Uint8Array;
   readonly encrypted: boolean;
+  readonly inventory: Inventory;
   readonly fingerprint: string;
   readonly certificates: readonly { readonly name: CaTarget; readonly fingerprint: string }[];
 }
@@ -78,8 +83,15 @@ export function exportClusterApi(
 
 /** Exports a bundle as it is, or encrypted for other recipients. */
 export async function exportDocument(document: BundleDocument, options: ExportOptions): Promise<ExportedBundle> {
-  if (options.recipients !== undefined) return exportPlain(document.expose(), document.bundle, options);
-  return { bytes: await document.write(), encrypted: document.encrypted, ...fingerprintsOf(document.bundle) };
+  // A damaged document must not stop the export of the others.
+  const inventory = await inventoryOfExport(document).catch(() => inventoryOf(document.bundle));
+  if (options.recipients !== undefined) return exportPlain(document.expose(), document.bundle, options, inventory);
+  return {
+    bytes: await document.write(),
+    encrypted: document.encrypted,
+    inventory,
+    ...fingerprintsOf(document.bundle),
+  };
 }
 
 /** Writes an export with mode 0600, and keeps a plain one out of git. */
@@ -87,10 +99,17 @@ export function writeExport(path: string, { bytes, encrypted }: ExportedBundle):
   return encrypted ? writePrivateFile(path, bytes) : writeKeyFile(path, bytes);
 }
 
-async function exportPlain(plain: Uint8Array, bundle: SecretsBundle, options: ExportOptions): Promise<ExportedBundle> {
+async function exportPlain(
+  plain: Uint8Array,
+  bundle: SecretsBundle,
+  options: ExportOptions,
+  held?: Inventory,
+): Promise<ExportedBundle> {
   const { recipients, path } = options;
-  const sealed = recipients && (await createEnvelope({ recipients }, { armored: true }).seal(plain, path));
-  return { bytes: sealed ?? plain, encrypted: sealed !== undefined, ...fingerprintsOf(bundle) };
+  const inventory = held ?? (await inventoryOf(bundle));
+  const label = JSON.stringify(inventory);
+  const sealed = recipients && (await createEnvelope({ recipients }, { armored: true, label }).seal(plain, path));
+  return { bytes: sealed ?? plain, encrypted: sealed !== undefined, inventory, ...fingerprintsOf(bundle) };
 }
 
 function fingerprintsOf(bundle: SecretsBundle): Pick<ExportedBundle, 'fingerprint' | 'certificates'> {

@@ -29,9 +29,9 @@ export async function backUpRegistered(
   ].filter((note) => note !== false);
   return {
     ...(await exportStore(store, document, options, new Map(rotation))),
-    async recordSaved() {
+    async recordSaved(lasting) {
       try {
-        await store.markExported(files);
+        await store.markExported(files, lasting);
         return [...notes, ...(await releaseNotes(store))];
       } catch (error) {
         if (!isKubeError(error, 'forbidden')) throw error;

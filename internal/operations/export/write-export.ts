@@ -1,17 +1,34 @@
-import { type BundleDocument, BundleError, bundleFromParts, openBundle } from '../../../pkg/bundle/index.ts';
+import { isDeepStrictEqual } from 'node:util';
+import {
+  type BundleDocument,
+  BundleError,
+  bundleFromParts,
+  openBundle,
+  type SecretsBundle,
+} from '../../../pkg/bundle/index.ts';
+import { cipherFingerprint } from '../../../pkg/machineconfig/index.ts';
 import { decodeText } from '../../../pkg/yaml/index.ts';
-import { type Attachments, attach } from '../../store/attachments.ts';
-import { HISTORY_DOCUMENT } from '../../store/documents.ts';
+import { lossOf } from '../../rotation/history/custody.ts';
+import { type Attachments, attach, splitAttachments } from '../../store/attachments.ts';
+import { retireBackupKey } from '../../store/backup-keys.ts';
+import { documentsIn, HISTORY_DOCUMENT } from '../../store/documents.ts';
 import type { ClusterStore } from '../../store/index.ts';
-import { readExportedDocuments } from '../../store/merge-documents.ts';
+import { isKeyDocument } from '../../store/key-files.ts';
+import { LEAKED_SECRETS_DOCUMENT } from '../../store/leaked-secrets.ts';
+import { mergeDocuments, readExportedDocuments } from '../../store/merge-documents.ts';
 import { readExport } from '../../store/read-export.ts';
+import { addRetiredKeys, bundleEncryptionKeys, DISPLACED } from '../../store/retired-keys.ts';
 import { type ExportedBundle, type ExportOptions, exportDocument } from './export-bundle.ts';
+import { inventoryOf, inventoryOfExport } from './inventory.ts';
 import { historyForExport } from './outdated.ts';
 
 /** An export in the default format. */
 export interface StoreExport extends ExportedBundle {
-  /** Call this once the export is safely stored. Clears `BundleBackupStale` and returns notes for the user. */
-  recordSaved(): Promise<string[]>;
+  /**
+   * Call this once the export is safely stored. Clears `BundleBackupStale` and returns notes for the user. `lasting` are
+   * the fingerprints of the keys that will stay in that file, which the store may then prune.
+   */
+  recordSaved(lasting?: readonly string[]): Promise<string[]>;
 }
 
 /**
@@ -27,7 +44,9 @@ export async function exportStore(
   const { path, recipients } = options;
   const content = await readExport(document);
   const records = rotation.size === 0 && content.hasNewSecrets ? content.rotation : rotation;
-  const attachments = new Map([...(await readExportedDocuments(store, await historyForExport(store))), ...records]);
+  const own = await readExportedDocuments(store, await historyForExport(store));
+  const merged = options.earlier && (await withKeysOf(options.earlier, own, document.bundle).catch(() => undefined));
+  const attachments = new Map([...(merged ?? own), ...records]);
   const hasKeys = [...attachments.keys()].some((name) => name !== HISTORY_DOCUMENT);
   const original = decodeText(content.plain);
   // Files are attached as YAML comments, so a JSON bundle must be converted. Do that for keys, but not for history
@@ -38,11 +57,40 @@ export async function exportStore(
   const exported = await exportDocument(await openBundle(Buffer.from(attach(text, attachments)), { path }), options);
   if (recipients !== undefined) return exported;
   try {
-    const bytes = await document.seal(exported.bytes, path, hasKeys ? 'bytes' : 'yaml');
+    const bytes = await sealLikeBundle(document, exported.bytes, path);
     return { ...exported, bytes, encrypted: document.encrypted };
   } catch (error) {
     // If the user cannot encrypt for every recipient, export the stored file as it is, provided that it has every key.
     if (hasKeys || !(error instanceof BundleError)) throw error;
     return exportDocument(document, options);
   }
+}
+
+/** Other tools need SOPS to encrypt an export as YAML. If that dropped a comment, it encrypts the file as one value. */
+async function sealLikeBundle(document: BundleDocument, plain: Uint8Array, path: string): Promise<Uint8Array> {
+  const sealed = await document.seal(plain, path, 'yaml');
+  if (document.encryption !== 'sops') return sealed;
+  const blocksIn = (bytes: Uint8Array): unknown => splitAttachments({ path, expose: () => bytes }).blocks;
+  return isDeepStrictEqual(blocksIn(await document.unseal(sealed, path)), blocksIn(plain))
+    ? sealed
+    : document.seal(plain, path);
+}
+
+/** Adds the keys, leaks and history of an earlier export to a store's documents, if they lack one of its keys. */
+async function withKeysOf(earlier: BundleDocument, own: Attachments, bundle: SecretsBundle): Promise<Attachments> {
+  const held = { ...(await inventoryOfExport(earlier)), pending: [] };
+  const lost = lossOf(held, [await inventoryOf(bundle, documentsIn(new Map(own)))]).keys;
+  if (lost.length === 0) return own;
+  const lasts = (name: string): boolean =>
+    isKeyDocument(name) || [LEAKED_SECRETS_DOCUMENT, HISTORY_DOCUMENT].includes(name);
+  const texts = new Map([...(await readExport(earlier)).documents].filter(([name]) => lasts(name)));
+  const merged = documentsIn(texts);
+  if (!earlier.bundle.clusterSecret.equals(bundle.clusterSecret)) await retireBackupKey(merged, earlier.bundle);
+  await mergeDocuments(merged, own, bundle);
+  const keys = bundleEncryptionKeys(earlier.bundle).filter((key) => lost.includes(cipherFingerprint(key)));
+  await addRetiredKeys(
+    merged,
+    keys.map((key) => ({ ...key, ...DISPLACED })),
+  );
+  return texts;
 }

@@ -78,7 +78,7 @@ export function generatorSteps({ needsPatch, history, resources = ['secrets'] }:
     to.provider !== 'kms' &&
       `If a patch of yours holds the encryption key, keep the patch. In it, ${edit} the new bundle's ${field}.`,
     needsPatch &&
-      `Every control plane config that you generate must encrypt ${resources.join(', ')} with ${label}, as encryption-patch.yaml does. If your generator does not already do that, add this patch, in place of any earlier copy. It needs ${PATCH_CONTRACT}. It is in documents/, or in the Secret CLUSTER.document.encryption-patch-yaml.`,
+      `Every control plane config that you generate must encrypt ${resources.join(', ')} with ${label}, as encryption-patch.yaml does. If your generator does not already do that, add this patch, in place of any earlier copy. It needs ${PATCH_CONTRACT}. For talhelper, copy it and write $$patch for $patch. It is in documents/, or in the Secret CLUSTER.document.encryption-patch-yaml.`,
     !needsPatch &&
       isRenamed &&
       isPreSecretboxKey(from) &&

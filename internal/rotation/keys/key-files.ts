@@ -9,7 +9,7 @@ export const PRUNED_KEYS_CHECK = 'Pruning of retired keys';
 export function pruningWarning({ spec: { keepRetiredKeys } }: KeyContext): string | false {
   return (
     keepRetiredKeys !== undefined &&
-    `Ichor will prune all but the newest ${keepRetiredKeys} retired keys and those of listed backups. Older snapshots from other tools will need an earlier export.`
+    `Ichor will prune all but the newest ${keepRetiredKeys} retired keys, those of listed backups and those that the last export lacks. Older snapshots from other tools will need an earlier export.`
   );
 }
 

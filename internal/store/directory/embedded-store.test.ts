@@ -81,6 +81,14 @@ describe('the bundle file that secretsPath in topf.yaml points to', () => {
     expect(await used()).toBe(at('secrets.yaml'));
   });
 
+  it('is not passed over for secrets.yaml if topf.yaml is invalid', async () => {
+    name('', 'secretsPath: private/home.yaml\ndata:\n\ta: b\n');
+    await expect(used()).rejects.toThrow(at('topf.yaml'));
+
+    name('', 'data:\n\ta: b\n');
+    expect(await used()).toBe(at('secrets.yaml'));
+  });
+
   it('is named in the error if neither that file nor secrets.yaml exists', async () => {
     name('private/gone.yaml');
     rmSync(at('secrets.yaml'));

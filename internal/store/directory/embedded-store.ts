@@ -29,7 +29,7 @@ import {
 import { createDocumentFiles, documentPath, plainKeyDocuments, sealedOtherwise } from './document-files.ts';
 import { createNodeFileSystem, type StoreFileSystem } from './file-system.ts';
 import { keepOutOfGit, letIntoGit, renewGitRules, storeGitRules } from './git-guard.ts';
-import { credentialPath } from './layout.ts';
+import { credentialPath, EXPORT_MARKER } from './layout.ts';
 import { type HeldLock, isHeldLock, type LockMeans, type LockOwner, lockOwner, tryLock } from './lock.ts';
 import { type Inspection, inspectDirectory } from './modes.ts';
 import {
@@ -250,6 +250,12 @@ class DirectoryStore implements EmbeddedStore {
 
   readArchive(): ReturnType<ClusterStore['readArchive']> {
     return openArchive(this.#archive(), this, this.#bundles.credentials);
+  }
+
+  async exportedKeys(): Promise<readonly string[]> {
+    return Buffer.from((await this.#files.read(join(this.directory, EXPORT_MARKER))) ?? [])
+      .toString()
+      .split(/\s+/);
   }
 
   #archive(): WritableArchive {

@@ -1,6 +1,7 @@
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
 import { decodeText, parseYaml, stringAt, YAML_LIMITS } from '../../../pkg/yaml/index.ts';
+import { StoreError } from '../error.ts';
 import { EXPORTED_DOCUMENTS } from '../merge-documents.ts';
 import type { CredentialName } from '../store.ts';
 
@@ -24,18 +25,24 @@ export const ORIGIN_NAME = 'imported-from.json';
 /** Records the TalosCluster that `ichor cluster register` handed the directory to. Holds no secret. */
 export const REGISTRATION_NAME = 'registered-as.json';
 
-/** The bundle that the directory's `topf.yaml` names with `secretsPath`, relative to the directory. */
+/** Records the last export: the time of the last change that it has, then the fingerprints of the keys that it keeps. */
+export const EXPORT_MARKER = 'bundle-exported';
+
+/** The bundle that the directory's `topf.yaml` names with `secretsPath`, relative to the directory. Errors: `malformed`. */
 export function topfBundleName(directory: string): string | undefined {
   const path = join(directory, 'topf.yaml');
+  let text = '';
   try {
     const facts = statSync(path);
     if (!facts.isFile() || facts.size > YAML_LIMITS.bytes) return undefined;
-    const named = stringAt(parseYaml(decodeText(readFileSync(path)), 'failsafe'), 'secretsPath');
+    text = decodeText(readFileSync(path));
+    const named = stringAt(parseYaml(text, 'failsafe'), 'secretsPath');
     // Ignore a `secretsPath` that SOPS has encrypted.
     return !named || named.startsWith('ENC[') ? undefined : relative(directory, resolve(directory, named));
-  } catch {
-    // Ignore a missing or invalid `topf.yaml`. The bundle is then looked up under its usual file names.
-    return undefined;
+  } catch (error) {
+    // If the file names the bundle, one under a usual name is not the owner's, unless Ichor imported it.
+    if (!/^[^#\n]*secretsPath/m.test(text) || existsSync(join(directory, ORIGIN_NAME))) return undefined;
+    throw new StoreError('malformed', path, `${(error as Error).message}. Correct it, because it names the bundle`);
   }
 }
 

@@ -10,7 +10,7 @@ import { ENCRYPTION_PATCH_DOCUMENT } from '../documents.ts';
 import { BUNDLE_FILE, isKeyDocument } from '../key-files.ts';
 import { RETIRED_KEYS_DOCUMENT } from '../retired-keys.ts';
 import type { BundleSecret, NamedCopies } from './bundle-secret.ts';
-import { backupFingerprint, bundleDigest } from './clusters.ts';
+import { backupFingerprint, bundleDigest, getCluster } from './clusters.ts';
 import type { SecretObject } from './file-secrets.ts';
 import { bundleIn, bundleOnly } from './key-copies.ts';
 import { hasMetadata, holdFor, receiptsOf, type SecretData, storedReceipts, unexportedIn } from './key-hold.ts';
@@ -29,7 +29,8 @@ export interface StoredKeys {
 export interface KeyCustody {
   readKeys(): Promise<StoredKeys>;
   /** Records that these files were exported, and removes the finalizer from each Secret that holds no other keys. */
-  markExported(files: SecretData): Promise<void>;
+  markExported(files: SecretData, lastingKeys?: readonly string[]): Promise<void>;
+  exportedKeys(): Promise<readonly string[]>;
   /** Records the current content of the named key files as exported. Unlike `markExported`, it needs no bundle. */
   releaseDocuments(names: readonly string[]): Promise<void>;
   /**
@@ -86,11 +87,13 @@ export function keyCustody(client: KubeClient, cluster: ObjectName, bundle: Bund
     readKeys,
     preferCopy: bundle.prefer,
     releaseDocuments: (names) => holdDocuments((data) => (names.some((name) => name in data) ? receiptsOf(data) : [])),
-    async markExported(files) {
+    exportedKeys: async () =>
+      (await getCluster(client, cluster))?.metadata.annotations?.[EXPORT_RECEIPTS_ANNOTATION]?.split(',') ?? [],
+    async markExported(files, lastingKeys = []) {
       const receipts = receiptsOf(files);
       const exported = await bundleIn(files);
       const annotations = {
-        [EXPORT_RECEIPTS_ANNOTATION]: receipts.join(),
+        [EXPORT_RECEIPTS_ANNOTATION]: [...receipts, ...lastingKeys].join(),
         [BUNDLE_EXPORTED_ANNOTATION]: exported && fingerprintOfKeys(exported, files),
       };
       // Record the export on both the Secrets and the TalosCluster. Either write is enough: if the user may not change

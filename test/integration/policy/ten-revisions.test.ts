@@ -8,7 +8,7 @@ import { applyPolicy } from '../../real/policy/applied-policy.ts';
 import { describeReal } from '../../support/real.ts';
 
 describeReal('a policy under two replicas', { tools: MANAGEMENT_TOOLS }, () => {
-  it("rotates a lab's key ten times despite killed replicas, and keeps the eight latest retired keys", async () => {
+  it("rotates a lab's key ten times despite killed replicas, and keeps every unexported retired key", async () => {
     await using stack = new AsyncDisposableStack();
     const server = stack.use(await startManagementCluster());
     const { lab, store } = stack.use(await startManagedLab(server, { controlPlanes: 1, workers: 0 }));
@@ -41,7 +41,8 @@ describeReal('a policy under two replicas', { tools: MANAGEMENT_TOOLS }, () => {
     const [active, ...previous] = [...writeKeys].reverse();
     expect([previous.length, [...unreadable]]).toEqual([10, []]);
     expect((await store.readState()).bundle.secretboxEncryptionSecret?.expose()).toBe(active);
-    expect((await readRetiredKeys(store)).map(({ secret }) => secret.expose())).toEqual(previous.slice(0, 8));
+    // Nothing was exported, so no key may be pruned.
+    expect((await readRetiredKeys(store)).map(({ secret }) => secret.expose())).toEqual(previous);
     await eventually(async () => expect(await store.listOperations()).toHaveLength(3));
   }, 1_800_000);
 });

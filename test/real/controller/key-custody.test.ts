@@ -65,9 +65,9 @@ async function aCluster() {
     return etcd.certificate.fingerprint;
   }
 
-  async function exportWithCli() {
+  async function exportWithCli(name = 'export') {
     const directory = server.plane.directory;
-    const file = join(directory, `${at.namespace}.yaml`);
+    const file = join(directory, `${at.namespace}-${name}.yaml`);
     const { environment, printed } = aCliEnvironment({ directory, env: { KUBECONFIG: server.kubeconfig } });
     const argv = ['cluster', 'bundle-export', 'prod', '-n', at.namespace, '--to', file, '--force'];
     expect(await runCli(argv, { ...environment, clock: createSystemClock() }), printed.stderr).toBe(0);
@@ -137,7 +137,7 @@ describeReal("a cluster's keys on a real API server", { tools: MANAGEMENT_TOOLS 
     await clusters.delete('prod');
     await deleteSecrets();
 
-    const last = await exportWithCli();
+    const last = await exportWithCli('last');
 
     expect(last.attachments.toSorted()).toEqual(['encryption-patch.yaml', 'retired-backup-keys.yaml']);
     expect(last.attachments.toSorted()).toEqual(first.attachments.toSorted());

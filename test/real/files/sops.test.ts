@@ -6,6 +6,7 @@ import { exportStore } from '../../../internal/operations/export/write-export.ts
 import { createClusterDirectory } from '../../../internal/operations/import/create-directory.ts';
 import { addChanges, readHistory } from '../../../internal/store/cluster-history.ts';
 import { openEmbeddedStore } from '../../../internal/store/index.ts';
+import { readExport } from '../../../internal/store/read-export.ts';
 import { readCurrentLayout, readRetiredKeys, retireKeys } from '../../../internal/store/retired-keys.ts';
 import { extractBundle, openBundle } from '../../../pkg/bundle/index.ts';
 import { IDENTITY, layoutPatch } from '../../../pkg/machineconfig/index.ts';
@@ -88,6 +89,20 @@ describeReal('Ichor, with a SOPS-encrypted bundle', { programs: ['sops', 'git'] 
     expect(stored.includes('new-key')).toBe(false);
     expect(await decrypted(stored, second, 'binary')).toBe('secret: new-key');
     expect(await store.endpoints()).toEqual(['127.0.0.2']);
+  });
+
+  it('exports retired keys in a file that sops decrypts to a bundle, and leaves none of them plain', async () => {
+    await using folder = await folderOf({});
+    writeFileSync(join(folder.path, 'secrets.sops.yaml'), await encrypted({ age, encrypted_regex: '^key$' }));
+    const store = await openEmbeddedStore({ directory: folder.path, credentials: first });
+    await retireKeys(store, [createEncryptionKey('aesgcm', 'old')], { now: 0, operation: 'earlier' });
+
+    const { bytes } = await exportStore(store, await store.readBundle(), { path });
+
+    expect(Buffer.from(bytes).toString()).not.toMatch(/^ *#(?!ENC\[)/m);
+    expect(parse(await decrypted(bytes, second))).toEqual(parse(plain));
+    const { documents } = await readExport(await openBundle(bytes, { path, ...second }));
+    expect(documents.get('retired-keys.yaml')).toBe(await store.readDocument('retired-keys.yaml'));
   });
 
   it('writes an encryption patch that git does not ignore and that sops decrypts to a Talos patch', async () => {

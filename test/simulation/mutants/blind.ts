@@ -83,6 +83,8 @@ export const BLIND_MUTANTS: readonly Mutant[] = [
         'backup.keys.map(({ fingerprint }) => fingerprint)',
         'backup.keys.map(({ name }) => name)',
       ),
+      // Few journeys export before they prune, so count every key as exported.
+      edit('internal/store/retired-keys.ts', '(await store.exportedKeys?.()) ?? []', 'all.map(cipherFingerprint)'),
     ],
   },
   {

@@ -1,6 +1,7 @@
-import { rmSync, writeFileSync } from 'node:fs';
+import { cpSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
+import { readBackupKeys } from '../../../internal/store/backup-keys.ts';
 import { readHistory } from '../../../internal/store/cluster-history.ts';
 import { openEmbeddedStore } from '../../../internal/store/index.ts';
 import { readRetiredKeys } from '../../../internal/store/retired-keys.ts';
@@ -19,9 +20,7 @@ it('no retired key or history is lost when an export is used as the bundle for t
   exited(await ichor('cluster bundle-export --to first.yaml'));
   for (const name of ['documents', 'operations', 'archive']) rmSync(join(path, name), { recursive: true });
 
-  const lacking = await ichor('cluster bundle-export --to first.yaml --force');
-  exited(lacking, 'refused');
-  expect(lacking.stderr).toContain('has retired keys of this cluster that this store lacks');
+  exited(await ichor('cluster bundle-export --to first.yaml --force'));
 
   writeFileSync(join(path, 'secrets.yaml'), read('first.yaml'));
   exited(await ichor(ROTATE));
@@ -53,6 +52,86 @@ it.each(['', ' --provider aesgcm --key-name gcm'])(
     expect(read('current.yaml')).toBe(current);
   },
 );
+
+it('a rotation prunes only the retired keys that an export holds, and that export then keeps them', async () => {
+  const { ichor, path } = await aCluster(1);
+  const retired = async (directory: string) => (await readRetiredKeys(await openEmbeddedStore({ directory }))).length;
+  exited(await ichor(ROTATE));
+  exited(await ichor(`cluster bundle-export --to nightly.age --force --recipient ${OTHER}`));
+  exited(await ichor(`${ROTATE} --keep-retired-keys 1`));
+  expect(await retired(path)).toBe(2);
+
+  exited(await ichor('cluster bundle-export --to nightly.yaml --force'));
+  exited(await ichor(`${ROTATE} --keep-retired-keys 1`));
+  exited(await ichor('cluster bundle-export --to nightly.yaml --force'));
+  exited(await ichor(`${IMPORT} nightly.yaml`));
+
+  expect([await retired(path), await retired(join(path, 'imported'))]).toEqual([1, 3]);
+});
+
+it('--force replaces an export in any format, unless the store is a stale copy, and keeps what a clone lacks', async () => {
+  const { ichor, path, read } = await aCluster(1);
+  const formats = [
+    '',
+    ` --recipient ${OTHER}`,
+    ' --format talosctl',
+    ' --format changed-fields',
+    ' --format cluster-api prod',
+  ];
+  const files = () => readdirSync(join(path, 'out'));
+  const texts = () => files().map((name) => read(`out/${name}`));
+  async function exportAll(directory: string, exit?: string) {
+    for (const [index, format] of formats.entries())
+      exited(await ichor(`cluster bundle-export --dir ${directory}/prod --to out/${index} --force${format}`), exit);
+  }
+  function copy(to: string, ...more: string[]) {
+    for (const name of ['secrets.yaml', 'operations', ...more])
+      cpSync(join(path, name), join(path, to, 'prod', name), { recursive: true });
+  }
+  const rotate = ROTATE.replace('etcd-encryption', 'etcd-encryption,cluster-identity');
+  for (const name of ['stale', 'current']) {
+    exited(await ichor(rotate));
+    copy(name, 'documents');
+    await exportAll(name);
+  }
+  const before = texts();
+  expect(before).toHaveLength(formats.length);
+
+  await exportAll('stale', 'refused');
+  expect(texts()).toEqual(before);
+
+  copy('clone');
+  await exportAll('clone');
+  const kept = files().filter((name) => name.includes('.kept-'));
+  expect(kept.map((name) => read(`out/${name}`))).toEqual([before[1]]);
+  exited(await ichor(`${IMPORT} out/0`));
+  const imported = await openEmbeddedStore({ directory: join(path, 'imported') });
+  expect(await readRetiredKeys(imported)).toHaveLength(2);
+  expect(await readBackupKeys(imported, (await imported.readBundle()).bundle)).toHaveLength(3);
+
+  await exportAll('current');
+  await exportAll('clone');
+  expect(files()).toHaveLength(formats.length + 1);
+});
+
+it('--force keeps an encrypted export of an earlier release beside the new one, once', async () => {
+  const { ichor, path, read } = await aCluster(1);
+  const sealed = await createEnvelope({ recipients: [OTHER] }, { armored: true }).seal(
+    Buffer.from(read('secrets.yaml')),
+    '',
+  );
+  writeFileSync(join(path, 'old.age'), sealed);
+  const line = `cluster bundle-export --to old.age --force --recipient ${OTHER}`;
+
+  expect(exited(await ichor(line))).toContain('old.age.kept-');
+  exited(await ichor(line));
+
+  expect(
+    readdirSync(path)
+      .filter((name) => name.includes('.kept-'))
+      .map((name) => read(name)),
+  ).toEqual([String(sealed)]);
+});
 
 it('a bundle that is encrypted for two recipients can be rotated, exported and imported', async () => {
   const { ichor, path, read } = await aCluster(1);

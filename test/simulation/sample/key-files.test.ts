@@ -39,7 +39,10 @@ it.each([
     const { store, operation } = await run(keyRotation('1+0', { keepRetiredKeys }), {
       mint,
       checkers: [],
-      beside: async (_world, { texts }) => earlier.forEach((text, name) => void texts.set(name, text)),
+      beside: async (_world, own) => {
+        for (const [name, text] of earlier) own.texts.set(name, text);
+        own.exportedKeys = async () => [oldest, older].map(cipherFingerprint);
+      },
     });
 
     expect(new Set((await readRetiredKeys(documentsIn(store.texts))).map(cipherFingerprint)).size).toBe(kept);

@@ -1,0 +1,91 @@
+import { hash } from 'node:crypto';
+import { parseAllDocuments, parseDocument } from 'yaml';
+import {
+  type BundleDocument,
+  bundleFromParts,
+  decryptFile,
+  type OpenBundleOptions,
+  openBundle,
+  type SecretsBundle,
+} from '../../../pkg/bundle/index.ts';
+import { readLimited, readProblem } from '../../../pkg/files/index.ts';
+import { decodeText, stringAt, YAML_LIMITS } from '../../../pkg/yaml/index.ts';
+import { type Inventory, lossOf } from '../../rotation/history/custody.ts';
+import type { ClusterStore } from '../../store/index.ts';
+import { OperationError } from '../error.ts';
+import { writeKeyFile } from '../handoff/private-file.ts';
+import type { ExportedBundle } from './export-bundle.ts';
+import { inventoryOf, inventoryOfExport, labelledInventory } from './inventory.ts';
+import { historyForExport } from './outdated.ts';
+
+/** A file that an export is about to replace. */
+export interface EarlierExport {
+  /** Its content, if it can be opened. */
+  readonly document: BundleDocument | undefined;
+  /** Copies the file if `exported` may lack one of its keys, and returns a warning that says so. */
+  keepBeside(exported: ExportedBundle): Promise<string[]>;
+}
+
+/** Reads the file that an export will replace. Errors: `refused` if it may be newer than the store's bundle. */
+export async function checkOverwrite(
+  store: ClusterStore,
+  file: OpenBundleOptions,
+  isOutdated: boolean,
+): Promise<EarlierExport | undefined> {
+  const { path } = file;
+  const refusal = (problem: string): Error =>
+    new OperationError('refused', `${path} ${problem}`, 'Choose another file. Nothing was changed.');
+  const bytes = await readLimited(path, YAML_LIMITS.bytes).catch((cause: unknown) => {
+    throw refusal(readProblem(cause));
+  });
+  if (bytes.length === 0) return undefined;
+  if (isOutdated) throw refusal('may be newer than this outdated bundle');
+  const { bundle } = await store.readBundle();
+  const document = await openAnyFormat(bytes, file, bundle).catch(() => undefined);
+  const held = document ? await inventoryOfExport(document) : labelledInventory(bytes);
+  const [bare, history] = [await inventoryOf(bundle), await historyForExport(store)];
+  const stored = await inventoryOf(bundle, store).catch(() => bare);
+  const { live } = lossOf(held ?? {}, [stored, bare], history);
+  if (live.length > 0)
+    throw refusal(`is newer than this bundle, or of another cluster: this store does not know its ${live.join(', ')}`);
+  return {
+    document,
+    async keepBeside({ inventory }) {
+      // Another tool's format has no place for a retired key, so it is enough that the store has that of a bare bundle.
+      const survivors = held?.attached.length === 0 ? [inventory, stored] : [inventory];
+      if (held && lossOf(held, survivors, history).keys.length === 0) return [];
+      const copy = `${path}.${keptSuffix(bytes, held)}`;
+      await writeKeyFile(copy, bytes);
+      return [
+        `the earlier file ${held ? 'has' : 'cannot be opened, and may have'} keys that this export lacks. It is now ${copy}: keep it`,
+      ];
+    },
+  };
+}
+
+/** Names the copy of a replaced export after its keys, so that the same keys are kept only once. */
+export function keptSuffix(bytes: Uint8Array, held: Inventory | undefined): string {
+  return `kept-${hash('sha256', held ? JSON.stringify(held) : bytes).slice(0, 12)}`;
+}
+
+async function openAnyFormat(
+  bytes: Uint8Array,
+  file: OpenBundleOptions,
+  current: SecretsBundle,
+): Promise<BundleDocument> {
+  const plain = await decryptFile(bytes, file);
+  const document = await openBundle(plain, file).catch(() => {
+    const first = parseAllDocuments(decodeText(plain), { schema: 'failsafe' })[0]?.toJS();
+    const inSecret = stringAt(first, 'data', 'bundle');
+    if (inSecret !== undefined) return openBundle(Buffer.from(inSecret, 'base64'), file);
+    // The format `changed-fields` is a part of a bundle.
+    const whole = parseDocument(decodeText(bundleFromParts(current, file).expose()));
+    for (const [field, value] of Object.entries(first)) {
+      if (!field.includes('.') || !whole.hasIn(field.split('.'))) throw new TypeError('not an export');
+      whole.setIn(field.split('.'), value);
+    }
+    return openBundle(Buffer.from(String(whole)), file);
+  });
+  await inventoryOfExport(document);
+  return document;
+}
