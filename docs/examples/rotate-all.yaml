@@ -8,4 +8,4 @@ spec:
   clusterRef:
     name: prod
   type: rotation
-  restartWorkloads: Rolling
+  restartWorkloads: Needed

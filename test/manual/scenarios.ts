@@ -33,17 +33,8 @@ async function importLab(terminal: Terminal, controlPlanes = 3): Promise<void> {
 
 async function readme(terminal: Terminal): Promise<Outputs> {
   await importLab(terminal);
-  const plan = await terminal.follow('ichor cluster rotate --dir prod --all --restart-workloads --dry-run');
   await terminal.run('ichor cluster rotate --dir prod --all --restart-workloads --yes', { ...SETTLE, exit: 5 });
-  return {
-    'short-plan': excerpt(
-      plan,
-      [/^Cluster /, /^(?!Plan| )/],
-      [/^Interruptions:/, /Open Talos API|workloads restart/],
-      [/^Point of no return/, /./],
-      [/^Dry run:/],
-    ),
-  };
+  return {};
 }
 
 async function firstRotation(terminal: Terminal): Promise<Outputs> {
@@ -73,7 +64,7 @@ async function leak(terminal: Terminal): Promise<Outputs> {
   await terminal.follow('ichor cluster clients --dir prod');
   await terminal.follow('ichor cluster access --dir prod');
   await terminal.follow('ichor etcd backup now --dir prod');
-  const rotated = await terminal.follow('ichor cluster rotate --dir prod --all --compromised', {
+  const rotated = await terminal.follow('ichor cluster rotate --dir prod --all --compromised --restart-policy needed', {
     extra: `--yes --follow ${SETTLE.extra}`,
   });
   await terminal.follow('ichor cluster credentials --dir prod --merge');
@@ -118,7 +109,7 @@ async function controller(terminal: Terminal): Promise<Outputs> {
   await terminal.follow('ichor cluster register prod --dir prod -n ichor-system --yes');
   await kubectl('wait taloscluster/prod --for=condition=Ready --timeout=5m');
   const registered = await kubectl('get talosclusters');
-  await terminal.follow('ichor cluster rotate -n ichor-system --cluster prod --all --restart-workloads --dry-run');
+  await terminal.follow('ichor cluster rotate -n ichor-system --cluster prod --all --restart-policy needed --dry-run');
   await kubectl('apply -f docs/examples/rotate-all.yaml');
   await kubectl(`wait talosoperation/rotate-all --for=jsonpath='{.status.reason}'=AwaitingCredentials --timeout=1h`);
   const awaiting = await kubectl(`get talosoperation rotate-all -o jsonpath='{.status.advice}'`);
