@@ -1,11 +1,25 @@
 import { TARGETS, type Target } from '../../../api/v1alpha1/index.ts';
 import type { SecretsBundle } from '../../../pkg/bundle/index.ts';
 import { readableSecretsIn, secretsInBundle } from '../../engine/leaks/held.ts';
-import { isOlderThanAny, replacementOf } from '../../rotation/history/order.ts';
+import type { History, Values } from '../../rotation/history/changes.ts';
+import {
+  type Candidate,
+  disputeOf,
+  isRevoked,
+  leadersOf,
+  type Recorded,
+  valueIn,
+} from '../../rotation/history/choice.ts';
+import { relation, replacementOf } from '../../rotation/history/order.ts';
 import { recordedValue } from '../../rotation/history/revival.ts';
 import type { HeldSecret } from '../../rotation/leaks.ts';
 import { OperationError } from '../error.ts';
-import type { NodeConfig, Recorded } from './lost-position.ts';
+
+/** The config of a node that answered. */
+export interface NodeConfig {
+  readonly name: string;
+  readonly config: string;
+}
 
 /** The control plane configs that an import could read, with the cluster's rotation history and leaked secrets. */
 export interface Survey extends Recorded {
@@ -24,41 +38,32 @@ function valueOn(plane: NodeConfig, target: Target): string {
   return secretOn(plane, target)?.fingerprint ?? '';
 }
 
-function isRevoked({ leaked }: Survey, value: string): boolean {
-  return leaked.some(({ fingerprint, revoked }) => revoked && fingerprint === value);
+/** Each control plane with its value of a secret, unranked. */
+export function candidatesOf<T extends NodeConfig>(planes: readonly T[], target: Target): (T & Candidate)[] {
+  return planes.map((plane) => ({ ...plane, secret: secretOn(plane, target), rank: 0 }));
 }
 
-/**
- * Groups the control planes by their value of a secret, and returns the largest group, or several if they tie. Values
- * that are revoked or older than another control plane's are left out.
- */
-function leaders(survey: Survey, target: Target): NodeConfig[][] {
-  const unrevoked = survey.planes.filter((plane) => !isRevoked(survey, valueOn(plane, target)));
-  const valid = unrevoked.length > 0 ? unrevoked : survey.planes;
-  const recorded = (plane: NodeConfig): string => recordedValue(secretOn(plane, target)) ?? '';
-  const newest = valid.filter(
-    (plane) => !isOlderThanAny(survey.published, target, recorded(plane), valid.map(recorded)),
-  );
-  const groups = [...Map.groupBy(newest, (plane) => valueOn(plane, target)).values()];
-  return groups.filter(({ length }) => groups.every((other) => other.length <= length));
+/** A control plane with the value of a secret that an import takes. Errors: `refused` if that is disputed. */
+export function choose<T extends Candidate>(target: Target, candidates: readonly T[], recorded: Recorded): T {
+  const [[first], dispute] = [leadersOf(candidates), disputeOf(target, candidates, recorded)];
+  if (first === undefined || dispute !== undefined) throw disputed(dispute ?? 'no control plane was read');
+  return first;
 }
 
-/**
- * Picks a control plane on which all nine secrets are current. Errors: `refused` if they disagree with no clear winner.
- */
+/** Picks a control plane that has the chosen value of all nine secrets. Errors: `refused`. */
 export function currentPlane(survey: Survey): NodeConfig {
-  const isCurrent = (plane: NodeConfig, target: Target): boolean => {
-    const [first, ...tied] = leaders(survey, target);
-    return tied.length === 0 && first?.includes(plane) === true;
-  };
-  const found = survey.planes.find((plane) => TARGETS.every((target) => isCurrent(plane, target)));
-  if (found !== undefined) return found;
-  const disputed = TARGETS.filter((target) => !survey.planes.every((plane) => isCurrent(plane, target)));
-  throw new OperationError(
-    'refused',
-    `${survey.planes.map(({ name }) => name).join(', ')} disagree on ${disputed.join(', ')}, and none is clearly right`,
-    'Make every control plane reachable, apply the right config with talosctl, or import the current bundle with --secrets. Nothing was written.',
+  const chosen = TARGETS.map((target) => ({ target, ...choose(target, candidatesOf(survey.planes, target), survey) }));
+  const found = survey.planes.find((plane) =>
+    chosen.every((each) => valueIn({ secret: secretOn(plane, each.target) }) === valueIn(each)),
   );
+  if (found === undefined) throw disputed('each control plane differs from the others in some secret');
+  return found;
+}
+
+function disputed(message: string): OperationError {
+  const advice =
+    'Make every control plane reachable, give them the right secrets with talosctl, or import a current export with --secrets. Nothing was written.';
+  return new OperationError('refused', message, advice);
 }
 
 /** The control plane that shares the most secrets with `bundle`. */
@@ -69,15 +74,19 @@ export function closestPlane({ planes }: Survey, bundle: SecretsBundle): NodeCon
   return planes.reduce((best, plane) => (shared(plane) > shared(best) ? plane : best));
 }
 
-/**
- * The targets whose fingerprint on the control planes is not in `held`. Control planes that have reverted to a revoked
- * secret are ignored.
- */
-export function foreignTargets(survey: Survey, held: readonly string[], targets: readonly Target[]): Target[] {
-  return targets.filter((target) => {
-    const values = leaders(survey, target).flatMap((group) => group.slice(0, 1).map((plane) => valueOn(plane, target)));
-    return !values.some((value) => value === '' || held.includes(value) || isRevoked(survey, value));
-  });
+/** What a supplied file holds: all its fingerprints, the values in use, and its history if it is an export. */
+type Supplied = Readonly<{ held: readonly string[]; values: Values; history: History }>;
+
+/** The targets whose leading value on the control planes is neither in the file nor older by the file's history. */
+export function foreignTargets({ planes }: Survey, { held, values, history }: Supplied): Target[] {
+  return TARGETS.filter((target) =>
+    leadersOf(candidatesOf(planes, target)).every(
+      ({ secret }) =>
+        secret !== undefined &&
+        !held.includes(secret.fingerprint) &&
+        relation(history, target, values[target] ?? '', valueIn({ secret })) !== 'node-is-behind',
+    ),
+  );
 }
 
 /** What the user must know about the bundle that is imported: where nodes differ from it, and what in it has leaked. */
@@ -87,9 +96,9 @@ export function surveyWarnings(survey: Survey, bundle: SecretsBundle, reference:
     const other = TARGETS.filter((target) => {
       const value = valueOn(plane, target);
       const isHeld = held.some(({ fingerprint }) => fingerprint === value);
-      return !isHeld && (value !== valueOn(reference, target) || isRevoked(survey, value));
+      return !isHeld && (value !== valueOn(reference, target) || isRevoked(survey, secretOn(plane, target)));
     });
-    const named = other.map((target) => (isRevoked(survey, valueOn(plane, target)) ? `${target} (leaked)` : target));
+    const named = other.map((target) => (isRevoked(survey, secretOn(plane, target)) ? `${target} (leaked)` : target));
     return other.length === 0 ? [] : `${plane.name} differs from the imported bundle in ${named.join(', ')}`;
   });
   const leaked = held.filter((each) => survey.leaked.some(({ fingerprint }) => fingerprint === each.fingerprint));

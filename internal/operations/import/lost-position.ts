@@ -7,7 +7,6 @@ import {
   TARGETS,
   type Target,
 } from '../../../api/v1alpha1/index.ts';
-import type { LeakedSecret } from '../../../api/v1alpha1/leaked-secrets.ts';
 import { bundlePartsOf, caOf, joinSecretsOf, type SecretsBundle } from '../../../pkg/bundle/index.ts';
 import {
   type EncryptionLayout,
@@ -18,19 +17,12 @@ import {
   readMachineConfig,
 } from '../../../pkg/machineconfig/index.ts';
 import { type Certificate, joinFingerprints } from '../../../pkg/pki/index.ts';
-import { secretsInBundle } from '../../engine/leaks/held.ts';
-import { type History, undated } from '../../rotation/history/changes.ts';
-import { isOlderThanAny } from '../../rotation/history/order.ts';
+import { type History, type SecretChange, undated } from '../../rotation/history/changes.ts';
+import { type Recorded, valueIn } from '../../rotation/history/choice.ts';
 import { adoptLayouts } from '../../rotation/keys/adopt.ts';
-import { leakedAmong } from '../../rotation/leaks.ts';
 import type { LostRotation } from '../../store/lost-rotation.ts';
 import type { ClaimNote } from '../claim-note.ts';
-
-/** The config of a node that answered. */
-export interface NodeConfig {
-  readonly name: string;
-  readonly config: string;
-}
+import { candidatesOf, choose, type NodeConfig } from './compare-planes.ts';
 
 /** The state of an unfinished rotation whose store was lost, reconstructed from the nodes' configs. */
 export interface LostPosition {
@@ -41,12 +33,6 @@ export interface LostPosition {
   readonly lost: LostRotation;
   /** History entries that mark the older secrets, which some control planes still use, as replaced by the bundle's. */
   readonly changes: History;
-}
-
-/** The list of leaked secrets and the rotation history that Ichor has published in the cluster. */
-export interface Recorded {
-  readonly leaked: readonly LeakedSecret[];
-  readonly published: History;
 }
 
 interface Node extends NodeConfig {
@@ -67,15 +53,24 @@ export function lostPosition(
 ): LostPosition {
   const nodes = configs.map((each) => ({ ...each, view: readMachineConfig(each.config, whereOf(each)) }));
   const planes = nodes.filter(({ view }) => view.role === 'controlplane');
-  const bundles = planes.map((each) => bundlePartsOf(each.config, whereOf(each), { midRotation: true }));
-  const byAge = (target: Target): Order => orderOf(target, note, recorded);
-  const bundle = newestOf(bundles, byAge);
-  const changes = TARGETS.flatMap((target) =>
-    bundles.flatMap((other) => {
-      const [from, to] = [fingerprintOf(other, target), fingerprintOf(bundle, target)];
-      return to !== undefined && byAge(target)(bundle, other) < 0 ? undated(target, from, to, 'begun') : [];
-    }),
-  );
+  const changes: SecretChange[] = [];
+  const parts = planes.map((each) => ({
+    ...each,
+    secrets: bundlePartsOf(each.config, whereOf(each), { midRotation: true }),
+  }));
+  const bundle = bundleOf((target) => {
+    // The rotation's Lease lists its secrets in order. Without that list, the start date of a CA shows its place.
+    const ranked = candidatesOf(parts, target).map((each) => ({
+      ...each,
+      rank:
+        note?.fingerprints[target]?.indexOf(valueIn(each)) ??
+        (isCa(target) ? caOf(each.secrets, target).certificate.notBefore : 0),
+    }));
+    const chosen = choose(target, ranked, recorded);
+    const older = ranked.filter(({ rank }) => rank < chosen.rank);
+    changes.push(...older.map((each) => undated(target, valueIn(each) || undefined, valueIn(chosen), 'begun')));
+    return chosen.secrets;
+  }, parts[0]?.secrets);
   const strays: Partial<Record<Target, string[]>> = {};
   for (const target of TARGETS) {
     const noted = note?.fingerprints[target];
@@ -115,37 +110,9 @@ function whereOf({ name }: NodeConfig): string {
   return `the config of ${name}`;
 }
 
-/** Negative if the first bundle has the newer secret, and 0 if nothing shows an order. */
-type Order = (a: SecretsBundle, b: SecretsBundle) => number;
-
-/**
- * Returns a comparator that sorts bundles by the age of one secret, newest first. A revoked secret is the oldest.
- * Without a published history, as with earlier releases, the rotation Lease or the certificate's start date decides.
- */
-function orderOf(target: Target, note: ClaimNote | undefined, { leaked, published }: Recorded): Order {
-  const value = (bundle: SecretsBundle): string => fingerprintOf(bundle, target) ?? '';
-  const isRevoked = (bundle: SecretsBundle): boolean =>
-    leakedAmong(
-      leaked,
-      secretsInBundle(bundle).filter((each) => each.target === target),
-    ).some(({ revoked }) => revoked);
-  const isOlder = (a: SecretsBundle, b: SecretsBundle): number =>
-    Number(isOlderThanAny(published, target, value(a), [value(b)]));
-  const age = (bundle: SecretsBundle): number =>
-    note?.fingerprints[target]?.indexOf(value(bundle)) ??
-    (isCa(target) ? caOf(bundle, target).certificate.notBefore : 0);
-  return (a, b) => Number(isRevoked(a)) - Number(isRevoked(b)) || isOlder(a, b) - isOlder(b, a) || age(b) - age(a);
-}
-
-/** Picks the newest secret, since a control plane may have reverted. If the order is unknown, the most common wins. */
-function newestOf(bundles: readonly SecretsBundle[], byAge: (target: Target) => Order): SecretsBundle {
-  const [first] = bundles;
+/** Builds a bundle from the newest value of each secret. The encryption keys are those of the `first` control plane. */
+function bundleOf(newest: (target: Target) => SecretsBundle, first: SecretsBundle | undefined): SecretsBundle {
   if (first === undefined) throw new TypeError('no control plane was read');
-  const newest = (target: Target): SecretsBundle => {
-    const holders = (bundle: SecretsBundle): number =>
-      bundles.filter((each) => fingerprintOf(each, target) === fingerprintOf(bundle, target)).length;
-    return bundles.toSorted((a, b) => byAge(target)(a, b) || holders(b) - holders(a))[0] ?? first;
-  };
   const { clusterId, clusterSecret } = newest('cluster-identity');
   return {
     ...first,

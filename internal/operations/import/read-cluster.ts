@@ -1,4 +1,3 @@
-import { TARGETS } from '../../../api/v1alpha1/index.ts';
 import {
   type BundleDocument,
   BundleError,
@@ -13,6 +12,8 @@ import { cipherFingerprint, isOmniEndpoint, readMachineConfig } from '../../../p
 import { issueLeaf, talosAdminProfile } from '../../../pkg/pki/index.ts';
 import { addressOfEndpoint, proxyOfContext } from '../../../pkg/talos/index.ts';
 import { secretsInBundle } from '../../engine/leaks/held.ts';
+import { readValues } from '../../store/changes.ts';
+import { readHistory } from '../../store/cluster-history.ts';
 import { documentsIn } from '../../store/documents.ts';
 import type { LostRotation } from '../../store/lost-rotation.ts';
 import { readExport } from '../../store/read-export.ts';
@@ -22,7 +23,7 @@ import { firstAnswer } from '../cluster-view.ts';
 import { OperationError } from '../error.ts';
 import { type BeyondBundle, beyondBundle, encryptionBeyond } from './beyond-bundle.ts';
 import { closestPlane, currentPlane, foreignTargets, surveyWarnings } from './compare-planes.ts';
-import { type FirstPlane, readLostRotationFrom, surveyCluster } from './read-lost.ts';
+import { type FirstPlane, surveyCluster } from './read-lost.ts';
 import { explainRefusal } from './refusal.ts';
 import type { ImportTarget } from './target.ts';
 
@@ -34,10 +35,7 @@ export interface VerifiedBundle extends BeyondBundle {
   readonly lost?: LostRotation;
 }
 
-interface ControlPlane extends Pick<VerifiedBundle, 'cluster'>, FirstPlane {
-  readonly config: string;
-  readonly address: string;
-}
+type ControlPlane = Pick<VerifiedBundle, 'cluster'> & FirstPlane;
 
 /** Builds the bundle from what the control planes agree on, or from all nodes in mid-rotation. Needs the os:admin role. */
 export async function bundleFromCluster(target: ImportTarget, clock: Clock): Promise<VerifiedBundle> {
@@ -45,18 +43,18 @@ export async function bundleFromCluster(target: ImportTarget, clock: Clock): Pro
     throw explainRefusal(error, target.context);
   });
   const { cluster } = first;
-  const found = await readLostRotationFrom(target, first, clock);
-  if ('lost' in found) {
+  const survey = await surveyCluster(target, first, clock);
+  if (survey.unfinished !== undefined) {
+    const found = { ...survey.unfinished, warnings: survey.warnings };
     // If the encryption key was being rotated, `found` already has the merged encryption config of all control planes.
     if (found.lost.targets.includes('etcd-encryption')) return { ...found, cluster };
     const own = encryptionBeyond(first.config, found.document.bundle, `the config of ${first.address}`);
     return { ...found, ...own, cluster, warnings: [...own.warnings, ...found.warnings] };
   }
-  const survey = await surveyCluster(target, first, clock);
   const plane = currentPlane(survey);
   const secrets = secretsIn(plane.config, `the config of ${plane.name}`, true);
   const beyond = beyondBundle(plane.config, secrets, plane.name);
-  const warnings = [...beyond.warnings, ...found.warnings, ...surveyWarnings(survey, secrets, plane)];
+  const warnings = [...beyond.warnings, ...surveyWarnings(survey, secrets, plane)];
   return { ...beyond, document: bundleFromParts(secrets, { path: 'secrets.yaml' }), cluster, warnings };
 }
 
@@ -71,7 +69,7 @@ export async function verifyBundle(
     new OperationError(
       'refused',
       `${path} is not the bundle of this cluster: ${detail}`,
-      'Check the talosconfig context and the file, or omit --secrets to read the bundle from a control plane. Nothing was written.',
+      'Check the talosconfig context and the file, or omit --secrets to read the bundle from a control plane. If the file is right and the control planes got an old config, add --offline. Nothing was written.',
     );
   // Connect with a new admin certificate from the bundle's CA, which works even if the talosconfig has expired.
   const credentials = await issueLeaf(bundle.talos, talosAdminProfile({ now: clock.now() }));
@@ -79,14 +77,14 @@ export async function verifyBundle(
   const first = await readControlPlane({ ...target, context }).catch((error: unknown) => {
     throw explainRefusal(error, target.context, { bundle, path, mismatch });
   });
-  if ('lost' in (await readLostRotationFrom({ ...target, context }, first, clock))) {
+  const survey = await surveyCluster({ ...target, context }, first, clock);
+  if (survey.unfinished !== undefined) {
     throw new OperationError(
       'refused',
       `the cluster is in the middle of a rotation, and ${path} does not hold its new secrets`,
       'Finish it where it was started. If its keys are lost, import without --secrets. Nothing was written.',
     );
   }
-  const survey = await surveyCluster({ ...target, context }, first, clock);
   const plane = closestPlane(survey, bundle);
   const live = secretsIn(plane.config, `the config of ${plane.name}`, false);
   for (const ca of CA_TARGETS) {
@@ -101,8 +99,10 @@ export async function verifyBundle(
   const attached = documentsIn(new Map((await readExport(document)).documents));
   const keys = [...(await readCurrentKeys(attached, bundle)), ...(await readRetiredKeys(attached))];
   const held = [...secretsInBundle(bundle).map(({ fingerprint }) => fingerprint), ...keys.map(cipherFingerprint)];
-  const compared = TARGETS.filter((each) => each !== 'etcd-encryption' || beyond.encryptionPatch === undefined);
-  const foreign = foreignTargets(survey, held, compared);
+  const supplied = { held, values: await readValues(attached, bundle), history: (await readHistory(attached)).changes };
+  const foreign = foreignTargets(survey, supplied).filter(
+    (each) => each !== 'etcd-encryption' || !beyond.encryptionPatch,
+  );
   if (foreign.length > 0) throw mismatch(`the control planes use another ${foreign.join(', ')}`);
   const warnings = [...beyond.warnings, ...surveyWarnings(survey, bundle, plane)];
   return { ...beyond, document, cluster: first.cluster, warnings };

@@ -8,6 +8,7 @@ import { readPublished } from '../../engine/history/published.ts';
 import { createSession, listMachines, type MachineRef, type Session } from '../../engine/index.ts';
 import { readClusterCopy } from '../../engine/leaks/cluster-copy.ts';
 import { readingOf } from '../../engine/unknown.ts';
+import type { Recorded } from '../../rotation/history/choice.ts';
 import { KeyConflictError } from '../../rotation/keys/adopt.ts';
 import { needsPatch } from '../../rotation/keys/route.ts';
 import { attach } from '../../store/attachments.ts';
@@ -17,8 +18,8 @@ import { LOST_ROTATION_DOCUMENT, type LostRotation, lostRotationText } from '../
 import { holderOf, isRenewed, readClaim } from '../claim.ts';
 import { noteIn } from '../claim-note.ts';
 import { OperationError } from '../error.ts';
-import type { Survey } from './compare-planes.ts';
-import { type LostPosition, lostPosition, type NodeConfig, type Recorded } from './lost-position.ts';
+import type { NodeConfig, Survey } from './compare-planes.ts';
+import { type LostPosition, lostPosition } from './lost-position.ts';
 import type { ImportTarget } from './target.ts';
 
 /** A bundle that was read from nodes in the middle of a rotation. */
@@ -26,76 +27,57 @@ export interface LostBundle {
   /** The bundle, with the description of the unfinished rotation and the encryption patch attached. */
   readonly document: BundleDocument;
   readonly lost: LostRotation;
-  readonly warnings: readonly string[];
 }
 
 /** The control plane that was read first. */
 export interface FirstPlane {
   readonly secrets: SecretsBundle;
   readonly view: MachineConfigView;
+  readonly address: string;
+  readonly config: string;
 }
 
 /**
- * Builds a bundle from all nodes if the cluster has an unfinished rotation, as shown by a rotation Lease or a second
- * etcd CA. Errors: `unreachable`, or `refused` if the encryption configs conflict.
+ * Reads every control plane, or the endpoints if no Node is listed, and the cluster's records. If a rotation Lease or a
+ * second etcd CA shows an unfinished rotation, it also builds a bundle from all nodes. Errors: `unreachable`, `refused`.
  */
-export async function readLostRotationFrom(
+export async function surveyCluster(
   target: ImportTarget,
   first: FirstPlane,
   clock: Clock,
-): Promise<LostBundle | { readonly warnings: readonly string[] }> {
-  const session = await sessionFor(target, first, clock);
-  try {
-    const { machines, incomplete } = await listMachines(session, [], target.context.endpoints.map(addressOfEndpoint));
-    const planes = machines.filter(({ role }) => role === 'controlplane');
-    const claim = planes.length === 0 ? undefined : await readingOf(() => session.anyKube(planes, readClaim));
-    // Do not count the accepted CAs of EtcdCAConfig as a sign of a rotation, because the user may have added them.
-    const { bundle = [], accepted = [] } = first.view.etcd ?? {};
-    const hasTwoEtcdCas = bundle.length - accepted.length > 1;
-    if (!claim?.known) {
-      const why = claim?.message ?? incomplete ?? 'Kubernetes lists no control plane';
-      if (!hasTwoEtcdCas) return { warnings: [`could not check for an unfinished rotation: ${why}`] };
-      throw unreachable(why);
-    }
-    const held = claim.value;
-    if (held === undefined && !hasTwoEtcdCas) return { warnings: [] };
-
-    const { configs, warnings } = await readConfigs(session, machines);
-    if (!planes.some((plane) => configs.some(({ name }) => name === plane.name)))
-      throw unreachable(warnings.join('; '));
-
-    const leaked = await session.anyKube(planes, readClusterCopy).catch(() => []);
-    const published = await session.anyKube(planes, readPublished).catch(() => []);
-    const position = positionOf(configs, held, { leaked, published });
-    if (position.lost.targets.length === 0) return { warnings: [] };
-    if (isRenewed(held, clock.now())) warnings.push('a process was running that rotation a moment ago');
-    return { document: await documentOf(position), lost: position.lost, warnings };
-  } finally {
-    session.close();
-  }
-}
-
-/** Reads every control plane and the cluster's list of leaked secrets. Without a list of Nodes, it reads the endpoints. */
-export async function surveyCluster(
-  target: ImportTarget,
-  first: FirstPlane & { readonly address: string; readonly config: string },
-  clock: Clock,
-): Promise<Survey> {
+): Promise<Survey & { readonly unfinished?: LostBundle }> {
   const session = await sessionFor(target, first, clock);
   try {
     const endpoints = target.context.endpoints.map(addressOfEndpoint);
-    const listed = (await listMachines(session, [], endpoints)).machines.filter(({ role }) => role === 'controlplane');
-    const machines = listed.length > 0 ? listed : endpoints.map((address) => ({ name: address, address }));
-    const { configs, warnings } = await readConfigs(session, machines);
+    const { machines, incomplete } = await listMachines(session, [], endpoints);
+    const listed = machines.filter(({ role }) => role === 'controlplane');
+    const ask = listed.length > 0 ? listed : endpoints.map((address) => ({ name: address, address }));
+    const claim = listed.length === 0 ? undefined : await readingOf(() => session.anyKube(ask, readClaim));
+    const held = claim?.known ? claim.value : undefined;
+    // Do not count the accepted CAs of EtcdCAConfig as a sign of a rotation, because the user may have added them.
+    const { bundle = [], accepted = [] } = first.view.etcd ?? {};
+    const isRotating = held !== undefined || bundle.length - accepted.length > 1;
+
+    const { configs, warnings } = await readConfigs(session, isRotating ? machines : ask);
+    if (!claim?.known) {
+      const why = claim?.message ?? incomplete ?? 'Kubernetes lists no control plane';
+      if (isRotating) throw unreachable(why);
+      warnings.unshift(`could not check for an unfinished rotation: ${why}`);
+    }
     const planes = configs.filter(({ name, config }) => readMachineConfig(config, name).role === 'controlplane');
-    const leaked = await readingOf(() => session.anyKube(machines, readClusterCopy));
+    if (isRotating && planes.length === 0) throw unreachable(warnings.join('; '));
+    const leaked = await readingOf(() => session.anyKube(ask, readClusterCopy));
     if (!leaked.known) warnings.push(`could not read the list of leaked secrets: ${leaked.message}`);
-    return {
+    const survey = {
       planes: planes.length > 0 ? planes : [{ name: first.address, config: first.config }],
       leaked: leaked.known ? leaked.value : [],
-      published: leaked.known ? await session.anyKube(machines, readPublished).catch(() => []) : [],
+      published: leaked.known ? await session.anyKube(ask, readPublished).catch(() => []) : [],
       warnings,
     };
+    const position = isRotating ? positionOf(configs, held, survey) : undefined;
+    if (position === undefined || position.lost.targets.length === 0) return survey;
+    if (isRenewed(held, clock.now())) warnings.push('a process was running that rotation a moment ago');
+    return { ...survey, unfinished: { document: await documentOf(position), lost: position.lost } };
   } finally {
     session.close();
   }
