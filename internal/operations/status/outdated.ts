@@ -8,7 +8,7 @@ import { encryptionKey, secretsInBundle, secretsOnNode } from '../../engine/leak
 import { secretDrift } from '../../engine/observe/secret-drift.ts';
 import type { Session } from '../../engine/session.ts';
 import { isKnown } from '../../rotation/context.ts';
-import { type Difference, type Verdict, verdictOf } from '../../rotation/history/compare.ts';
+import { type Verdict, verdictOf } from '../../rotation/history/compare.ts';
 import { relation } from '../../rotation/history/order.ts';
 import { recordedValue, valueInUse } from '../../rotation/history/revival.ts';
 import { ciphersOf } from '../../rotation/keys/adopt.ts';
@@ -83,10 +83,6 @@ export async function readOutdated(
 
   const inStore = [...secretsInBundle(state.bundle), ...keys];
   const revoked = (isAlike ? [] : await knownLeaks(store, session, machines)).filter((entry) => entry.revoked);
-  const described = (value: string, held: readonly HeldSecret[]): Difference => {
-    const names = held.filter((each) => recordedValue(each) === value);
-    return { value, isRevoked: leakedAmong(revoked, names).length > 0 };
-  };
   const histories = {
     own: await readChanges(store, isAlike ? 'without-archive' : undefined),
     published: isAfterLeak ? [] : await publishedIn(session, machines),
@@ -96,17 +92,16 @@ export async function readOutdated(
   const verdicts = TARGETS.map((target): Verdict => {
     const toPatch = relation(histories.own, target, inBundle[target] ?? '', values[target] ?? '');
     if (toPatch === 'store-is-behind' && !rotating.includes(target)) return 'outdated';
-    const differences = planes.flatMap(({ held, others }) => {
-      const value = others.get(target);
-      return value === undefined ? [] : described(value, held);
-    });
+    const differences = planes.flatMap(({ others }) => others.get(target) ?? []);
+    const stored = inStore.filter((each) => recordedValue(each) === values[target]);
     return verdictOf(histories, {
       target,
-      stored: described(values[target] ?? '', inStore),
+      stored: values[target] ?? '',
+      isRevoked: leakedAmong(revoked, stored).length > 0,
       isRotating: rotating.includes(target),
       controlPlanes: controlPlanes.length,
       matching: planes.length - differences.length,
-      differences: [...differences, ...Array(target === 'talos' ? untrusted : 0).fill(described(UNTRUSTED, []))],
+      differences: [...differences, ...Array(target === 'talos' ? untrusted : 0).fill(UNTRUSTED)],
     });
   });
   const those = (...wanted: Verdict[]): Target[] =>

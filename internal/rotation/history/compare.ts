@@ -1,25 +1,20 @@
 import type { Target } from '../../../api/v1alpha1/index.ts';
 import { type History, mergeChanges } from './changes.ts';
-import { type Relation, relation, replacementOf } from './order.ts';
-
-/** A control plane's value of a secret that differs from the store's value. */
-export interface Difference {
-  readonly value: string;
-  /** Whether the value has leaked and a rotation has replaced it. */
-  readonly isRevoked: boolean;
-}
+import { isOlderThanAny, relation, replacementOf } from './order.ts';
 
 /** One secret, as the store and the control planes have it. */
 export interface Comparison {
   readonly target: Target;
-  readonly stored: Difference;
+  readonly stored: string;
+  /** Whether a list of leaked secrets, which may be forged, says that the store's value was revoked. */
+  readonly isRevoked: boolean;
   /** Whether the store has an unfinished rotation of this secret. */
   readonly isRotating: boolean;
   readonly controlPlanes: number;
   /** How many control planes were read and have a value that the store holds. */
   readonly matching: number;
-  /** One entry for each control plane whose value the store does not hold. */
-  readonly differences: readonly Difference[];
+  /** The value of each control plane that has one which the store does not hold. */
+  readonly differences: readonly string[];
 }
 
 /** The two copies of the history of secret changes: the store's own, and the one published in the cluster. */
@@ -37,26 +32,22 @@ export interface Histories {
  */
 export type Verdict = 'current' | 'outdated' | 'unordered' | 'revived';
 
-/** Whether the store may give its value of a secret to the nodes. Only its own history can prove that. */
+/**
+ * Whether the store may give its value of a secret to the nodes. Only its own history can prove that, and nothing
+ * overrules such a proof. Where it has none, the cluster's records can stop it.
+ */
 export function verdictOf({ own, published }: Histories, comparison: Comparison): Verdict {
-  const { target, stored, isRotating, controlPlanes, matching, differences } = comparison;
+  const { target, stored, isRevoked, isRotating, controlPlanes, matching, differences } = comparison;
   const all = mergeChanges(own, published);
   const isMost = (count: number): boolean => count * 2 > controlPlanes;
   const isReplacedIn = (history: History): boolean =>
-    !isRotating && replacementOf(history, target, stored.value) !== undefined;
-  const orders = (history: History): Relation[] =>
-    differences.map(({ value, isRevoked }) =>
-      isRevoked && !stored.isRevoked ? 'node-is-behind' : relation(history, target, stored.value, value),
-    );
-  const [proved, heard] = [orders(own), orders(all)];
-  const isAheadByCopy = heard.some((order, index) => order === 'store-is-behind' && proved[index] === 'unknown');
+    !isRotating && replacementOf(history, target, stored) !== undefined;
+  if (isOlderThanAny(own, target, stored, differences) || (isReplacedIn(own) && !isMost(matching))) return 'outdated';
 
-  if (proved.includes('store-is-behind') || (isReplacedIn(own) && !isMost(matching))) return 'outdated';
-  if (isMost(differences.length)) {
-    if (stored.isRevoked || isAheadByCopy) return 'outdated';
-    const isBehind = [...proved, ...heard].every((order) => order === 'node-is-behind');
-    return isBehind && !isReplacedIn(all) ? 'current' : 'unordered';
-  }
+  const unproved = differences.filter((value) => relation(own, target, stored, value) === 'unknown');
+  const isAheadByCopy = isOlderThanAny(all, target, stored, unproved);
+  if (unproved.length > 0 && isMost(differences.length))
+    return isAheadByCopy || (isRevoked && !isRotating) ? 'outdated' : 'unordered';
   if (isAheadByCopy) return 'unordered';
   return isMost(matching) && (isReplacedIn(own) || isReplacedIn(all)) ? 'revived' : 'current';
 }

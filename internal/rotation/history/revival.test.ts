@@ -5,6 +5,8 @@ import { isRevival, switchesOf } from './revival.ts';
 it.each([
   ['a rotation switches to its new value', 'a>b:replaced', 'a>b:replaced', 'a', 'b', false],
   ['an abort rolls back before the point of no return', 'a>b:begun', 'a>b:begun', 'b', 'a', false],
+  ['an abort rolls back to a value that had already returned', 'a>b a>c:begun', 'a>c:begun', 'c', 'a', false],
+  ['an abort meets the value of an earlier rotation', 'a>b a>c:begun', 'a>c:begun', 'b', 'a', true],
   ['an older copy aborts after the point of no return', 'a>b:replaced', 'a>b:begun', 'b', 'a', true],
   ['an older copy resumes after a later rotation', 'a>b b>c', 'a>b:begun', 'c', 'b', true],
   ['a repair brings a node forward', 'a>b', '', 'a', 'b', false],

@@ -1,7 +1,7 @@
 import type { Target } from '../../../api/v1alpha1/index.ts';
 import type { HeldSecret } from '../leaks.ts';
-import type { History } from './changes.ts';
-import { relation, replacementOf } from './order.ts';
+import type { History, SecretChange } from './changes.ts';
+import { relation, replacementOf, usedValues } from './order.ts';
 
 /** A change of the secret that a node signs or encrypts with. */
 export interface Switch {
@@ -33,6 +33,10 @@ export function switchesOf(before: readonly HeldSecret[], after: readonly HeldSe
  * rolled back until they are final. `undefined` if the history does not say.
  */
 export function isRevival(history: History, running: History, { target, from, to }: Switch): boolean | undefined {
+  // A rollback returns a node to what it had before the operation, even if an earlier rotation had replaced that.
+  const isUndone = (each: SecretChange): boolean => each.target === target && each.from === to && each.to === from;
+  const isFinal = usedValues([...history, ...running].filter(isUndone)).size > 0;
+  if (running.some(isUndone) && !isFinal) return false;
   if (replacementOf(history, target, to) !== undefined) return true;
   if (from === undefined || relation(running, target, to, from) !== 'unknown') return false;
   const order = relation(history, target, to, from);
