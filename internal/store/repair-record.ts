@@ -19,6 +19,7 @@ const Stored = z.object({
   rebootRequired: Strings,
   rebootIfDown: Strings.default([]),
   staleTokenIds: Strings.default([]),
+  restore: z.object({ etcdStartedAt: z.number(), kubelets: Strings }).optional(),
   /** Earlier releases kept a repair's progress in these two fields, and require `sent`. */
   sent: z.record(z.string(), z.object({ apiServers: Strings, mayNeedReboot: z.boolean() })),
   reboot: z.object({ node: z.string(), bootId: z.string(), sentAt: z.number().optional() }).optional(),

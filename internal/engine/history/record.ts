@@ -3,6 +3,7 @@ import { changesIn, type History, type SecretChange } from '../../rotation/histo
 import { keepChanges, readChanges, readValues } from '../../store/changes.ts';
 import type { Actor } from '../act/actor.ts';
 import { readyPlanes } from '../leaks/exposure.ts';
+import { secretsOnNode } from '../leaks/held.ts';
 import type { Memory } from '../observe/observe.ts';
 import { publish } from './published.ts';
 
@@ -31,9 +32,16 @@ export async function recordChanges(actor: Recorder, memory: Memory): Promise<vo
 /** Records an abort in the history of secrets. New join secrets that reached a node stay in use. Idempotent. */
 export async function recordAbort(actor: Recorder): Promise<void> {
   const { ports, observed } = actor;
-  // Do not record a CA as abandoned if the cluster's owner had configured nodes to accept it before the rotation.
-  const own = changesIn(observed.observation.operation).filter(
-    ({ target }) => !isCaTarget(target) || observed.state.record?.acceptedBy?.[target] === undefined,
+  const { operation, machines } = observed.observation;
+  // A CA or a service-account key is not abandoned if the cluster's owner had configured nodes to accept it before the
+  // rotation. The rollback has left it on those nodes.
+  const changes = changesIn(operation);
+  const planes = changes.some(({ target }) => target === 'service-account') ? readyPlanes(machines) : [];
+  const kept = (await Promise.all(planes.map((plane) => secretsOnNode(actor.session, plane)))).flat();
+  const own = changes.filter(({ target, to }) =>
+    isCaTarget(target)
+      ? observed.state.record?.acceptedBy?.[target] === undefined
+      : target !== 'service-account' || !kept.some(({ fingerprint }) => fingerprint === to),
   );
   if (own.length === 0) return;
   const current = await readValues(ports.store, observed.state.bundle);

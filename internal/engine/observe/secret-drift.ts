@@ -28,6 +28,8 @@ export interface SecretDriftReport {
   readonly ciphers: ReadonlyMap<string, readonly string[]>;
   /** For each control plane, the keys that it can decrypt Secrets with. It encrypts with the first one. */
   readonly forSecrets: ReadonlyMap<string, readonly KeyIdentity[]>;
+  /** By control plane, the service-account keys that it accepts beside its signing key. Empty during their rotation. */
+  readonly acceptedSigners: ReadonlyMap<string, readonly string[]>;
 }
 
 /** Digests of the secrets in one config. */
@@ -38,6 +40,7 @@ interface ConfigSecrets {
   /** The service-account and encryption keys. Absent on workers. */
   readonly keys?: {
     readonly signer: string | undefined;
+    readonly acceptedSigners: readonly string[];
     readonly encryption: readonly string[];
     /** The fingerprints of its encryption keys and KMS providers. */
     readonly ciphers: readonly string[];
@@ -73,6 +76,7 @@ export async function secretDrift(
   const unread = new Map<string, string>();
   const ciphers = new Map<string, readonly string[]>();
   const forSecrets = new Map<string, readonly KeyIdentity[]>();
+  const acceptedSigners = new Map<string, readonly string[]>();
   const found = await Promise.all(
     machines.map(async (machine) => {
       if (!machine.talos.known) return [];
@@ -81,6 +85,8 @@ export async function secretDrift(
         if (secrets.keys !== undefined) {
           ciphers.set(machine.name, secrets.keys.ciphers);
           forSecrets.set(machine.name, secrets.keys.forSecrets);
+          if (!expected.rotating.includes('service-account'))
+            acceptedSigners.set(machine.name, secrets.keys.acceptedSigners);
         }
         return differences(secrets, expected).map(
           ([target, why]): SecretDrift => ({
@@ -102,6 +108,7 @@ export async function secretDrift(
     drift: found.flat(),
     unread,
     forSecrets,
+    acceptedSigners,
     ciphers: new Map([...ciphers].sort(([a], [b]) => a.localeCompare(b))),
   };
 }
@@ -143,6 +150,7 @@ async function readSecrets(session: Pick<Session, 'talos'>, machine: MachineObse
   const encryption = ciphers.filter(isLocalKey).map(({ secret }) => digestOf(secret.expose()));
   const keys = {
     signer: serviceAccount?.issuer,
+    acceptedSigners: serviceAccount?.accepted ?? [],
     encryption,
     ciphers: ciphers.filter(({ provider }) => provider !== 'identity').map(cipherFingerprint),
     forSecrets: ciphersFor(layout, 'secrets').map(identityOf),

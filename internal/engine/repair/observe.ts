@@ -23,7 +23,6 @@ import { type DocumentStore, readRepairRecord } from '../../store/index.ts';
 import { readCurrentLayout, readReplacedKeys } from '../../store/retired-keys.ts';
 import { outlivedCa } from '../expired-cas.ts';
 import type { Identities } from '../identities.ts';
-import { knownLeaks } from '../leaks/exposure.ts';
 import { type Observed, type ObserveInput, observe } from '../observe/observe.ts';
 import { secretDrift } from '../observe/secret-drift.ts';
 import type { EngineStore } from '../ports.ts';
@@ -71,9 +70,9 @@ export async function observeDrift(input: ObserveInput, base: Observed): Promise
     }),
   );
 
-  const planes = known.filter(({ role }) => role === 'controlplane');
   const hasForeignCa = known.some(({ talos }) => CA_TARGETS.some((ca) => talos.value.standing[ca].stage === 'Foreign'));
-  const history = await readChanges(store, secrets.length > 0 || hasForeignCa ? undefined : 'without-archive');
+  const differs = secrets.length > 0 || hasForeignCa || [...report.acceptedSigners.values()].flat().length > 0;
+  const history = await readChanges(store, differs ? undefined : 'without-archive');
   const values = await readValues(store, state.bundle);
   const retiredOf = (target: Target): string[] => valuesBehind(history, target, values[target] ?? '');
   const old = (cas: Iterable<string>): string[] => [...cas].filter((ca) => !Object.values(current).includes(ca));
@@ -84,25 +83,20 @@ export async function observeDrift(input: ObserveInput, base: Observed): Promise
   ]);
   const replaced = TARGETS.filter((target) => replacementOf(history, target, values[target] ?? '') !== undefined);
 
-  const isOnNoPlane = (target: JoinTarget): boolean =>
-    planes.every(({ name }) => secrets.some((each) => each.machine === name && each.target === target));
-  const hasStaleKeys = secrets.some(({ target }) => KEY_TARGETS.some((key) => key === target));
-  const leaks =
-    JOIN_TARGETS.some(isOnNoPlane) || hasStaleKeys ? await knownLeaks(store, session, observation.machines) : [];
-  const dead = leaks.filter((entry) => entry.revoked);
-  const earlier = new Set([...JOIN_TARGETS.flatMap(retiredOf), ...dead.map(({ fingerprint }) => fingerprint)]);
-  // A revoked service-account key may be dropped, but a leaked encryption key may not: objects in etcd may need it, and
-  // a node may have the only copy.
-  const signers = dead.filter(({ target }) => target === 'service-account').map(({ fingerprint }) => fingerprint);
-  const expendableKeys = new Set(
-    hasStaleKeys ? [...(await storedKeysOf(store, state.bundle)), ...retiredOf('service-account'), ...signers] : [],
-  );
+  const earlier = new Set([...KEY_TARGETS, ...JOIN_TARGETS].flatMap(retiredOf));
+  const abandoned = abandonedValues(history);
+  const isOldSigner = (key: string): boolean =>
+    key !== values['service-account'] && (earlier.has(key) || abandoned.has(key));
+  const oldSigners = new Map([...report.acceptedSigners].map(([name, keys]) => [name, keys.filter(isOldSigner)]));
+  const hasStaleKey = secrets.some(({ target }) => target === 'etcd-encryption');
+  const expendableKeys = new Set(hasStaleKey ? await storedKeysOf(store, state.bundle) : []);
   const repair = {
     record,
     revoked,
     replaced,
     current,
     secrets,
+    oldSigners,
     expendableKeys,
     unloaded,
     unread,

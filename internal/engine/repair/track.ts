@@ -1,6 +1,7 @@
 import { caOf, joinSecretsOf } from '../../../pkg/bundle/index.ts';
 import { createBootstrapSecret, deleteBootstrapSecret } from '../../../pkg/kube/index.ts';
 import {
+  dropSigners,
   type EncryptionLayout,
   isLocalKey,
   readLayout,
@@ -35,9 +36,11 @@ export const repairTrack: EngineTrack = {
     const join = pickJoinSecrets(joinSecretsOf(bundle), restore.join);
     const layout = restore.keys.includes('etcd-encryption') ? await readCurrentLayout(ports.store, bundle) : undefined;
     const names = repairOf(observed).keyNames?.all ?? [];
+    const oldSigners = [...(repairOf(observed).oldSigners?.values() ?? [])].flat();
     return (config, options) => {
       let text = renderJoinSecrets(restoreCas(config, cas, revoked, options), join, options.where);
-      if (restore.keys.includes('service-account')) text = setSigner(text, bundle.serviceAccount, options);
+      if (restore.keys.includes('service-account'))
+        text = dropSigners(setSigner(text, bundle.serviceAccount, options), oldSigners, options.where);
       return layout === undefined ? text : restoreLayout(text, layout, names, options.where ?? 'the config');
     };
   },

@@ -1,5 +1,6 @@
 import type { CommandText } from '../../../api/v1alpha1/index.ts';
 import { keepsKey } from '../../../api/v1alpha1/key-source.ts';
+import { showsRestore } from '../../rotation/repair/leftovers.ts';
 import { repairOf } from '../../rotation/repair/model.ts';
 import { admit } from '../admission/admit.ts';
 import { factsOf } from '../admission/facts.ts';
@@ -7,7 +8,6 @@ import type { Refusal, Repair, ReplaceExpired } from '../admission/move.ts';
 import { refusalError } from '../admission/ways-out.ts';
 import { createClusterView } from '../cluster-view.ts';
 import type { OperationError } from '../error.ts';
-import { showsRestore } from '../status/drift.ts';
 import { type ApplyRequest, draftRepair, type RepairDraft, repairToResume } from './draft-repair.ts';
 import { type ConfigPorts, inspectDrift, REPAIR } from './inspect.ts';
 

@@ -1,5 +1,6 @@
 import { CA_TARGETS, TARGETS, type Target } from '../../../api/v1alpha1/index.ts';
 import type { Observation } from '../../rotation/observation.ts';
+import { STALE_VIEW, staleKubelets } from '../../rotation/repair/kubelets.ts';
 import { AUTHENTICATION, oldPublishedCas } from '../../rotation/repair/leftovers.ts';
 import { type Drift, repairOf, type Seen } from '../../rotation/repair/model.ts';
 
@@ -16,7 +17,7 @@ export function driftOf({ machines }: Pick<Observation, 'machines'>): Drift[] {
   });
 }
 
-/** One line for each old secret that is still in effect in Kubernetes or etcd, as after the restore of a snapshot. */
+/** One line for each old secret in Kubernetes or etcd and each stale kubelet, as after the restore of a snapshot. */
 export function describeLeftovers(seen: Seen): Drift[] {
   const { oldTokenIds, revoked, withOldKeys = [], keyNames } = repairOf(seen);
   const tokens = oldTokenIds?.known ? oldTokenIds.value : [];
@@ -31,18 +32,8 @@ export function describeLeftovers(seen: Seen): Drift[] {
     ...oldPublishedCas(seen).map(({ target, fingerprint }) => of(AUTHENTICATION, target, trusts(fingerprint))),
     ...(seen.observation.kubernetes.rootCaBundle?.known ? [policy] : []),
     ...[...keys].map(([machine, why]) => ({ machine, ...of(machine, 'etcd-encryption', why) })),
+    ...staleKubelets(seen).map(({ name }) => ({ machine: name, line: `${name}, kubelet: ${STALE_VIEW}` })),
   ];
-}
-
-/**
- * Whether an old secret that is still in effect shows that etcd was restored from a snapshot. Secrets that an aborted
- * rotation can leave behind do not count.
- */
-export function showsRestore(seen: Seen): boolean {
-  const { oldTokenIds, revoked, withOldKeys = [], keyNames } = repairOf(seen);
-  const hasOldKey = withOldKeys.length > 0 && keyNames === undefined;
-  const hasOldCa = oldPublishedCas(seen).some(({ fingerprint }) => revoked.get(fingerprint) !== 'abandoned');
-  return hasOldCa || hasOldKey || (oldTokenIds?.known === true && oldTokenIds.value.length > 0);
 }
 
 /** The drift section of the status. It never says "no drift" if a node could not be read. */

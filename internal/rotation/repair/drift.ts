@@ -2,7 +2,7 @@ import { CA_TARGETS, type CaTarget, JOIN_TARGETS, type Target } from '../../../a
 import { CUTS_OFF, HELD_CAS } from '../ca/targets/repair.ts';
 import { isKnown, type KnownMachine } from '../context.ts';
 import { JOIN_DESCRIPTORS } from '../join/targets.ts';
-import { type Drift, repairOf, type Seen } from './model.ts';
+import { type Drift, repairOf, type Seen, secretDriftsOf } from './model.ts';
 
 /** A revoked CA on a node. */
 export interface RevokedCa {
@@ -43,14 +43,34 @@ export function isCutOffByDrift(seen: Seen, machine: KnownMachine): boolean {
   return hasOldCa || staleOn(seen, machine, JOIN_TARGETS).some((target) => JOIN_DESCRIPTORS[target].restartsKubernetes);
 }
 
-/** Each revoked CA on each node. */
+/** Each revoked CA on each node, and each old service-account key that it still accepts. */
 export function describeRevoked(seen: Seen): Drift[] {
-  return seen.observation.machines.filter(isKnown).flatMap((machine) =>
-    revokedOn(seen, machine).map(({ target, fingerprint, isInUse }) => ({
-      machine: machine.name,
+  const { revoked, oldSigners } = repairOf(seen);
+  return seen.observation.machines.filter(isKnown).flatMap((node) => {
+    const drift = (target: Target, what: string, fingerprint: string): Drift => ({
+      machine: node.name,
       target,
-      line: `${machine.name}, ${target}: ${isInUse ? 'uses' : 'still accepts'} the ${repairOf(seen).revoked.get(fingerprint)} CA ${fingerprint.slice(0, 16)}`,
-    })),
+      line: `${node.name}, ${target}: ${what} ${fingerprint.slice(0, 16)}`,
+    });
+    return [
+      ...revokedOn(seen, node).map(({ target, fingerprint, isInUse }) =>
+        drift(target, `${isInUse ? 'uses' : 'still accepts'} the ${revoked.get(fingerprint)} CA`, fingerprint),
+      ),
+      ...(oldSigners?.get(node.name) ?? []).map((key) => drift('service-account', 'still accepts the old key', key)),
+    ];
+  });
+}
+
+/**
+ * The secrets for which the store's own history shows that every node that differs has an older value. The cluster's
+ * list of leaked secrets cannot stop their repair.
+ */
+export function provedTargets(seen: Seen): Target[] {
+  const { earlier } = repairOf(seen);
+  const secrets = secretDriftsOf(seen);
+  const unproved = secrets.filter(({ found }) => !earlier.has(found[0] ?? '')).map(({ target }) => target);
+  return [...describeRevoked(seen), ...secrets].flatMap(({ target }) =>
+    target === undefined || unproved.some((each) => each === target) ? [] : target,
   );
 }
 

@@ -26,6 +26,17 @@ export function oldPublishedCas(seen: Seen): { readonly target: CaTarget; readon
   });
 }
 
+/**
+ * Whether an old secret that is still in effect shows that etcd was restored from a snapshot. Secrets that an aborted
+ * rotation can leave behind do not count.
+ */
+export function showsRestore(seen: Seen): boolean {
+  const { oldTokenIds, revoked, withOldKeys = [], keyNames } = repairOf(seen);
+  const hasOldKey = withOldKeys.length > 0 && keyNames === undefined;
+  const hasOldCa = oldPublishedCas(seen).some(({ fingerprint }) => revoked.get(fingerprint) !== 'abandoned');
+  return hasOldCa || hasOldKey || (oldTokenIds?.known === true && oldTokenIds.value.length > 0);
+}
+
 /** Fingerprints of encryption keys and KMS providers. In a config's list, the one that writes is first. */
 export interface KeyLists {
   /** The key fingerprints in each control plane's config, by node name. */

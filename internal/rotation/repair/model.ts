@@ -21,6 +21,8 @@ export interface RepairRecord {
   readonly rebootIfDown: readonly string[];
   /** IDs of replaced bootstrap tokens whose Secrets are still to be deleted. */
   readonly staleTokenIds: readonly string[];
+  /** The last restore of etcd that a repair noticed, and the kubelets that still run from before it. */
+  readonly restore?: { readonly etcdStartedAt: number; readonly kubelets: readonly string[] } | undefined;
   /** What an earlier release left in mid-repair. See legacy.ts. */
   readonly legacy?: {
     /** Unverified applies by boot ID, with the kube-apiservers that must be replaced. */
@@ -57,15 +59,15 @@ export interface RepairObservation {
   /** The fingerprint of each CA in the bundle. */
   readonly current: Readonly<Record<CaTarget, string>>;
   readonly secrets: readonly SecretDrift[];
-  /**
-   * Fingerprints of the keys that may be removed from a node: replaced service-account keys and stored encryption keys.
-   */
+  /** By control plane, the replaced and abandoned service-account keys that it accepts beside its signing key. */
+  readonly oldSigners?: ReadonlyMap<string, readonly string[]>;
+  /** Fingerprints of the encryption keys that may be removed from a node, because the store has them. */
   readonly expendableKeys: ReadonlySet<string>;
   /** By node, the join secrets whose loaded value is not the bundle's. */
   readonly unloaded: ReadonlyMap<string, readonly JoinTarget[]>;
   /** Nodes that answer, but whose secrets could not be read, with the reason. */
   readonly unread: ReadonlyMap<string, string>;
-  /** Fingerprints of the join secrets that have been replaced or revoked. */
+  /** Fingerprints of the keys and join secrets that the store's own history shows to be older than the bundle's. */
   readonly earlier: ReadonlySet<string>;
   /** The IDs of old bootstrap tokens that still have a Secret, and that no control plane uses. */
   readonly oldTokenIds?: Reading<readonly string[]> | undefined;

@@ -3,6 +3,7 @@ import { type Context, isKnown, type KnownMachine, waitedSince } from '../contex
 import type { Decision } from '../decision.ts';
 import { act } from '../decision.ts';
 import { needingReboot, servesEtcdAndApi, usesRevoked } from './drift.ts';
+import { lastRestore } from './kubelets.ts';
 import { type RepairRecord, repairOf, secretDriftsOf } from './model.ts';
 import { appliedInBoot, LOAD_MS } from './restore.ts';
 
@@ -21,7 +22,9 @@ export function updatedRecord(context: Context): RepairRecord {
   );
   const settled = [...down, ...restored.filter(servesEtcdAndApi)].map(bootOf);
   const tokenIds = secretDriftsOf(context).flatMap((each) => each.bootstrapTokenId ?? []);
+  const restore = lastRestore(context);
   return {
+    ...(restore && { restore }),
     abandoned: record.abandoned,
     rebootRequired: union(record.rebootRequired, [...needingReboot(context), ...down].map(bootOf)),
     rebootIfDown: union(record.rebootIfDown, [...suspects.map(bootOf), ...sent.map(([boot]) => boot)]).filter(
@@ -35,8 +38,10 @@ export function updatedRecord(context: Context): RepairRecord {
 export function recordKept(context: Context): Decision | undefined {
   const [stored, record] = [repairOf(context).record, updatedRecord(context)];
   const lists = ['rebootRequired', 'rebootIfDown', 'staleTokenIds'] as const;
-  if (stored.legacy === undefined && lists.every((list) => stored[list].join() === record[list].join()))
-    return undefined;
+  const isSame =
+    lists.every((list) => stored[list].join() === record[list].join()) &&
+    JSON.stringify(stored.restore) === JSON.stringify(record.restore);
+  if (stored.legacy === undefined && isSame) return undefined;
   const message = 'recording pending reboots and stale tokens';
   return act({ kind: 'write-repair-record', record }, 'Repairing', message);
 }

@@ -66,8 +66,11 @@ export function change(context: Context, node: KnownMachine): Change | undefined
   const keepsOldKeys = repairOf(context).withOldKeys?.includes(node.name) === true;
   const lacksName = repairOf(context).keyNames?.lacking.includes(node.name) === true;
   const stale = staleOn(context, node, KEY_TARGETS);
+  const acceptsOldSigner = (repairOf(context).oldSigners?.get(node.name) ?? []).length > 0;
   const keys = (isPartial ? [] : KEY_TARGETS).filter((target) =>
-    changesEncryption([target]) ? lacksName || (stale.includes(target) && !keepsOldKeys) : stale.includes(target),
+    changesEncryption([target])
+      ? lacksName || (stale.includes(target) && !keepsOldKeys)
+      : acceptsOldSigner || stale.includes(target),
   );
   const targets = [...cas, ...keys, ...join];
   if (targets.length === 0) return undefined;

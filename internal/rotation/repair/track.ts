@@ -18,6 +18,7 @@ import { roll } from '../reboot/roll.ts';
 import type { BootChange, Track } from '../track.ts';
 import { isCutOffByDrift, needingReboot, servesEtcdAndApi, usesRevoked } from './drift.ts';
 import { jointReboot } from './joint-reboot.ts';
+import { refreshKubelets } from './kubelets.ts';
 import { AUTHENTICATION, oldPublishedCas } from './leftovers.ts';
 import { awaitLegacyCalls, legacyStatus } from './legacy.ts';
 import { repairOf, secretDriftsOf } from './model.ts';
@@ -37,7 +38,10 @@ export const repairTrack: Track = {
       ? { reason: 'StageProved', message: 'bringing the nodes back to the bundle', after: legacyStatus(context) }
       : undefined,
   alongside: (context) =>
-    firstOf([repairable, recordKept, revokeEarly, loaded, reconnect, rejoinKubelet, jointReboot, rebootDown], context),
+    firstOf(
+      [repairable, recordKept, revokeEarly, loaded, reconnect, rejoinKubelet, jointReboot, rebootDown, refreshKubelets],
+      context,
+    ),
   change(context, node) {
     const due = change(context, node);
     return due && { ...due, before: unstaged };
