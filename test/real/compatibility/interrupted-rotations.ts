@@ -47,13 +47,14 @@ const INTERRUPTED: Record<Release, Rotation[]> = {
   ef8b4d6: ['all'],
   '6e3ba07f': ['all'],
   '746c4618': ['all'],
+  '81c49665': ['all'],
 };
 
 /**
  * The cases that `npm run test:real` runs, one for each format of rotation record: the oldest for CAs, the oldest for
  * keys, and the newest for both.
  */
-const SAMPLE = ['fa625ab cas Accepting', '049db94 keys Rewriting', '746c4618 all Dropping'];
+const SAMPLE = ['fa625ab cas Accepting', '049db94 keys Rewriting', '81c49665 all Dropping'];
 
 export type Tier = 'real' | 'nightly';
 

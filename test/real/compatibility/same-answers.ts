@@ -35,6 +35,7 @@ const COMMANDS_SINCE = {
   '6e3ba07f': [['cluster rotate --to missing.yaml --dry-run', 6], 'cluster status --metrics-file ../status.prom'],
   // Expect exit code 11 (check failed), because the leak response above replaced only one secret.
   '746c4618': [['cluster status --check', 11]],
+  '81c49665': [],
 };
 
 /** Every field of a JSON value with its type, such as `.status.stage: string`. */
