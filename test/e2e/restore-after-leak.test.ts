@@ -2,8 +2,10 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { describeReal } from '../support/real.ts';
+import { succeeded } from '../talos/clients.ts';
 import { type TalosCluster, talosCluster } from '../talos/cluster.ts';
 import { RIG_TOOLS } from '../talos/parts.ts';
+import { waitFor } from '../talos/wait.ts';
 import { createSecrets } from '../talos/workloads.ts';
 import { type OperatorDirectory, operatorDirectory } from './cluster-directory.ts';
 import { expectHealthy } from './end-state.ts';
@@ -24,6 +26,14 @@ describeReal('restoring a backup from before a leak', { tools: RIG_TOOLS, root: 
   const stillWorking = async () => workingSecrets(await tryLeakedSecrets(cluster, before.bundle));
   const stillPublished = async () => (await publishedCas(cluster)).filter((ca) => before.cas.includes(ca));
 
+  const kubectl = async (line) => succeeded(`kubectl ${line}`, await cluster.kubectl(line.split(' ')));
+  const onWorker = async (line) =>
+    succeeded(`talosctl ${line}`, await cluster.talosctl(line.split(' '), { node: cluster.workers[0].address }));
+  const startPod = (name) => kubectl(`run ${name} --image ichor/web:1 --overrides {"spec":{"nodeName":"w1"}}`);
+  const runs = async (pod) => new RegExp(`default/${pod}:.*CONTAINER_RUNNING`).test(await onWorker('containers -k'));
+  const reportsItsBoot = async () =>
+    (await kubectl('get node w1 -o jsonpath={.status.nodeInfo.bootID}')).trim() === cluster.workers[0].bootId();
+
   async function ichor(line, code = 0) {
     const started = startIchor([...line.split(' '), '--dir', directory.path], { home: directory.path });
     stack.defer(() => started.kill9());
@@ -34,15 +44,21 @@ describeReal('restoring a backup from before a leak', { tools: RIG_TOOLS, root: 
   }
 
   beforeAll(async () => {
-    cluster = stack.use(await talosCluster({ controlPlanes: 1, workers: 0, name: 'restore10' }));
+    cluster = stack.use(await talosCluster({ controlPlanes: 1, workers: 1, name: 'restore10' }));
     directory = stack.use(await operatorDirectory(cluster));
     await createSecrets(cluster, 50);
     before = { bundle: await bundle(), cas: await publishedCas(cluster), secrets: await readSecrets(cluster) };
     expect(await stillWorking()).toEqual([...NINE_SECRETS]);
     backup = /"name": "([^"]+)"/.exec(await ichor('etcd backup now -o json'))[1];
+    await cluster.workers[0].powerOff();
+    await cluster.workers[0].powerOn();
+    await waitFor('w1 to report its new boot', 300_000, reportsItsBoot, 2_000);
+    await cluster.healthy();
     summary = await ichor('cluster rotate --all --compromised --yes --follow --settle 2s');
     await directory.handBack();
     rotated = await bundle();
+    await startPod('after-backup');
+    await waitFor('the pod to start', 120_000, () => runs('after-backup'), 2_000);
   }, 1_800_000);
 
   afterAll(() => stack.disposeAsync());
@@ -53,6 +69,7 @@ describeReal('restoring a backup from before a leak', { tools: RIG_TOOLS, root: 
 
   it('revives leaked secrets, which `ichor cluster status` reports', { timeout: 1_200_000 }, async () => {
     await recoverFromBackup(cluster, ichor, backup);
+    await startPod('after-restore');
     await cluster.healthy();
 
     const status = await ichor('cluster status --check', 11);
@@ -62,6 +79,20 @@ describeReal('restoring a backup from before a leak', { tools: RIG_TOOLS, root: 
     expect(status).toMatch(/bootstrap-token: an old token[\s\S]*still trusts the old CA[\s\S]*has a retired key/);
   });
 
+  it('leaves a worker that kept running with its view from before', { timeout: 300_000 }, async () => {
+    const renewal = () => kubectl('-n kube-node-lease get lease w1 -o jsonpath={.spec.renewTime}');
+    const renewals = new Set();
+    await waitFor('w1 to renew its Lease twice', 180_000, async () => renewals.add(await renewal()).size > 2, 2_000);
+
+    expect(await kubectl('get pods -o name')).not.toContain('after-backup');
+    expect([await reportsItsBoot(), await runs('after-backup'), await runs('after-restore')]).toEqual([
+      false,
+      true,
+      false,
+    ]);
+    expect(await ichor('cluster status --check', 11)).toContain('w1, kubelet: still has its view');
+  });
+
   it('leaves no leaked secret working after `ichor config apply`', { timeout: 1_200_000 }, async () => {
     await ichor('config apply --yes');
 
@@ -69,6 +100,13 @@ describeReal('restoring a backup from before a leak', { tools: RIG_TOOLS, root: 
     expect(await stillWorking()).toEqual([]);
     expect(await stillPublished()).toEqual([]);
     expect(await ichor('cluster status --check')).toContain('no drift');
+  });
+
+  it('ends with a worker that runs the pods that the API has', { timeout: 300_000 }, async () => {
+    const isCurrent = async () => (await runs('after-restore')) && !(await runs('after-backup'));
+    await waitFor('w1 to follow the API', 120_000, isCurrent, 2_000);
+
+    expect(await reportsItsBoot()).toBe(true);
   });
 
   it('recovers every Secret, and leaves the rotated bundle unchanged', async () => {

@@ -1,5 +1,5 @@
 import type { LeakedSecret } from '../../../api/v1alpha1/leaked-secrets.ts';
-import { mergeLeaks } from '../../rotation/leaks.ts';
+import { type HeldSecret, leakedAmong, mergeLeaks } from '../../rotation/leaks.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
 import type { ClusterStore, DocumentStore } from '../../store/index.ts';
 import { readLeaks } from '../../store/leaked-secrets.ts';
@@ -26,16 +26,22 @@ export interface Exposure {
 
 type Reader = Pick<Session, 'talos' | 'anyKube'>;
 
-/** The store's list of leaked secrets, merged with the cluster's copy of that list if an API server is ready. */
+/**
+ * The store's list of leaked secrets, merged with the cluster's copy of that list if an API server is ready. The copy
+ * may be forged, so the result never proves an order. It can list an `upheld` secret as leaked, but not as revoked.
+ */
 export async function knownLeaks(
   store: Pick<DocumentStore, 'readDocument'>,
   session: Reader,
   machines: readonly MachineObservation[],
+  upheld: readonly HeldSecret[] = [],
 ): Promise<LeakedSecret[]> {
   const ready = readyPlanes(machines);
   const copy = ready.length === 0 ? [] : await session.anyKube(ready, readClusterCopy).catch(() => []);
   const stored = await readLeaks(store);
-  return mergeLeaks(stored, copy).slice(0, Math.max(stored.length, MAX_FROM_COPY));
+  const overruled = leakedAmong(copy, upheld);
+  const heard = copy.map((entry) => (overruled.includes(entry) ? { ...entry, revoked: false } : entry));
+  return mergeLeaks(stored, heard).slice(0, Math.max(stored.length, MAX_FROM_COPY));
 }
 
 /** The control planes whose API server is ready. */

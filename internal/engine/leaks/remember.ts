@@ -2,6 +2,7 @@ import { isAtLeast, type OperationStage, targetsOfOperation } from '../../../api
 import type { LeakedSecret } from '../../../api/v1alpha1/leaked-secrets.ts';
 import { describeLeaks, type HeldSecret, leakedAmong, mergeLeaks } from '../../rotation/leaks.ts';
 import { isLeakResponse } from '../../rotation/queue.ts';
+import { upheldAmong } from '../../rotation/repair/drift.ts';
 import { readJoinRecord } from '../../store/join-record.ts';
 import { addLeaks, readLeaks } from '../../store/leaked-secrets.ts';
 import { forgetLostSource } from '../../store/lost-rotation.ts';
@@ -26,7 +27,9 @@ export async function rememberLeaks(actor: Actor, entering: OperationStage): Pro
   const isCompromised = isLeakResponse(operation);
   const isStart = operation.status.stage === 'Pending';
   // Read the cluster's copy of the list only at the start: whoever has the old credentials can edit it mid-rotation.
-  const known = isStart ? await knownLeaks(ports.store, session, machines) : await readLeaks(ports.store);
+  const known = isStart
+    ? await knownLeaks(ports.store, session, machines, upheldAmong(observed, secretsInBundle(observed.state.bundle)))
+    : await readLeaks(ports.store);
   if (known.length === 0 && !isCompromised) return {};
 
   const fresh = await secretsInRecords(ports.store);

@@ -1,7 +1,6 @@
 import { caOf, joinSecretsOf } from '../../../pkg/bundle/index.ts';
 import { createBootstrapSecret, deleteBootstrapSecret } from '../../../pkg/kube/index.ts';
 import {
-  dropSigners,
   type EncryptionLayout,
   isLocalKey,
   readLayout,
@@ -10,6 +9,7 @@ import {
   restoreCas,
   setSigner,
 } from '../../../pkg/machineconfig/index.ts';
+import { dropSigners } from '../../../pkg/machineconfig/strays.ts';
 import { bootstrapTokenId, type EncryptionKey, pickJoinSecrets, Secret } from '../../../pkg/pki/index.ts';
 import { ciphersOf, includesCipher } from '../../rotation/keys/adopt.ts';
 import { writerFor } from '../../rotation/keys/resources.ts';

@@ -25,7 +25,7 @@ import type { Abort, Refusal, Resume } from './move.ts';
 import { exclusionRefusal, leakConflict, unknownNode, wrongExclusionIn } from './options.ts';
 import { rotationRefusal } from './rotation.ts';
 import { byHand, toEnd, toFinish } from './steps.ts';
-import { expiredCa } from './store.ts';
+import { expiredCa, overtakenCopy } from './store.ts';
 
 /** Why an operation must not continue, or must not take these changes. */
 export async function resumeRefusal(move: Resume, facts: Facts): Promise<Refusal | undefined> {
@@ -48,7 +48,8 @@ export async function resumeRefusal(move: Resume, facts: Facts): Promise<Refusal
   // Skip the remaining checks for a TalosCluster: the controller makes them, and the user may not have access to the
   // keys. A request that only changes the spec skips them too.
   if (facts.store.directory === undefined || move.change !== undefined) return undefined;
-  if (!blocksNothing(operation) || isRepair(operation.spec)) return expiredCa(facts);
+  if (!blocksNothing(operation) || isRepair(operation.spec))
+    return (await expiredCa(facts)) ?? overtakenCopy(facts, operation);
   // The operation has not started yet, so check it like a new one. Preflight failures are left for the engine to
   // report.
   const start = await rotationRefusal(

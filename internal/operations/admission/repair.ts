@@ -10,6 +10,7 @@ import { leakedAmong } from '../../rotation/leaks.ts';
 import { isApproved } from '../../rotation/membership/approvals.ts';
 import { someNames } from '../../rotation/names.ts';
 import { remediesFor } from '../../rotation/remedies/index.ts';
+import { upheldAmong } from '../../rotation/repair/drift.ts';
 import { repairOf } from '../../rotation/repair/model.ts';
 import { secretObjection, whyUnrepairable } from '../../rotation/repair/objections.ts';
 import { contextOf } from '../../rotation/tracks.ts';
@@ -138,9 +139,9 @@ async function restoresRevoked(move: Repair, facts: Facts, draft: RepairDraft): 
   const { store, view } = facts;
   const { drift, observation, spec } = draft;
   if (drift.length === 0) return undefined;
-  const leaks = await knownLeaks(store, view.session, observation.machines);
   const { bundle } = await store.readState();
   const held = secretsInBundle(bundle);
+  const leaks = await knownLeaks(store, view.session, observation.machines, upheldAmong(draft, held));
   const revoked = leakedAmong(
     leaks.filter((entry) => entry.revoked),
     held,

@@ -1,11 +1,14 @@
-import { TARGETS, type TalosOperation, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
+import { isAtLeast, isRepair, TARGETS, type TalosOperation, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
 import { expiredCas, expiryText } from '../../engine/expired-cas.ts';
 import { secretsInBundle } from '../../engine/leaks/held.ts';
 import { leakedAmong } from '../../rotation/leaks.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
+import { isLeakResponse } from '../../rotation/queue.ts';
+import { contextOf } from '../../rotation/tracks.ts';
 import { readLeaks } from '../../store/leaked-secrets.ts';
 import { outdatedForWrite } from '../recovery/outdated-store.ts';
 import { readRecords, recordsFor, type StoredRecord } from '../recovery/records.ts';
+import { readOutdated } from '../status/outdated.ts';
 import type { Facts } from './facts.ts';
 import type { AdvisedStep, Refusal } from './move.ts';
 import { byHand, toReplaceExpired, toRotate } from './steps.ts';
@@ -20,6 +23,23 @@ export async function storeNotCurrent(
   if (found === undefined) return undefined;
   const { message, advice } = found;
   return { reason: 'BundleMismatch', message, first: [byHand(advice)], advice: `Nothing was changed. ${advice}` };
+}
+
+/**
+ * Refuses to resume a rotation in a copy of the store that the cluster has moved on from, before it takes the Lease. An
+ * unknown value or a lost record is left to the engine, which blocks and names it.
+ */
+export async function overtakenCopy(facts: Facts, operation: TalosOperation): Promise<Refusal | undefined> {
+  if (isRepair(operation.spec) || isAtLeast(operation.status.stage, 'Finalizing')) return undefined;
+  const observation = await facts.view.observe(operation).catch(() => undefined);
+  const context = observation && contextOf(observation);
+  if (context === undefined || context.tracks.some((track) => track.record(context).problem)) return undefined;
+  const { machines } = context.observation;
+  const { targets, unordered, claim } = await readOutdated(facts.store, facts.view.session, machines, {
+    isAfterLeak: isLeakResponse(operation),
+  });
+  const isOvertaken = claim === undefined && targets.length > unordered.length;
+  return isOvertaken ? storeNotCurrent(facts, machines, operation) : undefined;
 }
 
 /**

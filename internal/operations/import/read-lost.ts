@@ -66,14 +66,8 @@ export async function surveyCluster(
     }
     const planes = configs.filter(({ name, config }) => readMachineConfig(config, name).role === 'controlplane');
     if (isRotating && planes.length === 0) throw unreachable(warnings.join('; '));
-    const leaked = await readingOf(() => session.anyKube(ask, readClusterCopy));
-    if (!leaked.known) warnings.push(`could not read the list of leaked secrets: ${leaked.message}`);
-    const survey = {
-      planes: planes.length > 0 ? planes : [{ name: first.address, config: first.config }],
-      leaked: leaked.known ? leaked.value : [],
-      published: leaked.known ? await session.anyKube(ask, readPublished).catch(() => []) : [],
-      warnings,
-    };
+    const read = planes.length > 0 ? planes : [{ name: first.address, config: first.config }];
+    const survey = { ...(await readRecorded(session, ask, warnings)), planes: read, warnings };
     const position = isRotating ? positionOf(configs, held, survey) : undefined;
     if (position === undefined || position.lost.targets.length === 0) return survey;
     if (isRenewed(held, clock.now())) warnings.push('a process was running that rotation a moment ago');
@@ -81,6 +75,14 @@ export async function surveyCluster(
   } finally {
     session.close();
   }
+}
+
+async function readRecorded(session: Session, ask: readonly MachineRef[], warnings: string[]): Promise<Recorded> {
+  const leaked = await readingOf(() => session.anyKube(ask, readClusterCopy));
+  if (leaked.known)
+    return { leaked: leaked.value, published: await session.anyKube(ask, readPublished).catch(() => []) };
+  warnings.push(`could not read the list of leaked secrets: ${leaked.message}`);
+  return { leaked: [], published: [] };
 }
 
 async function readConfigs(

@@ -136,5 +136,7 @@ function nodeWork({ directory }: Stored, nodes: Compared): NextStep {
   if (incomplete !== undefined) return fix(`Fix the list of nodes: ${incomplete}. ${STALE_SERVICES}`);
   if (unread.length > 0)
     return fix(`Make ${someNames(unread)} reachable. If a node is gone for good, delete its Node.`);
+  if (nodes.drift.some(({ target }) => target === 'etcd-encryption'))
+    return fix('Objects may need that key. Remove it with ichor cluster rotate --only etcd-encryption.');
   return fix('Ichor has no command for this. Give the nodes that are named configs generated from the current bundle.');
 }

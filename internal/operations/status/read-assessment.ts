@@ -1,4 +1,5 @@
 import type { Assessment, TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { unrepairedDrift } from '../../engine/history/unrepaired-drift.ts';
 import { type Exposure, readExposure } from '../../engine/leaks/exposure.ts';
 import { type SecretDriftReport, secretDrift } from '../../engine/observe/secret-drift.ts';
 import { isKnown } from '../../rotation/context.ts';
@@ -58,12 +59,15 @@ async function assessOnce(ports: ConfigPorts, view: ClusterView): Promise<Assess
   // Fall back to the endpoints if no Node is listed, as when no control plane accepts the store's credentials.
   const answering = machines.length > 0 ? machines : (await view.observe(draftOperation(REPAIR, clock.now()))).machines;
   const order = await readOutdated(store, view.session, answering, { drift: drifted });
+  const drift = report?.drift ?? [...driftOf(seen), ...secrets.drift];
+  const unrepaired =
+    report && order.targets.length === 0 ? await unrepairedDrift(store, view.session, machines, drift) : [];
   const compared: Compared = {
     outdated: order.targets,
     unordered: order.unordered,
     revived: order.revived.filter((target) => !exposure.exposed.some((each) => each.target === target)),
     exposed: exposure.exposed,
-    drift: report?.drift ?? [...driftOf(seen), ...secrets.drift],
+    drift: [...drift, ...unrepaired],
     rebootRequired: report?.rebootRequired ?? [],
     unconfirmed: report ? unconfirmed : [],
     unread: observation.machines.map(({ name }) => name).filter((name) => !isRead(name) || secrets.unread.has(name)),

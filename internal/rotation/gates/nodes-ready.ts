@@ -18,12 +18,19 @@ export function nodesReady(context: Context): Blocker | undefined {
       return { reason: 'NodeNotReady', message: `${machine.name} has no Node; expected one that is Ready`, subject };
     if (!node.ready)
       return { reason: 'NodeNotReady', message: `Node ${node.name}: ${node.readyMessage}; expected Ready`, subject };
-    if (machine.talos.known && node.bootId !== '' && node.bootId !== machine.talos.value.bootId) {
+    if (machine.talos.known && reportsEarlierBoot(machine)) {
       const message = `Node ${node.name} last reported Ready before its reboot; expected its kubelet to report boot ${machine.talos.value.bootId}`;
       return { reason: 'NodeNotReady', message, subject };
     }
   }
   return undefined;
+}
+
+/** Whether a Node is Ready with a fresh heartbeat, but from before the machine's last boot. */
+export function reportsEarlierBoot({ node, talos }: MachineObservation): boolean {
+  return (
+    talos.known && node.known && node.value?.ready === true && !['', talos.value.bootId].includes(node.value.bootId)
+  );
 }
 
 /**

@@ -2,6 +2,7 @@ import { adviceFor, isRepair, type Remedy } from '../../../api/v1alpha1/index.ts
 import { furthestConfig, isBehind, issuingNewCa, isTwoStagesBehind } from '../ca/behind.ts';
 import { anyTarget, type Context, controlPlanes, hasHealthyEtcd, isKnown, type KnownMachine } from '../context.ts';
 import type { Blocker } from '../decision.ts';
+import { reportsEarlierBoot } from '../gates/nodes-ready.ts';
 import { changesTrustdToken } from '../join/targets.ts';
 import type { MachineObservation } from '../observation.ts';
 import { awaitsRestart, startedTooEarly, unproved } from '../proof.ts';
@@ -31,10 +32,23 @@ export function forHealth(context: Context, blocker: Blocker): Remedy[] {
     ...forTwoStagesBehind(context),
     ...forOldEtcd(context),
     ...forStrayMembers(context),
+    ...forStaleKubelets(context, blocker),
     fix(adviceFor(blocker.reason)),
     ...(blocker.reason === 'MachineListIncomplete' ? forUnlisted(context) : []),
     ...suspects(context).flatMap((machine) => reboot(context, machine)),
     ...(context.observation.machines.length === 0 ? [restore(context)] : []),
+  ];
+}
+
+/** A kubelet that renews its Lease but does not correct its Node has a stale view, as after a restore of etcd. */
+function forStaleKubelets({ observation }: Context, { reason }: Blocker): Remedy[] {
+  const node = observation.machines.find(reportsEarlierBoot);
+  if (node === undefined || reason !== 'NodeNotReady') return [];
+  const restart = `talosctl service kubelet restart --nodes ${node.address}`;
+  return [
+    fix(
+      `If etcd was restored, restart the kubelet of every worker that kept running. For ${node.name}, run ${restart}.`,
+    ),
   ];
 }
 

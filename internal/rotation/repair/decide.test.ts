@@ -142,3 +142,33 @@ describe('a repair', () => {
     });
   });
 });
+
+describe('after a restore of etcd', () => {
+  const service = (startedAt) => ({ running: true, healthy: true, startedAt });
+  const plane = { talos: { etcdService: service(2_000) } };
+  const nodes = (startedAt, node = {}) => ({
+    cp1: plane,
+    cp2: plane,
+    cp3: plane,
+    w1: { talos: { kubelet: service(startedAt) }, node },
+  });
+  const oldCa = { client: [OLD.kubernetes, NEW.kubernetes] };
+  const noted = { record: { restore: { etcdStartedAt: 2_000, kubelets: ['w1 1000'] } } };
+
+  it.each([
+    ['its Node shows an earlier boot', nodes(1_000, { bootId: 'earlier' }), {}],
+    ['the snapshot brought an old CA back', nodes(1_000), oldCa],
+    ['the repair has removed the signs', nodes(1_000), noted],
+  ])('a repair restarts a kubelet that kept running if %s', (_sign, machines, given) => {
+    expect(decide(machines, given).effect).toEqual({ kind: 'restart-kubelet', machine: 'w1' });
+  });
+
+  it.each([
+    ['nothing shows a restore', nodes(1_000), {}],
+    ['it started after etcd', nodes(3_000, { bootId: 'earlier' }), oldCa],
+    ['it was restarted, and its clock is behind', nodes(1_500), { ...oldCa, ...noted }],
+    ["a control plane's config explains the old CA", { ...nodes(1_000), cp1: { ...plane, ...ACCEPTS } }, oldCa],
+  ])('a repair leaves a kubelet alone if %s', (_why, machines, given) => {
+    expect(updatedRecord(contextOf(observe(machines, given))).restore?.kubelets ?? []).toEqual([]);
+  });
+});

@@ -2,7 +2,8 @@ import { CA_TARGETS, type CaTarget, JOIN_TARGETS, type Target } from '../../../a
 import { CUTS_OFF, HELD_CAS } from '../ca/targets/repair.ts';
 import { isKnown, type KnownMachine } from '../context.ts';
 import { JOIN_DESCRIPTORS } from '../join/targets.ts';
-import { type Drift, repairOf, type Seen, secretDriftsOf } from './model.ts';
+import type { HeldSecret } from '../leaks.ts';
+import { type Drift, repairOf, type Seen } from './model.ts';
 
 /** A revoked CA on a node. */
 export interface RevokedCa {
@@ -62,16 +63,15 @@ export function describeRevoked(seen: Seen): Drift[] {
 }
 
 /**
- * The secrets for which the store's own history shows that every node that differs has an older value. The cluster's
- * list of leaked secrets cannot stop their repair.
+ * The secrets of the bundle that the cluster's list of leaked secrets cannot revoke. In a repair, the store's own
+ * history must show that each node that differs is behind. A rotation upholds all: it starts from what the nodes use.
  */
-export function provedTargets(seen: Seen): Target[] {
-  const { earlier } = repairOf(seen);
-  const secrets = secretDriftsOf(seen);
-  const unproved = secrets.filter(({ found }) => !earlier.has(found[0] ?? '')).map(({ target }) => target);
-  return [...describeRevoked(seen), ...secrets].flatMap(({ target }) =>
-    target === undefined || unproved.some((each) => each === target) ? [] : target,
-  );
+export function upheldAmong(seen: Seen, bundle: readonly HeldSecret[]): readonly HeldSecret[] {
+  if (seen.observation.repair === undefined) return bundle;
+  const { earlier, secrets } = repairOf(seen);
+  const drifted = [...describeRevoked(seen), ...secrets].map(({ target }) => target);
+  const unproved: Target[] = secrets.filter(({ found }) => !earlier.has(found[0] ?? '')).map(({ target }) => target);
+  return bundle.filter(({ target }) => drifted.includes(target) && !unproved.includes(target));
 }
 
 /** The control planes whose running etcd may trust a revoked CA beside the current one. */

@@ -3,6 +3,8 @@ import { HELD_CAS, READ_AT_START } from '../ca/targets/repair.ts';
 import { type Context, isKnown, type KnownMachine } from '../context.ts';
 import { type Delivery, JOIN_DESCRIPTORS } from '../join/targets.ts';
 import { changesEncryption } from '../keys/targets.ts';
+import { isAmong } from '../membership/approvals.ts';
+import { someNames } from '../names.ts';
 import type { MachineObservation } from '../observation.ts';
 import { revokedOn, servesEtcdAndApi, usesRevoked } from './drift.ts';
 import { repairOf, type Seen, secretDriftsOf } from './model.ts';
@@ -15,8 +17,8 @@ export interface Objection {
 }
 
 /** The first objection to a repair, as one text. */
-export function objectionText(context: Context): string | undefined {
-  const objection = secretObjection(context);
+export function objectionText(context: Context, find = secretObjection): string | undefined {
+  const objection = find(context);
   return whyUnrepairable(context) ?? (objection && `${objection.problem}. ${objection.advice}`);
 }
 
@@ -112,7 +114,29 @@ export function secretObjection(seen: Seen): Objection | undefined {
       );
     }
   }
-  return undefined;
+  return unknownValues(seen);
+}
+
+/**
+ * Objects to overwriting a token, an identity or a signing key that the store's history does not show to be older. It
+ * may be the newer one, so the user must name its node. An unknown CA or encryption key is never overwritten.
+ */
+export function unknownValues(seen: Seen): Objection | undefined {
+  const { machines, operation } = seen.observation;
+  const named = machines.filter((node) => isAmong(operation.spec.repair?.nodes, node)).map(({ name }) => name);
+  const unknown = secretDriftsOf(seen).filter(
+    ({ machine, target, found }) =>
+      !changesEncryption([target]) &&
+      !named.includes(machine) &&
+      found.some((each) => !repairOf(seen).earlier.has(each)),
+  );
+  if (unknown.length === 0) return undefined;
+  const names = [...new Set(unknown.map(({ machine }) => machine))];
+  const targets = [...new Set(unknown.map(({ target }) => target))].join(', ');
+  return refused(
+    `the history does not show whether the ${targets} on ${someNames(names)} is older or newer than the bundle's`,
+    `If the cluster was rotated from elsewhere, use that bundle: this one would bring an old secret back. If this bundle is current, run ichor config apply --approve-node ${names.join(',')}. To leave a worker as it is, use --exclude-node.`,
+  );
 }
 
 /**
@@ -124,7 +148,9 @@ function keyObjection(seen: Seen): Objection | undefined {
   const planes = seen.observation.machines.filter(isKnown).filter(({ role }) => role === 'controlplane');
   for (const target of KEY_TARGETS) {
     const stale = secrets.filter((each) => each.target === target);
-    const unknown = stale.find(({ found }) => !found.every((key) => expendableKeys.has(key)));
+    const unknown = stale.find(
+      ({ found }) => changesEncryption([target]) && !found.every((key) => expendableKeys.has(key)),
+    );
     if (unknown !== undefined) {
       const problem = `${unknown.line}, and has one that is not a retired key of this cluster`;
       return refused(problem, `${byHand(unknown.machine)}.`);

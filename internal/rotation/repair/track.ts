@@ -22,7 +22,7 @@ import { refreshKubelets } from './kubelets.ts';
 import { AUTHENTICATION, oldPublishedCas } from './leftovers.ts';
 import { awaitLegacyCalls, legacyStatus } from './legacy.ts';
 import { repairOf, secretDriftsOf } from './model.ts';
-import { objectionText, whyUnrepairable } from './objections.ts';
+import { objectionText, unknownValues } from './objections.ts';
 import { recordKept } from './record.ts';
 import { appliedInBoot, change, LOAD_MS, loadingOn, unrendered } from './restore.ts';
 
@@ -86,7 +86,8 @@ function repairable(context: Context): Decision | undefined {
     .filter(isKnown)
     .find((node) => node.talos.value.unfit !== undefined && change(context, node) !== undefined);
   const problem =
-    whyUnrepairable(context) ?? (unfit && `the config of ${unfit.name} cannot be changed: ${unfit.talos.value.unfit}`);
+    objectionText(context, unknownValues) ??
+    (unfit && `the config of ${unfit.name} cannot be changed: ${unfit.talos.value.unfit}`);
   const blocker = unread(context) ?? nodesApproved(context) ?? refusal(problem);
   return blocker && hold(context, blocker);
 }

@@ -27,6 +27,17 @@ async function rotated() {
       const data = { 'changes.json': JSON.stringify(changes) };
       if (changes) call('POST', CONFIG_MAPS, { metadata: { name: 'ichor-history' }, data });
     },
+    listAsRevoked(fingerprint) {
+      const entry = {
+        target: 'talos-token',
+        fingerprint,
+        operation: 'x',
+        listedAt: '2026-01-01T00:00:00.000Z',
+        revoked: true,
+      };
+      const data = { 'secrets.json': JSON.stringify([entry]) };
+      call('POST', CONFIG_MAPS, { metadata: { name: 'ichor-leaked-secrets' }, data });
+    },
     async revertPlane() {
       storeConfiguration(world, plane, before.config, { staged: false });
       await cluster.sleep(60_000);
@@ -115,6 +126,18 @@ describe('after a rotation', () => {
     exited(await cluster.ichor(`${CHECK} --dir ${copy}`));
   });
 
+  it('forged ConfigMaps neither make an old copy current nor stop the repair from the current directory', async () => {
+    const cluster = await rotated();
+    cluster.listAsRevoked(cluster.published()[0].to);
+    cluster.publish(cluster.published().map(reversed));
+    exited(await cluster.ichor(`config apply --yes --approve-node cp1 --dir ${cluster.before.copy}`), 'refused');
+    await cluster.revertPlane();
+
+    exited(await cluster.run('config apply --yes'));
+
+    expect(cluster.plane.config).toBe(cluster.current);
+  });
+
   it('a forged rotation history does not stop the response to a leak', async () => {
     const cluster = await rotated();
     cluster.publish(cluster.published().map(reversed));
@@ -141,4 +164,65 @@ it('a directory that was imported at the hand-off does not bring the old CA back
 
   expect(findings[0]).toMatchObject({ kind: 'StoreOutdated', targets: ['kubernetes'] });
   expect(cluster.configs()).toEqual(configs);
+});
+
+it("a repair overwrites a worker's unknown token only if the user names that worker", async () => {
+  const { world, ichor, sleep } = await aCaCluster(1, { workers: 1 });
+  const worker = world.find('w1');
+  const { config } = worker;
+  const other = config.replace(world.bundle.bootstrapToken.expose(), 'newer1.0123456789uvwxyz');
+  storeConfiguration(world, worker, other, { staged: false });
+  await sleep(60_000);
+
+  const { next } = JSON.parse(exited(await ichor(CHECK), 'check-failed'));
+  exited(await ichor('config apply --yes'), 'refused');
+  expect([next.args, next.description, worker.config]).toEqual([
+    undefined,
+    expect.stringContaining('--approve-node w1'),
+    other,
+  ]);
+
+  exited(await ichor('config apply --yes --approve-node w1'));
+  expect(worker.config).toBe(config);
+});
+
+it('a replaced service-account key that is accepted again is drift, and only a store that replaced it removes it', async () => {
+  const { world, ichor, run, sleep, path } = await aCaCluster(1);
+  const [plane] = world.planes();
+  const configs = new Set();
+  exited(
+    await run(
+      'cluster rotate --only service-account --restart-workloads --yes --settle 1s',
+      () => !configs.add(plane.config),
+    ),
+  );
+  const [current, imported] = [plane.config, join(anEmptyFolder(), 'prod')];
+  exited(await ichor(`cluster import --dir ${imported} --talosconfig ${path}/talosconfig`));
+  const saved = [...configs].findLast((config) => config.includes('publicKeys'));
+  storeConfiguration(world, plane, saved, { staged: false });
+  await sleep(120_000);
+
+  for (const directory of [path, imported])
+    expect(exited(await ichor(`${CHECK} --dir ${directory}`), 'check-failed')).toContain(
+      'cp1, service-account: still accepts',
+    );
+  exited(await run(`config apply --yes --dir ${imported}`));
+  expect(plane.config).toBe(saved);
+
+  exited(await run('config apply --yes'));
+  expect(plane.config).toBe(current);
+  exited(await ichor(CHECK));
+});
+
+it('a copy from the hand-off cannot resume once a later rotation has replaced its new token', async () => {
+  const { run, copy } = await aCaCluster(1);
+  exited(await run('cluster rotate --only talos,talos-token --yes --settle 1s'), 'handoff');
+  const older = copy();
+  exited(await run('cluster rotate --yes --follow --settle 1s'));
+  exited(await run(ROTATE));
+
+  const resumed = await run(`cluster rotate --yes --follow --dir ${older}`);
+
+  exited(resumed, 'refused');
+  expect(resumed.stderr).toContain('the bundle is out of date');
 });
