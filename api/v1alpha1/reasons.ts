@@ -59,7 +59,7 @@ export const REASONS = {
     'Another controller is upgrading the cluster, and Ichor changes no node until it has finished. If that upgrade is stuck, suspend the controller and delete the Job that the message names. Resume the controller after the operation.',
   ControlPlanePodNotReady: 'A control plane pod is not ready. Check it with kubectl -n kube-system get pods.',
   ForeignConfiguration:
-    'A machine config was changed outside Ichor. Undo the change named in the message, or finish it on every node. For a staged or trial config, apply the config that you want to keep. If the store was restored from a backup, use the current one.',
+    'A machine config was changed outside this operation. First check that this store is the current copy, because the value on the node may be the newer one. If the store is current, undo the change or finish it on every node. For a staged or trial config, apply the config that you want to keep.',
   NotQuiescent: 'The reply to a request was lost. Ichor waits until that request can no longer take effect.',
   // Reasons that report an operation's progress.
   Starting: 'Ichor is running preflight checks.',

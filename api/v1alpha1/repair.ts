@@ -20,7 +20,7 @@ export const REPAIR_DESCRIPTIONS = {
   'spec.repair': 'Settings for the type `repair`, which restores the secrets of the bundle on the nodes.',
   'spec.repair.skipReboots': 'Name the control planes that need a reboot in the last message, and leave it to you.',
   'spec.repair.nodes':
-    'Nodes that may receive the current secrets although the last `compromised` rotation did not confirm them.',
+    'Nodes that may receive the current secrets although the last `compromised` rotation did not confirm them, or their own may be newer.',
   'status.repair': 'The secrets that were sent to each node.',
 };
 

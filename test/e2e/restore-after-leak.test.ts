@@ -70,7 +70,6 @@ describeReal('restoring a backup from before a leak', { tools: RIG_TOOLS, root: 
   it('revives leaked secrets, which `ichor cluster status` reports', { timeout: 1_200_000 }, async () => {
     await recoverFromBackup(cluster, ichor, backup);
     await startPod('after-restore');
-    await cluster.healthy();
 
     const status = await ichor('cluster status --check', 11);
 

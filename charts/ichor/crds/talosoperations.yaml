@@ -308,7 +308,7 @@ spec:
                       description: Name the control planes that need a reboot in the last message, and leave it to you.
                       type: boolean
                     nodes:
-                      description: Nodes that may receive the current secrets although the last `compromised` rotation did not confirm them.
+                      description: Nodes that may receive the current secrets although the last `compromised` rotation did not confirm them, or their own may be newer.
                       maxItems: 5000
                       type: array
                       items:

@@ -17,7 +17,7 @@ export const configApply: Command = {
   details: `Use it after a stale machine config was applied, a rotation was aborted, or etcd was restored from a backup.
 It changes only the nine secrets of the bundle, one node at a time. If etcd has loaded a
 revoked CA, it also drains and reboots the control planes one at a time. After a restore, it removes
-the old secrets that the snapshot brought back, and moves the data to the current key.
+the old secrets that the snapshot brought back, restarts stale kubelets, and moves the data to the current key.
 Run the same command again to resume.`,
   argument: { name: '[NAME]', summary: 'cluster name' },
   options: [
@@ -27,7 +27,7 @@ Run the same command again to resume.`,
     { flags: '--trust-retired-ca', summary: 'also repair nodes that authenticate with a retired Talos CA' },
     {
       flags: '--approve-node <names>',
-      summary: 'also repair these nodes, which the rotation after a leak did not confirm',
+      summary: 'also repair these nodes, which are unconfirmed after a leak or have an unknown secret',
     },
     { ...EXCLUDE_NODE_OPTION, summary: 'workers, or Nodes without a machine, that the repair does not wait for' },
     { flags: '--skip-reboots', summary: 'list the nodes that need a reboot, and leave it to you' },
