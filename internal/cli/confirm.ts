@@ -10,8 +10,13 @@ import type { OpenedTarget } from './open-target.ts';
  * no control plane responds, the heading has the stored name and Talos endpoints.
  */
 export async function clusterHeading(target: OpenedTarget, view?: ClusterView): Promise<string> {
-  const { name, endpoint } = (await view?.identity().catch(() => undefined)) ?? (await storedIdentity(target));
+  const { name, endpoint } = await clusterIdentity(target, view);
   return `Cluster ${name} (${endpoint ?? 'endpoint unknown'})${target.kind === 'controller' ? `, ${target.location}` : ''}`;
+}
+
+/** The name and the endpoint in that heading. */
+export async function clusterIdentity(target: OpenedTarget, view?: ClusterView): Promise<ClusterIdentity> {
+  return (await view?.identity().catch(() => undefined)) ?? (await storedIdentity(target));
 }
 
 async function storedIdentity(target: OpenedTarget): Promise<ClusterIdentity> {

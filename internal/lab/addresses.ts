@@ -1,4 +1,5 @@
 import { createServer, type Server } from 'node:net';
+import { LAB_NETWORK } from '../../pkg/net/lab-network.ts';
 import { APID_PORT } from '../../pkg/talos/index.ts';
 import { LabError } from './lab-error.ts';
 
@@ -17,11 +18,8 @@ export const KUBERNETES_PORT = 6443;
 /** How many labs can run on one host at the same time. */
 const BLOCKS = 200;
 
-/** The first two octets of the loopback addresses that labs use. */
-const NETWORK = '127.77';
-
 /** Addresses of the lab with this number, counted from 1. */
-export function addressesOf(block: number, network = NETWORK): LabAddresses {
+export function addressesOf(block: number, network: string = LAB_NETWORK): LabAddresses {
   const prefix = `${network}.${block}`;
   return {
     endpoint: `${prefix}.10`,
@@ -42,7 +40,7 @@ export interface Reserved {
  */
 export async function reserveAddresses(
   counts: { readonly controlPlanes: number; readonly workers: number },
-  network = NETWORK,
+  network: string = LAB_NETWORK,
 ): Promise<Reserved> {
   for (let block = 1; block <= BLOCKS; block += 1) {
     const addresses = addressesOf(block, network);
@@ -60,7 +58,7 @@ export async function reserveAddresses(
   throw new LabError(
     'addresses',
     `all ${BLOCKS} blocks of loopback addresses (127.77.N.10:${KUBERNETES_PORT}) are in use`,
-    'Stop the labs that you no longer need with ichor lab down.',
+    'Stop the labs that you no longer need with ichor lab down DIR.',
   );
 }
 

@@ -11,11 +11,13 @@ export interface Checks {
 }
 
 /** Creates an empty list of checks. `onCheck` is called for each check that is recorded. */
-export function createChecks(onCheck: (check: Check) => void = () => undefined): Checks {
+export function createChecks(onCheck: (check: Check) => void = () => undefined, interrupted?: AbortSignal): Checks {
   const list: Check[] = [];
   const figures: Record<string, string | number> = {};
   return {
     that(what, ok, found) {
+      // What a step finds after Ctrl-C is no evidence, so the step ends here.
+      interrupted?.throwIfAborted();
       const check = { what, ok, found };
       list.push(check);
       onCheck(check);

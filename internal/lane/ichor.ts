@@ -1,4 +1,5 @@
 import { spawn } from 'node:child_process';
+import { createInterface } from 'node:readline';
 
 /** The exit code and full output of an `ichor` process. */
 export interface IchorEnd {
@@ -32,12 +33,23 @@ export interface IchorOptions {
   readonly command: readonly [string, ...string[]];
   /** The arguments that select the cluster, such as `--dir DIRECTORY`. */
   readonly selection: readonly string[];
+  /** Stops the running processes, and refuses to start another. */
+  readonly interrupted?: AbortSignal | undefined;
+  /** Receives each progress line of a rotation. */
+  readonly onProgress?: (line: string) => void;
 }
 
+/** Progress lines start with the time of day. */
+const PROGRESS = /^\d\d:\d\d:\d\d /;
+
+/** Ctrl-C reaches the child too, which gets this long to finish its step. A signal to this process alone does not. */
+const STOP_AFTER_MS = 5_000;
+
 /** Starts `ichor` with the environment of this process, without a terminal. */
-export function createIchor({ command, selection }: IchorOptions): Ichor {
+export function createIchor({ command, selection, interrupted, onProgress }: IchorOptions): Ichor {
   const [program, ...first] = command;
   const start = (args: readonly string[]): IchorRun => {
+    interrupted?.throwIfAborted();
     const child = spawn(program, [...first, ...args, ...selection], {
       stdio: ['ignore', 'pipe', 'pipe'],
       env: { ...process.env, NO_COLOR: '1' },
@@ -49,10 +61,14 @@ export function createIchor({ command, selection }: IchorOptions): Ichor {
         text += chunk;
       });
     }
+    createInterface({ input: child.stdout }).on('line', (line) => PROGRESS.test(line) && onProgress?.(line));
+    const stop = (): void => void setTimeout(() => child.kill('SIGTERM'), STOP_AFTER_MS).unref();
+    interrupted?.addEventListener('abort', stop, { once: true });
     const ended = new Promise<IchorEnd>((resolve, reject) => {
       child.on('error', (cause) => reject(new Error(`cannot run ${program}: ${cause.message}`, { cause })));
       child.on('close', (code, signal) => {
         isOver = true;
+        interrupted?.removeEventListener('abort', stop);
         resolve({ code: code ?? (signal === 'SIGKILL' ? 137 : 143), output: text });
       });
     });

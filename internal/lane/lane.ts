@@ -5,7 +5,7 @@ import type { SecretsBundle } from '../../pkg/bundle/index.ts';
 import { makeFolder } from '../../pkg/files/index.ts';
 import { createConnections, type ReadContext } from './connections.ts';
 import { createIchor } from './ichor.ts';
-import type { LaneContext, LaneReport, Power, Step } from './model.ts';
+import type { LaneCluster, LaneContext, LaneReport, Power, Step } from './model.ts';
 import type { LaneOptions } from './options.ts';
 import { createReadings, listMachines } from './read-cluster.ts';
 import { assertNoSecrets, reportText } from './report.ts';
@@ -28,8 +28,9 @@ export interface LaneTarget extends Pick<LaneContext, 'audit' | 'bundle' | 'chan
 
 /** The options for one run of the lane, which is the series of test rotations behind `ichor cluster verify`. */
 export interface LaneRun
-  extends Pick<LaneContext, 'reports' | 'ask' | 'say' | 'clock'>,
+  extends Pick<LaneContext, 'reports' | 'ask' | 'say' | 'clock' | 'interrupted'>,
     Pick<LaneOptions, 'yes' | 'only' | 'powerOff' | 'powerOn'> {
+  readonly cluster: LaneCluster;
   /** The command that starts the `ichor` under test. */
   readonly command: readonly [string, ...string[]];
   /** A shell command that kills the controller. */
@@ -42,7 +43,7 @@ export async function laneOn(
   run: LaneRun,
 ): Promise<{ readonly report: LaneReport; readonly files: readonly string[] }> {
   const { audit, bundle, changeEndpoints, selection, readContext } = target;
-  const { reports, ask, say, clock, command, killController } = run;
+  const { reports, ask, say, clock, command, killController, cluster, interrupted } = run;
   const secrets = [await bundle()];
   await makeFolder(reports);
   using connections = createConnections(readContext, clock);
@@ -52,7 +53,8 @@ export async function laneOn(
     reports,
     machines,
     readings: createReadings(machines, connections, clock),
-    ichor: createIchor({ command, selection }),
+    ichor: createIchor({ command, selection, interrupted, onProgress: (line) => say(`  ${line}`) }),
+    interrupted,
     controller: target.kind === 'controller' ? { kill } : undefined,
     clock,
     audit,
@@ -65,6 +67,7 @@ export async function laneOn(
   };
   const report = await runLane({
     context,
+    cluster,
     steps: STEPS.filter((step) => run.only?.includes(step.id) ?? true),
     ichorVersion: await versionOf(command),
     consent: async (step) => run.yes || (ask !== undefined && (await ask(questionFor(step)))),

@@ -30,6 +30,12 @@ export interface StepReport {
   readonly figures: Readonly<Record<string, string | number>>;
 }
 
+/** The name and the endpoint of a cluster. */
+export interface LaneCluster {
+  readonly name: string;
+  readonly endpoint: string | undefined;
+}
+
 /**
  * The results of one run. It contains names, versions, fingerprints and counts, but no keys, tokens or program output.
  */
@@ -39,6 +45,8 @@ export interface LaneReport {
   readonly endedAt: string;
   readonly outcome: 'passed' | 'failed' | 'incomplete';
   readonly ichor: string;
+  /** The cluster under test. A simulated one is a lab. */
+  readonly cluster: LaneCluster & { readonly simulated: boolean };
   readonly machines: readonly {
     readonly name: string;
     readonly role: string;
@@ -70,6 +78,8 @@ export interface LaneContext {
   readonly readings: Readings;
   readonly ichor: Ichor;
   readonly clock: Clock;
+  /** Aborts on Ctrl-C. A step then undoes its own changes and starts nothing new. */
+  readonly interrupted?: AbortSignal | undefined;
   /** Reads the current audit log. */
   audit(): Promise<readonly AuditLine[]>;
   /** Reads the current bundle, or another bundle file that is encrypted in the same way. */

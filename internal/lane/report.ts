@@ -2,11 +2,16 @@ import type { LaneReport, StepReport } from './model.ts';
 
 const WORDS = { passed: 'passed', failed: 'FAILED', 'not-done': 'skipped', incomplete: 'incomplete' } as const;
 
+/** What the output and the report say about a lab. */
+export const SIMULATED = 'This is a simulated lab, so the result says nothing about real hardware.';
+
 /** A report for people, in Markdown. */
 export function reportText(report: LaneReport): string {
-  const { machines, steps } = report;
+  const { cluster, machines, steps } = report;
   return [
-    `# Verification on a cluster: ${WORDS[report.outcome]}`,
+    `# Verification on a ${cluster.simulated ? 'simulated ' : ''}cluster: ${WORDS[report.outcome]}`,
+    '',
+    `Cluster ${literal(cluster.name)} at ${literal(cluster.endpoint ?? 'an unknown endpoint')}.${cluster.simulated ? ` ${SIMULATED}` : ''}`,
     '',
     `ichor ${report.ichor}, ${report.startedAt} to ${report.endedAt}.`,
     '',
@@ -46,6 +51,11 @@ function stepText(step: StepReport): string[] {
 /** Escapes text for a Markdown table cell, which a pipe or a newline would end. */
 function cell(text: string): string {
   return text.replaceAll('|', '\\|').replaceAll('\n', ' ');
+}
+
+/** Escapes text that Markdown would read as markup. */
+function literal(text: string): string {
+  return cell(text.replaceAll(/[\\`*_<>[\]&]/g, '\\$&'));
 }
 
 function seconds(ms: number): string {

@@ -71,7 +71,9 @@ const WHOLE_WITHIN_MS = 10 * 60_000;
 export async function checkWhole(context: LaneContext, checks: Checks): Promise<boolean> {
   const { clock } = context;
   const deadline = clock.monotonic() + WHOLE_WITHIN_MS;
+  let said: string | undefined;
   for (;;) {
+    context.interrupted?.throwIfAborted();
     const missing = await whatIsNotWhole(context);
     if (missing.length === 0 || clock.monotonic() >= deadline) {
       const isWhole = missing.length === 0;
@@ -82,6 +84,8 @@ export async function checkWhole(context: LaneContext, checks: Checks): Promise<
       );
       return isWhole;
     }
+    if (missing[0] !== said) context.say(`  waiting: ${missing[0]}`);
+    said = missing[0];
     await clock.sleep(2_000);
   }
 }

@@ -4,6 +4,7 @@ import { aLane } from '../../test/builders/lane.ts';
 import { type LaneReport, NotDone, type Step } from './model.ts';
 import { assertNoSecrets, reportText } from './report.ts';
 import { runLane } from './run.ts';
+import { handOff } from './steps/hand-off.ts';
 
 const reads: Step = {
   id: 'reads',
@@ -18,9 +19,15 @@ function disturbing(id: string, step: Partial<Step> = {}): Step {
   return { ...reads, id, disturbs: 'reboots', ...step };
 }
 
-async function run(steps: readonly Step[], consent = true): Promise<LaneReport> {
+async function run(steps: readonly Step[], consent = true, more = {}): Promise<LaneReport> {
   const { context } = aLane(async () => 0);
-  return runLane({ context, steps, ichorVersion: '1.2.3', consent: async () => consent });
+  return runLane({
+    context: { ...context, ...more },
+    steps,
+    cluster: { name: 'prod', endpoint: 'https://prod:6443' },
+    ichorVersion: '1.2.3',
+    consent: async () => consent,
+  });
 }
 
 function outcomes(report: LaneReport): string[] {
@@ -60,6 +67,32 @@ describe('running the steps of `ichor cluster verify`', () => {
     assert.deepEqual(outcomes(await run([broken])), ['reads failed: cp1 does not answer']);
   });
 
+  it('restores the endpoints, deletes its ConfigMap and reports no failure after Ctrl-C', async () => {
+    const ctrlC = new AbortController();
+    const { context } = aLane(async () => {
+      ctrlC.abort();
+      return 130;
+    });
+    await context.readings.createConfigMap('test', 'test');
+    let endpoints = ['a', 'b', 'c'];
+    async function changeEndpoints(change) {
+      const previous = endpoints;
+      endpoints = change(previous);
+      return previous;
+    }
+
+    const report = await run([handOff, reads], true, {
+      ...context,
+      changeEndpoints,
+      memory: { configMap: 'test' },
+      interrupted: ctrlC.signal,
+    });
+
+    assert.deepEqual(outcomes(report), ['hand-off not-done: interrupted', 'reads not-done: interrupted']);
+    assert.deepEqual(endpoints, ['a', 'b', 'c']);
+    assert.equal(await context.readings.readConfigMap('test'), undefined);
+  });
+
   it('reports the run as incomplete if a step cannot be done on this cluster', async () => {
     const impossible = { ...reads, run: () => Promise.reject(new NotDone('one control plane')) };
 
@@ -93,6 +126,7 @@ describe('the Markdown report of `ichor cluster verify`', () => {
 
     for (const line of [
       '# Verification on a cluster: FAILED',
+      'Cluster prod at https://prod:6443.',
       '| cp1 | controlplane | v1.14.1 | v1.36.3 |',
       '| [reads](#reads) | Read something | FAILED | 0 s |',
       '| **no** | no etcd loses a member | cp2: b \\| c |',
@@ -100,6 +134,13 @@ describe('the Markdown report of `ichor cluster verify`', () => {
     ]) {
       assert.ok(lines.includes(line), lines.join('\n'));
     }
+  });
+
+  it('says that a lab is simulated', async () => {
+    const report = await run([reads], true, { machines: [{ name: 'cp1', address: '127.77.1.11' }] });
+
+    assert.equal(report.cluster.simulated, true);
+    assert.match(reportText(report), /^# Verification on a simulated cluster: passed/);
   });
 
   it('is refused if it would contain key material, with an error that does not quote the key', () => {

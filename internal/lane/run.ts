@@ -1,11 +1,22 @@
+import { areLabAddresses } from '../../pkg/net/lab-network.ts';
 import { createChecks } from './checks.ts';
-import { type LaneContext, type LaneReport, NotDone, type Outcome, type Step, type StepReport } from './model.ts';
+import {
+  type LaneCluster,
+  type LaneContext,
+  type LaneReport,
+  NotDone,
+  type Outcome,
+  type Step,
+  type StepReport,
+} from './model.ts';
+import { SIMULATED } from './report.ts';
 import { messageOf } from './rotate.ts';
 
 /** The options for running the steps of `ichor cluster verify`. */
 export interface RunOptions {
   readonly context: LaneContext;
   readonly steps: readonly Step[];
+  readonly cluster: LaneCluster;
   /** Version of the `ichor` under test. */
   readonly ichorVersion: string;
   /** Asks whether a step may run. It is called before every step that disrupts the cluster. */
@@ -20,24 +31,50 @@ export async function runLane(options: RunOptions): Promise<LaneReport> {
   const { context, steps } = options;
   const startedAt = iso(context);
   const reports: StepReport[] = [];
-  for (const step of steps) {
-    const reason = whyNot(step, reports);
-    const isWanted = reason === undefined && (step.disturbs === undefined || (await options.consent(step)));
-    if (reason !== undefined || !isWanted) {
-      reports.push(notDone(step, iso(context), reason ?? 'not confirmed'));
-      continue;
-    }
-    reports.push(await runStep(step, context));
+  const simulated = areLabAddresses(context.machines.map(({ address }) => address));
+  if (simulated) context.say(SIMULATED);
+  for (const [index, step] of steps.entries()) {
+    const reason = context.interrupted?.aborted
+      ? INTERRUPTED
+      : (whyNot(step, reports) ?? (await whyDeclined(step, options)));
+    if (reason === undefined) context.say(`${step.id}: ${step.title} (step ${index + 1} of ${steps.length})`);
+    reports.push(reason === undefined ? await runStep(step, context) : notDone(step, iso(context), reason));
   }
+  if (context.interrupted?.aborted) await removeConfigMap(context);
   return {
     format: 'ichor-lane/1',
     startedAt,
     endedAt: iso(context),
     outcome: outcomeOf(reports),
     ichor: options.ichorVersion,
+    cluster: { ...options.cluster, simulated },
     machines: context.machines.map(({ name, role, talos, kubelet }) => ({ name, role, talos, kubelet })),
     steps: reports,
   };
+}
+
+const INTERRUPTED = 'interrupted';
+
+async function whyDeclined(step: Step, { context, consent }: RunOptions): Promise<string | undefined> {
+  try {
+    return step.disturbs === undefined || (await consent(step)) ? undefined : 'not confirmed';
+  } catch (error) {
+    if (context.interrupted?.aborted) return INTERRUPTED;
+    throw error;
+  }
+}
+
+/** Deletes the test ConfigMap without waiting for a healthy cluster, or says how to. */
+async function removeConfigMap(context: LaneContext): Promise<void> {
+  const { configMap } = context.memory;
+  if (configMap === undefined) return;
+  try {
+    if ((await context.readings.readConfigMap(configMap)) !== undefined)
+      await context.readings.deleteConfigMap(configMap);
+  } catch (error) {
+    context.say(`warning: cannot delete the test ConfigMap: ${messageOf(error)}`);
+    context.say(`To delete it later, run: kubectl -n default delete configmap ${configMap}`);
+  }
 }
 
 function outcomeOf(reports: readonly StepReport[]): LaneReport['outcome'] {
@@ -63,18 +100,21 @@ function notDone(step: Step, at: string, why: string): StepReport {
 
 async function runStep(step: Step, context: LaneContext): Promise<StepReport> {
   const { id, title, stands } = step;
-  const { clock } = context;
+  const { clock, interrupted } = context;
   const [startedAt, begun] = [iso(context), clock.monotonic()];
-  context.say(`${id}: ${title}`);
-  const checks = createChecks(({ what, ok, found }) => context.say(`  ${ok ? 'ok  ' : 'FAIL'} ${what} (${found})`));
+  const checks = createChecks(
+    ({ what, ok, found }) => context.say(`  ${ok ? 'ok  ' : 'FAIL'} ${what} (${found})`),
+    interrupted,
+  );
   let why: string | undefined;
   let outcome: Outcome = 'passed';
   try {
     await step.run(context, checks);
     if (checks.list.some((check) => !check.ok)) outcome = 'failed';
   } catch (error) {
-    outcome = error instanceof NotDone && checks.list.every((check) => check.ok) ? 'not-done' : 'failed';
-    why = messageOf(error);
+    const isStopped = interrupted?.aborted === true;
+    outcome = (isStopped || error instanceof NotDone) && checks.list.every((check) => check.ok) ? 'not-done' : 'failed';
+    why = isStopped && error === interrupted.reason ? INTERRUPTED : messageOf(error);
     context.say(`  ${outcome}: ${why}`);
   }
   const tookMs = Math.round(clock.monotonic() - begun);

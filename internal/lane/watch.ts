@@ -13,6 +13,8 @@ export interface WatchOptions {
   readonly machines: readonly Machine[];
   readonly readings: Readings;
   readonly clock: Clock;
+  /** Ends the watch, even if its step never stops it. */
+  readonly interrupted?: AbortSignal | undefined;
   /** The interval between observations, in ms. Defaults to 1,000. */
   readonly everyMs?: number;
 }
@@ -24,7 +26,7 @@ export function watchCluster(options: WatchOptions): Watch {
   const tally = createTally(planes.map((machine) => machine.name));
   const stopping = new AbortController();
   const loop = (async () => {
-    for (;;) {
+    while (options.interrupted?.aborted !== true) {
       const isLast = stopping.signal.aborted;
       const begun = clock.monotonic();
       await look(options, planes, tally);

@@ -1,16 +1,18 @@
 import { join, resolve } from 'node:path';
+import { adviceText } from '../../../api/v1alpha1/index.ts';
 import { laneOn } from '../../lane/lane.ts';
-import type { LaneReport } from '../../lane/model.ts';
+import type { LaneCluster, LaneReport } from '../../lane/model.ts';
 import { problemWith } from '../../lane/options.ts';
+import { toEnd } from '../../operations/admission/steps.ts';
 import { checkLiveName } from '../../operations/cluster-name.ts';
 import { createClusterView } from '../../operations/cluster-view.ts';
 import { finishCredentials } from '../../operations/handoff/finish.ts';
-import { hasUnfinishedRotation } from '../../operations/operations.ts';
+import { hasUnfinishedRotation, operationUnderWay } from '../../operations/operations.ts';
 import { CliError } from '../cli-error.ts';
 import { flag, type Invocation, list, text } from '../command.ts';
-import { clusterHeading } from '../confirm.ts';
+import { clusterHeading, clusterIdentity } from '../confirm.ts';
 import type { ExitName } from '../exit-codes.ts';
-import { expectedName, type OpenedTarget, openTarget, refuseOptions } from '../open-target.ts';
+import { expectedName, type OpenedTarget, openTarget, refuseOptions, remedyCommands } from '../open-target.ts';
 import { laneTarget } from './lane-target.ts';
 
 const EXITS: Readonly<Record<LaneReport['outcome'], ExitName>> = {
@@ -21,7 +23,8 @@ const EXITS: Readonly<Record<LaneReport['outcome'], ExitName>> = {
 
 /** `ichor cluster verify` */
 export async function verifyCluster(invocation: Invocation): Promise<ExitName> {
-  return EXITS[(await runVerification(invocation)).outcome];
+  const { outcome } = await runVerification(invocation);
+  return outcome === 'incomplete' && invocation.environment.interrupted.aborted ? 'detached' : EXITS[outcome];
 }
 
 /** Runs the verification and prints its result. */
@@ -37,11 +40,15 @@ export async function runVerification(invocation: Invocation): Promise<LaneRepor
   if (problem !== undefined) throw new CliError('usage', problem);
   // Do not prompt for a passphrase, because the `ichor` child processes under test could not prompt for it too.
   await using target = await openTarget(invocation, { bundle: false });
-  const heading = await prepare(invocation, target);
+  const { heading, cluster } = await prepare(invocation, target);
+  const { interrupted } = environment;
+  interrupted.addEventListener('abort', () => output.say('Stopping and cleaning up. A second Ctrl-C skips that.'));
   const stamp = new Date(clock.now()).toISOString().replaceAll(/[-:]/g, '').slice(0, 15);
   const [program = process.execPath, ...args] = environment.program;
   const { report, files } = await laneOn(laneTarget(invocation, target), {
     ...choices,
+    cluster,
+    interrupted,
     yes: flag(options, 'yes'),
     killController: text(options, 'killController'),
     reports: resolve(workingDirectory, text(options, 'reports') ?? join(target.directory, `lane-${stamp}`)),
@@ -51,11 +58,24 @@ export async function runVerification(invocation: Invocation): Promise<LaneRepor
     say: (line) => output.say(line),
   });
   await output.result({ ...report, files }, `${report.outcome}: ${files.join(', ')}`);
+  await adviseOnUnfinished(invocation, target);
   return report;
 }
 
-/** Checks the cluster, makes sure that it has a local talosconfig, and returns its heading. */
-async function prepare(invocation: Invocation, target: OpenedTarget): Promise<string> {
+/** A test rotation that was cut short is the user's to end, because a rollback may reboot nodes too. */
+async function adviseOnUnfinished(invocation: Invocation, target: OpenedTarget): Promise<void> {
+  const operation = await operationUnderWay(target.store);
+  if (operation === undefined) return;
+  const remedies = toEnd(target, operation).map(({ advice }) => advice);
+  const advice = adviceText({ reason: operation.status.reason, remedies }, remedyCommands(invocation, target));
+  invocation.output.say(`The test rotation is unfinished. ${advice}`);
+}
+
+/** Checks the cluster, makes sure that it has a local talosconfig, and returns its names. */
+async function prepare(
+  invocation: Invocation,
+  target: OpenedTarget,
+): Promise<{ readonly heading: string; readonly cluster: LaneCluster }> {
   const { options, environment, output } = invocation;
   const { store, files } = target;
   const { clock } = environment;
@@ -72,5 +92,5 @@ async function prepare(invocation: Invocation, target: OpenedTarget): Promise<st
     for (const line of await finishCredentials({ store, files, view, clock, makeKubeconfig: false, onWaiting }))
       output.say(line);
   }
-  return heading;
+  return { heading, cluster: await clusterIdentity(target, view) };
 }

@@ -80,7 +80,10 @@ async function startAndAwait(
   // Pass --drain always, because this step waits for an uncordon and a single node is not cordoned otherwise.
   const run = context.ichor.start([...rotateArgs(['etcd']), '--drain', 'always']);
   const { audit, clock } = context;
-  return { run, line: await untilAudit({ audit, clock, seen, fits, over: () => run.isOver() }) };
+  const line = await untilAudit({ audit, clock, seen, fits, over: () => run.isOver() });
+  if (context.interrupted?.aborted) await run.ended;
+  context.interrupted?.throwIfAborted();
+  return { run, line };
 }
 
 function checkOneAtATime(checks: Checks, watched: Watched, machine: string | undefined): void {
@@ -118,6 +121,7 @@ async function abandon(context: LaneContext, checks: Checks, before: Record<stri
   const deadline = clock.monotonic() + 120_000;
   let now = await trustFiles(context);
   while (JSON.stringify(now) !== JSON.stringify(before) && clock.monotonic() < deadline) {
+    context.interrupted?.throwIfAborted();
     await clock.sleep(1_000);
     now = await trustFiles(context);
   }

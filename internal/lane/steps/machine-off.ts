@@ -19,7 +19,11 @@ export const machineOff: Step = {
       throw new NotDone(`needs three control planes, found ${planes.length}`);
     }
     const power = context.power ?? powerByHand(context);
-    await power.off(machine.name);
+    await power.off(machine.name).catch(async (error: unknown) => {
+      // Ctrl-C may have come after the node lost power.
+      if (context.interrupted?.aborted) await powerOn(context, power, machine.name);
+      throw error;
+    });
     try {
       checks.that(`${machine.name} is off`, await isGone(context, machine), 'its Talos API is unreachable');
       const started = await context.ichor.run(['cluster', 'rotate', '--only', 'etcd', '--yes']);
@@ -31,11 +35,20 @@ export const machineOff: Step = {
       checks.that('the error names the node', started.output.includes(machine.name), lastLine(started.output));
       await checkNoneUnderWay(context, checks);
     } finally {
-      await power.on(machine.name);
+      await powerOn(context, power, machine.name);
     }
     await checkWhole(context, checks);
   },
 };
+
+async function powerOn(context: LaneContext, power: Power, machine: string): Promise<void> {
+  try {
+    await power.on(machine);
+  } catch (error) {
+    context.say(`warning: ${machine} may still be off. Power it on.`);
+    throw error;
+  }
+}
 
 function powerByHand({ ask }: LaneContext): Power {
   if (ask === undefined) {
@@ -51,11 +64,12 @@ function powerByHand({ ask }: LaneContext): Power {
 }
 
 async function isGone(
-  { readings, clock }: LaneContext,
+  { readings, clock, interrupted }: LaneContext,
   machine: Parameters<typeof readings.bootId>[0],
 ): Promise<boolean> {
   const deadline = clock.monotonic() + OFF_WITHIN_MS;
   while (clock.monotonic() < deadline) {
+    interrupted?.throwIfAborted();
     const answered = await readings.bootId(machine).then(
       () => true,
       () => false,
