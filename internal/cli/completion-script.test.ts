@@ -39,6 +39,13 @@ describe('completion in bash', () => {
     assert.deepEqual(await offered('lab', 'mend', 'power-'), ['power-loss']);
   });
 
+  it('offers the values of the command on the line if commands share an option', async () => {
+    assert.deepEqual(await offered('cluster', 'rotate', '--only', 'boot'), ['bootstrap-token']);
+    assert.deepEqual(await offered('cluster', 'verify', '--only', 'boot'), []);
+    assert.deepEqual(await offered('operation', 'report', '--format', 'h'), ['html']);
+    assert.deepEqual(await offered('cluster', 'bundle-export', '--format', 'h'), []);
+  });
+
   it('completes each item of a comma-separated list', async () => {
     assert.deepEqual(await offered('cluster', 'rotate-ca', '--ca', ''), CA_TARGETS);
     assert.deepEqual(await offered('cluster', 'rotate-ca', '--ca', 'ku'), ['kubernetes', 'kubernetes-aggregator']);

@@ -57,7 +57,7 @@ _ichor_list() {
 _ichor() {
   local current="\${COMP_WORDS[COMP_CWORD]}" previous="\${COMP_WORDS[COMP_CWORD-1]}" words=""
   COMPREPLY=()
-  case "$previous" in
+  case "\${COMP_WORDS[*]:1} $previous" in
 ${valueCases(commands).join('\n')}
   esac
   if [ "$COMP_CWORD" -eq 1 ]; then
@@ -74,18 +74,20 @@ complete -F _ichor ichor
 `;
 }
 
+/** One case for each option of each command, because commands share option names but not their values. */
 function valueCases(commands: readonly Command[]): string[] {
-  const cases = new Map<string, string>();
-  for (const spec of commands.flatMap(({ options }) => options).filter(takesValue)) {
-    const names = namesOf(spec).join('|');
-    if (spec.choices !== undefined)
-      cases.set(names, `COMPREPLY=($(compgen -W "${spec.choices.join(' ')}" -- "$current")); return`);
-    else if (spec.listOf !== undefined) cases.set(names, `_ichor_list "${spec.listOf.join(' ')}"; return`);
-    else if (spec.completes === 'directory') cases.set(names, '_ichor_files -d; return');
-    else if (spec.completes === 'file') cases.set(names, '_ichor_files -f; return');
-    else cases.set(names, 'return');
-  }
-  return [...cases].map(([names, action]) => `    ${names}) ${action} ;;`);
+  return commands.flatMap(({ path, options }) =>
+    options.filter(takesValue).map((spec) => {
+      const patterns = namesOf(spec).map((name) => `"${path.join(' ')} "*" ${name}"`);
+      return `    ${patterns.join('|')}) ${bashValue(spec)}return ;;`;
+    }),
+  );
+}
+
+function bashValue({ choices, listOf, completes }: OptionSpec): string {
+  if (choices !== undefined) return `COMPREPLY=($(compgen -W "${choices.join(' ')}" -- "$current")); `;
+  if (listOf !== undefined) return `_ichor_list "${listOf.join(' ')}"; `;
+  return completes === undefined ? '' : `_ichor_files ${completes === 'file' ? '-f' : '-d'}; `;
 }
 
 function fishScript(commands: readonly Command[]): string {

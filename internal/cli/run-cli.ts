@@ -1,14 +1,17 @@
 import { styleText } from 'node:util';
 import { Argument, Command as CommanderCommand, CommanderError, Option } from 'commander';
-import { CliError, explainError } from './cli-error.ts';
+import { ClusterNameError } from '../operations/cluster-name.ts';
+import { CliError, type Explained, explainError } from './cli-error.ts';
 import { type Command, flag, type OptionSpec, text } from './command.ts';
 import { COMMANDS, NOUNS } from './commands/index.ts';
 import type { CliEnvironment } from './environment.ts';
 import { type ExitName, exitCode } from './exit-codes.ts';
+import { fitScreen, type Screen, screenOf } from './layout/screen.ts';
 import { reflowFor, wrapFor } from './layout/wrap.ts';
 import { optionGroups } from './option-groups.ts';
 import { createOutput, mayColor, type OutputFormat } from './output.ts';
 import { shortHelp } from './short-help.ts';
+import { commandHint, type SpacedList, spacedList } from './usage-hints.ts';
 
 /**
  * Runs one command line.
@@ -24,9 +27,11 @@ export async function runCli(
   let exit: ExitName = 'ok';
   // Register only the invoked command, because registering every option of every command would slow each start.
   const named = commands.filter(({ path }) => path.every((word, index) => word === argv[index]));
+  const spaced = spacedList(argv, named[0]);
   const program = createProgram(named.length > 0 ? named : commands, {
     environment,
     commands,
+    usageHint: named.length > 0 ? spaced?.hint : commandHint(argv, commands),
     ended: (name) => {
       exit = name;
     },
@@ -36,17 +41,32 @@ export async function runCli(
     return exitCode(exit);
   } catch (error) {
     if (error instanceof CommanderError) return exitCode(error.exitCode === 0 ? 'ok' : 'usage');
-    return exitCode(reportError(error, environment));
+    return exitCode(reportError(explainWith(error, spaced), environment));
   }
 }
 
+/** Explains an error that a list with spaces may have caused. Advice to omit NAME would then drop an item. */
+function explainWith(error: unknown, spaced: SpacedList | undefined): Explained {
+  const explained = explainError(error);
+  const isWrongName = error instanceof ClusterNameError;
+  if (spaced === undefined || !(spaced.isLikely || isWrongName)) return explained;
+  const rest = isWrongName ? 'Otherwise, check NAME and --dir. Nothing was changed.' : explained.advice;
+  return { ...explained, advice: rest === undefined ? spaced.hint : `${spaced.hint}\n${rest}` };
+}
+
 /** Prints an error and what to do next. */
-function reportError(error: unknown, { stderr, env }: CliEnvironment): ExitName {
-  const { exit, message, advice } = explainError(error);
+function reportError({ exit, message, advice }: Explained, { stderr, env }: CliEnvironment): ExitName {
   const label = mayColor(stderr, env) ? styleText('red', 'error:', { validateStream: false }) : 'error:';
-  const text = wrapFor(stderr, `error: ${message}${advice === undefined ? '' : `\n${advice}`}`);
+  const text = wrapFor(stderr, errorText(message, advice, screenOf(stderr)));
   stderr.write(`${text.replace('error:', label)}\n`);
   return exit;
+}
+
+/** On a terminal, the cause and the start of the advice stay on the screen. */
+function errorText(message: string, advice: string | undefined, screen: Screen | undefined): string {
+  const [cause, lines] = [`error: ${message}`, advice?.split('\n') ?? []];
+  if (screen === undefined) return [cause, ...lines].join('\n');
+  return fitScreen([{ items: [cause], clips: true }, { items: lines }], screen).join('\n');
 }
 
 /** The first commands for a new user, in order. */
@@ -76,7 +96,7 @@ function helpAsOption(program: CommanderCommand, argv: readonly string[]): strin
 }
 
 function createProgram(registered: readonly Command[], running: Running): CommanderCommand {
-  const { environment } = running;
+  const { environment, usageHint } = running;
   const program = new CommanderCommand('ichor')
     .description('Rotates the secrets of a running Talos Linux cluster.')
     .version(`ichor ${environment.version}`, '--version', 'show the version of ichor')
@@ -84,7 +104,7 @@ function createProgram(registered: readonly Command[], running: Running): Comman
     .enablePositionalOptions()
     .helpCommand('help [command]', 'show help for a command')
     .addHelpText('after', () => `\n${reflowFor(environment.stdout, FIRST_STEPS)}`)
-    .showHelpAfterError(WHERE_HELP_IS)
+    .showHelpAfterError(usageHint === undefined ? WHERE_HELP_IS : `${usageHint}\n${WHERE_HELP_IS}`)
     .configureOutput({
       writeOut: (line) => environment.stdout.write(line),
       writeErr: (line) => environment.stderr.write(wrapFor(environment.stderr, line)),
@@ -143,6 +163,8 @@ function inherit(parent: CommanderCommand, child: CommanderCommand): CommanderCo
 interface Running {
   readonly environment: CliEnvironment;
   readonly commands: readonly Command[];
+  /** What to suggest if the command line cannot be parsed. */
+  readonly usageHint: string | undefined;
   readonly ended: (exit: ExitName) => void;
 }
 

@@ -35,6 +35,31 @@ describe.skipIf(!HAS_PSEUDO_TERMINAL)('prompts on a pseudo-terminal', { timeout:
     expect(splitRows).toEqual([]);
   });
 
+  it.each(['y\r', 'y', 'y\ry\r'])('ignore %j if it was typed before they appeared', async (keys) => {
+    using terminal = asking(
+      `await ask.confirm('First?');
+      const running = setInterval(() => {}, 1000);
+      await new Promise((resume) => {
+        process.once('SIGUSR2', resume);
+        console.log('working', process.pid);
+      });
+      clearInterval(running);
+      console.log('answer', await ask.confirm('Second?'));`,
+      80,
+    );
+    await terminal.shows(/First\? \[y\/N]$/);
+    terminal.type('y\r');
+    await terminal.shows(/working \d+/);
+
+    terminal.type(keys);
+    const { rows } = await terminal.shows(/working \d+\ny/);
+    process.kill(Number(/working (\d+)/.exec(rows.join('\n'))[1]), 'SIGUSR2');
+    await terminal.shows(/Second\?/);
+    terminal.type('\r');
+
+    expect((await terminal.shows(/answer \w+/)).rows).toContain('answer false');
+  });
+
   it.each([
     ['Ctrl-C', '\u0003'],
     ['Ctrl-D', '\u0004'],

@@ -1,5 +1,6 @@
 import { createInterface } from 'node:readline/promises';
 import { Writable } from 'node:stream';
+import { setImmediate, setTimeout } from 'node:timers/promises';
 import { CliError } from './cli-error.ts';
 import type { TextSink } from './environment.ts';
 import { wrapFor } from './layout/wrap.ts';
@@ -27,12 +28,37 @@ export async function secret(question: string, stderr: TextSink, leaving: AbortC
   }
 }
 
+/** How long the input must be silent before a prompt appears, and how often Ichor waits for that. */
+const QUIET_MS = 50;
+const MOST_WAITS = 40;
+
+/** Discards what was typed before the prompt, so that it cannot answer a question that nobody has seen. */
+async function discardTypeAhead(leaving: AbortController): Promise<void> {
+  const { stdin } = process;
+  let isQuiet = false;
+  function discard(keys: Buffer | string): void {
+    isQuiet = false;
+    if (keys.includes('\u0003')) leaving.abort();
+  }
+  // Node.js has no tcflush. Raw mode makes the terminal hand over an unfinished line too.
+  stdin.setRawMode(true).on('data', discard).resume();
+  for (let waits = 0; !isQuiet && waits < MOST_WAITS; waits += 1) {
+    isQuiet = true;
+    await setTimeout(QUIET_MS);
+    // On a busy host, the timer can fire before the input has been polled.
+    await setImmediate();
+  }
+  stdin.off('data', discard);
+  if (stdin.readableEnded) leaving.abort();
+}
+
 async function line(
   prompt: string,
   leaving: AbortController,
   output: NodeJS.WritableStream,
   onReady?: () => void,
 ): Promise<string> {
+  await discardTypeAhead(leaving);
   const terminal = createInterface({ input: process.stdin, output, terminal: true, historySize: 0 });
   onReady?.();
   // In raw mode, Ctrl-C arrives as a key press instead of a signal.

@@ -63,7 +63,7 @@ async function open(directory: string): Promise<Socket> {
     throw new LabError(
       'not-running',
       `the process of the lab in ${directory} (${found.record.process.pid}) exited without cleaning up`,
-      `${why}Delete its files with ichor lab down, or start again with ichor lab up.`,
+      `${why}Delete its files with ichor lab down ${shellQuote(directory)}\nOr start again with ichor lab up ${shellQuote(directory)}`,
     );
   }
   return new Promise((resolve, reject) => {

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { readdir, readFile, rm, rmdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { makeFolder } from '../../pkg/files/index.ts';
+import { makeFolder, shellQuote } from '../../pkg/files/index.ts';
 import { createProcesses, isStoreName, type ProcessIdentity } from '../store/index.ts';
 import { LabError } from './lab-error.ts';
 import { writePrivate } from './private-file.ts';
@@ -64,7 +64,7 @@ export async function claimDirectory(directory: string, now: number): Promise<Cl
     throw new LabError(
       'refused',
       `a lab runs in ${directory} already (process ${found.record.process.pid} on ${found.record.process.host})`,
-      'Inspect it with ichor lab status, or stop it with ichor lab down.',
+      `Inspect it with ichor lab status ${shellQuote(directory)}\nOr stop it with ichor lab down ${shellQuote(directory)}`,
     );
   }
   const isThere = existsSync(directory);

@@ -8,6 +8,9 @@ export interface ClusterName {
   readonly by: string;
 }
 
+/** The NAME argument is not the name of the cluster. */
+export class ClusterNameError extends OperationError {}
+
 const ADVICE =
   'Select the right directory with --dir, or omit NAME if this is the cluster that you meant. Nothing was changed.';
 
@@ -22,7 +25,7 @@ export function checkClusterName(
 ): void {
   if (asked === undefined || found.some(({ name }) => name === asked)) return;
   const names = found.map(({ name, by }) => `"${name}" according to ${by}`).join(' and ');
-  throw new OperationError('refused', `"${asked}" does not match: this cluster is ${names}`, advice);
+  throw new ClusterNameError('refused', `"${asked}" does not match: this cluster is ${names}`, advice);
 }
 
 /** As {@link checkClusterName}, with the name that the control planes report. They are queried only if needed. */

@@ -139,3 +139,7 @@ describe('talosconfig', () => {
     await expect(readTalosconfigFile(path)).rejects.toThrow(`talosconfig ${path}: does not exist`);
   });
 });
+
+it('says so if the talosconfig is a kubeconfig', () => {
+  expect(() => parseTalosconfig('kind: Config\nclusters: []\ncontexts: []\n', 'config')).toThrow('is a kubeconfig');
+});

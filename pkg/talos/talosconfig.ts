@@ -48,6 +48,8 @@ export function parseTalosconfig(text: string, where: string): Talosconfig {
   const raw = mapYamlError(() => plainValue(document), refuse);
   if (!isRecord(raw)) throw new TalosconfigError(where, 'is empty; expected "context" and "contexts"');
   if (isRecord(raw.sops)) throw new TalosconfigError(where, 'is encrypted with SOPS; Ichor needs a plain talosconfig');
+  if (Array.isArray(raw.clusters) && !isRecord(raw.contexts))
+    throw new TalosconfigError(where, 'is a kubeconfig; expected the file that talosctl uses, such as ~/.talos/config');
   // Read the context name from the source text, as talosctl does, so that 2024 or 1.10 does not become a number.
   const selected = document?.get('context', true);
   const contexts = isRecord(raw.contexts) ? raw.contexts : {};

@@ -1,0 +1,31 @@
+import { expect, it } from 'vitest';
+import { aCliEnvironment, runInProcess } from '../../test/builders/cli.ts';
+import { checkClusterName } from '../operations/cluster-name.ts';
+import { clusterRotate } from './commands/cluster-rotate.ts';
+import { runCli } from './run-cli.ts';
+
+it.each([
+  ['rotate --all', 'ichor cluster rotate\n'],
+  ['cluster abort', 'ichor operation abort\n'],
+  ['cluster rotate --only talos kubernetes etcd', '--only talos,kubernetes,etcd'],
+  ['cluster rotate-ca prod --ca=talos, etcd', '--ca talos,etcd'],
+])('suggests what `ichor %s` may have meant', async (line, hint) => {
+  expect(await runInProcess(line.split(' '))).toMatchObject({ code: 2, stderr: expect.stringContaining(hint) });
+});
+
+it.each([
+  ['prod', 4, /--only talos,kubernetes/],
+  ['kubernetes', 0, /^$/],
+])('never advises dropping the second of two targets, on a cluster named %s', async (name, code, stderr) => {
+  const { environment, printed } = aCliEnvironment();
+  async function run({ argument }) {
+    checkClusterName(argument, [{ name, by: 'cp1' }]);
+    return 'ok';
+  }
+
+  expect(
+    await runCli('cluster rotate --only talos kubernetes'.split(' '), environment, [{ ...clusterRotate, run }]),
+  ).toBe(code);
+  expect(printed.stderr).toMatch(stderr);
+  expect(printed.stderr).not.toContain('omit NAME');
+});
