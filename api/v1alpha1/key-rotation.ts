@@ -171,6 +171,8 @@ export const KeyRotationStatus = z.strictObject({
   kmsKeyID: z.string().optional(),
   /** The API servers' count of requests with stale tokens, and when it was taken. */
   staleTokens: z.strictObject({ count: z.int(), since: Timestamp }).optional(),
+  /** The kubelets that were restarted so that they renew the tokens of their pods. */
+  kubeletRestarts: z.array(z.strictObject({ machine: z.string(), requestedAt: Timestamp })).optional(),
   /** When the final config passed its checks. */
   verifiedAt: Timestamp.optional(),
   /** Whether the bundle, the retired keys and the config patch are up to date. */

@@ -40,14 +40,31 @@ export type RetiredNode = z.infer<typeof RetiredNode>;
 /** Spec fields about the nodes themselves. All can be changed while the operation runs. */
 export const NODE_SPEC_FIELDS = {
   rebootMode: z.enum(['Default', 'PowerCycle']).optional(),
+  ignoreStorage: z.array(z.string().min(1).max(400)).max(500).optional(),
   excludeNodes: z.array(z.string().min(1).max(253)).max(500).optional(),
   retiredNodes: z.array(RetireRequest).max(16).optional(),
+};
+
+/** Status fields about what a reboot does to storage and workloads. */
+export const REBOOT_STATUS_FIELDS = {
+  nextReboot: z
+    .strictObject({
+      machine: z.string(),
+      bootID: z.string(),
+      since: Timestamp,
+      reports: z.array(z.string()).optional(),
+    })
+    .optional(),
+  storageFaults: z.array(z.strictObject({ name: z.string(), count: z.int().positive() })).optional(),
+  takenDown: z.array(z.strictObject({ owner: z.string(), at: Timestamp })).optional(),
 };
 
 /** CRD descriptions of the fields about nodes. */
 export const NODE_DESCRIPTIONS = {
   'spec.rebootMode':
     '`PowerCycle` reboots through the firmware, for machines that hang after kexec. `Default` lets Talos use kexec.',
+  'spec.ignoreStorage':
+    'Ceph health checks and Longhorn volumes that reboots do not wait for, each as namespace/name, or `all`.',
   'spec.excludeNodes':
     'Workers that the operation does not wait for, and Nodes without a machine of their own. A worker that misses a rotation of the Talos CA must be reset at its console.',
   'spec.retiredNodes':
@@ -56,6 +73,9 @@ export const NODE_DESCRIPTIONS = {
   'spec.retiredNodes.replace': 'Waits for a new control plane before continuing.',
   'status.caRotation.retiredNodes': 'The control planes that the operation has removed.',
   'status.caRotation.leftOutNodes': 'The excluded workers that were not up to date at the end of the last stage.',
+  'status.caRotation.nextReboot': 'The latest node whose storage and workloads were checked before its reboot.',
+  'status.caRotation.storageFaults': 'The faults that Ceph and Longhorn have had since before the first reboot.',
+  'status.caRotation.takenDown': 'The workloads whose last ready pod the latest drain evicted.',
   'status.caRotation.etcdRebootEndedAt': 'When the latest rebooted control plane was healthy again.',
 };
 
@@ -67,6 +87,8 @@ export const NODE_REASONS = {
     'A Talos upgrade is waiting for the next boot of this node. Reboot the node yourself to finish the upgrade, or cancel it with talosctl meta delete 0x07.',
   TimeServerUnreachable:
     'After a boot, Talos starts etcd and the kubelet only when a time server has answered. Fix NTP, or set a bootTimeout in the time settings of the machine config. Ichor checks again every minute.',
+  AwaitingStorage:
+    'Before a reboot, Ceph and Longhorn must be as healthy as they were before the first. Let them recover, or repair what the message names. To reboot anyway, use --ignore-storage.',
   InvalidExclusion:
     'Name only workers in --exclude-node or spec.excludeNodes, as kubectl get nodes shows them. A lost control plane is retired instead.',
   NodesLeftOut: 'Ichor records which excluded workers are behind. It updates one that returns in time.',

@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { CLIENT_SPEC_FIELDS, ClientsStatus } from './clients.ts';
 import { Applied, Fingerprint, InFlight, Stage, Timestamp } from './fields.ts';
 import { KeyRotationSpec, KeyRotationStatus } from './key-rotation.ts';
-import { NODE_SPEC_FIELDS, RetiredNode } from './nodes.ts';
+import { NODE_SPEC_FIELDS, REBOOT_STATUS_FIELDS, RetiredNode } from './nodes.ts';
 import { REASONS, type Reason } from './reasons.ts';
 import { Remedy } from './remedy.ts';
 import { RepairSpec, RepairStatus } from './repair.ts';
@@ -107,6 +107,7 @@ const CaRotationStatus = z.strictObject({
   /** What Ichor has waited for since its last progress, each with the time at which the wait becomes a block. */
   waits: z.array(z.strictObject({ cause: z.string(), until: Timestamp })).optional(),
   evacuation: Evacuation.optional(),
+  ...REBOOT_STATUS_FIELDS,
   /** How far the host's clock has jumped ahead of the times in this status, as it does in a suspend. */
   clockJumpMs: z.int().positive().optional(),
   leftOutNodes: z.array(z.string()).optional(),

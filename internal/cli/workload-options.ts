@@ -43,13 +43,20 @@ export const WORKLOAD_OPTIONS: NonNullable<Command['options']> = [
     summary: 'how to reboot control planes; powercycle goes through the firmware instead of kexec',
     choices: Object.keys(REBOOT_MODES),
   },
+  {
+    flags: '--ignore-storage <names>',
+    summary: 'Ceph health checks and Longhorn volumes that reboots do not wait for, as namespace/name, or all',
+    isList: true,
+  },
   EXCLUDE_NODE_OPTION,
 ];
 
 /** The spec fields set by `WORKLOAD_OPTIONS` and `--restart-workloads`. Errors: `usage`. */
 export function workloadOptionsOf(
   options: OptionValues,
-): Partial<Pick<OperationSpec, 'restartWorkloads' | 'rootCaBundle' | 'drain' | 'rebootMode' | 'excludeNodes'>> {
+): Partial<
+  Pick<OperationSpec, 'restartWorkloads' | 'rootCaBundle' | 'drain' | 'rebootMode' | 'ignoreStorage' | 'excludeNodes'>
+> {
   const choice = <T>(name: string, choices: Readonly<Record<string, T>>): T | undefined =>
     choices[text(options, name) ?? ''];
   const isRolling = flag(options, 'restartWorkloads');
@@ -60,12 +67,17 @@ export function workloadOptionsOf(
   const rootCaBundle = choice('rootCaBundle', BUNDLE_CHOICES);
   const drain = choice('drain', DRAIN_CHOICES);
   const rebootMode = choice('rebootMode', REBOOT_MODES);
+  const ignoreStorage = list(options, 'ignoreStorage');
+  const malformed = ignoreStorage?.find((name) => !/^(all|[^/]+\/[^/]+)$/.test(name));
+  if (malformed !== undefined)
+    throw new CliError('usage', `--ignore-storage takes namespace/name or all, not ${JSON.stringify(malformed)}`);
   const excluded = list(options, 'excludeNode');
   return {
     ...(restartWorkloads && { restartWorkloads }),
     ...(rootCaBundle && { rootCaBundle }),
     ...(drain && { drain }),
     ...(rebootMode && { rebootMode }),
+    ...(ignoreStorage && { ignoreStorage: [...ignoreStorage] }),
     ...(excluded && { excludeNodes: [...new Set(excluded)] }),
   };
 }

@@ -5,6 +5,7 @@ import { caTrack } from './ca-track.ts';
 import { joinTrack } from './join/track.ts';
 import { keyTrack } from './keys/track.ts';
 import { type Observed, type ObserveInput, observe } from './observe/observe.ts';
+import { observeReboot } from './observe/reboot.ts';
 import { observeUpgraders } from './observe/upgraders.ts';
 import { repairTrack } from './repair/track.ts';
 import { observeSource } from './source/observe.ts';
@@ -29,5 +30,6 @@ export async function observeOperation(input: ObserveInput): Promise<Observed> {
     observe(input, tracks.some(({ readsWorkers }) => readsWorkers) ? {} : { role: 'controlplane' }));
   observed = await observeUnconfirmed(input, observed);
   for (const track of tracks) observed = (await track.observe?.(input, observed)) ?? observed;
+  observed = await observeReboot(input, observed);
   return observeAccess(input, await observeSource(input, await observeUpgraders(input, observed)));
 }

@@ -29,10 +29,7 @@ export async function readDrainRisks(
     .filter((pod) => !isFinished(pod));
   const evict = planDrain(pods).evict.filter(({ leaving }) => !leaving);
   const evicted = pods.filter(({ metadata }) => evict.some(({ uid }) => uid === metadata.uid));
-  const { items: budgets } = await listAll<DisruptionBudgetObject>(client, {
-    path: pathOf('apis', 'policy', 'v1', 'poddisruptionbudgets'),
-    doing: 'list the PodDisruptionBudgets',
-  });
+  const budgets = await listBudgets(client);
   const blocking = evicted.flatMap((pod) => {
     const covering = budgets.filter((budget) => covers(budget, pod));
     // The eviction API refuses a pod that has more than one budget.
@@ -51,6 +48,22 @@ export async function readDrainRisks(
     operatedBudgets: budgetsThat(true),
     storagePods: pods.filter(holdsStorage).map(({ metadata }) => nameOf(metadata)),
   };
+}
+
+/** Every PodDisruptionBudget of the cluster. */
+export async function listBudgets(client: KubeClient): Promise<readonly DisruptionBudgetObject[]> {
+  const path = pathOf('apis', 'policy', 'v1', 'poddisruptionbudgets');
+  return (await listAll<DisruptionBudgetObject>(client, { path, doing: 'list the PodDisruptionBudgets' })).items;
+}
+
+/** `operated`: an operator decides when the pod may go. `impossible`: no eviction, even if every pod is healthy. */
+export type BudgetKind = 'operated' | 'impossible';
+
+/** What is special about the budgets that cover a pod, if anything. */
+export function budgetKindOf(budgets: readonly DisruptionBudgetObject[], pod: PodObject): BudgetKind | undefined {
+  const covering = budgets.filter((budget) => covers(budget, pod));
+  if (covering.some((budget) => isOperated(budget, pod))) return 'operated';
+  return covering.length > 1 || covering.some((budget) => allowsNone(budget, false)) ? 'impossible' : undefined;
 }
 
 const BUILT_IN = /^(v1$|apps\/|batch\/)/;
@@ -75,11 +88,13 @@ const STORAGE_LABELS: Readonly<Record<string, RegExp>> = {
   app: /^(rook-ceph-(osd|mon)|io-engine)$/,
 };
 
-function servesVolumes({ metadata: { labels } }: PodObject): boolean {
+/** Whether the pod serves volumes from its node's disks. */
+export function servesVolumes({ metadata: { labels } }: PodObject): boolean {
   return Object.entries(STORAGE_LABELS).some(([label, value]) => value.test(labels?.[label] ?? ''));
 }
 
-function holdsStorage(pod: PodObject): boolean {
+/** Whether the pod serves volumes or mounts a claim. */
+export function holdsStorage(pod: PodObject): boolean {
   return servesVolumes(pod) || pod.spec.volumes?.some((volume) => volume.persistentVolumeClaim !== undefined) === true;
 }
 

@@ -25,16 +25,16 @@ const AT_ONCE = 8;
 /**
  * Runs one round of a drain: lists the node's pods and requests each outstanding eviction once. Returns the remaining
  * pods, sorted by namespace and name. It does not wait, so the caller repeats it until the result is empty. Throws a
- * KubeError if a call fails, except for a refused eviction.
+ * KubeError if a call fails, except for a refused eviction. The pods in `spare`, as `namespace/name`, are left out.
  */
 export async function drainRound(
   client: KubeClient,
   node: string,
-  options: DrainOptions = {},
+  options: DrainOptions & { readonly spare?: readonly string[] } = {},
 ): Promise<readonly HeldPod[]> {
   const { evict } = planDrain(await podsOnNode(client, node), options);
   const left: HeldPod[] = [];
-  const queue = [...evict];
+  const queue = evict.filter((pod) => !options.spare?.includes(nameOf(pod)));
   await Promise.all(
     Array.from({ length: AT_ONCE }, async () => {
       for (let pod = queue.shift(); pod !== undefined; pod = queue.shift()) left.push(await askToLeave(client, pod));
@@ -59,6 +59,6 @@ async function askToLeave(client: KubeClient, pod: EvictedPod): Promise<HeldPod>
   }
 }
 
-function nameOf(pod: HeldPod): string {
+function nameOf(pod: HeldPod | EvictedPod): string {
   return `${pod.namespace}/${pod.name}`;
 }

@@ -386,6 +386,14 @@ spec:
                   enum:
                     - Default
                     - PowerCycle
+                ignoreStorage:
+                  description: Ceph health checks and Longhorn volumes that reboots do not wait for, each as namespace/name, or `all`.
+                  maxItems: 500
+                  type: array
+                  items:
+                    type: string
+                    minLength: 1
+                    maxLength: 400
                 excludeNodes:
                   description: Workers that the operation does not wait for, and Nodes without a machine of their own. A worker that misses a rotation of the Talos CA must be reset at its console.
                   maxItems: 500
@@ -845,6 +853,54 @@ spec:
                             at:
                               type: string
                               format: date-time
+                    nextReboot:
+                      description: The latest node whose storage and workloads were checked before its reboot.
+                      type: object
+                      required:
+                        - machine
+                        - bootID
+                        - since
+                      properties:
+                        machine:
+                          type: string
+                        bootID:
+                          type: string
+                        since:
+                          type: string
+                          format: date-time
+                        reports:
+                          type: array
+                          items:
+                            type: string
+                    storageFaults:
+                      description: The faults that Ceph and Longhorn have had since before the first reboot.
+                      type: array
+                      items:
+                        type: object
+                        required:
+                          - name
+                          - count
+                        properties:
+                          name:
+                            type: string
+                          count:
+                            type: integer
+                            minimum: 0
+                            exclusiveMinimum: true
+                    takenDown:
+                      description: The workloads whose last ready pod the latest drain evicted.
+                      type: array
+                      items:
+                        type: object
+                        required:
+                          - owner
+                          - at
+                        properties:
+                          owner:
+                            type: string
+                          at:
+                            type: string
+                            format: date-time
                     clockJumpMs:
                       description: How far the host's clock jumped forward while Ichor ran. No settle time counts it.
                       type: integer
@@ -1316,6 +1372,19 @@ spec:
                         since:
                           type: string
                           format: date-time
+                    kubeletRestarts:
+                      type: array
+                      items:
+                        type: object
+                        required:
+                          - machine
+                          - requestedAt
+                        properties:
+                          machine:
+                            type: string
+                          requestedAt:
+                            type: string
+                            format: date-time
                     verifiedAt:
                       type: string
                       format: date-time

@@ -121,6 +121,7 @@ interface Asked {
 /** The status reasons that occur only after every node has received the stage's config and has been verified. */
 const AFTER_PASS: ReadonlySet<Reason> = new Set<Reason>([
   'RollingControlPlanes',
+  'AwaitingStorage',
   'EvacuatingStorage',
   'ReadmittingStorage',
   'EvacuationHookRefused',

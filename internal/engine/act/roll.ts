@@ -12,11 +12,11 @@ export async function cordon(actor: Actor, machine: ListedMachine): Promise<void
 }
 
 /** Requests one eviction for each pod to drain, and remembers what blocked any of them for the next status message. */
-export async function drain(actor: Actor, machine: ListedMachine): Promise<void> {
+export async function drain(actor: Actor, machine: ListedMachine, spare: readonly string[] = []): Promise<void> {
   timeLeft(actor, machine.name);
   const { observation, aheadMs } = actor.observed;
   const since = drainSince(observation.operation, aheadMs);
-  const left = await viaOthers(actor, machine, (client) => drainRound(client, nodeOf(machine), { since }));
+  const left = await viaOthers(actor, machine, (client) => drainRound(client, nodeOf(machine), { since, spare }));
   actor.session.drainHeld.clear();
   for (const pod of left) {
     const held =

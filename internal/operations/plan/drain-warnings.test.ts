@@ -18,8 +18,8 @@ async function warned(pod, { budget = {}, spec = {} } = {}) {
     { metadata: { ...aMeta('strict'), namespace: 'default', ...budget }, spec: { selector: {} }, status },
   ];
   const request = async ({ path, query }) => {
-    if (!path.endsWith('/pods')) return { items: budgets };
-    return { items: query.fieldSelector.endsWith('cp1') ? [aPod('db', { owner: REPLICA_SET, ...pod })] : [] };
+    if (!path.endsWith('/pods')) return { items: path.endsWith('budgets') ? budgets : [] };
+    return { items: query.fieldSelector?.endsWith('cp1') ? [aPod('db', { owner: REPLICA_SET, ...pod })] : [] };
   };
   const { operation, ...rest } = anObservation({});
   const observation = { ...rest, operation: { ...operation, spec: { ...operation.spec, ...spec } } };

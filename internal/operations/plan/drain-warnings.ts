@@ -1,40 +1,80 @@
-import { readDrainRisks } from '../../../pkg/kube/index.ts';
+import type { OperationSpec } from '../../../api/v1alpha1/index.ts';
+import { readPodsAtStake } from '../../../pkg/kube/drain-workloads.ts';
+import { type DrainRisks, readDrainRisks } from '../../../pkg/kube/index.ts';
+import { readStorageHealth } from '../../../pkg/kube/storage-health.ts';
 import { viaAny } from '../../engine/observe/kubernetes.ts';
 import { someNames } from '../../rotation/names.ts';
 import type { Draft } from '../../rotation/notes.ts';
 import type { Observation } from '../../rotation/observation.ts';
+import { isLeakResponse } from '../../rotation/queue.ts';
 import { drainsNodes } from '../../rotation/reboot/drain-policy.ts';
+import type { DrainedPod, StorageReading } from '../../rotation/reboot/model.ts';
+import { isExpendable, lostText } from '../../rotation/reboot/workloads.ts';
 import type { ClusterView } from '../cluster-view.ts';
 
 /**
- * Warns about the control planes that will reboot: pods with storage, pods and data that a drain would destroy, and
- * PodDisruptionBudgets that would block it.
+ * Warns about the nodes that will reboot: their storage, workloads that would not come back, pods and data that a drain
+ * would destroy, and PodDisruptionBudgets that would block it.
  */
 export async function drainWarnings(
   { session }: Pick<ClusterView, 'session'>,
   observation: Observation,
+  rebootsWorkers = false,
 ): Promise<Draft[]> {
-  const isOnlyNode = observation.machines.length === 1;
-  if (isOnlyNode && !drainsNodes(observation)) return [];
-  const planes = observation.machines.filter(({ role }) => role === 'controlplane');
-  const risks = await viaAny({ session, ask: planes.filter(({ talos }) => talos.known) }, (client) =>
-    readDrainRisks(
-      client,
-      planes.map(({ name }) => name),
-      { isOnlyNode },
-    ),
-  );
+  const { machines, operation } = observation;
+  const planes = machines.filter(({ role }) => role === 'controlplane');
+  const nodes = (rebootsWorkers ? machines : planes).map(({ name }) => name);
+  const servers = { session, ask: planes.filter(({ talos }) => talos.known) };
+  const [risks, pods, storage] = await Promise.all([
+    viaAny(servers, (client) => readDrainRisks(client, nodes, { isOnlyNode: machines.length === 1 })),
+    viaAny(servers, (client) => readPodsAtStake(client, nodes)),
+    operation.spec.ignoreStorage?.includes('all') ? undefined : viaAny(servers, readStorageHealth),
+  ]);
   if (!risks.known) return [`The pods that a drain would evict could not be listed: ${risks.message}`];
-  const { barePods, emptyDirPods, impossibleBudgets, operatedBudgets, storagePods } = risks.value;
+  const systems = storage?.known ? storage.value : [];
+  const faults = systems.flatMap((system) => system.faults.map(({ text }) => text));
+  return [
+    ...(pods.known
+      ? lossWarnings(operation.spec, pods.value)
+      : [`Ichor could not check that drained pods can come back: ${pods.message}`]),
+    storage?.known === false && `The health of Ceph and Longhorn could not be read: ${storage.message}`,
+    faults.length > 0 && `Storage is already unhealthy, and reboots do not wait for this: ${someNames(faults, 3)}.`,
+    ...riskWarnings(observation, risks.value, systems),
+  ];
+}
+
+function lossWarnings(spec: OperationSpec, pods: readonly DrainedPod[]): Draft[] {
+  const { stopped, awaited } = Object.groupBy(
+    pods.filter(({ cannotReturn }) => cannotReturn !== undefined),
+    ({ owner }) => (spec.drain === 'Never' || isExpendable(spec, owner) ? 'stopped' : 'awaited'),
+  );
+  return [
+    stopped !== undefined && `A reboot stops these workloads, and they may not come back: ${lostText(stopped)}.`,
+    awaited !== undefined && [
+      `These workloads could not come back from a reboot, so the rotation will block before it: ${lostText(awaited)}.`,
+      'Fix them first, or accept their loss with --skip-workload.',
+    ],
+  ];
+}
+
+function riskWarnings(observation: Observation, risks: DrainRisks, systems: readonly StorageReading[]): Draft[] {
+  const { barePods, emptyDirPods, impossibleBudgets, operatedBudgets, storagePods } = risks;
+  const waits =
+    systems.length > 0
+      ? `waits only for ${someNames(systems.map(({ name }) => name))}`
+      : 'does not wait for its replicas';
   const storage: Draft = storagePods.length > 0 &&
-    !isOnlyNode &&
+    observation.machines.length > 1 &&
     observation.operation.spec.evacuationHook === undefined && [
-      `These pods hold storage on control planes that reboot, and Ichor does not wait for its replicas to recover in between: ${someNames(storagePods)}.`,
-      'To move the data away first, or to wait for it, use --evacuation-hook.',
+      `These pods hold storage on nodes that reboot, and Ichor ${waits} to recover in between: ${someNames(storagePods)}.`,
+      'To move the data away first, or to wait for other storage, use --evacuation-hook.',
     ];
   if (!drainsNodes(observation)) return [storage];
-  const impossible = `The drain cannot finish unless these PodDisruptionBudgets change: ${impossibleBudgets.join(', ')}.`;
-  const maySkip = storagePods.length === 0 && operatedBudgets.length === 0;
+  const isLeak = isLeakResponse(observation.operation);
+  const impossible = isLeak
+    ? `These PodDisruptionBudgets allow no eviction, so their pods stop with the node: ${impossibleBudgets.join(', ')}.`
+    : `The drain cannot finish unless these PodDisruptionBudgets change: ${impossibleBudgets.join(', ')}.`;
+  const maySkip = !isLeak && storagePods.length === 0 && operatedBudgets.length === 0;
   return [
     ...warning('Draining deletes these pods, and no controller recreates them', barePods),
     ...warning('Draining deletes the emptyDir data of these pods', emptyDirPods),

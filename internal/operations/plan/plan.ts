@@ -155,7 +155,7 @@ async function planFrom(facts: Facts, request: RotationRequest, observation: Obs
     ...(await policyNotes(store, operation)),
     ...plan.notes,
     ...notes('risk', ...newerTalosWarnings(observation), ...(storage?.warnings ?? [])),
-    ...notes('risk', ...(reboots ? await drainWarnings(view, observation) : [])),
+    ...notes('risk', ...(reboots ? await drainWarnings(view, observation, plan.rebootsWorkers) : [])),
     ...(listed.length > 0
       ? await workloadNotes(view, spec, plan.targets.includes('kubernetes'), workloads, clock.now())
       : []),

@@ -35,8 +35,9 @@ export async function asHurried(store: Operations, operation: TalosOperation): P
 
 /** The options, such as excluded nodes and drain mode, that an operation takes from the leak response behind it. */
 function inherited(spec: OperationSpec, given: OperationSpec): Partial<OperationSpec> {
-  const { excludeNodes, drain, rebootMode, unreachableEndpoints, evacuationHook, workerBatchSize } = given;
-  const choices = { drain, rebootMode, unreachableEndpoints, evacuationHook, workerBatchSize };
+  const { excludeNodes, drain, rebootMode, unreachableEndpoints, evacuationHook, workerBatchSize, ignoreStorage } =
+    given;
+  const choices = { drain, rebootMode, unreachableEndpoints, evacuationHook, workerBatchSize, ignoreStorage };
   return {
     paused: false,
     previousBundle: 'Remove',

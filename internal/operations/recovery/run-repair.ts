@@ -120,7 +120,9 @@ function watchProgress(clock: Clock): (reconciled: Reconciled) => boolean {
   return ({ decision: { kind, reason, message }, operation }) => {
     // Include the stage, because a key rotation rewrites the objects twice, and the second pass is progress too.
     const step = `${operation.status.stage} ${message}`;
-    if (OPEN_ENDED.includes(reason) || (kind === 'act' && !steps.has(step))) progressAt = clock.monotonic();
+    // The wait for storage has its own, longer deadline.
+    const isPatient = OPEN_ENDED.includes(reason) || (kind === 'wait' && reason === 'AwaitingStorage');
+    if (isPatient || (kind === 'act' && !steps.has(step))) progressAt = clock.monotonic();
     if (kind === 'act') steps.add(step);
     return clock.monotonic() - progressAt > DEFAULT_SETTINGS.rebootDeadlineMs;
   };

@@ -3,7 +3,6 @@ import {
   anyTarget,
   type Context,
   controlPlanes,
-  elapsedSince,
   firstOf,
   isCordonedByUs,
   isKnown,
@@ -11,29 +10,18 @@ import {
   type KnownMachine,
   timestamp,
 } from '../context.ts';
-import {
-  act,
-  BLOCKED_RECHECK_MS,
-  type Blocker,
-  blockedBy,
-  type Decision,
-  type Effect,
-  type StatusPatch,
-  updateStatus,
-  waitFor,
-} from '../decision.ts';
+import { act, type Decision, type Effect, type StatusPatch, updateStatus } from '../decision.ts';
 import { BEFORE_REBOOT } from '../gates/index.ts';
-import { hold, unreadable } from '../hold.ts';
+import { hold } from '../hold.ts';
 import type { MachineObservation } from '../observation.ts';
 import { remember } from '../pass.ts';
 import { appliedTo, awaitsReboot, startedTooEarly } from '../proof.ts';
 import { bootChangeFor, withoutCutOff } from '../track.ts';
 import { holdsVirtualIp } from '../virtual-ip.ts';
+import { clearance } from './clearance.ts';
+import { drain } from './drain.ts';
 import { drainsNodes } from './drain-policy.ts';
 import { evacuate, readmit } from './evacuation.ts';
-
-/** The interval between eviction requests. */
-const DRAIN_RETRY_MS = 5_000;
 
 /** Clears what the status records about the preparation of a reboot. */
 export const NOT_DRAINING: StatusPatch = {
@@ -87,7 +75,8 @@ export function rollOf(context: Context, among: readonly MachineObservation[]): 
   const gated = change?.isDown ? withoutCutOff(context) : context;
   const blocker = change?.blocker ?? firstOf(BEFORE_REBOOT, { ...gated, rebooted: next.name });
   if (blocker !== undefined) return hold(context, blocker);
-  return prepare(context, next) ?? reboot(context, next);
+  // A node that is down until it reboots may be the reason why storage and workloads are unhealthy.
+  return (change?.isDown ? undefined : clearance(context, next)) ?? prepare(context, next) ?? reboot(context, next);
 }
 
 /**
@@ -134,29 +123,6 @@ function prepare(context: Context, machine: KnownMachine): Decision | undefined 
   // Skip the drain of a node that is down until it reboots, because pods never leave a node that is not Ready.
   const isStranded = node?.ready !== true && bootChangeFor(context, machine)?.isDown === true;
   return (isStranded ? undefined : drain(context, name)) ?? forfeit(context, machine);
-}
-
-function drain(context: Context, name: string): Decision | undefined {
-  const reading = context.observation.kubernetes.draining;
-  if (reading === undefined) return waitFor({ reason: 'DrainingControlPlane', message: `${name}: listing its pods` });
-  if (!reading.known) return unreadable(context, `pods of ${name}`, reading);
-  const [first] = reading.value;
-  if (first === undefined) return undefined;
-  const { pod, heldBy } = reading.value.find((each) => each.heldBy !== undefined) ?? first;
-  const isLate = elapsedSince(context, context.status.drainStartedAt) > context.settings.drainDeadlineMs;
-  const pods = reading.value.length === 1 ? '1 pod' : `${reading.value.length} pods`;
-  const message = `${name}: ${pods} to evict, including ${pod}${heldBy === undefined ? '' : `, held by ${heldBy}`}${isLate ? '; expected it to be empty by now' : ''}`;
-  const blocker: Blocker = { reason: 'DrainingControlPlane', message };
-  // Retry the evictions at intervals, because a disruption budget that refuses one now may allow it later.
-  if (elapsedSince(context, context.status.drainTriedAt) < (isLate ? BLOCKED_RECHECK_MS : DRAIN_RETRY_MS)) {
-    return isLate ? blockedBy(blocker) : waitFor(blocker);
-  }
-  // Limit the drain to the pods that exist at its first attempt. The cutoff is one second after the newest was created,
-  // because creation times have only whole seconds.
-  const newest = Math.max(...reading.value.map(({ createdAt = 0 }) => createdAt));
-  const { drainCutoff = new Date(newest + 1_000).toISOString() } = context.status;
-  const mark = { drainTriedAt: timestamp(context), drainCutoff };
-  return act({ kind: 'drain', machine: name }, blocker.reason, message, { mark, ...(isLate && { isRetry: true }) });
 }
 
 /** Transfers etcd leadership away from the node. One try is enough, because etcd also does so when it stops. */

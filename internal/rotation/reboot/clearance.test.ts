@@ -1,0 +1,166 @@
+import { describe, expect, it } from 'vitest';
+import { ago, anObservation, wasTold } from '../../../test/builders/rotation.ts';
+import { decide } from '../decide.ts';
+import { remediesOf } from '../remedies/index.ts';
+
+const known = (value) => ({ known: true, value });
+const NEXT = { machine: 'cp1', bootID: 'boot-1', since: ago(5) };
+const LEAK = {
+  rotation: { compromised: true, nodes: anObservation({}).machines.map(({ name, address }) => ({ name, address })) },
+};
+const CORDON = { effect: { kind: 'cordon', machine: 'cp1' } };
+
+/** The decision, with its remedies, when cp1 reboots next. */
+function decided(reboot, { status = {}, spec = {}, ...options } = {}) {
+  const applied = ['cp1', 'cp2', 'cp3'].map((name) => wasTold(name, 'Accepting', { bootID: 'boot-1' }));
+  const { operation, ...rest } = anObservation({
+    ...{ stage: 'Accepting', targets: ['etcd'], leader: 'cp3', ...options },
+    status: { applied, waits: [], nextReboot: NEXT, ...status },
+  });
+  const observation = { ...rest, reboot, operation: { ...operation, spec: { ...operation.spec, ...spec } } };
+  const decision = decide(observation);
+  return {
+    ...decision,
+    advice: remediesOf(decision, observation)
+      ?.flatMap(({ args = [] }) => args)
+      .join(' '),
+  };
+}
+
+describe('storage before a reboot', () => {
+  const osds = (count) => ({ name: 'rook/OSD_DOWN', count });
+  const ceph = (checkedAt, ...faults) => ({
+    storage: known([{ name: 'ceph', checkedAt, faults: faults.map((each) => ({ ...each, text: each.name })) }]),
+  });
+  const nextReboot = { ...NEXT, reports: ['ceph t1'] };
+  const second = (status = {}, spec = {}) => ({
+    status: { etcdRestartedAt: ago(60), nextReboot, storageFaults: [], ...status },
+    spec,
+  });
+  const WAIT = { kind: 'wait', reason: 'AwaitingStorage' };
+
+  it('is read again for each boot of a node', () => {
+    const { mark } = decided({}, second({ nextReboot: { ...nextReboot, bootID: 'boot-0' } }));
+    expect(mark).toEqual({ nextReboot: { ...NEXT, since: ago(0) } });
+  });
+
+  it('delays nothing in a cluster that has none', () => {
+    expect(decided({ storage: known([]) }, second())).toMatchObject(CORDON);
+  });
+
+  it('stores its faults before the first reboot, and does not wait', () => {
+    const { mark } = decided(ceph('t1', osds(1)));
+    expect(mark).toEqual({ nextReboot, storageFaults: [osds(1)] });
+    expect(decided(ceph('t1', osds(1)), { status: mark })).toMatchObject(CORDON);
+  });
+
+  it('does not take the damage from an earlier release or operation as normal', () => {
+    expect(decided(ceph('t1', osds(1)), { status: { etcdRestartedAt: ago(60) } }).mark.storageFaults).toEqual([]);
+    expect(decided({ ...ceph('t1', osds(1)), earlierFaults: [] }).mark.storageFaults).toEqual([]);
+  });
+
+  it('distrusts a healthy report until there is a newer one', () => {
+    expect(decided(ceph('t1'), second())).toMatchObject(WAIT);
+    expect(decided(ceph('t2'), second())).toMatchObject(CORDON);
+    expect(decided(ceph(undefined), second())).toMatchObject(WAIT);
+    const later = second({ nextReboot: { ...nextReboot, since: ago(31) } });
+    expect(decided(ceph(undefined), later)).toMatchObject(CORDON);
+  });
+
+  it('tolerates an old fault until it grows or heals', () => {
+    const degraded = second({ storageFaults: [osds(1)] });
+    expect(decided(ceph('t2', osds(1)), degraded)).toMatchObject(CORDON);
+    expect(decided(ceph('t2', osds(2)), degraded)).toMatchObject(WAIT);
+    expect(decided(ceph('t2'), degraded).mark).toEqual({ storageFaults: [] });
+  });
+
+  it('does not wait for a detached volume, which cannot rebuild', () => {
+    expect(decided(ceph('t2', { name: 'lh/pvc', count: 1, isIdle: true }), second())).toMatchObject(CORDON);
+  });
+
+  it.each([
+    ['rook/OSD_DOWN', ceph('t2', osds(1)), /OSD_DOWN/],
+    ['all', ceph('t1'), /has not reported/],
+    ['all', { storage: { known: false, why: 'failed', message: 'status 500' } }, /status 500/],
+  ])('blocks at the deadline, and continues with --ignore-storage %s', (name, reboot, cause) => {
+    const waits = [{ cause: 'AwaitingStorage', until: ago(0) }];
+    expect(decided(reboot, second({}, LEAK))).toMatchObject(WAIT);
+    expect(decided(reboot, second({ waits }))).toMatchObject({
+      kind: 'blocked',
+      message: expect.stringMatching(cause),
+      advice: expect.stringContaining(`--ignore-storage ${name}`),
+    });
+    expect(decided(reboot, second({ waits }, { ignoreStorage: [name] }))).toMatchObject(CORDON);
+  });
+});
+
+const owner = (name) => `apps/Deployment/${name}`;
+const pod = (name, rest = {}) => ({ pod: `apps/${name}`, owner: owner(name), isLast: true, ...rest });
+const REFUSED = pod('a', { cannotReturn: { kind: 'admission', text: 'refused' } });
+const down = (state) => [{ owner: owner('z'), state, text: state }];
+const workloads = (pods, rest = {}) => ({ workloads: known({ pods, down: [], ...rest }) });
+
+describe('workloads before a reboot', () => {
+  it('block before the cordon if one could not come back, unless it is skipped or secrets have leaked', () => {
+    expect(decided(workloads([REFUSED]))).toMatchObject({
+      kind: 'blocked',
+      advice: expect.stringContaining('--skip-workload apps/Deployment/a'),
+    });
+    for (const spec of [{ skipWorkloads: ['apps/a'] }, LEAK])
+      expect(decided(workloads([REFUSED]), { spec })).toMatchObject(CORDON);
+  });
+
+  it('must be back from the last drain', () => {
+    expect(decided(workloads([], { down: down('unplaced') })).kind).toBe('wait');
+  });
+});
+
+describe('a drain', () => {
+  function draining(seconds, pods, { spec = {}, ...rest } = {}) {
+    const takenDown = [{ owner: owner('z'), at: ago(seconds) }];
+    return decided(workloads(pods, rest), {
+      spec,
+      status: { etcdDraining: 'cp1', drainStartedAt: ago(900), drainTriedAt: ago(10), takenDown },
+      except: { cp1: { node: { cordoned: true, cordonedByUs: true } } },
+      kubernetes: { draining: known(pods) },
+    });
+  }
+
+  it('takes down one workload at a time, and records it first', () => {
+    expect(draining(10, [pod('a'), pod('b'), pod('c', { isLast: false })])).toMatchObject({
+      effect: { kind: 'drain', spare: ['apps/b'] },
+      mark: { takenDown: [{ owner: owner('z') }, { owner: owner('a') }] },
+    });
+  });
+
+  it.each([
+    ['starting', 100, false, 'wait'],
+    ['starting', 301, false, 'blocked'],
+    ['starting', 100, true, 'act'],
+    ['broken', 100, true, 'wait'],
+    ['unplaced', 1, true, 'act'],
+  ])('with a workload %s for %d s (a pod awaits the node: %s) decides: %s', (state, seconds, awaitsNode, kind) => {
+    expect(draining(seconds, [pod('a')], { down: down(state), awaitsNode }).kind).toBe(kind);
+  });
+
+  it('never evicts a pod that cannot come back', () => {
+    expect(draining(10, [REFUSED]).kind).toBe('blocked');
+    expect(draining(10, [REFUSED, pod('b'), pod('c')], { spec: LEAK }).effect.spare).toEqual(['apps/a']);
+  });
+
+  it("neither overrides an operator's budget for a skipped workload nor advises it", () => {
+    const held = pod('a', { isLast: false, budget: 'operated' });
+    const { kind, advice } = draining(301, [held], { spec: { skipWorkloads: ['apps/a'] } });
+    expect(kind).toBe('blocked');
+    expect(advice).not.toMatch(/--drain|--skip/);
+  });
+
+  it.each([
+    [1, { budget: 'impossible' }, 'RebootingEtcd'],
+    [1, { budget: 'operated' }, 'DrainingControlPlane'],
+    [301, { budget: 'operated' }, 'RebootingEtcd'],
+    [301, { budget: 'operated', servesVolumes: true }, 'DrainingControlPlane'],
+  ])('in a leak response, after %d s with a pod of %o: %s', (seconds, held, reason) => {
+    expect(draining(seconds, [pod('a', held)], { spec: LEAK }).reason).toBe(reason);
+  });
+});

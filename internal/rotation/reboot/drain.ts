@@ -1,0 +1,121 @@
+import type { Remedies } from '../../../api/v1alpha1/index.ts';
+import { type Context, elapsedSince, timestamp } from '../context.ts';
+import { act, BLOCKED_RECHECK_MS, type Blocker, blockedBy, type Decision, waitFor } from '../decision.ts';
+import { unreadable } from '../hold.ts';
+import { isLeakResponse } from '../queue.ts';
+import { fix } from '../remedies/remedy.ts';
+import type { DrainedPod, RebootWorkloads } from './model.ts';
+import { isExpendable, isLostForGood, notBack, skipping, wouldBeLost } from './workloads.ts';
+
+/** The interval between eviction requests. */
+const DRAIN_RETRY_MS = 5_000;
+
+/** How long a drain waits for a workload that may depend on a pod which only the drained node can run. */
+const DEPENDENT_MS = 60_000;
+
+const NO_WORKLOADS: RebootWorkloads = { pods: [], down: [], awaitsNode: false };
+
+interface Remaining {
+  readonly pod: string;
+  readonly createdAt?: number;
+  readonly heldBy?: string;
+}
+
+/** Empties a cordoned node. Workloads that have no ready pod elsewhere move one at a time. */
+export function drain(context: Context, name: string): Decision | undefined {
+  const { kubernetes, reboot, operation } = context.observation;
+  const { draining } = kubernetes;
+  if (draining === undefined) return waitFor({ reason: 'DrainingControlPlane', message: `${name}: listing its pods` });
+  if (!draining.known) return unreadable(context, `pods of ${name}`, draining);
+  if (draining.value.length === 0) return undefined;
+  if (reboot?.workloads?.known === false) return unreadable(context, `workloads of ${name}`, reboot.workloads);
+  const workloads = reboot?.workloads?.value ?? NO_WORKLOADS;
+  const pods = workloads.pods.filter((each) => draining.value.some(({ pod }) => pod === each.pod));
+  const lost = pods.filter((each) => isLostForGood(each) && !isExpendable(operation.spec, each.owner));
+  if (lost.length > 0) return blockedBy(wouldBeLost(context, name, lost));
+
+  const staying = pods.filter((each) => stopsWithNode(context, each)).map(({ pod }) => pod);
+  const remaining = draining.value.filter(({ pod }) => !staying.includes(pod));
+  if (remaining.length === 0) return undefined;
+  const { takenDown = [] } = context.status;
+  const queue = pods.filter(
+    ({ pod, owner, isLast }) =>
+      isLast && !isLeakResponse(operation) && !staying.includes(pod) && !takenDown.some((each) => each.owner === owner),
+  );
+  const awaited = queue.length > 0 ? awaitedOf(context, workloads) : [];
+  if (awaited.length > 0) return (isLate(context) ? blockedBy : waitFor)(notBack(context, name, awaited));
+  const [next, ...later] = queue;
+  const spare = [...staying, ...later.map(({ pod }) => pod)];
+  return evict(context, name, { remaining, next, spare, remedies: remediesFor(context, pods) });
+}
+
+function sinceProgress(context: Context): number {
+  const { drainStartedAt, takenDown } = context.status;
+  return Math.min(elapsedSince(context, drainStartedAt), elapsedSince(context, takenDown?.at(-1)?.at));
+}
+
+function isLate(context: Context): boolean {
+  return sinceProgress(context) > context.settings.drainDeadlineMs;
+}
+
+/** Whether the node reboots with this pod on it. A storage daemon never stays, because its budget protects data. */
+function stopsWithNode(context: Context, pod: DrainedPod): boolean {
+  const { operation } = context.observation;
+  if (pod.servesVolumes || !isExpendable(operation.spec, pod.owner)) return false;
+  if (isLeakResponse(operation) && isLate(context)) return true;
+  return pod.budget === 'impossible' || (isLostForGood(pod) && pod.budget !== 'operated');
+}
+
+/** The workloads that must come back before the next is taken down. */
+function awaitedOf(context: Context, { down, awaitsNode }: RebootWorkloads): RebootWorkloads['down'] {
+  const { spec } = context.observation.operation;
+  return down.filter(({ owner, state }) => {
+    if (state === 'unplaced' || isExpendable(spec, owner)) return false;
+    const at = context.status.takenDown?.find((each) => each.owner === owner)?.at;
+    return state === 'broken' || !awaitsNode || elapsedSince(context, at) < DEPENDENT_MS;
+  });
+}
+
+/** Replaces the general remedies, which include a reboot without a drain, where that would override an operator. */
+function remediesFor(context: Context, pods: readonly DrainedPod[]): Remedies | undefined {
+  if (pods.some(({ budget, servesVolumes }) => budget === 'operated' || servesVolumes))
+    return [
+      fix(
+        'An operator protects a pod on this node, which may hold the only good copy of some data. Its log says why. Restore or add a replica on another node, and the operator releases the pod.',
+      ),
+    ];
+  const stuck = pods.filter(({ budget }) => budget === 'impossible');
+  if (stuck.length === 0) return undefined;
+  return [
+    fix('Add a replica, or change the PodDisruptionBudget so that it allows an eviction.'),
+    skipping(context, 'Leave these pods on the node. They stop until it is back.', stuck),
+  ];
+}
+
+interface Round {
+  readonly remaining: readonly Remaining[];
+  /** The pod whose workload goes down in this round. */
+  readonly next: DrainedPod | undefined;
+  readonly spare: readonly string[];
+  readonly remedies: Remedies | undefined;
+}
+
+function evict(context: Context, name: string, { remaining, next, spare, remedies }: Round): Decision {
+  const named = remaining.find(({ pod, heldBy }) => (next ? pod === next.pod : heldBy !== undefined)) ?? remaining[0];
+  const isOverdue = next === undefined && isLate(context);
+  const pods = remaining.length === 1 ? '1 pod' : `${remaining.length} pods`;
+  const message = `${name}: ${pods} to evict, including ${named?.pod}${named?.heldBy === undefined ? '' : `, held by ${named.heldBy}`}${isOverdue ? '; expected it to be empty by now' : ''}`;
+  const blocker: Blocker = { reason: 'DrainingControlPlane', message, ...(remedies && { remedies }) };
+  // Retry the evictions at intervals, because a disruption budget that refuses one now may allow it later.
+  const pauseMs = isOverdue ? BLOCKED_RECHECK_MS : DRAIN_RETRY_MS;
+  if (next === undefined && elapsedSince(context, context.status.drainTriedAt) < pauseMs)
+    return isOverdue ? blockedBy(blocker) : waitFor(blocker);
+  // Limit the drain to the pods that exist at its first attempt. The cutoff is one second after the newest was created,
+  // because creation times have only whole seconds.
+  const newest = Math.max(...remaining.map(({ createdAt = 0 }) => createdAt));
+  const { drainCutoff = new Date(newest + 1_000).toISOString(), takenDown = [] } = context.status;
+  const at = timestamp(context);
+  const mark = { drainTriedAt: at, drainCutoff, ...(next && { takenDown: [...takenDown, { owner: next.owner, at }] }) };
+  const effect = { kind: 'drain', machine: name, ...(spare.length > 0 && { spare }) } as const;
+  return act(effect, blocker.reason, message, { mark, ...(isOverdue && { isRetry: true }) });
+}

@@ -1,0 +1,51 @@
+import type { Reading } from '../observation.ts';
+
+/** A CephCluster or a Longhorn installation; see `pkg/kube/storage-health.ts`. */
+export interface StorageReading {
+  readonly name: string;
+  readonly checkedAt?: string | undefined;
+  readonly faults: readonly {
+    readonly name: string;
+    readonly count: number;
+    readonly text: string;
+    readonly isIdle?: boolean;
+  }[];
+}
+
+/** A pod that a drain evicts; see `pkg/kube/drain-workloads.ts`. */
+export interface DrainedPod {
+  readonly pod: string;
+  readonly owner: string;
+  readonly isLast: boolean;
+  readonly cannotReturn: { readonly kind: string; readonly text: string } | undefined;
+  readonly servesVolumes: boolean;
+  readonly budget: 'operated' | 'impossible' | undefined;
+}
+
+/** The workloads that a node's reboot concerns. */
+export interface RebootWorkloads {
+  readonly pods: readonly DrainedPod[];
+  /** Those that a drain took down, and that have no ready pod yet. */
+  readonly down: readonly {
+    readonly owner: string;
+    readonly state: 'unplaced' | 'broken' | 'starting';
+    readonly text: string;
+  }[];
+  /** A pod is waiting for the drained node, so others that depend on it cannot become ready either. */
+  readonly awaitsNode: boolean;
+}
+
+/** What Ichor reads while it prepares a reboot. Empty at other times. */
+export interface RebootObservation {
+  /** Read until the node is cordoned or evacuated, which itself degrades the storage. */
+  readonly storage?: Reading<readonly StorageReading[]> | undefined;
+  readonly workloads?: Reading<RebootWorkloads> | undefined;
+  /** The storage faults from before the reboots of an operation that has only just ended. */
+  readonly earlierFaults?: readonly { readonly name: string; readonly count: number }[] | undefined;
+}
+
+declare module '../observation.ts' {
+  interface Observation {
+    readonly reboot?: RebootObservation;
+  }
+}
