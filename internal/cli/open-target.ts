@@ -130,9 +130,17 @@ function acceptedSelection(invocation: Suggesting, target: OpenedTarget, words: 
     [path, [...path.slice(0, -1), alias]].some((name) => `${words} `.startsWith(`${name.join(' ')} `));
   const accepted = invocation.commands.find(isNamed)?.options.flatMap(({ flags }) => flags.split(/[ ,]+/));
   // The list alternates flags and values. Keep only the pairs whose flag the suggested command accepts.
-  return [...selectionOf(invocation, target), ...recipientOption(target, words)].filter(
-    (_, index, all) => accepted?.includes(all[index - (index % 2)] ?? '') ?? true,
-  );
+  return [
+    ...selectionOf(invocation, target),
+    ...recipientOption(target, words),
+    ...settleOption(invocation, words),
+  ].filter((_, index, all) => accepted?.includes(all[index - (index % 2)] ?? '') ?? true);
+}
+
+/** A rehearsal's `--settle` applies to one process, so a suggested command repeats it. */
+function settleOption({ options }: Suggesting, words: string): string[] {
+  const settle = text(options, 'settle');
+  return settle === undefined || words.includes('--settle') ? [] : ['--settle', settle];
 }
 
 /**

@@ -14,7 +14,14 @@ export interface FollowUp {
   readonly command?: string;
   /** Whether the cluster's assessment also reports this step as a finding. */
   readonly isFinding?: boolean;
+  /** Whether the step is a caution for every such rotation. On a full screen, the others go first. */
+  readonly isGeneral?: boolean;
 }
+
+const RESTART_EXTENSIONS: FollowUp = {
+  text: 'Restart any extension API server that read the aggregator CA only once.',
+  isGeneral: true,
+};
 
 /** What is left to do after any change of the bundle. */
 export function afterBundleChange(source?: SourceOutcome): FollowUp[] {
@@ -56,7 +63,8 @@ export function nextSteps(
       : []),
     ...(copies === undefined ? [] : [{ text: copies }]),
     ...afterBundleChange(source),
-    ...(needsPatch === undefined ? [] : encryption.map((text) => ({ text }))),
+    ...(operation.status.caRotation.targets.includes('kubernetes-aggregator') ? [RESTART_EXTENSIONS] : []),
+    ...(needsPatch === undefined ? [] : encryption.map((text) => ({ text, isGeneral: !needsPatch }))),
   ];
 }
 

@@ -38,6 +38,8 @@ export interface CliOptions {
   readonly answers?: readonly (boolean | (() => Promise<boolean>))[];
   readonly stdin?: string;
   readonly isTerminal?: boolean;
+  /** The size of the terminal. By default it has 100 columns and no height. */
+  readonly size?: { readonly columns: number; readonly rows: number };
   readonly env?: Readonly<Record<string, string>>;
   readonly directory?: string;
   readonly home?: string;
@@ -67,6 +69,7 @@ export function aCliEnvironment(options: CliOptions = {}) {
     },
     isTerminal: options.isTerminal ?? false,
     columns: 100,
+    ...options.size,
   });
   const nowhere = (): never => {
     throw new Error('the test opened a connection that it did not expect');

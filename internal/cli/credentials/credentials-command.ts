@@ -23,6 +23,7 @@ import {
 } from '../open-target.ts';
 import { workloadLines } from '../workloads-text.ts';
 import { acknowledgeOnly } from './acknowledge-only.ts';
+import { handOffLines } from './hand-off-text.ts';
 import { switchedLines } from './switched.ts';
 
 /** `ichor cluster credentials` */
@@ -90,7 +91,11 @@ async function handOver(
     say(
       `New credentials verified and written to ${cluster.files.path('talosconfig')}.new and ${cluster.files.path('kubeconfig')}.new`,
     );
-    return `To switch to them and continue, run: ${commandFor(invocation, cluster, 'cluster credentials --acknowledge')}`;
+    const operation = await operationUnderWay(cluster.store);
+    return [
+      ...(operation ? handOffLines(invocation, cluster, operation) : []),
+      `To switch to them and continue, run: ${commandFor(invocation, cluster, 'cluster credentials --acknowledge')}`,
+    ].join('\n');
   }
   const lines = await switchedLines(cluster);
   const operation = await acknowledge(cluster.store, cluster.files, acknowledged);

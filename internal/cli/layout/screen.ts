@@ -50,7 +50,9 @@ export function fitScreen(parts: readonly (string | List)[], { columns, rows }: 
     const [largest] = lists.filter(({ shown }) => shown.length > 0).sort((a, b) => share(b) - share(a));
     if (largest === undefined) break;
     const { shown, clips } = largest;
-    const tall = clips ? shown.findLastIndex((line) => height([line]) > CLIPPED_ROWS) : -1;
+    const tall = clips
+      ? shown.findLastIndex((line, at) => line === largest.lines[at] && height([line]) > CLIPPED_ROWS)
+      : -1;
     if (tall < 0) shown.pop();
     else shown[tall] = clipped(shown[tall] ?? '', columns);
   }
@@ -58,7 +60,7 @@ export function fitScreen(parts: readonly (string | List)[], { columns, rows }: 
 }
 
 function clipped(line: string, columns: number): string {
-  const width = Math.max(columns - 2, 0);
+  const width = Math.max(columns - 2, 1);
   const rows = wrap(line, width).split('\n').slice(0, CLIPPED_ROWS);
   return `${rows.map((row) => row.slice(0, width)).join('\n')}…`;
 }

@@ -1,6 +1,5 @@
-import { resumeArgs } from '../../../api/v1alpha1/index.ts';
 import { createClusterView } from '../../operations/cluster-view.ts';
-import { findOperation } from '../../operations/operations.ts';
+import { findOperation, resumeCommand } from '../../operations/operations.ts';
 import { planRetirement, type Retirement, setRetired } from '../../operations/recovery/nodes/retire.ts';
 import { CliError } from '../cli-error.ts';
 import { flag, type Invocation, text } from '../command.ts';
@@ -29,7 +28,7 @@ export async function retireNode(invocation: Invocation): Promise<ExitName> {
   }
   const request = retirement && { ...retirement.request, ...(replace && { replace }) };
   const changed = await setRetired({ store, clock }, operation.metadata.name, node, request);
-  const resume = commandFor(invocation, target, resumeArgs(operation.spec).join(' '));
+  const resume = commandFor(invocation, target, resumeCommand(operation).replace('ichor ', ''));
   const unpause = commandFor(invocation, target, `operation resume ${operation.metadata.name}`);
   const paused = changed.spec.paused ? ` It is paused, and removes no node until you run: ${unpause}` : '';
   const next = paused || ((await runnerOf(target)) === undefined ? ` To resume it, run: ${resume}` : '');

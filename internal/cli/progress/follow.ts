@@ -1,6 +1,7 @@
-import { adviceText, type CommandText, type Subject } from '../../../api/v1alpha1/index.ts';
+import type { CommandText, Subject } from '../../../api/v1alpha1/index.ts';
 import type { Clock } from '../../../pkg/clock/index.ts';
 import { briefly } from '../../operations/status/briefly.ts';
+import { blockAdvice } from '../block-text.ts';
 import { wrap } from '../layout/wrap.ts';
 import type { Output } from '../output.ts';
 import { createEstimator, type Estimator, type KnownDurations } from './estimate.ts';
@@ -37,8 +38,10 @@ interface Frame {
   readonly subject: Subject | undefined;
   readonly createdAt: number;
   readonly leftMs: number;
-  /** The remedies for a blocked operation, or empty. */
+  /** The best remedy for a blocked operation, or empty. */
   readonly advice: string;
+  /** The other remedies, which are printed once above the display. */
+  readonly others: readonly string[];
 }
 
 const RESUMES = 'While Ichor runs, it resumes by itself once the cause is gone.';
@@ -49,13 +52,14 @@ function livePicture(output: Output, clock: Clock, estimator: Estimator, command
   let frame: Frame | undefined;
   let advisedAbove = '';
 
-  function draw({ picture, subject, createdAt, leftMs, advice }: Frame, said: string): void {
+  function draw({ picture, subject, createdAt, leftMs, advice, others }: Frame, said: string): void {
     const { columns, rows = Number.POSITIVE_INFINITY } = people;
     const wrapped = advice === '' ? '' : `${wrap(advice, columns)}\n`;
     // Advice that is too tall to fit under the live display is printed once above it.
     const below = heightOf(wrapped, columns) + SMALLEST_PICTURE <= rows ? wrapped : '';
-    const above = below === '' && advice !== advisedAbove ? wrapped : '';
-    advisedAbove = advice;
+    const once = others.map((line) => `${wrap(line, columns)}\n`).join('') + (below === '' ? wrapped : '');
+    const above = once === advisedAbove ? '' : once;
+    advisedAbove = once;
     const lines = renderPicture(
       { ...picture, message: briefly({ ...picture, subject, nodes: nodesIn(picture) }) },
       {
@@ -73,13 +77,16 @@ function livePicture(output: Output, clock: Clock, estimator: Estimator, command
     look(look) {
       const picture = rotationPictureOf(look);
       const { metadata, status } = look.operation;
-      const remedies = (): string => adviceText({ reason: picture.reason, remedies: status.remedies }, commandText);
+      const remedies = picture.isBlocked
+        ? blockAdvice({ reason: picture.reason, remedies: status.remedies }, commandText)
+        : undefined;
       frame = {
         picture,
         subject: status.subject,
         createdAt: Date.parse(metadata.creationTimestamp),
         leftMs: estimator.look(picture, clock.monotonic()),
-        advice: picture.isBlocked ? `${RESUMES}\n${remedies()}` : '',
+        advice: remedies ? `${RESUMES}\n${remedies.best}` : '',
+        others: remedies?.others ?? [],
       };
       draw(frame, '');
     },

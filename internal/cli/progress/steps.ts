@@ -2,6 +2,8 @@ import { adviceText, type CommandText, type OperationStatus, rolloutOf } from '.
 import type { Clock } from '../../../pkg/clock/index.ts';
 import { saysTheSame } from '../../engine/index.ts';
 import { briefly, type StepText } from '../../operations/status/briefly.ts';
+import { blockAdvice } from '../block-text.ts';
+import { fitScreen, screenOf } from '../layout/screen.ts';
 import type { Output } from '../output.ts';
 import { duration } from './render.ts';
 
@@ -34,7 +36,8 @@ export function createStepPrinter(
   const printed = new Map<string, { readonly line: string; readonly at: number }>();
   let lastLine = '';
   let stage: ProgressStep['stage'] | undefined;
-  const print = (line: string): void => output.say(`${new Date(clock.now()).toISOString().slice(11, 19)} ${line}`);
+  const timed = (line: string): string => `${new Date(clock.now()).toISOString().slice(11, 19)} ${line}`;
+  const print = (line: string): void => output.say(timed(line));
 
   function printInFull({ isBlocked, reason, message, remedies }: ProgressStep): void {
     const line = `${isBlocked ? 'blocked, ' : ''}${reason}: ${message}`;
@@ -42,6 +45,12 @@ export function createStepPrinter(
     lastLine = line;
     // After a block, print the next step even if it was printed before.
     printed.clear();
+    const screen = screenOf(output.people);
+    if (isBlocked && screen) {
+      const { others, best } = blockAdvice({ reason, remedies }, commandText);
+      output.say([...others, ...fitScreen([{ items: [timed(`  ${line}`)], clips: true }, best], screen)].join('\n'));
+      return;
+    }
     print(`  ${line}`);
     if (!isBlocked) return;
     for (const advice of adviceText({ reason, remedies }, commandText).split('\n')) print(`    ${advice}`);

@@ -7,6 +7,7 @@ import { noteText, type Rank } from '../../rotation/notes.ts';
 import type { Plan } from '../../rotation/plan.ts';
 import { sourceLines } from '../../rotation/source/plan.ts';
 import { accessLines, previewLines } from '../clients/text.ts';
+import { fitScreen, type Screen } from '../layout/screen.ts';
 import { duration } from '../progress/render.ts';
 import { checkLines, podsLine, stepLines } from './plan-details.ts';
 
@@ -18,37 +19,51 @@ export interface PlanExtras {
   readonly staleLines?: readonly string[];
   /** The etcd backup command to suggest, with the flags that select this cluster. */
   readonly backupCommand?: string;
+  /** The room before the prompt, on a terminal. */
+  readonly screen?: Screen | undefined;
 }
+
+const MORE = '--verbose adds every step and check, and general advice.';
 
 const STALE_ELSEWHERE = `${COPIES_ELSEWHERE.what} will be stale, and would bring the old secrets back. ${COPIES_ELSEWHERE.refresh}`;
 
 /**
  * Formats a plan: what changes, what to check, which clients lose access, what is interrupted, and the point of no
- * return.
+ * return. On a terminal, it ends with one screen that is enough to decide.
  */
 export function planText(plan: RotationPlan, extras: PlanExtras): string {
   const { value, observation, podsToRestart } = plan;
-  const { verbose, staleLines = [], backupCommand = 'ichor etcd backup now' } = extras;
+  const { verbose, screen, staleLines = [], backupCommand = 'ichor etcd backup now' } = extras;
   const texts = (...ranks: Rank[]): string[] => value.notes.filter(({ rank }) => ranks.includes(rank)).map(noteText);
   const what = value.targets.length === TARGETS.length ? 'all nine secrets' : value.targets.join(', ');
   const head = `Plan: rotate ${what}${value.compromised ? ' after a leak' : ''}`;
-  const warnings = section('Warnings:', [...texts('risk', 'check'), ...staleLines]);
+  const warningTexts = [...texts('risk', 'check'), ...staleLines];
+  const warnings = section('Warnings:', warningTexts);
   if (plan.blocked !== undefined) return [head, ...warnings].join('\n');
   const { access } = observation;
   const listsAccess = access !== undefined && (verbose || access.items.length + access.unread.length > 0);
-  return [
-    head,
-    ...stageLines(value, verbose),
-    ...(value.source ? sourceLines(value.source) : []),
-    ...keyLines(plan),
-    ...nodeLines(value),
-    ...warnings,
-    '',
-    backupLine(value.lastBackupAt, observation.now, backupCommand),
+  const changes = [...(value.source ? sourceLines(value.source) : []), ...keyLines(plan)];
+  const backup = backupLine(value.lastBackupAt, observation.now, backupCommand);
+  const effects = [
     ...(listsAccess ? ['', 'Access that the rotation does not remove:', ...indented(accessLines(access))] : []),
     ...section('Who is cut off:', texts('lockout')),
     ...clientLines(extras),
     ...section('Interruptions:', [rebootLine(value), ...outageLines(value), ...texts('interruption')]),
+  ];
+  const closing = screen && [
+    '',
+    ...closingLines(plan, { head, backup, warnings: [...warningTexts, ...tableWarnings(plan, extras)] }, screen),
+  ];
+  if (closing && !verbose) return [MORE, ...changes, ...effects, '', abortLine(value), ...closing].join('\n');
+  return [
+    head,
+    ...stageLines(value, verbose),
+    ...changes,
+    ...nodeLines(value),
+    ...warnings,
+    '',
+    backup,
+    ...effects,
     timeLine(plan),
     ...(verbose
       ? [
@@ -62,8 +77,42 @@ export function planText(plan: RotationPlan, extras: PlanExtras): string {
       : []),
     '',
     abortLine(value),
-    ...(verbose ? [] : ['--verbose adds every step and check, and general advice.']),
+    ...(verbose ? [] : [MORE]),
+    ...(closing ?? []),
   ].join('\n');
+}
+
+/** The last screen of a plan: what it costs, its warnings and its nodes. */
+function closingLines(
+  plan: RotationPlan,
+  { head, backup, warnings }: { readonly head: string; readonly backup: string; readonly warnings: readonly string[] },
+  screen: Screen,
+): string[] {
+  const { value } = plan;
+  const { stage } = value.pointOfNoReturn;
+  const nodes = {
+    title: `Nodes that get the new secrets: ${value.nodes.length}. Check that each is yours`,
+    items: addressLines(value),
+  };
+  return fitScreen(
+    [
+      `${head}. Point of no return: ${stage === 'Accepting' ? 'the start' : stage}.`,
+      `${rebootLine(value)} ${timeLine(plan)} Interruptions are listed above.`,
+      backup,
+      { title: 'Warnings', items: warnings, clips: true, weight: 1.5 },
+      value.compromised ? nodes : { items: nodeLines(value) },
+    ],
+    screen,
+  );
+}
+
+/** Points to the tables of a plan, which are too long for its last screen. */
+function tableWarnings({ observation }: RotationPlan, { clients }: PlanExtras): string[] {
+  const [cutOff, kept] = [clients?.clients.length ?? 0, observation.access?.items.length ?? 0];
+  return [
+    ...(cutOff > 0 ? [`Clients that need new credentials: ${cutOff}, listed above.`] : []),
+    ...(kept > 0 ? [`Ways in that the rotation does not remove: ${kept}, listed above.`] : []),
+  ];
 }
 
 function stageLines({ stages, ca }: Plan, verbose: boolean): string[] {
@@ -90,14 +139,17 @@ function keyLines({ value, spec }: RotationPlan): string[] {
 }
 
 /** The nodes of a plan. After a leak, every node is listed with its address, because the user must confirm each. */
-function nodeLines({ nodes, compromised }: Plan): string[] {
-  if (compromised) {
-    const width = Math.max(...nodes.map(({ name }) => name.length));
-    const lines = nodes.map(({ name, role, address }) => `${name.padEnd(width)}  ${address} (${role})`);
-    return section('Only these nodes get the new secrets. Check that each one is yours:', lines);
-  }
+function nodeLines(plan: Plan): string[] {
+  const { nodes, compromised } = plan;
+  if (compromised)
+    return section('Only these nodes get the new secrets. Check that each one is yours:', addressLines(plan));
   const named = (role: string): string => someNames(nodes.filter((node) => node.role === role).map(({ name }) => name));
   return [`Control planes: ${named('controlplane')}. Workers: ${named('worker') || 'none affected'}.`];
+}
+
+function addressLines({ nodes }: Plan): string[] {
+  const width = Math.max(...nodes.map(({ name }) => name.length));
+  return nodes.map(({ name, role, address }) => `${name.padEnd(width)}  ${address} (${role})`);
 }
 
 function backupLine(takenAt: string | null, now: number, command: string): string {
@@ -105,10 +157,10 @@ function backupLine(takenAt: string | null, now: number, command: string): strin
   return `Last etcd backup: ${takenAt.slice(0, 16)}Z, ${duration(Math.max(0, now - Date.parse(takenAt)))} ago.`;
 }
 
-function clientLines({ clients, verbose }: PlanExtras): string[] {
+function clientLines({ clients, verbose, screen }: PlanExtras): string[] {
   if (clients === undefined) return [];
   if (verbose || !clients.complete || clients.clients.length > 0) return indented(previewLines(clients));
-  return ['  The logs show no client that this rotation cuts off, but logs can miss some.'];
+  return screen ? [] : ['  The logs show no client that this rotation cuts off, but logs can miss some.'];
 }
 
 function rebootLine({ reboots: { atLeast, atMost }, rebootsWorkers }: Plan): string {

@@ -17,6 +17,7 @@ import { metricsOf } from '../../rotation/metrics.ts';
 import type { Logger } from '../../telemetry/index.ts';
 import { clientLines } from '../clients/text.ts';
 import { clusterHeading } from '../confirm.ts';
+import { handOffLines } from '../credentials/hand-off-text.ts';
 import { switchedLines } from '../credentials/switched.ts';
 import type { CliEnvironment } from '../environment.ts';
 import { commandFor, type OpenedTarget, remedyCommands, type Suggesting } from '../open-target.ts';
@@ -64,7 +65,7 @@ function followController(context: RunContext, name: string): Promise<RunOutcome
         'No controller has picked up this operation yet. Check that one is running and watches this namespace.',
       );
     }
-    if (stopsForApproval(context, { spec, status }, (line) => output.say(line))) return true;
+    if (stopsForApproval(context, { metadata, spec, status }, (line) => output.say(line))) return true;
     const isAcknowledged = metadata.annotations[HANDOFF_ANNOTATION] === handoffToken(status.caRotation);
     const isWaiting =
       status.stage === 'AwaitingCredentials' && !isAcknowledged && metadata.deletionTimestamp === undefined;
@@ -125,6 +126,8 @@ async function handOff(context: RunContext, say: (line: string) => void, name: s
   if (output.verbose) for (const line of tried) say(`  ${line}`);
   const operation = await store.readOperation(name);
   for (const line of [...workloadLines(operation), ...clientLines(operation)]) say(line);
+  if (operation && !(context.yes && context.follow))
+    for (const line of handOffLines(context, cluster, operation)) say(line);
   if (!(await wantsToSwitch(context, name))) {
     say(`To switch to them and continue, run: ${commandFor(context, cluster, 'cluster credentials --acknowledge')}`);
     return !context.follow;
@@ -152,12 +155,13 @@ async function wantsToSwitch(
 /** Without `--follow`, a key rotation that waits for approval ends the run, as a hand-off does. */
 function stopsForApproval(
   context: RunContext,
-  { spec, status }: Pick<TalosOperation, 'spec' | 'status'>,
+  operation: Pick<TalosOperation, 'metadata' | 'spec' | 'status'>,
   say: (line: string) => void,
 ): boolean {
+  const { spec, status } = operation;
   if (context.follow || status.reason !== 'WaitingApproval' || spec.keyRotation?.awaitApproval === false) return false;
   say(
-    `To start using the new keys, run: ${commandFor(context, context.cluster, `${resumeCommand({ spec }).replace('ichor ', '')} --approve`)}`,
+    `To start using the new keys, run: ${commandFor(context, context.cluster, `${resumeCommand(operation).replace('ichor ', '')} --approve`)}`,
   );
   return true;
 }

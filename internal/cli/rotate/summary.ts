@@ -1,4 +1,5 @@
-import type { Assessment, TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { type Assessment, stepText, type TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { areLabAddresses } from '../../../pkg/net/lab-network.ts';
 import { shortFingerprint } from '../../../pkg/pki/index.ts';
 import { type Completion, completionOf } from '../../operations/completion.ts';
 import { type FollowUp, nextSteps } from '../../operations/next-steps.ts';
@@ -16,13 +17,15 @@ import { type Evidence, readEvidence } from '../../store/evidence.ts';
 import { afterLeakLines } from '../clients/text.ts';
 import type { Invocation } from '../command.ts';
 import { keyFacts, keyWarnings } from '../keys/text.ts';
-import { commandFor, type OpenedTarget } from '../open-target.ts';
+import { screenOf } from '../layout/screen.ts';
+import { commandFor, type OpenedTarget, remedyCommands } from '../open-target.ts';
 import { duration } from '../progress/render.ts';
 import { assessmentLines, closingAssessment } from '../status/findings.ts';
 import { workloadLines } from '../workloads-text.ts';
 import { section } from './plan-text.ts';
 import { staleCopiesFor } from './stale.ts';
 import { storeCommandFor } from './suggest.ts';
+import { summaryScreen } from './summary-screen.ts';
 
 /** A result as data for `-o json` and `-o yaml`, and as text. */
 export interface Shown {
@@ -53,35 +56,59 @@ export async function summaryOf(
   { command, operation, observation }: Completed,
 ): Promise<Shown> {
   const completion = completionOf(operation, observation);
-  const { name, uid, tookMs, message } = completion;
+  const { name, message } = completion;
   const evidence = await readEvidence(cluster.store, name);
   const secrets = evidence ? secretRows(evidence) : [];
   const { leftToUser = [], oldCredentialUse, accessChanges } = evidence ?? {};
   const { verbose } = invocation.output;
-  // After a leak, the full summary would not fit one screen, so it is shortened.
-  const isBrief = evidence !== undefined && operation.spec.rotation?.compromised === true && !verbose;
+  const screen = verbose ? undefined : screenOf(invocation.output.people);
+  const isBrief =
+    screen !== undefined || (evidence !== undefined && operation.spec.rotation?.compromised === true && !verbose);
   const { staleCopies, lines } = await staleCopiesFor(isBrief ? 'brief' : 'summary', invocation, cluster, operation);
   const source = await sourceOutcome(cluster.store, operation);
   const keys = operation.status.keyRotation;
   const leftToPair = keyLeftToPair(await cluster.store.policies?.(), operation);
-  const left = nextSteps(operation, { merges: cluster.kind === 'directory', source, evidence });
-  const steps = followUpLines(
-    invocation,
-    cluster,
-    left.filter(({ isFinding }) => !isFinding),
-  );
+  const left = nextSteps(operation, { merges: await mayMerge(cluster), source, evidence });
+  const steps = (isWanted: (step: FollowUp) => boolean): string[] =>
+    followUpLines(
+      invocation,
+      cluster,
+      left.filter((step) => !step.isFinding && isWanted(step)),
+    );
   const reportCommand = `${commandFor(invocation, cluster, 'operation report --format html')} > report.html`;
   const assessment = await closingAssessment(invocation, cluster);
+  const value = {
+    ...{ ...completion, ...assessment, secrets, leftToUser, staleCopies, source },
+    ...(accessChanges && { oldCredentialUse, accessChanges }),
+    ...(command === 'rotate-key' && { notRotated: NOT_ROTATED }),
+  };
+  const verdict = verdictLine(completion, verbose);
+  const limits = evidence ? limitLines(operation, evidence, assessment) : [message];
+  const pairSteps = leftToPair ? [leftToPair.join(' ')] : [];
+  if (screen !== undefined) {
+    const text = summaryScreen(
+      {
+        ...{ operation, evidence, verdict, reportCommand },
+        results: resultLines(secrets, secrets.length > 3),
+        warnings: [...assessmentLines(invocation, cluster, { findings: assessment.findings }), ...limits],
+        steps: [
+          ...(assessment.next ? [stepText(assessment.next, remedyCommands(invocation, cluster))] : []),
+          ...pairSteps,
+          ...steps(({ isGeneral }) => !isGeneral),
+          ...lines,
+          ...steps(({ isGeneral }) => isGeneral === true),
+        ],
+      },
+      screen,
+    );
+    return { value, text };
+  }
   return {
-    value: {
-      ...{ ...completion, ...assessment, secrets, leftToUser, staleCopies, source },
-      ...(accessChanges && { oldCredentialUse, accessChanges }),
-      ...(command === 'rotate-key' && { notRotated: NOT_ROTATED }),
-    },
+    value,
     text: [
-      `rotated: operation ${name}${verbose ? ` (uid ${uid})` : ''}${tookMs === undefined ? '' : `, ${duration(tookMs)}`}`,
+      verdict,
       ...resultLines(secrets, isBrief),
-      ...(evidence ? limitLines(operation, evidence, assessment) : [message]),
+      ...limits,
       ...(isBrief ? [] : detailLines(operation, completion, evidence, verbose)),
       ...workloadLines(operation),
       ...(keys ? keyWarnings(keys) : []),
@@ -89,13 +116,22 @@ export async function summaryOf(
       ...section('Only you can change:', leftToUser),
       ...(isBrief ? [] : lines),
       ...section('Next steps:', [
-        ...(leftToPair ? [leftToPair.join(' ')] : []),
-        ...steps,
+        ...pairSteps,
+        ...steps(() => true),
         ...(isBrief ? [...lines, `Read the full evidence: ${reportCommand}`] : []),
       ]),
       ...(assessment.findings.length > 0 ? ['', ...assessmentLines(invocation, cluster, assessment)] : []),
     ].join('\n'),
   };
+}
+
+function verdictLine({ name, uid, tookMs }: Completion, verbose: boolean): string {
+  return `rotated: operation ${name}${verbose ? ` (uid ${uid})` : ''}${tookMs === undefined ? '' : `, ${duration(tookMs)}`}`;
+}
+
+/** Whether to advise `--merge`. A lab's credentials do not belong in the user's own talosconfig and kubeconfig. */
+async function mayMerge(cluster: OpenedTarget): Promise<boolean> {
+  return cluster.kind === 'directory' && !areLabAddresses(await cluster.store.endpoints().catch(() => []));
 }
 
 /**

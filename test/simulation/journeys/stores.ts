@@ -56,7 +56,8 @@ export function directoryStore(directory: string): Store & { empty(): void } {
   }
   return {
     empty,
-    optionsFor: ({ name, isDryRun }) => (name.startsWith('cluster rotate') && !isDryRun ? ['--settle', '1s'] : []),
+    optionsFor: ({ name, isDryRun }, args) =>
+      name.startsWith('cluster rotate') && !isDryRun && !args.includes('--settle') ? ['--settle', '1s'] : [],
     open: async () => (existsSync(join(directory, 'secrets.yaml')) ? openQuickStore({ directory }) : undefined),
     contents: () =>
       new Map(

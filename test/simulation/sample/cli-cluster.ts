@@ -11,7 +11,11 @@ import { createFaultPlan, createProcess, createSimConnections } from '../ports/i
 export const mint = await createMint(4);
 
 /** A simulated cluster with a real directory. Time passes only while a command sleeps. */
-export async function aCluster(controlPlanes: number, more = {}, terminal: Pick<CliOptions, 'answers' | 'stdin'> = {}) {
+export async function aCluster(
+  controlPlanes: number,
+  more = {},
+  terminal: Pick<CliOptions, 'answers' | 'stdin' | 'isTerminal' | 'size'> = {},
+) {
   const folder = aFolder();
   onTestFinished(() => folder[Symbol.dispose]());
   const world = createWorld({ seed: 1, controlPlanes, workers: 0, mint, timing: BRISK, ...more });

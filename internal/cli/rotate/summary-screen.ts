@@ -1,0 +1,60 @@
+import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { staleWorkloadsOf } from '../../operations/stale-workloads.ts';
+import type { Evidence } from '../../store/evidence.ts';
+import { afterLeakLines } from '../clients/text.ts';
+import { keyWarnings } from '../keys/text.ts';
+import { fitScreen, type Screen } from '../layout/screen.ts';
+import { staleWorkloadLines } from '../workloads-text.ts';
+
+/** The parts of a summary. Each list has its most important item first. */
+export interface SummaryParts {
+  readonly operation: TalosOperation;
+  readonly evidence: Evidence | undefined;
+  readonly verdict: string;
+  readonly results: readonly string[];
+  readonly warnings: readonly string[];
+  readonly steps: readonly string[];
+  readonly reportCommand: string;
+}
+
+/** A summary for a terminal: the long lists, and then one screen with the verdict and the next commands. */
+export function summaryScreen(parts: SummaryParts, screen: Screen): string {
+  const { operation, evidence, verdict, results, steps, reportCommand } = parts;
+  const { keyRotation } = operation.status;
+  const stale = staleWorkloadsOf(operation);
+  const warnings = [
+    ...parts.warnings,
+    ...(stale ? [`Workloads that may need a restart: ${stale.total}, listed above.`] : []),
+    ...(evidence ? leakWarnings(evidence) : []),
+    ...(keyRotation ? keyWarnings(keyRotation) : []),
+  ];
+  return [
+    ...staleWorkloadLines(stale),
+    ...(evidence ? afterLeakLines(evidence, false) : []),
+    '',
+    ...fitScreen(
+      [
+        verdict,
+        ...results,
+        { title: 'Check', items: warnings, clips: true, weight: 1.5 },
+        { title: 'Only you can change', items: evidence?.leftToUser ?? [], clips: true },
+        { title: 'Next steps', items: steps, weight: 4 },
+        `Full evidence: ${reportCommand}`,
+      ],
+      screen,
+    ),
+  ].join('\n');
+}
+
+function leakWarnings({ oldCredentialUse, accessChanges }: Evidence): string[] {
+  if (accessChanges === undefined) return [];
+  const { added, removed, unchecked } = accessChanges;
+  return [
+    ...(oldCredentialUse?.total
+      ? [`Clients that may have used an old credential: ${oldCredentialUse.total}, listed above.`]
+      : []),
+    ...(added.length + removed.length + unchecked.length > 0
+      ? ['The access list changed or could not be checked; see above.']
+      : []),
+  ];
+}

@@ -1,0 +1,14 @@
+import { expect, it } from 'vitest';
+import { aCluster, exited } from './cli-cluster.ts';
+
+it('guides a rehearsal on a terminal from the hand-off to the summary', async () => {
+  const { ichor } = await aCluster(1, {}, { isTerminal: true, size: { columns: 80, rows: 24 } });
+  const lastScreen = (text) => text.split('\n').slice(-24).join('\n');
+
+  const started = exited(await ichor('cluster rotate --only talos,kubernetes-aggregator --yes --settle 2s'), 'handoff');
+  expect(lastScreen(started)).toMatch(/Before you switch:\n {2}- Give the new credentials.*--acknowledge/s);
+  expect(exited(await ichor('cluster credentials --acknowledge'))).toContain('ichor cluster rotate --settle 2s');
+
+  const summary = exited(await ichor('cluster rotate --settle 2s'));
+  expect(lastScreen(summary)).toMatch(/rotated: .*--merge.*extension API server/s);
+});
