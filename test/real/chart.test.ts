@@ -60,6 +60,11 @@ const ALERTS = {
   IchorNodeDeploymentFailed: [{ 'policy_node_deploy_failed{': 1 }, { 'policy_node_deploy_failed{': 0 }],
   IchorPolicyInvalid: [{ 'policy_valid{': 0 }, { 'policy_valid{': 1 }],
   IchorPolicyBlocked: [{ 'policy_cluster_blocked{': 1 }, { 'policy_cluster_blocked{': 0 }],
+  IchorPolicyNotReady: [
+    { 'policy_ready{': 0, 'policy_valid{': 1 },
+    { 'policy_ready{': 1 },
+    { 'policy_ready{': 0, 'policy_rollout_stopped{': 1 },
+  ],
   IchorApprovalPending: [{ 'policy_approval_pending{': 1 }, { 'policy_approval_pending{': 0 }],
   IchorTimedApprovalSoon: [
     { 'policy_approval_deadline_timestamp_seconds{': NOW + 590 },
@@ -82,6 +87,10 @@ const ALERTS = {
   IchorBackupStale: [
     { 'cluster_condition{condition="BundleBackupStale",': 1 },
     { 'cluster_condition{condition="BundleBackupStale",': 0, 'cluster_condition{condition="Ready",': 1 },
+  ],
+  IchorBundleSecretStale: [
+    { 'cluster_condition{condition="BundleSecretStale",': 1 },
+    { 'cluster_condition{condition="BundleSecretStale",': 0 },
   ],
   IchorClusterNeedsAttention: [
     { 'cluster_findings{kind="Drift",': 1, 'cluster_findings{kind="Unfinished",': 2 },
@@ -185,7 +194,7 @@ describeReal('the Helm chart', { programs: ['helm', 'promtool'] }, () => {
       ),
       promql_expr_test: [
         {
-          expr: 'count by (alertname, cluster_namespace) (ALERTS{alertstate="firing"})',
+          expr: 'count by (alertname, cluster_namespace) (ALERTS{alertstate="firing",namespace="ops"})',
           eval_time: `${NOW}s`,
           exp_samples: [
             { labels: `{alertname="${alert}",cluster_namespace="0"}`, value: alert === 'IchorRotationFailing' ? 2 : 1 },

@@ -13,6 +13,7 @@ metadata:
 spec:
   groups:
     # Every replica reports every cluster, so each rule takes the maximum.
+    # Every alert has the label namespace, which an AlertmanagerConfig matches on by default.
     - name: ichor
       rules:
         - alert: IchorRotationStuck
@@ -20,7 +21,7 @@ spec:
             time() - max by (cluster_namespace, cluster, operation) (ichor_operation_stage_start_time_seconds) > {{ int .Values.prometheusRule.stuckAfterSeconds }}
             and max by (cluster_namespace, cluster, operation) (ichor_operation_info{phase!="Completed"})
           for: 5m
-          labels: { severity: warning }
+          labels: { severity: warning, namespace: {{ .Release.Namespace | quote }} }
           annotations:
             summary: A rotation has stayed in one stage for too long.
             runbook_url: {{ print $runbook "#ichorrotationstuck" | quote }}
@@ -29,7 +30,7 @@ spec:
             max by (cluster_namespace, cluster, operation) (ichor_operation_info{phase="Paused", reason!="PausedByUser"}
             or ichor_operation_info{phase="Pending", reason!~"Starting|ForeignOperation"}) == 1
           for: 10m
-          labels: { severity: critical }
+          labels: { severity: critical, namespace: {{ .Release.Namespace | quote }} }
           annotations:
             summary: A rotation is blocked or refused.
             runbook_url: {{ print $runbook "#ichorrotationfailing" | quote }}
@@ -38,7 +39,7 @@ spec:
             time() - max by (cluster_namespace, cluster, policy) (ichor_policy_next_run_timestamp_seconds) > 86400
             unless on (cluster_namespace, policy) ichor_policy_suspended == 1
           for: 5m
-          labels: { severity: warning }
+          labels: { severity: warning, namespace: {{ .Release.Namespace | quote }} }
           annotations:
             summary: A scheduled rotation is more than a day late.
             runbook_url: {{ print $runbook "#ichorrotationoverdue" | quote }}
@@ -46,7 +47,7 @@ spec:
           expr: |
             max by (cluster_namespace, cluster, node) (ichor_policy_node_deploy_failed) == 1
           for: 5m
-          labels: { severity: critical }
+          labels: { severity: critical, namespace: {{ .Release.Namespace | quote }} }
           annotations:
             summary: A node has not loaded the new key revision.
             runbook_url: {{ print $runbook "#ichornodedeploymentfailed" | quote }}
@@ -54,7 +55,7 @@ spec:
           expr: |
             max by (cluster_namespace, policy) (ichor_policy_valid) == 0
           for: 5m
-          labels: { severity: warning }
+          labels: { severity: warning, namespace: {{ .Release.Namespace | quote }} }
           annotations:
             summary: A RotationPolicy is invalid and rotates nothing.
             runbook_url: {{ print $runbook "#ichorpolicyinvalid" | quote }}
@@ -62,22 +63,33 @@ spec:
           expr: |
             max by (cluster_namespace, cluster, policy) (ichor_policy_cluster_blocked) == 1
           for: 15m
-          labels: { severity: warning }
+          labels: { severity: warning, namespace: {{ .Release.Namespace | quote }} }
           annotations:
             summary: A cluster of a RotationPolicy needs attention.
             runbook_url: {{ print $runbook "#ichorpolicyblocked" | quote }}
+        # The other causes have their own alerts.
+        - alert: IchorPolicyNotReady
+          expr: |
+            max by (cluster_namespace, policy) (ichor_policy_ready) == 0
+            unless on (cluster_namespace, policy)
+            (ichor_policy_valid == 0 or ichor_policy_rollout_stopped == 1 or ichor_policy_standby_cannot_read == 1)
+          for: 15m
+          labels: { severity: warning, namespace: {{ .Release.Namespace | quote }} }
+          annotations:
+            summary: A RotationPolicy selects no cluster, or cannot export or act.
+            runbook_url: {{ print $runbook "#ichorpolicynotready" | quote }}
         - alert: IchorApprovalPending
           expr: |
             max by (cluster_namespace, cluster) (ichor_policy_approval_pending) == 1
           for: 5m
-          labels: { severity: info }
+          labels: { severity: info, namespace: {{ .Release.Namespace | quote }} }
           annotations:
             summary: A key revision is waiting for approval.
             runbook_url: {{ print $runbook "#ichorapprovalpending" | quote }}
         - alert: IchorTimedApprovalSoon
           expr: |
             max by (cluster_namespace, cluster) (ichor_policy_approval_deadline_timestamp_seconds) - time() < 600
-          labels: { severity: warning }
+          labels: { severity: warning, namespace: {{ .Release.Namespace | quote }} }
           annotations:
             summary: A key revision will be approved automatically within ten minutes.
             runbook_url: {{ print $runbook "#ichortimedapprovalsoon" | quote }}
@@ -85,7 +97,7 @@ spec:
           expr: |
             max by (cluster_namespace, cluster) (ichor_policy_standby_prepared) == 0
           for: 10m
-          labels: { severity: warning }
+          labels: { severity: warning, namespace: {{ .Release.Namespace | quote }} }
           annotations:
             summary: The Standby cluster has not loaded the pending key.
             runbook_url: {{ print $runbook "#ichorstandbynotprepared" | quote }}
@@ -93,7 +105,7 @@ spec:
           expr: |
             max by (cluster_namespace, policy) (ichor_policy_standby_cannot_read) == 1
           for: 5m
-          labels: { severity: critical }
+          labels: { severity: critical, namespace: {{ .Release.Namespace | quote }} }
           annotations:
             summary: The Standby cluster lacks the key that the Active writes with.
             runbook_url: {{ print $runbook "#ichorstandbycannotread" | quote }}
@@ -101,7 +113,7 @@ spec:
           expr: |
             max by (cluster_namespace, cluster) (ichor_cluster_condition{condition="SecretsExposed"}) == 1
           for: 1m
-          labels: { severity: critical }
+          labels: { severity: critical, namespace: {{ .Release.Namespace | quote }} }
           annotations:
             summary: A node uses or trusts a leaked secret.
             runbook_url: {{ print $runbook "#ichorsecretsexposed" | quote }}
@@ -109,7 +121,7 @@ spec:
           expr: |
             max by (cluster_namespace, cluster, ca) (ichor_cluster_certificate_expiry_timestamp_seconds) - time() < 30 * 86400
           for: 5m
-          labels: { severity: critical }
+          labels: { severity: critical, namespace: {{ .Release.Namespace | quote }} }
           annotations:
             summary: A CA expires within 30 days.
             runbook_url: {{ print $runbook "#ichorcaexpiring" | quote }}
@@ -117,7 +129,7 @@ spec:
           expr: |
             max by (cluster_namespace, cluster, credential) (ichor_cluster_admin_credential_expiry_timestamp_seconds) - time() < 30 * 86400
           for: 5m
-          labels: { severity: warning }
+          labels: { severity: warning, namespace: {{ .Release.Namespace | quote }} }
           annotations:
             summary: An admin talosconfig or kubeconfig expires within 30 days.
             runbook_url: {{ print $runbook "#ichoradmincredentialexpiring" | quote }}
@@ -125,16 +137,24 @@ spec:
           expr: |
             max by (cluster_namespace, cluster) (ichor_cluster_condition{condition="BundleBackupStale"}) == 1
           for: 1h
-          labels: { severity: warning }
+          labels: { severity: warning, namespace: {{ .Release.Namespace | quote }} }
           annotations:
             summary: The bundle has changed since it was last exported.
             runbook_url: {{ print $runbook "#ichorbackupstale" | quote }}
+        - alert: IchorBundleSecretStale
+          expr: |
+            max by (cluster_namespace, cluster) (ichor_cluster_condition{condition="BundleSecretStale"}) == 1
+          for: 1h
+          labels: { severity: warning, namespace: {{ .Release.Namespace | quote }} }
+          annotations:
+            summary: The Secret that is synced from git does not hold the keys in use.
+            runbook_url: {{ print $runbook "#ichorbundlesecretstale" | quote }}
         # IchorSecretsExposed and IchorClusterUnknown cover the other two kinds.
         - alert: IchorClusterNeedsAttention
           expr: |
             max by (cluster_namespace, cluster) (ichor_cluster_findings{kind!~"Exposed|Unreadable"}) > 0
           for: 15m
-          labels: { severity: warning }
+          labels: { severity: warning, namespace: {{ .Release.Namespace | quote }} }
           annotations:
             summary: Ichor has found a problem in a cluster.
             runbook_url: {{ print $runbook "#ichorclusterneedsattention" | quote }}
@@ -145,7 +165,7 @@ spec:
             or (max by (cluster_namespace, cluster) (ichor_cluster_findings{kind="Unreadable"}) > 0
             unless on (cluster_namespace, cluster) ichor_operation_info{phase="InProgress", reason!~"AwaitingCredentials|WaitingApproval|AwaitingClients"})
           for: 15m
-          labels: { severity: warning }
+          labels: { severity: warning, namespace: {{ .Release.Namespace | quote }} }
           annotations:
             summary: Ichor has no recent and complete reading of a cluster.
             runbook_url: {{ print $runbook "#ichorclusterunknown" | quote }}

@@ -10,6 +10,11 @@ function isNotReady({ status }: RotationPolicy, why: string): boolean {
 }
 
 const OF_POLICY: readonly Definition<RotationPolicy>[] = [
+  [
+    'ready',
+    'Whether the Ready condition is true.',
+    ({ status }) => status?.conditions.find(({ type }) => type === 'Ready')?.status === 'True',
+  ],
   ['valid', 'Whether the spec and its Secrets are valid.', (policy) => !isNotReady(policy, 'InvalidPolicy')],
   ['suspended', 'Whether the policy is suspended.', ({ spec }) => spec.suspend],
   ['rollout_stopped', 'Whether a blocked cluster stops the rollout.', (policy) => isNotReady(policy, 'RolloutStopped')],
