@@ -7,6 +7,7 @@ import { type ClusterHistory, readHistory, updateHistory } from '../store/cluste
 import { type ClusterStore, ENCRYPTION_PATCH_DOCUMENT, StoreError } from '../store/index.ts';
 import { BUNDLE_FILE, isKeyDocument, isRecordFile } from '../store/key-files.ts';
 import {
+  bundleDigest,
   bundleIn,
   ensureBundleSecret,
   hasStoredKeys,
@@ -29,7 +30,7 @@ import { historyForExport } from './export/outdated.ts';
 import { hasUnfinishedRotation } from './operations.ts';
 
 /** A cluster to hand to the controller. */
-export interface NewRegistration extends Omit<Registration, 'bundle'> {
+export interface NewRegistration extends Omit<Registration, 'bundle' | 'prepare'> {
   readonly document: BundleDocument;
   /** The encryption patch to store, unless `document` already has one attached. */
   readonly encryptionPatch?: string | undefined;
@@ -49,10 +50,10 @@ export async function registerWithController(
   if (from === undefined && isUnfinished(content)) throw unfinishedRotation();
   const documents = from ? await readExportedDocuments(from, await historyForExport(from)) : content.documents;
   const store = openKubernetesStore({ client }, registration);
-  await checkName(client, store, document, documents);
-  const cluster = await registerCluster(client, { ...registration, bundle: content.plain });
-  await addDocuments(store, withEncryptionPatch(documents, encryptionPatch), document.bundle);
-  return cluster;
+  if (!(await mayBelongTo(client, store, document, documents))) throw nameInUse(store);
+  const prepare = (): Promise<boolean> =>
+    addDocuments(store, withEncryptionPatch(documents, encryptionPatch), document.bundle);
+  return registerCluster(client, { ...registration, bundle: content.plain, prepare });
 }
 
 /** Creates the bundle Secret from `spec.initialBundleSecretRef`, if that is set and the cluster has no keys yet. */
@@ -65,15 +66,16 @@ export async function takeInitialBundle(client: KubeClient, cluster: TalosCluste
   if (isUnfinished(content))
     throw new StoreError('malformed', document.path, `cannot be the initial bundle: ${unfinishedRotation().message}`);
   const store = openKubernetesStore({ client }, metadata);
-  await checkName(client, store, document, content.documents);
+  if (!(await mayBelongTo(client, store, document, content.documents))) throw nameInUse(store);
   // Write the bundle last, so that after an earlier crash the next attempt repeats every step.
   await addDocuments(store, content.documents, document.bundle);
   await ensureBundleSecret(client, { ...metadata, bundle: content.plain }, spec.bundleSecretRef.name);
 }
 
 /**
- * If the bundle Secret holds an export, stores its attached files separately, so that they survive the Secret's next
- * update. Returns whether a file with keys changed. Errors: `exists` if a new TalosCluster reuses the name of another
+ * If the bundle Secret or `initial` holds an export of the bundle in use, stores its attached files separately, so that
+ * they survive the Secret's next update.
+ * Returns whether a file with keys changed. Errors: `exists` if a new TalosCluster reuses the name of another
  * cluster whose files remain.
  */
 export async function takeBundleSecret(
@@ -81,6 +83,7 @@ export async function takeBundleSecret(
   { metadata }: TalosCluster,
   { copies, files }: StoredKeys,
   { owner, changes }: ClusterHistory,
+  initial?: BundleDocument,
 ): Promise<boolean> {
   if (Object.keys(files).some(isRecordFile)) return false;
   const path = `Secret ${store.namespace}/${copies.name}`;
@@ -102,31 +105,37 @@ export async function takeBundleSecret(
     await updateHistory(store, () => ({ owner: { ...owner, cluster: metadata.uid } }));
 
   const isShadowed = copies.standing === 'current' && keysIn(copies.secret)[BUNDLE_FILE] !== files[BUNDLE_FILE];
-  const given = isShadowed ? await open(keysIn(copies.secret)) : document;
-  // If the bundle Secret holds an older export than Ichor's recovery Secret, as after a GitOps sync, skip that export's
-  // list of backups and its encryption patch. They would undo Ichor's later changes.
-  const skipped = isShadowed
-    ? [BACKUPS_DOCUMENT, ...(ENCRYPTION_PATCH_DOCUMENT in files ? [ENCRYPTION_PATCH_DOCUMENT] : [])]
-    : [];
-  const documents = [...(await readExport(given)).documents].filter(([name]) => !skipped.includes(name));
-  return addDocuments(store, new Map(documents), document.bundle);
+  const sources = [isShadowed ? await open(keysIn(copies.secret)) : document];
+  const isSame = initial !== undefined && bundleDigest(initial.bundle) === bundleDigest(document.bundle);
+  if (isSame && !isUnfinished(await readExport(initial))) sources.push(initial);
+  // Of an export that a GitOps tool syncs, skip the list of backups and the encryption patch. They would undo Ichor's
+  // later changes.
+  const skipped = [BACKUPS_DOCUMENT, ...(ENCRYPTION_PATCH_DOCUMENT in files ? [ENCRYPTION_PATCH_DOCUMENT] : [])];
+  const changed: boolean[] = [];
+  for (const given of sources) {
+    const documents = [...(await readExport(given)).documents].filter(
+      ([name]) => given === document || !skipped.includes(name),
+    );
+    changed.push(await addDocuments(store, new Map(documents), document.bundle));
+  }
+  return changed.includes(true);
 }
 
 /**
- * Refuses a TalosCluster name under which a different cluster's data, such as retired keys, is still stored. That data
- * outlives its TalosCluster, so the new cluster would inherit it.
+ * Whether the data under a TalosCluster's name, such as retired keys, may be that of this bundle. It outlives its
+ * TalosCluster, and a different cluster must not inherit it.
  */
-async function checkName(
+export async function mayBelongTo(
   client: KubeClient,
   store: KubernetesStore,
   document: BundleDocument,
   given: Attachments,
-): Promise<void> {
+): Promise<boolean> {
   const { owner, changes } = await readHistory(store);
   const last = await bundleIn(keysIn(await recoverySecret(client, store).read()));
   const owners = [owner?.secrets, last && secretFingerprints(last)].filter((each) => each !== undefined);
   const found = await Promise.all(owners.map((each) => isConnected(each, changes, document.bundle, given)));
-  if (found.length > 0 && !found.includes(true)) throw nameInUse(store);
+  return found.length === 0 || found.includes(true);
 }
 
 function nameInUse({ namespace, name }: KubernetesStore): StoreError {

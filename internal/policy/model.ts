@@ -46,6 +46,8 @@ export interface ObservedCluster {
   readonly isRunUnverified?: boolean | undefined;
   /** Whether the cluster already encrypts as the policy declares. Read when the policy first selects the cluster. */
   readonly matchesSettings?: boolean | undefined;
+  /** The operation that replaced the policy's supplied key, according to the history. Read at the same time. */
+  readonly keyReplacedBy?: string | undefined;
   /** Whether the KMS plugin now reports a key other than the one that the objects in etcd were last verified with. */
   readonly kmsKeyChanged?: boolean | undefined;
   /** In a pair: whether the cluster is the Active or the Standby, and the name under which it reports to the other. */

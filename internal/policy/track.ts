@@ -34,6 +34,8 @@ export function track({ policy, now, settings }: PolicyObservation, cluster: Obs
   const lastRuns = newestOfEachKind([...status.lastRuns, ...cluster.operations.flatMap(completedRuns)]);
   const { keySecretRef, deterministic } = policy.spec.etcdEncryption ?? {};
   if (keySecretRef || deterministic) status = withManualRotation(status, lastRuns);
+  if (status.settings === undefined && cluster.keyReplacedBy)
+    status = { ...status, settings, replacedBy: cluster.keyReplacedBy };
   if (status.settings === undefined && cluster.matchesSettings) status = { ...status, settings };
   return { cluster, operation, status: { ...status, lastRuns } };
 }

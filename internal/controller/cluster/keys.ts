@@ -4,7 +4,12 @@ import {
   type TalosCluster,
   type TalosClusterStatus,
 } from '../../../api/v1alpha1/resources/index.ts';
-import { differingTargets, type SecretsBundle, secretFingerprints } from '../../../pkg/bundle/index.ts';
+import {
+  type BundleDocument,
+  differingTargets,
+  type SecretsBundle,
+  secretFingerprints,
+} from '../../../pkg/bundle/index.ts';
 import { isKubeError, type KubeClient } from '../../../pkg/kube/index.ts';
 import { isOnRecoveryCopy } from '../../operations/export/registered.ts';
 import { takeBundleSecret, takeInitialBundle } from '../../operations/register.ts';
@@ -28,12 +33,15 @@ import {
 import { isBundleProblem } from '../bundle-problem.ts';
 import { type Verdict, verdict } from '../conditions.ts';
 import type { ControllerContext } from '../context.ts';
+import { takeFromFormerNames } from './renamed.ts';
 import { sharedSecretProblem } from './shared-secret.ts';
 import { driftVerdict, exportCommand, type Nodes } from './status.ts';
 
 /** A cluster's stored keys, together with its parsed bundle and the history of its rotations. */
 export interface ClusterKeys extends StoredKeys {
   readonly bundle: SecretsBundle;
+  /** The bundle in `spec.initialBundleSecretRef`, if it can be read. */
+  readonly initial: BundleDocument | undefined;
   readonly history: ClusterHistory;
   readonly rotated: TalosClusterStatus['rotated'];
   /**
@@ -58,7 +66,12 @@ export async function loadKeys(
     const found = await store.protectKeys(cluster);
     const { bundle } = await store.readState();
     const before = await readHistory(store);
-    const stored = (await takeBundleSecret(store, cluster, found, before)) ? await store.protectKeys(cluster) : found;
+    // The condition BundleSecretStale reports an initial bundle that cannot be read.
+    const initial = await readInitialBundle(client, cluster).catch(() => undefined);
+    const isTaken = await takeBundleSecret(store, cluster, found, before, initial);
+    const isRenamed =
+      cluster.status?.bundleFingerprint === undefined && (await takeFromFormerNames(client, store, found));
+    const stored = isTaken || isRenamed ? await store.protectKeys(cluster) : found;
     // Once per cluster, copy the past changes of secrets from the other stored files into the cluster's history, before
     // a retention limit or a user deletes those files.
     const history = before.recalled ? before : { ...before, changes: await keepChanges(store) };
@@ -68,7 +81,9 @@ export async function loadKeys(
       const at = rotatedAt(history.changes, name, fingerprint);
       return at === undefined ? [] : { name, fingerprint, at };
     });
-    return { keys: { ...stored, bundle, history, rotated, notBackedUp: await notBackedUp(client, cluster, stored) } };
+    return {
+      keys: { ...stored, bundle, initial, history, rotated, notBackedUp: await notBackedUp(client, cluster, stored) },
+    };
   } catch (error) {
     if (!isBundleProblem(error) && !(error instanceof StoreError) && !isKubeError(error, 'forbidden')) throw error;
     return { problem: verdict('False', 'BundleUnavailable', error.message) };
@@ -95,7 +110,7 @@ export async function secretVerdict(
   const advice = (other: SecretsBundle | undefined): string =>
     other === undefined || mayOverwrite(keys, other, nodes)
       ? `Update its source from: ${exportCommand(cluster.metadata)}`
-      : 'Its keys may be the newer ones, so do not overwrite it. See status.next';
+      : 'Its keys may be the newer ones, so do not overwrite it. Ichor takes them once every node is seen to use them. See status.next';
   if (isOnRecoveryCopy(copies)) {
     const other = await bundleIn(keysIn(copies.secret));
     const state = copies.standing === 'reverted' ? 'holds other keys' : 'is missing or invalid';

@@ -1,3 +1,4 @@
+import type { BundleDocument } from '../../../pkg/bundle/index.ts';
 import { isKubeError } from '../../../pkg/kube/index.ts';
 import { type EncryptionLayout, readLayout } from '../../../pkg/machineconfig/index.ts';
 import { type ClusterView, createClusterView } from '../../operations/cluster-view.ts';
@@ -6,7 +7,8 @@ import type { MachineObservation } from '../../rotation/observation.ts';
 import { bundleDocuments } from '../../store/bundle-documents.ts';
 import type { ClusterStore } from '../../store/index.ts';
 import { isRecordFile } from '../../store/key-files.ts';
-import { documentIn, type KubernetesStore, keysIn } from '../../store/kubernetes/index.ts';
+import { bundleDigest, documentIn, type KubernetesStore, keysIn } from '../../store/kubernetes/index.ts';
+import { isUnfinished, readExport } from '../../store/read-export.ts';
 import type { ControllerContext } from '../context.ts';
 import type { ClusterKeys } from './keys.ts';
 import { driftVerdict, type Nodes } from './status.ts';
@@ -40,12 +42,14 @@ async function layoutOf({ session }: ClusterView, plane: MachineObservation): Pr
 export async function followNodes(
   context: ControllerContext,
   store: KubernetesStore,
-  { copies, bundle: inUse }: ClusterKeys,
+  keys: ClusterKeys,
   nodes: Nodes,
 ): Promise<string | undefined> {
+  const { copies, bundle: inUse } = keys;
   const { standing, name } = copies;
+  if (standing === 'current') return followInitial(context, store, keys, nodes);
   const drifted = driftVerdict(nodes).status;
-  if ((standing !== 'reverted' && standing !== 'newer') || drifted === 'False') return undefined;
+  if (standing === 'unusable' || drifted === 'False') return undefined;
   const other = standing === 'reverted' ? 'secret' : 'recovery';
   const document = await documentIn(keysIn(copies[other]));
   if (document === undefined) return undefined;
@@ -53,6 +57,36 @@ export async function followNodes(
   // Do not switch bundles because of unreachable nodes, unless the two Talos CAs differ, which could be the cause.
   if (drifted === 'Unknown' && bundle.talos.certificate.fingerprint === inUse.talos.certificate.fingerprint)
     return undefined;
+  if (!(await isOnNodes(context, store, document))) return undefined;
+  const movedTo = await store.preferCopy(other, copies);
+  return movedTo === undefined
+    ? `the nodes use the keys in the Secret ${store.name}.recovery, and not those in ${name}`
+    : `the nodes use the keys in the Secret ${name}. The earlier recovery copy is now the Secret ${movedTo}`;
+}
+
+/** Replaces an outdated bundle with the initial bundle if all nodes match that, as when git has caught up. */
+async function followInitial(
+  context: ControllerContext,
+  store: KubernetesStore,
+  { copies, bundle, initial }: ClusterKeys,
+  { assessment }: Nodes,
+): Promise<string | undefined> {
+  const isOutdated = assessment?.findings.some(({ kind }) => kind === 'StoreOutdated');
+  if (!isOutdated || initial === undefined || bundleDigest(initial.bundle) === bundleDigest(bundle)) return undefined;
+  // Never return to a bundle that a rotation replaced: the nodes may have been reverted to leaked secrets.
+  if (copies.replaced.includes(bundleDigest(initial.bundle))) return undefined;
+  if (Object.keys(copies.keys).some(isRecordFile) || isUnfinished(await readExport(initial))) return undefined;
+  if (!(await isOnNodes(context, store, initial))) return undefined;
+  const movedTo = await store.preferCopy(initial, copies);
+  return `the nodes use the keys in ${initial.path}. The outdated bundle is now the Secret ${movedTo}`;
+}
+
+async function isOnNodes(
+  context: ControllerContext,
+  store: KubernetesStore,
+  document: BundleDocument,
+): Promise<boolean> {
+  const { bundle } = document;
   // Compare the nodes with the other copy's files too: an export may include the encryption config patch that they use.
   const documents = bundleDocuments(store.stored, { read: async () => document, detach: async () => undefined });
   const withOther: ClusterStore = {
@@ -60,9 +94,5 @@ export async function followNodes(
     readState: async () => ({ bundle, previous: undefined, record: undefined }),
     readDocument: async (file) => (isRecordFile(file) ? undefined : documents.readDocument(file)),
   };
-  if (driftVerdict(await readNodes(context, withOther)).status !== 'False') return undefined;
-  const movedTo = await store.preferCopy(other, copies);
-  return movedTo === undefined
-    ? `the nodes use the keys in the Secret ${store.name}.recovery, and not those in ${name}`
-    : `the nodes use the keys in the Secret ${name}. The earlier recovery copy is now the Secret ${movedTo}`;
+  return driftVerdict(await readNodes(context, withOther)).status === 'False';
 }

@@ -9,15 +9,21 @@ import {
   isLocalKey,
   readLayout,
 } from '../../../pkg/machineconfig/index.ts';
+import { encryptionKey } from '../../engine/leaks/held.ts';
 import { type ClusterContext, type ClusterView, firstAnswer } from '../../operations/cluster-view.ts';
 import type { ObservedCluster } from '../../policy/index.ts';
+import { replacementOf } from '../../rotation/history/order.ts';
 import { keyedResources, writerFor } from '../../rotation/keys/resources.ts';
 import { readClusterIdDigests } from '../../store/backup-keys.ts';
+import { readChanges } from '../../store/changes.ts';
 import { objectsOf } from '../../store/kubernetes/index.ts';
 import type { PolicyKeys } from './material.ts';
 
 /** What a policy reads from a Talos cluster itself. */
-export type LiveFacts = Pick<ObservedCluster, 'side' | 'keys' | 'matchesSettings' | 'kmsKeyChanged' | 'unavailable'>;
+export type LiveFacts = Pick<
+  ObservedCluster,
+  'side' | 'keys' | 'matchesSettings' | 'keyReplacedBy' | 'kmsKeyChanged' | 'unavailable'
+>;
 
 async function viaKubernetes<T>({ view }: ClusterContext, work: (client: KubeClient) => Promise<T>): Promise<T> {
   return view.session.anyKube(await view.controlPlanes(), work);
@@ -63,11 +69,16 @@ export function pairKeysOf(layout: EncryptionLayout): PairKeys {
 
 /** Whether a cluster already matches the policy's encryption settings, so that it can be adopted without a rotation. */
 export async function compareSettings(
-  { view }: ClusterContext,
+  { store, view }: ClusterContext,
   spec: EncryptionPolicy,
   material: PolicyKeys,
 ): Promise<LiveFacts> {
-  return { matchesSettings: matchesSettings(await liveLayout(view), spec, material) };
+  const supplied = material.key && encryptionKey(material.key).fingerprint;
+  const change = supplied && replacementOf(await readChanges(store, 'without-archive'), 'etcd-encryption', supplied);
+  return {
+    matchesSettings: matchesSettings(await liveLayout(view), spec, material),
+    ...(change && { keyReplacedBy: change.operation || '(unknown)' }),
+  };
 }
 
 /** The encryption rules of the first control plane that answers. */

@@ -33,10 +33,10 @@ export interface BundleSecret {
    */
   updateHold(receipts: readonly string[]): Promise<void>;
   /**
-   * Makes the bundle in either the bundle Secret or the recovery Secret authoritative. Returns the name of the Secret
-   * that the overwritten keys were moved to, if any.
+   * Makes the bundle in the bundle Secret, the one in the recovery Secret, or a third one authoritative. Returns the name
+   * of the Secret that the overwritten keys were moved to, if any.
    */
-  prefer(copy: 'secret' | 'recovery', seen: NamedCopies): Promise<string | undefined>;
+  prefer(copy: 'secret' | 'recovery' | BundleDocument, seen: NamedCopies): Promise<string | undefined>;
 }
 
 export interface NamedCopies extends KeyCopies {
@@ -165,7 +165,10 @@ export function bundleSecret(client: KubeClient, cluster: ObjectName, secretName
         await recovery.write(seen, keysIn(seen.recovery), seen.name);
         return undefined;
       }
-      const keys = bundleOnly(keysIn(seen.secret));
+      const keys =
+        copy === 'secret'
+          ? bundleOnly(keysIn(seen.secret))
+          : { [BUNDLE_FILE]: Buffer.from(copy.expose()).toString('base64') };
       if (keys[BUNDLE_FILE] === undefined) throw notFound(seen.name);
       const movedTo = await recovery.setAside(seen);
       const adopted = { ...seen, receipts: [...receiptsOf(keys), ...seen.receipts] };

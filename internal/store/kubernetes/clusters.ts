@@ -47,6 +47,8 @@ export interface Registration extends ObjectName {
   readonly kubernetesEndpoint?: string | undefined;
   /** The unencrypted `secrets.yaml`. */
   readonly bundle: Uint8Array;
+  /** Stores what belongs with the bundle. It runs first, because an operation may start once the bundle exists. */
+  readonly prepare?: () => Promise<unknown>;
 }
 
 /**
@@ -77,7 +79,7 @@ export async function registerCluster(client: KubeClient, registration: Registra
 /** Creates a bundle Secret, unless it exists with the same keys. Errors: `exists` if it holds other keys. */
 export async function ensureBundleSecret(
   client: KubeClient,
-  { namespace, name, bundle }: Pick<Registration, 'namespace' | 'name' | 'bundle'>,
+  { namespace, name, bundle, prepare }: Omit<Registration, 'endpoints'>,
   secretName: string,
 ): Promise<void> {
   const secrets = objectsOf<SecretObject>(client, SECRET, namespace);
@@ -85,6 +87,7 @@ export async function ensureBundleSecret(
   const given = await openPlainBundle(bundle, { path: BUNDLE_FILE });
   const present = await secrets.get(secretName);
   if (present === undefined) {
+    await prepare?.();
     const data = { [BUNDLE_FILE]: Buffer.from(bundle).toString('base64') };
     await secrets.create(secretName, { metadata: { labels: labelsFor(name, 'bundle') }, data });
     return;
@@ -97,4 +100,5 @@ export async function ensureBundleSecret(
       'already holds different keys, which may be the only copy. Nothing was changed',
     );
   }
+  await prepare?.();
 }

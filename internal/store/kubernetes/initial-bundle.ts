@@ -3,6 +3,7 @@ import type { BundleDocument } from '../../../pkg/bundle/index.ts';
 import type { KubeClient } from '../../../pkg/kube/index.ts';
 import { StoreError } from '../error.ts';
 import { BUNDLE_FILE } from '../key-files.ts';
+import { readExport } from '../read-export.ts';
 import type { SecretObject } from './file-secrets.ts';
 import { objectsOf, SECRET } from './objects.ts';
 import { openPlainBundle } from './plain-bundle.ts';
@@ -18,7 +19,10 @@ export async function readInitialBundle(
   const path = `Secret ${namespace}/${name}`;
   const encoded = (await objectsOf<SecretObject>(client, SECRET, namespace).get(name))?.data?.[key];
   if (encoded === undefined) throw new StoreError('missing', path, `not found, or it has no key ${key}`);
-  return openPlainBundle(Buffer.from(encoded, 'base64'), { path });
+  const document = await openPlainBundle(Buffer.from(encoded, 'base64'), { path });
+  // Report a damaged attachment here, so that it cannot stop a cluster that already has its keys.
+  await readExport(document);
+  return document;
 }
 
 /** Whether the bundle Secret or its recovery copy exists. */

@@ -22,7 +22,7 @@ export interface RecoverySecret {
   write(copies: KeyCopies, keys: SecretData, bundleSecret: string): Promise<void>;
   /** Brings the finalizer and the annotations in line with `copies`. */
   updateHold(copies: KeyCopies): Promise<void>;
-  /** Copies the recovery Secret to a new Secret before its keys are overwritten. Returns the new Secret's name. */
+  /** Copies the recovery Secret, or else the bundle Secret, before its keys are overwritten. Returns the copy's name. */
   setAside(copies: KeyCopies): Promise<string>;
 }
 
@@ -57,7 +57,7 @@ export function recoverySecret(client: KubeClient, cluster: ObjectName): Recover
       const metadata = { ...hold, annotations: { ...hold.annotations, ...listed(replaced) } };
       if (!hasMetadata(recovery, metadata)) await secrets.patch(recovery, { metadata });
     },
-    async setAside({ recovery, receipts }) {
+    async setAside({ secret, recovery = secret, receipts }) {
       if (recovery === undefined) throw new StoreError('missing', where, 'not found');
       const { uid, resourceVersion } = recovery.metadata;
       const copy = `${name}.${uid.slice(0, 8)}-${resourceVersion}`;

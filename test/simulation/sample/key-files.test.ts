@@ -41,7 +41,8 @@ it.each([
       checkers: [],
       beside: async (_world, own) => {
         for (const [name, text] of earlier) own.texts.set(name, text);
-        own.exportedKeys = async () => [oldest, older].map(cipherFingerprint);
+        const { open } = own;
+        own.open = (...how) => ({ ...open(...how), exportedKeys: async () => [oldest, older].map(cipherFingerprint) });
       },
     });
 
