@@ -9,6 +9,7 @@ import {
   machinesOf,
   type StatusPatch,
 } from '../rotation/decision.ts';
+import { LONG_EFFECTS } from '../rotation/keys/effects.ts';
 import type { Observation } from '../rotation/observation.ts';
 import { CALL_DEADLINE_MS } from '../rotation/quiescence.ts';
 import { writeEvidence } from '../store/evidence.ts';
@@ -51,7 +52,11 @@ export async function perform(shell: Shell, observed: Observed, decision: Act): 
     ...(calls.length === 0 ? {} : { inFlight: [...before.inFlight, ...calls] }),
   };
   let operation = observation.operation;
-  if (Object.keys(mark).length > 0) operation = await write(shell, observation, operation, { decision, patch: mark });
+  // A retry is not announced, so that the block or the failure stays in view.
+  const isRetry = operation.status.phase === 'Paused' || operation.status.reason === 'CallFailed';
+  if (Object.keys(mark).length > 0 || (!isRetry && LONG_EFFECTS.has(effect.kind)))
+    operation = await write(shell, observation, operation, { decision, patch: mark });
+  if (!isRetry) shell.ports.onEffect?.({ decision, observation, operation });
   const actor: Actor = { ...shell, observed, owner: operation.metadata.uid, deadline, time };
   // Stop the API server only on the first attempt, so that a failing action does not restart it on every retry.
   const stopping = !shell.failures.count && decision.stop ? await stopFirst(shell, actor, decision.stop) : undefined;

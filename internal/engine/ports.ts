@@ -12,9 +12,12 @@ import type {
   TlsProbeOptions,
   TrustdProbeOptions,
 } from '../../pkg/talos/index.ts';
+import type { Decision } from '../rotation/decision.ts';
 import type { GoverningPolicy } from '../rotation/keys/pair.ts';
+import type { StorageFindings } from '../rotation/keys/storage-work.ts';
 import type { Observation } from '../rotation/observation.ts';
 import type { AuditEntry, ClusterAccess, ClusterState, DocumentStore } from '../store/index.ts';
+import type { OnActivity } from './activity.ts';
 import type { JoinTools } from './join/tools.ts';
 import type { KeyTools } from './keys/tools.ts';
 
@@ -134,6 +137,15 @@ export interface Ports {
    * Called before an action is recorded in the status and performed. If it throws, the run ends and neither happens.
    */
   readonly beforeEffect?: (observation: Observation, effect: string) => Promise<void>;
+  /** Called when an action begins, for a display of the progress. */
+  readonly onEffect?: (begun: {
+    readonly decision: Decision;
+    readonly observation: Observation;
+    readonly operation: TalosOperation;
+  }) => void;
+  readonly onActivity?: OnActivity | undefined;
+  /** What this process found in etcd when it planned the operation. */
+  readonly planned?: StorageFindings | undefined;
   /** Called after an action is recorded in the status and audit log, just before it runs. Tests stop a process here. */
   readonly afterMark?: (effect: string) => Promise<void>;
 }

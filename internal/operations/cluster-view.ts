@@ -5,6 +5,7 @@ import { listNodes } from '../../pkg/kube/index.ts';
 import { readMachineConfig } from '../../pkg/machineconfig/index.ts';
 import type { Certificate } from '../../pkg/pki/index.ts';
 import { addressOfEndpoint } from '../../pkg/talos/index.ts';
+import type { OnActivity } from '../engine/activity.ts';
 import { expiredCas, expiryText, replacingWords } from '../engine/expired-cas.ts';
 import {
   type Connections,
@@ -62,6 +63,7 @@ export interface ClusterContext {
   readonly store: ClusterStore;
   readonly view: ClusterView;
   readonly clock: Clock;
+  readonly onActivity?: OnActivity | undefined;
 }
 
 /** How a cluster identifies itself in its machine configuration. */

@@ -59,7 +59,7 @@ export async function rewriteTargetOf(
  * Whether a no-op update could alter an object. It cannot for Secrets and ConfigMaps without mutating admission. For
  * any other resource, kube-apiserver itself might change a field.
  */
-export function mayChange({ name, mutators }: RewriteTarget): boolean {
+export function mayChange({ name, mutators }: Pick<RewriteTarget, 'name' | 'mutators'>): boolean {
   return mutators.length > 0 || !PLAIN.includes(name);
 }
 

@@ -141,7 +141,7 @@ export interface TalosEtcd {
   removeMember(id: EtcdMemberId, options?: CallOptions): Promise<void>;
   /** Rewrites this member's database without its free pages. The member serves nothing meanwhile. */
   defragment(options?: CallOptions): Promise<void>;
-  /** A consistent snapshot, in chunks. It holds every Secret of the cluster. */
+  /** A consistent snapshot, in chunks. It holds every Secret of the cluster. By default, only a stall times it out. */
   snapshot(options?: CallOptions): AsyncIterable<Uint8Array>;
 }
 

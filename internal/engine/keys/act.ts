@@ -2,10 +2,11 @@ import type { KeyEffect } from '../../rotation/keys/effects.ts';
 import type { Performed } from '../track.ts';
 import { type KeyActor, viaAnyServer } from './actor.ts';
 import { compactEtcd, defragmentEtcd, verifyPurge } from './cleanup.ts';
-import { checkStorage, findUnreadable } from './inspect.ts';
+import { checkStorage } from './inspect.ts';
 import { rewriteObjects } from './rewrite.ts';
 import { secretsOf, verifyStorage } from './storage.ts';
 import { releaseKeys, writeKeyRecord } from './store.ts';
+import { findUnreadable } from './unready.ts';
 import { verifyTokens } from './verify-tokens.ts';
 
 /** Performs one action of a key rotation. */

@@ -15,6 +15,8 @@ export interface TestSecrets {
   create(client: KubeClient, name: string): Promise<void>;
   /** Whether the test Secret exists. Throws if it cannot be read or its contents changed. */
   read(client: KubeClient, name: string): Promise<boolean>;
+  /** What identifies this write of a test Secret, or `undefined` if it does not exist. */
+  version(client: KubeClient, name: string): Promise<string | undefined>;
   remove(client: KubeClient, name: string): Promise<void>;
   removeAll(client: KubeClient): Promise<void>;
 }
@@ -63,6 +65,15 @@ export function testSecretsOf(owner: string): TestSecrets {
       if (found.code === 404) return false;
       if (found.data?.value === btoa(name)) return true;
       throw new Error(`the contents of the Secret kube-system/${name} have changed; if someone edited it, delete it`);
+    },
+    async version(client, name) {
+      const { code, metadata } = await client.request<KubeObject & { code?: number }>({
+        method: 'GET',
+        path: `${SECRETS}/${name}`,
+        alsoAccept: [404],
+        doing: `read the Secret kube-system/${name}`,
+      });
+      return code === 404 ? undefined : `${metadata.uid} ${metadata.resourceVersion}`;
     },
     remove,
     async removeAll(client) {

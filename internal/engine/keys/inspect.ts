@@ -1,6 +1,6 @@
-import type { KeyRotationStatus } from '../../../api/v1alpha1/index.ts';
 import type { Clock } from '../../../pkg/clock/index.ts';
 import { type Census, directoriesOf } from '../../../pkg/etcd/index.ts';
+import { readAdmitters } from '../../../pkg/kube/admission-rules.ts';
 import {
   coversResource,
   type RewriteProgress,
@@ -8,6 +8,8 @@ import {
   rewriteSlice,
   type StoredResource,
 } from '../../../pkg/kube/index.ts';
+import { mayChange } from '../../../pkg/kube/rewrite-target.ts';
+import { isLeader } from '../../rotation/context.ts';
 import { ciphersOf } from '../../rotation/keys/adopt.ts';
 import { compactionSecondsOf } from '../../rotation/keys/cleanup.ts';
 import type { KeyContext } from '../../rotation/keys/context.ts';
@@ -15,20 +17,16 @@ import { keyedResources } from '../../rotation/keys/resources.ts';
 import { causesOf } from '../../rotation/keys/rewritten.ts';
 import { compactionMinutes, forecastRoom, membersOf } from '../../rotation/keys/room.ts';
 import { finalLayout, keysLost, layoutAt, POSITIONS, type Route } from '../../rotation/keys/route.ts';
+import type { Load, StorageFindings } from '../../rotation/keys/storage-work.ts';
 import { isServing } from '../../rotation/restart.ts';
 import type { EffectResult } from '../track.ts';
-import { messageOf } from '../unknown.ts';
 import { type KeyActor, nowOf, routeOf, viaAnyServer } from './actor.ts';
 import { type EtcdDialer, openEtcd } from './etcd-port.ts';
 import { failedOf } from './rewrite.ts';
-import { describeUnreadable, isReadWith, namesOf, prefixOf, scan } from './scan.ts';
+import { countOf, describeUnreadable, isReadWith, namesOf, prefixOf, scan } from './scan.ts';
 import { secretsOf } from './storage.ts';
 
-/** What would stop or delay the rewrites of a rotation. */
-export interface StorageFindings {
-  readonly problem?: NonNullable<KeyRotationStatus['storageCheck']>['problem'];
-  readonly warnings: readonly string[];
-}
+export type { StorageFindings };
 
 /** What is needed to inspect etcd and its objects. */
 export interface Inspector extends EtcdDialer {
@@ -37,6 +35,9 @@ export interface Inspector extends EtcdDialer {
 
 /** How long the dry run of the rewrite may take. */
 const DRY_RUN_MS = 30_000;
+
+/** How long the plan's findings replace the check at the start. It leaves time for the prompt and a backup. */
+const PLAN_VALID_MS = 600_000;
 
 /**
  * Checks that the objects in etcd can be re-encrypted, with one scan and a server-side dry run. Changes nothing.
@@ -47,7 +48,9 @@ export async function inspectStorage(inspector: Inspector, route: Route, probe?:
   const { session, context, ports } = inspector;
   const prefix = prefixOf(context);
   const accepted = ciphersOf(layoutAt(route, 'Add'));
+  const startedAt = ports.clock.monotonic();
   const census = await scan(inspector, probe === undefined ? [] : [probe], accepted);
+  const scanned = { at: ports.clock.now(), scanMs: ports.clock.monotonic() - startedAt };
   const isFound =
     probe === undefined ? census.groups.some(({ directory }) => directory !== '') : probe in census.watched;
   if (!isFound) {
@@ -63,10 +66,12 @@ export async function inspectStorage(inspector: Inspector, route: Route, probe?:
   const patterns = keyedResources(finalLayout(route));
   // Prefer API servers that are serving. One that went back to an earlier config cannot decrypt the objects.
   const serving = context.nodes.filter(isServing);
-  const { resources, rehearsal } = await session.anyKube(
+  ports.onActivity?.({ doing: 'trying the rewrite in a dry run' });
+  const { resources, mutators, rehearsal } = await session.anyKube(
     serving.length > 0 ? serving : context.nodes,
     async (client) => ({
       resources: await resolveResources(client, patterns),
+      mutators: await readAdmitters(client, 'mutating', {}),
       rehearsal: await rewriteSlice(client, {
         ...{ resources: patterns, clock: ports.clock, dryRun: true, budgetMs: DRY_RUN_MS },
         maxPerSecond: context.spec.rewrite?.perSecond,
@@ -78,8 +83,10 @@ export async function inspectStorage(inspector: Inspector, route: Route, probe?:
     return { problem: { reason: 'ObjectUnreadable', message: causesOf(unlisted).join('; ') }, warnings: [] };
 
   const directories = new Set(resources.flatMap(directoriesOf));
+  const load = loadOf(census, resources);
+  const compared = resources.filter((each) => mayChange({ name: each.name, mutators: mutators(each) }));
   const { refusal, warnings } = await inspectRoom(inspector, {
-    objectBytes: [...directories].reduce((sum, directory) => sum + (census.bytes.get(directory) ?? 0), 0),
+    objectBytes: load.bytes,
     rewrites: route.length === POSITIONS.length ? 2 : 1,
   });
   return {
@@ -90,7 +97,22 @@ export async function inspectStorage(inspector: Inspector, route: Route, probe?:
       ...rehearsalWarnings(rehearsal),
       ...warnings,
     ],
+    measured: { ...scanned, ...sizesOf(context), load, compared: loadOf(census, compared) },
   };
+}
+
+function loadOf({ groups, bytes }: Census, resources: readonly StoredResource[]): Load {
+  const directories = new Set(resources.flatMap(directoriesOf));
+  return {
+    objects: countOf(groups.filter(({ directory }) => directories.has(directory))),
+    bytes: [...directories].reduce((sum, directory) => sum + (bytes.get(directory) ?? 0), 0),
+  };
+}
+
+function sizesOf({ nodes }: KeyContext): { readonly databaseBytes: number; readonly inUseBytes: number } {
+  const database = nodes.find(isLeader)?.keys.value.database;
+  const { bytes = 0, inUseBytes = 0 } = database?.known ? database.value : {};
+  return { databaseBytes: bytes, inUseBytes };
 }
 
 async function inspectRoom(
@@ -163,26 +185,15 @@ export async function checkStorage(actor: KeyActor): Promise<EffectResult> {
   const secrets = secretsOf(actor);
   await viaAnyServer(actor, (client) => secrets.create(client, secrets.fixture));
   const probe = secrets.etcdKey(secrets.fixture, prefixOf(actor.context));
-  const { problem, warnings } = await inspectStorage(actor, routeOf(actor), probe);
   const { generation } = actor.context.observation.operation.metadata;
+  const { planned, clock } = actor.ports;
+  const isFresh =
+    planned?.measured !== undefined && generation === 1 && clock.now() - planned.measured.at < PLAN_VALID_MS;
+  const { problem, warnings } = isFresh ? planned : await inspectStorage(actor, routeOf(actor), probe);
   return {
     found:
       problem?.message ??
       ['Every object in etcd is readable, and there is room to rewrite them.', ...warnings].join(' '),
     patch: { storageCheck: { time: nowOf(actor), generation, ...(problem && { problem }) } },
   };
-}
-
-/**
- * Scans etcd for objects that no control plane can decrypt, to explain why the operation is waiting. A failed scan does
- * not throw, because the error would replace the message of that wait.
- */
-export async function findUnreadable(actor: KeyActor): Promise<EffectResult> {
-  try {
-    const message = describeUnreadable(await scan(actor));
-    const unreadable = { time: nowOf(actor), ...(message !== undefined && { message }) };
-    return { found: message ?? 'every object in etcd has its key on a control plane', patch: { unreadable } };
-  } catch (error) {
-    return { found: `cannot scan etcd: ${messageOf(error)}`, patch: { unreadable: { time: nowOf(actor) } } };
-  }
 }

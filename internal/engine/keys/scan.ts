@@ -1,4 +1,12 @@
-import { type Census, type CensusGroup, isUnder, REGISTRY, type Storage, takeCensus } from '../../../pkg/etcd/index.ts';
+import {
+  type Census,
+  type CensusGroup,
+  type CensusOptions,
+  isUnder,
+  REGISTRY,
+  type Storage,
+  takeCensus,
+} from '../../../pkg/etcd/index.ts';
 import { type Cipher, cipherLabel, type EncryptionLayout, isLocalKey } from '../../../pkg/machineconfig/index.ts';
 import type { EncryptionKey } from '../../../pkg/pki/index.ts';
 import { isLeader } from '../../rotation/context.ts';
@@ -9,6 +17,7 @@ import { writerFor } from '../../rotation/keys/resources.ts';
 import { isRemoval, POSITIONS } from '../../rotation/keys/route.ts';
 import { someNames } from '../../rotation/names.ts';
 import { readCurrentKeys, readRetiredKeys } from '../../store/retired-keys.ts';
+import { type OnActivity, reportSnapshot } from '../activity.ts';
 import type { EngineStore } from '../ports.ts';
 import type { Session } from '../session.ts';
 
@@ -16,11 +25,12 @@ import type { Session } from '../session.ts';
 export interface Scanner {
   readonly session: Session;
   readonly context: KeyContext;
-  readonly ports: { readonly store: Pick<EngineStore, 'readDocument' | 'readState'> };
+  readonly ports: {
+    readonly store: Pick<EngineStore, 'readDocument' | 'readState'>;
+    readonly onActivity?: OnActivity | undefined;
+  };
+  readonly visit?: CensusOptions['visit'];
 }
-
-/** The timeout for reading an etcd snapshot. Enough for etcd's largest supported database over a slow link. */
-const SNAPSHOT_DEADLINE_MS = 1_800_000;
 
 /** Where the API servers keep their objects in etcd. */
 export function prefixOf({ nodes }: KeyContext): string {
@@ -56,12 +66,14 @@ export async function knownKeys({ context, ports: { store } }: Scanner): Promise
  * write.
  */
 export function withSnapshot<T>(
-  { session, context }: Scanner,
+  { session, context, ports }: Scanner,
   read: (chunks: AsyncIterable<Uint8Array>) => Promise<T>,
   node: KeyNode | undefined = context.nodes.find(isLeader),
 ): Promise<T> {
   if (node === undefined) throw new Error('cannot read etcd: no control plane is its leader');
-  return session.talos(node, ({ etcd }) => read(etcd.snapshot({ deadlineMs: SNAPSHOT_DEADLINE_MS })));
+  const { database } = node.keys.value;
+  const source = { node: node.name, totalBytes: database?.known ? database.value.bytes : undefined };
+  return session.talos(node, ({ etcd }) => read(reportSnapshot(etcd.snapshot(), source, ports.onActivity)));
 }
 
 /** The result of counting the objects in etcd by encryption key. */
@@ -77,7 +89,7 @@ export async function scan(
   planned: readonly Cipher[] = [],
 ): Promise<Scan> {
   const keys = [...(await knownKeys(scanner)), ...planned.filter(isLocalKey)];
-  const options = { keys, prefix: prefixOf(scanner.context), watch };
+  const options = { keys, prefix: prefixOf(scanner.context), watch, visit: scanner.visit };
   const loaded = (await currentLayouts(scanner)).flatMap(ciphersOf);
   const census = await withSnapshot(scanner, (chunks) => takeCensus({ ...options, snapshot: () => chunks }));
   const unreadable = census.groups.filter(

@@ -7,6 +7,7 @@ import { keysLost, layoutAt, POSITIONS } from '../../rotation/keys/route.ts';
 import type { EffectResult } from '../track.ts';
 import { type KeyActor, nowOf, passed, routeOf, viaAnyServer } from './actor.ts';
 import { type TestSecrets, testSecretsOf } from './fixture.ts';
+import { type LastScan, rememberScan, standingScan } from './last-scan.ts';
 import { onOwnServer } from './own-server.ts';
 import { countOf, describeUnreadable, isReadWith, namesOf, prefixOf, type Scan, scan } from './scan.ts';
 
@@ -32,9 +33,13 @@ function mayNeed(group: CensusGroup, keys: readonly Cipher[]): boolean {
 }
 
 /** Names the live objects in etcd that need one of these keys, or returns `undefined` if there is none. */
-export async function objectsNeeding(actor: KeyActor, keys: readonly Cipher[]): Promise<string | undefined> {
+export async function objectsNeeding(
+  actor: KeyActor,
+  keys: readonly Cipher[],
+  last?: LastScan,
+): Promise<string | undefined> {
   if (keys.length === 0) return undefined;
-  const { groups } = await scan(actor);
+  const { groups } = last ?? (await scan(actor));
   if (groups.length === 0) throw new Error('the etcd snapshot holds no Kubernetes objects');
   return describe(groups.filter((group) => mayNeed(group, keys)));
 }
@@ -51,7 +56,18 @@ export async function verifyStorage(actor: KeyActor, step: KeyStep): Promise<Eff
   const layout = layoutAt(routeOf(actor), step);
   const next = routeOf(actor)[POSITIONS.indexOf(step) + 1] ?? layout;
   const writer = writerFor(layout, 'secrets');
-  const { census, hasFixture, kmsKeyID } = await probeServers(actor, writer);
+  const last = step === 'RemoveTemporaryName' ? await standingScan(actor, 'after') : undefined;
+  const fixture = (await probeServers(actor))
+    ? 'each reads the Secret written before the rotation'
+    : 'the Secret written before the rotation was deleted and could not be checked';
+  const servers = `the API servers on ${nodes.map(({ name }) => name).join(', ')}`;
+  const objectsIn = (groups: readonly CensusGroup[]): string =>
+    `${countOf(groups.filter((group) => isReadWith(group, [writer])))} live objects under ${cipherLabel(writer)}`;
+  if (last !== undefined) {
+    const held = `before this step, etcd held ${objectsIn(last.groups)}`;
+    return verified(actor, step, [held, `${servers} read each other's writes`, fixture], undefined);
+  }
+  const { census, marker, kmsKeyID } = await scanProbes(actor, writer);
   const old = await outdated(actor, census, { layout, next, kmsKeyID });
   const unreadable = describeUnreadable(census);
   const hasUnlisted = rewrite?.failed.some(({ kind }) => kind === 'Unreadable') === true;
@@ -69,15 +85,24 @@ export async function verifyStorage(actor: KeyActor, step: KeyStep): Promise<Eff
   }
   const lost = keysLost(layout, next).map(cipherLabel);
   const findings = [
-    `etcd holds ${countOf(census.groups.filter((group) => isReadWith(group, [writer])))} live objects under ${cipherLabel(writer)}${lost.length > 0 ? ` and 0 under ${lost.join(', ')}` : ''}`,
-    `the API servers on ${nodes.map(({ name }) => name).join(', ')} write with ${cipherLabel(writer)}`,
-    hasFixture
-      ? 'each reads the Secret written before the rotation'
-      : 'the Secret written before the rotation was deleted and could not be checked',
+    `etcd holds ${objectsIn(census.groups)}${lost.length > 0 ? ` and 0 under ${lost.join(', ')}` : ''}`,
+    `${servers} write with ${cipherLabel(writer)}`,
+    fixture,
     ...(rewrite !== undefined && rewrite.done < rewrite.total
       ? [`${rewrite.total - rewrite.done} objects that refused the rewrite were already under that key`]
       : []),
   ];
+  if (step === 'PromoteFinalName') rememberScan(actor, { time: nowOf(actor), groups: census.groups, marker });
+  return verified(actor, step, findings, kmsKeyID);
+}
+
+function verified(
+  actor: KeyActor,
+  step: KeyStep,
+  findings: readonly string[],
+  kmsKeyID: string | undefined,
+): EffectResult {
+  const { rewrite } = actor.context.status;
   return passed(actor, `Stored objects after ${step}`, findings.join('; '), {
     storageVerifiedAt: nowOf(actor),
     kmsKeyID,
@@ -88,15 +113,12 @@ export async function verifyStorage(actor: KeyActor, step: KeyStep): Promise<Eff
 
 interface Probed {
   readonly census: Scan;
-  readonly hasFixture: boolean;
+  readonly marker: LastScan['marker'];
   readonly kmsKeyID: string | undefined;
 }
 
-/**
- * Writes a test Secret through each API server, and checks in an etcd snapshot that `writer` encrypted it. Finding
- * those Secrets also shows that the snapshot is newer than the rewrite.
- */
-async function probeServers(actor: KeyActor, writer: Cipher): Promise<Probed> {
+/** Writes a test Secret through each API server, and reads all through each. Returns whether the first one still exists. */
+async function probeServers(actor: KeyActor): Promise<boolean> {
   const { session, context } = actor;
   const secrets = secretsOf(actor);
   const probes = context.nodes.map((node) => ({ node, name: secrets.probe(node.name) }));
@@ -113,6 +135,16 @@ async function probeServers(actor: KeyActor, writer: Cipher): Promise<Probed> {
       for (const { name } of probes) await secrets.read(client, name);
     });
   }
+  return hasFixture;
+}
+
+/** Checks in a snapshot that `writer` encrypted the test Secrets. Finding them shows that it is newer than the rewrite. */
+async function scanProbes(actor: KeyActor, writer: Cipher): Promise<Probed> {
+  const { context } = actor;
+  const secrets = secretsOf(actor);
+  const probes = context.nodes.map((node) => ({ node, name: secrets.probe(node.name) }));
+  const newest = probes.at(-1)?.name ?? secrets.fixture;
+  const version = await viaAnyServer(actor, (client) => secrets.version(client, newest));
   const prefix = prefixOf(context);
   const census = await scan(
     actor,
@@ -124,7 +156,7 @@ async function probeServers(actor: KeyActor, writer: Cipher): Promise<Probed> {
     throw new Error(`a Secret written through ${node.name} is not in etcd under ${cipherLabel(writer)}`);
   });
   if (new Set(keyIds).size > 1) throw new Error('the API servers do not all use the same KMS key ID yet');
-  return { census, hasFixture, kmsKeyID: keyIds[0] };
+  return { census, marker: { secrets, name: newest, version }, kmsKeyID: keyIds[0] };
 }
 
 interface Expected extends Pick<Probed, 'kmsKeyID'> {

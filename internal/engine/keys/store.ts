@@ -24,6 +24,7 @@ import { EffectRefusedError } from '../act/effect-error.ts';
 import { givenBundle } from '../source/bundle.ts';
 import type { EffectResult } from '../track.ts';
 import { type KeyActor, nowOf, passed, routeOf, storedRecord } from './actor.ts';
+import { standingScan } from './last-scan.ts';
 import { createKeyMaterial } from './material.ts';
 import { objectsNeeding } from './storage.ts';
 import { toolsFor } from './tools.ts';
@@ -77,10 +78,11 @@ export async function releaseKeys(actor: KeyActor, position: Position): Promise<
   const route = routeOf(actor);
   const from = position === 'Before' ? 'Add' : (KEY_STEPS[KEY_STEPS.indexOf(position) - 1] ?? position);
   const lost = keysLost(layoutAt(route, from), layoutAt(route, position));
+  const last = position === 'RemoveTemporaryName' ? await standingScan(actor, 'before') : undefined;
   if (position === 'Before') {
     await refuseIfUsed(actor, lost);
   } else {
-    const used = await objectsNeeding(actor, lost);
+    const used = await objectsNeeding(actor, lost, last);
     if (used !== undefined && position === 'Remove' && hasRemovedLeakedKeys(actor.context)) {
       // Recovering these objects needs the old key, and a store that was restored from an older copy lacks it.
       await saveOldKeys(actor);
@@ -93,7 +95,10 @@ export async function releaseKeys(actor: KeyActor, position: Position): Promise<
     lost.length === 0
       ? 'no encryption key is removed'
       : `etcd holds 0 objects under ${lost.map(cipherLabel).join(', ')}`;
-  const scanned = passed(actor, scanCheck(position), message, { scannedAt: nowOf(actor), unreadable: undefined });
+  const scanned = passed(actor, scanCheck(position), message, {
+    scannedAt: last?.time ?? nowOf(actor),
+    unreadable: undefined,
+  });
   const pruned = position === 'Before' ? undefined : await pruneOldKeys(actor);
   if (pruned === undefined) return scanned;
   const others = (scanned.patch?.evidence ?? []).filter(({ check }) => check !== PRUNED_KEYS_CHECK);

@@ -15,8 +15,6 @@ import { readCurrentLayout } from '../../store/retired-keys.ts';
 import type { ObserveInput } from '../observe/observe.ts';
 import type { SecretDriftReport } from '../observe/secret-drift.ts';
 
-const SNAPSHOT_DEADLINE_MS = 300_000;
-
 /** Caches the key names found in etcd, so that each operation or status check takes at most one costly snapshot. */
 const scanned = new WeakMap<ObserveInput['memory'], Promise<EncryptionKey[]>>();
 
@@ -99,9 +97,7 @@ function namesInEtcd(
   if (leader === undefined) return Promise.resolve([]);
   const keys = LOCAL_PROVIDERS.map((provider) => ({ ...key, provider }));
   const read = async (): Promise<EncryptionKey[]> => {
-    const census = await session.talos(leader, ({ etcd }) =>
-      takeCensus({ keys, snapshot: () => etcd.snapshot({ deadlineMs: SNAPSHOT_DEADLINE_MS }) }),
-    );
+    const census = await session.talos(leader, ({ etcd }) => takeCensus({ keys, snapshot: () => etcd.snapshot() }));
     return namesIn(census, key);
   };
   // A failed scan can be ignored, because the API servers are reported as not ready in any case.

@@ -24,7 +24,7 @@ export function factsOf(cluster: Asking, read?: () => Promise<DriftReport>): Fac
   const selection = store.directory === undefined ? [] : ['--dir', store.directory];
   let drift: Promise<DriftReport> | undefined;
   return {
-    ...{ store, view, clock, settings },
+    ...{ store, view, clock, settings, onActivity: cluster.onActivity },
     commandText: cluster.commandText ?? ((args) => commandLine(args, selection)),
     drift() {
       drift ??= read?.() ?? inspectDrift({ store, clock, connections: view.session.connections }, view);

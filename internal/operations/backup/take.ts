@@ -11,6 +11,7 @@ import {
 import { readInstallImage } from '../../../pkg/machineconfig/install-image.ts';
 import { readKubernetesVersion } from '../../../pkg/machineconfig/kubernetes-version.ts';
 import type { EncryptionKey } from '../../../pkg/pki/index.ts';
+import { reportSnapshot } from '../../engine/activity.ts';
 import type { ListedMachine } from '../../engine/machines.ts';
 import { addBackups, type Backup, type NeededKey, readBackups } from '../../store/backup-catalog.ts';
 import { retireKeys } from '../../store/retired-keys.ts';
@@ -25,7 +26,6 @@ import { keysToTry, layoutThatReads, neededKeys, referenceTo } from './snapshot-
 
 /** The maximum number of listed backups, so that the list fits into one Secret. */
 export const MAX_BACKUPS = 200;
-const SNAPSHOT_DEADLINE_MS = 3_600_000;
 
 /** The versions that a restored control plane must run. */
 export type Versions = Pick<Backup, 'talosVersion' | 'kubernetesVersion' | 'installImage'>;
@@ -71,7 +71,7 @@ export async function takeBackup(
           kubernetesVersion: readKubernetesVersion(active) ?? machine.node?.kubeletVersion?.replace(/^v/, ''),
         },
         layout: async () => readLayout(await config(), machine.name),
-        snapshot: () => client.etcd.snapshot({ deadlineMs: SNAPSHOT_DEADLINE_MS, signal }),
+        snapshot: () => reportSnapshot(client.etcd.snapshot({ signal }), { node: machine.name }, cluster.onActivity),
       };
       return saveBackup(store, source, { directory, now: clock.now() });
     });

@@ -3,6 +3,7 @@ import { storageMigrationApi } from '../../../pkg/kube/index.ts';
 import { createIdentities } from '../../engine/index.ts';
 import { inspectStorage, type StorageFindings } from '../../engine/keys/inspect.ts';
 import { describeUnreadable, scan } from '../../engine/keys/scan.ts';
+import { canUnreadyDecrypt } from '../../engine/keys/unready.ts';
 import type { KeyContext } from '../../rotation/keys/context.ts';
 import type { KeyPlan } from '../../rotation/keys/plan.ts';
 import { PLACEHOLDER, planEncryption } from '../../rotation/keys/preflight.ts';
@@ -11,7 +12,7 @@ import type { ClusterContext } from '../cluster-view.ts';
 
 /** The findings that require a scan of etcd and a dry run of the rewrite. Changes nothing. */
 export async function storageFindings(
-  { store, view, clock }: ClusterContext,
+  { store, view, clock, onActivity }: ClusterContext,
   context: KeyContext,
   { encryption }: KeyPlan,
   visit?: CensusOptions['visit'],
@@ -19,7 +20,7 @@ export async function storageFindings(
   const inspector = {
     session: view.session,
     context,
-    ports: { store, clock },
+    ports: { store, clock, onActivity },
     identities: createIdentities(clock),
     visit,
   };
@@ -30,7 +31,7 @@ export async function storageFindings(
   }
   if (encryption !== undefined)
     return inspectStorage(inspector, (context.record?.encryption ?? planEncryption(context, PLACEHOLDER)).route);
-  if (!hasUnreadyServer(context)) return { warnings: [] };
+  if (!hasUnreadyServer(context) || (await canUnreadyDecrypt(inspector)) === 'yes') return { warnings: [] };
   // If the plan is already refused and the scan fails too, report the original refusal.
   const census = await scan(inspector).catch(() => undefined);
   const message = census && describeUnreadable(census);

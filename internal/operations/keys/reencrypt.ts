@@ -9,13 +9,13 @@ import { specOf } from '../request.ts';
 
 /** Repairs the objects that were written under a retired key. Errors: `unreachable` unless every control plane answers. */
 export async function reencryptObjects(
-  { store, view, clock }: ClusterContext,
+  { store, view, clock, onActivity }: ClusterContext,
   { dryRun }: { readonly dryRun: boolean },
 ): Promise<UnreadableObject[]> {
   await view.controlPlanes();
   const context = keyContextOf(await view.observe(draftOperation(specOf({ command: 'rotate-key' }), clock.now())));
   const unread = everyNodeRead(context);
   if (unread !== undefined) throw new OperationError('unreachable', unread.message, 'Nothing was changed.');
-  const dialer = { session: view.session, context, ports: { store }, identities: createIdentities(clock) };
+  const dialer = { session: view.session, context, ports: { store, onActivity }, identities: createIdentities(clock) };
   return reencryptUnreadable(dialer, dryRun);
 }

@@ -21,6 +21,14 @@ export type KeyEffect =
   /** Confirms in etcd that no object needs the keys that this step removes, and keeps a copy of the old ones. */
   | { readonly kind: 'release-keys'; readonly position: Position };
 
+/** The actions that take as long as etcd is large, apart from those that store a mark first. */
+export const LONG_EFFECTS: ReadonlySet<string> = new Set<KeyEffect['kind']>([
+  'check-storage',
+  'verify-storage',
+  'release-keys',
+  'verify-purge',
+]);
+
 /** Describes a key rotation action in words. */
 export function wordsForKeyEffect(effect: KeyEffect): string {
   switch (effect.kind) {

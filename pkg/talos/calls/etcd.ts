@@ -10,6 +10,9 @@ import type { EtcdAlarm, EtcdMemberId, TalosEtcd } from '../machine.ts';
 import { TransportFailure } from '../transport/failure.ts';
 import { type CallContext, only, refuseError } from './context.ts';
 
+/** A snapshot may take as long as the link needs, but every call has a deadline. */
+const LONGEST_SNAPSHOT_MS = 86_400_000;
+
 /** The text form in which Talos and etcdctl print a member ID. */
 function memberId(id: bigint): EtcdMemberId {
   return id.toString(16).padStart(16, '0') as EtcdMemberId;
@@ -90,11 +93,26 @@ export function createEtcdCalls({ invoker, deadlines }: CallContext): TalosEtcd 
     },
 
     async *snapshot(options) {
-      const kind = { call: 'EtcdSnapshot', deadlineMs: deadlines.streamMs };
+      const kind = { call: 'EtcdSnapshot', deadlineMs: LONGEST_SNAPSHOT_MS };
       const request = EtcdSnapshotRequest.create();
-      for await (const chunk of invoker.stream(MachineServiceService.etcdSnapshot, request, kind, options)) {
-        refuseError(invoker, kind, chunk);
-        yield chunk.bytes;
+      const stalled = new AbortController();
+      const silentMs = options?.deadlineMs ?? deadlines.streamMs;
+      const timer = setTimeout(() => stalled.abort(), silentMs);
+      const signal = AbortSignal.any([stalled.signal, ...(options?.signal ? [options.signal] : [])]);
+      try {
+        for await (const chunk of invoker.stream(MachineServiceService.etcdSnapshot, request, kind, {
+          ...options,
+          signal,
+        })) {
+          timer.refresh();
+          refuseError(invoker, kind, chunk);
+          yield chunk.bytes;
+        }
+      } catch (error) {
+        if (!stalled.signal.aborted) throw error;
+        throw invoker.failure(kind, new TransportFailure('timeout', 'unknown', `no answer within ${silentMs} ms`));
+      } finally {
+        clearTimeout(timer);
       }
     },
   };
