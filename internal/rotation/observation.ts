@@ -39,6 +39,9 @@ export interface TargetMaterial {
 
 /** The PKI that a node runs with, as fingerprints from its Talos resources, in the order of those resources. */
 export interface PkiReading {
+  /** The join tokens that trustd and the kubelet have loaded. Talos keeps them in the resources of the CAs. */
+  readonly talosToken?: Fingerprint;
+  readonly bootstrapToken?: Fingerprint;
   readonly talosIssuing?: Fingerprint;
   /** What its apid accepts as client certificates. */
   readonly talosAccepted: readonly Fingerprint[];
@@ -80,6 +83,8 @@ export interface EtcdReading {
   readonly leaderId: string | undefined;
   readonly members: readonly { readonly id: string; readonly name: string; readonly learner: boolean }[];
   readonly alarms: readonly string[];
+  /** The size of this member's database. */
+  readonly size?: { readonly bytes: number; readonly inUseBytes: number };
 }
 
 /** State of one Talos service. */
