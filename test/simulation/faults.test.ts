@@ -55,10 +55,13 @@ describe('fault injection at every call', () => {
     );
   });
 
-  it('reports a run as failed if its planned fault never fires', async () => {
-    const scenario = { ...plain('1+0', ['talos']), faults: [{ at: 9_999, outcome: 'lost' as const }] };
+  it.each([
+    ['call 9999', { at: 9_999 }],
+    ['Reboot cp1 #1', { call: 'Reboot cp1', nth: 1 }],
+  ])('reports a run as failed if its planned fault at %s never fires', async (name, aim) => {
+    const scenario = { ...plain('1+0', ['talos']), faults: [{ ...aim, outcome: 'lost' as const }] };
 
-    expect(failuresOf(scenario, await simulate(scenario))).toEqual(['the planned fault call 9999 lost never happened']);
+    expect(failuresOf(scenario, await simulate(scenario))).toEqual([`the planned fault ${name} lost never happened`]);
   });
 });
 

@@ -5,7 +5,7 @@ import { failuresOf } from './verdict.ts';
 export type Runner = (scenario: Scenario) => Promise<RunResult>;
 
 /**
- * Finds a smaller scenario that fails in the same way. It lists the random faults explicitly, then removes whatever the
+ * Finds a smaller scenario that fails in the same way. It lists the random faults by name, then removes whatever the
  * failure does not need.
  */
 export async function shrink(
@@ -26,7 +26,7 @@ export async function shrink(
     return true;
   };
   const { faultRate: _rate, outcomes: _outcomes, ...named } = scenario;
-  await attempt({ ...named, faults: [...result.fired] });
+  await attempt({ ...named, faults: result.fired.map(({ at: _at, ...pinned }) => pinned) });
   for (const key of ['ambush', 'awayMs'] as const) {
     const { [key]: dropped, ...rest } = best.scenario;
     if (dropped !== undefined) await attempt(rest);

@@ -1,5 +1,6 @@
 import type { RunResult, Scenario } from './harness/index.ts';
-import { type Fault, isViewFault } from './ports/index.ts';
+import { type Fault, isAimedAt, type PinnedFault } from './ports/faults.ts';
+import { isViewFault } from './ports/index.ts';
 
 /** Why a run failed; empty if it passed. */
 export function failuresOf(scenario: Scenario, result: RunResult): string[] {
@@ -25,12 +26,13 @@ export function failuresOf(scenario: Scenario, result: RunResult): string[] {
 
 /** Describes the faults that had to fire but affected no call. */
 function unfired({ faults = [], happenings = [] }: Scenario, { fired, firedViews }: RunResult): string[] {
-  const calls = faults.filter((fault) => !fired.some((each) => each.at === fault.at));
+  const calls = faults.filter((fault) => !fired.some((each) => isAimedAt(fault, each)));
   const views = happenings.filter(isViewFault).filter((each) => each.share === undefined && !firedViews.has(each));
   return [...calls.map(textOf), ...views.map(({ what, is }) => `${what} ${is}`)];
 }
 
 /** A short description of a fault. */
-export function textOf({ at, outcome, delayMs }: Fault): string {
-  return `call ${at} ${outcome}${delayMs === undefined ? '' : ` after ${delayMs} ms`}`;
+export function textOf(fault: Fault | PinnedFault): string {
+  const { outcome, delayMs } = fault;
+  return `${'at' in fault ? `call ${fault.at}` : `${fault.call} #${fault.nth}`} ${outcome}${delayMs === undefined ? '' : ` after ${delayMs} ms`}`;
 }

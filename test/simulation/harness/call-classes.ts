@@ -1,5 +1,5 @@
 import type { OperationStatus } from '../../../api/v1alpha1/index.ts';
-import type { Fault, FaultPlan, Outcome } from '../ports/faults.ts';
+import type { Fault, FaultPlan, Outcome, PinnedFault } from '../ports/faults.ts';
 import type { SimStore } from '../ports/store.ts';
 
 /** A class of mutating calls: all those that the same code makes in the same stage. */
@@ -19,7 +19,7 @@ export type Aim = (call: CallClass) => Outcome | undefined;
  * Lets `aim` choose a fault before every call, and adds each chosen fault to the run's `planned` faults. That list can
  * then reproduce the run without `aim`.
  */
-export function aimFaults(store: SimStore, faults: FaultPlan, planned: Fault[], aim: Aim): void {
+export function aimFaults(store: SimStore, faults: FaultPlan, planned: (Fault | PinnedFault)[], aim: Aim): void {
   let statusWrite = '';
   const open = store.open.bind(store);
   store.open = (process, plan) => {

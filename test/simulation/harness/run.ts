@@ -3,7 +3,15 @@ import type { Settings } from '../../../internal/rotation/context.ts';
 import type { Mint } from '../../../internal/simulator/mint.ts';
 import type { Timing } from '../../../internal/simulator/timing.ts';
 import { createWorld, type World, type WorldOptions } from '../../../internal/simulator/world.ts';
-import { createFaultPlan, createProcess, type Fault, type FaultPlan, type Outcome } from '../ports/faults.ts';
+import {
+  createFaultPlan,
+  createProcess,
+  type Fault,
+  type FaultPlan,
+  type FiredFault,
+  type Outcome,
+  type PinnedFault,
+} from '../ports/faults.ts';
 import { createSimStore, type SimStore } from '../ports/store.ts';
 import { createViewFaults, isViewFault, type ViewFault } from '../ports/views/view-faults.ts';
 import { afterwards } from './afterwards.ts';
@@ -30,7 +38,7 @@ export interface Scenario extends Circumstances {
   readonly serverTlsBootstrap?: boolean;
   readonly endpoint?: string;
   readonly spec?: Partial<OperationSpec>;
-  readonly faults?: readonly Fault[];
+  readonly faults?: readonly (Fault | PinnedFault)[];
   /** Probability of a fault at every call that `faults` does not name. */
   readonly faultRate?: number;
   readonly outcomes?: readonly Outcome[];
@@ -94,7 +102,7 @@ export interface RunResult {
   readonly violations: readonly Violation[];
   /** Names of the mutating calls in their order. */
   readonly calls: readonly string[];
-  readonly fired: readonly Fault[];
+  readonly fired: readonly FiredFault[];
   readonly firedViews: ReadonlySet<ViewFault>;
   readonly looks: number;
   readonly restarts: number;

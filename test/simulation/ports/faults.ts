@@ -34,10 +34,30 @@ export interface Fault {
   readonly delayMs?: number;
 }
 
+/**
+ * A fault at the `nth` call with this name, counted from 1. A scenario that is written down uses this form, because a
+ * call's number changes with the product. A status write is named with its stage and reason, as in
+ * `store status Issuing ProvingMachine`.
+ */
+export interface PinnedFault extends Omit<Fault, 'at'> {
+  readonly call: string;
+  readonly nth: number;
+}
+
+/** A fault that has happened, with both the number and the name of its call. */
+export type FiredFault = Fault & PinnedFault;
+
+/** Whether a planned fault is aimed at this call. */
+export function isAimedAt(fault: Fault | PinnedFault, { at, call, nth }: Omit<FiredFault, 'outcome'>): boolean {
+  return 'at' in fault ? fault.at === at : fault.call === call && fault.nth === nth;
+}
+
 /** One mutating call. */
 export interface Call<T> {
   /** The call's name, such as `ApplyConfiguration cp1`, `Reboot cp1` or `store record`. */
   readonly name: string;
+  /** Added to the name in a `PinnedFault`. */
+  readonly detail?: string | undefined;
   /** Whether the call is a dry run. That changes nothing, so it is allowed without the store's lock. */
   readonly isDryRun?: boolean;
   readonly deadlineMs: number;
@@ -108,7 +128,7 @@ export interface FaultPlan {
   /** Names of the calls in their order. */
   readonly calls: readonly string[];
   /** Faults that have happened. */
-  readonly fired: readonly Fault[];
+  readonly fired: readonly FiredFault[];
   /** Calls that a process made although another one had its lock. */
   readonly trespasses: readonly string[];
   /** Every reconcile of every process, with its result. */
@@ -142,24 +162,27 @@ const LANDING_MARGIN_MS = 9_000;
 /** Creates the fault plan for a run. `surprise` chooses random faults for calls that have no planned fault. */
 export function createFaultPlan(
   world: World,
-  faults: readonly Fault[],
+  faults: readonly (Fault | PinnedFault)[],
   surprise?: { readonly random: Random; readonly probability: number; readonly outcomes: readonly Outcome[] },
 ): FaultPlan {
   const calls: string[] = [];
-  const fired: Fault[] = [];
+  const counts = new Map<string, number>();
+  const fired: FiredFault[] = [];
   const trespasses: string[] = [];
   const supersededAt = new Map<SimProcess, number>();
   const log = createCallLog();
   let stopped = false;
 
-  function next(): Fault | undefined {
-    const at = calls.length - 1;
-    const planned = faults.find((fault) => fault.at === at);
-    if (planned !== undefined) return stopped ? undefined : planned;
+  function next({ name, detail }: Call<unknown>): FiredFault | undefined {
+    const call = detail === undefined ? name : `${name} ${detail}`;
+    const made = { at: calls.length - 1, call, nth: (counts.get(call) ?? 0) + 1 };
+    counts.set(call, made.nth);
+    const planned = faults.find((fault) => isAimedAt(fault, made));
+    if (planned !== undefined) return stopped ? undefined : { ...planned, ...made };
     if (surprise === undefined || stopped) return undefined;
     if (!surprise.random.chance(surprise.probability)) return undefined;
     const outcome = surprise.random.pick(surprise.outcomes);
-    return outcomesOf(calls[at] ?? '').includes(outcome) ? { at, outcome } : undefined;
+    return outcomesOf(name).includes(outcome) ? { ...made, outcome } : undefined;
   }
 
   function land<T>(call: Call<T>, fault: Fault, span: readonly [number, number]): void {
@@ -253,7 +276,7 @@ export function createFaultPlan(
           trespasses.push(call.name);
       }
       calls.push(call.name);
-      const fault = next();
+      const fault = next(call);
       world.trace(`call ${calls.length - 1} ${call.name}${fault === undefined ? '' : ` ${fault.outcome}`}`);
       if (fault === undefined) return call.perform();
       fired.push(fault);

@@ -122,9 +122,10 @@ function openStore(
   store: SimStore,
   { process, faults, put, readState, documents }: Opened,
 ): EngineStore {
-  const write = <T>(name: string, perform: () => T): Promise<T> =>
+  const write = <T>(name: string, perform: () => T, detail?: string): Promise<T> =>
     faults.make(process, {
       name: `store ${name}`,
+      detail,
       deadlineMs: 1_000,
       perform: () => (faults.log.onWrite === undefined ? perform() : faults.log.onWrite(perform)),
       canLand: () => false,
@@ -185,9 +186,9 @@ function openStore(
       }),
     listOperations: () => read(() => [...store.operations.values()]),
     updateOperation: (operation, change) => {
-      const { stage } = change.status ?? operation.status;
+      const { stage, reason } = change.status ?? operation.status;
       if (stage !== operation.status.stage) faults.log.entered.set(stage, process.lookBeganAt);
-      return write('status', () => {
+      const update = (): TalosOperation => {
         const { name, resourceVersion } = operation.metadata;
         const current = store.operations.get(name);
         if (current === undefined || current.metadata.resourceVersion !== resourceVersion)
@@ -202,7 +203,8 @@ function openStore(
         });
         if (next.metadata.deletionTimestamp !== undefined && finalizers.length === 0) store.operations.delete(name);
         return next;
-      });
+      };
+      return write('status', update, `${stage} ${reason}`);
     },
     checkLock: () =>
       read(() => {
