@@ -8,6 +8,7 @@ const THOROUGH = [
   'internal/cli/operation/operation.test.ts',
   'internal/lab/*.test.ts',
   'internal/lab/talos/reboot.test.ts',
+  'internal/operations/admission/admit.test.ts',
   'internal/rotation/ca/properties.test.ts',
   'internal/store/directory/{crash,embedded-store}.test.ts',
   'pkg/bundle/envelope.test.ts',

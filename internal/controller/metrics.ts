@@ -134,7 +134,7 @@ function keySamples(resource: OperationResource, metric: string, now: number): S
 }
 
 function needsSomebody({ phase, reason }: OperationResourceStatus): boolean {
-  if (phase === 'Pending') return reason !== 'ForeignOperation' && reason !== 'Starting';
+  if (phase === 'Pending') return !['ForeignOperation', 'Starting', 'Superseded'].includes(reason);
   return phase === 'Paused' || reason === 'AwaitingCredentials' || reason === 'WaitingApproval';
 }
 

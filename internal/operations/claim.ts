@@ -10,7 +10,7 @@ import {
   updateLease,
 } from '../../pkg/kube/index.ts';
 import type { EngineStore } from '../engine/index.ts';
-import { readHistory } from '../store/cluster-history.ts';
+import { readChanges } from '../store/changes.ts';
 import type { ClusterStore } from '../store/index.ts';
 import { readRecordOwner } from '../store/key-record.ts';
 import type { KubernetesStore } from '../store/kubernetes/index.ts';
@@ -62,7 +62,7 @@ export async function claimantOf(store: EngineStore, owner: string, name: string
   const isAfterLeak = operation?.spec.rotation?.compromised === true;
   const place = owner === DIRECTORY_OWNER ? store.directory : undefined;
   const copy = place && hash('sha256', `${hostname()} ${place}`).slice(0, 12);
-  const { changes } = await readHistory(store);
+  const changes = await readChanges(store, 'without-archive');
   const ended = changes.flatMap(({ uid, outcome, completedAt }) =>
     uid !== undefined && (outcome === 'abandoned' || completedAt !== undefined) ? uid : [],
   );

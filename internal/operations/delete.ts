@@ -1,10 +1,13 @@
 import type { JoinTarget, TalosOperation } from '../../api/v1alpha1/index.ts';
 import { joinSecretsOf } from '../../pkg/bundle/index.ts';
 import { joinFingerprints } from '../../pkg/pki/index.ts';
+import { isUnderWay } from '../rotation/queue.ts';
 import type { ClusterStore } from '../store/index.ts';
+import { addLeaks, leaksIn } from '../store/leaked-secrets.ts';
 import type { Asking } from './admission/facts.ts';
 import { checkAdmitted } from './admission/ways-out.ts';
 import { findOperation } from './operations.ts';
+import { dropOperation, leftoverIn } from './recovery/leftovers.ts';
 
 /**
  * Deletes a finished operation. An active one is marked for deletion, and the process that runs it rolls it back.
@@ -12,7 +15,10 @@ import { findOperation } from './operations.ts';
  */
 export async function requestDeletion(cluster: Asking, name: string): Promise<'deleted' | 'marked'> {
   const { store } = cluster;
-  await checkAdmitted({ kind: 'abort', operation: await findOperation(store, name) }, cluster);
+  const operation = await findOperation(store, name);
+  await checkAdmitted({ kind: 'abort', operation }, cluster);
+  if ((await leftoverIn(store))?.metadata.name === name) return dropOperation(store, operation).then(() => 'deleted');
+  if (store.directory !== undefined && !isUnderWay(operation)) await addLeaks(store, leaksIn(operation));
   const marked = await store.deleteOperation(name);
   return marked === undefined || marked.metadata.finalizers.length === 0 ? 'deleted' : 'marked';
 }

@@ -3,7 +3,7 @@ import { type Explanation, explain } from '../rotation/ca/explain.ts';
 import { DEFAULT_SETTINGS } from '../rotation/context.ts';
 import { decide } from '../rotation/decide.ts';
 import { blockedBy, type Decision, retriesBlock } from '../rotation/decision.ts';
-import { lacksSourceCopy } from '../rotation/queue.ts';
+import { isBlocked, lacksSourceCopy } from '../rotation/queue.ts';
 import { remediesOf } from '../rotation/remedies/index.ts';
 import type { ClusterView } from './cluster-view.ts';
 import { asHurried } from './recovery/hurry.ts';
@@ -46,7 +46,7 @@ async function withStoreFirst(remedies: Remedies, live: Live): Promise<Remedies>
  * new process would retry first, but the status shows that retrying has not helped.
  */
 function stillBlocked({ status }: TalosOperation, decision: Decision): Decision {
-  const wasBlocked = status.phase === 'Paused' && status.reason !== 'PausedByUser';
+  const wasBlocked = isBlocked({ status });
   // If the status says that an action failed, assume that it still fails: `explain` cannot run the action to find out.
   const keepsFailing =
     wasBlocked && decision.kind === 'act' && ['CallFailed', 'SecretLeaked', 'ObjectUnreadable'].includes(status.reason);

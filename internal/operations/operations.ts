@@ -2,16 +2,14 @@ import { isDeepStrictEqual } from 'node:util';
 import {
   API_VERSION,
   type CaTarget,
-  isRepair,
   type OperationSpec,
   pendingStatus,
   RESUME_COMMANDS,
   type TalosOperation,
 } from '../../api/v1alpha1/index.ts';
 import { withdrawnFromSpec } from '../rotation/membership/approvals.ts';
-import { blocksNothing, isLeakResponse } from '../rotation/queue.ts';
+import { isLeakResponse, isStoppedBeforeStart } from '../rotation/queue.ts';
 import { DRAFT_UID } from '../rotation/remedies/remedy.ts';
-import { JOIN_RECORD_DOCUMENT, KEY_RECORD_DOCUMENT } from '../store/documents.ts';
 import {
   type ClusterStore,
   isOperationName,
@@ -19,39 +17,20 @@ import {
   type OperationChange,
   StaleOperationError,
 } from '../store/index.ts';
-import { readRecordOwner } from '../store/key-record.ts';
+import { openOperations, readKnowledge } from '../store/knowledge.ts';
 import { withEarlierWaivers } from './clients/waivers.ts';
 import { OperationError } from './error.ts';
 
-/** Whether an operation still has something to do. */
-export function isUnderWay(operation: TalosOperation): boolean {
-  return operation.status.phase !== 'Completed' || operation.metadata.finalizers.length > 0;
-}
+export { isStoppedBeforeStart, isUnderWay } from '../rotation/queue.ts';
 
 /** The cluster's operation in progress. Two can have started only if a repair has interrupted a rotation. */
 export async function operationUnderWay(store: ClusterStore): Promise<TalosOperation | undefined> {
-  const open = await openOperations(store);
-  const begun = open.filter((each) => each.status.stage !== 'Pending');
-  return begun.find(({ spec }) => isRepair(spec)) ?? begun[0] ?? open.find((each) => !isLeakResponse(each)) ?? open[0];
-}
-
-/** The operations that are running or waiting for their turn. */
-export async function openOperations(store: ClusterStore): Promise<TalosOperation[]> {
-  const all = (await store.listOperations()).filter(isUnderWay);
-  // A stopped operation that has stored its new keys stays first in line: they are valid only for the current bundle.
-  const owner = all.some(isStoppedBeforeStart) ? await readRecordOwner(store) : undefined;
-  return all.filter((each) => !blocksNothing(each) || each.metadata.uid === owner);
-}
-
-/** Whether an operation halted before its first stage. It blocks no other operation, and it can be resumed. */
-export function isStoppedBeforeStart(operation: TalosOperation): boolean {
-  return operation.status.phase === 'Paused' && blocksNothing(operation);
+  return (await openOperations(store))[0];
 }
 
 /** The response to a leak that is running or waiting. */
 export async function openResponse(store: ClusterStore): Promise<TalosOperation | undefined> {
-  const responses = (await openOperations(store)).filter(isLeakResponse);
-  return responses.find(({ status }) => status.stage !== 'Pending') ?? responses[0];
+  return (await openOperations(store)).find(isLeakResponse);
 }
 
 /**
@@ -70,13 +49,7 @@ export async function operationAhead(
 
 /** Whether an operation is in progress, or a deleted one left its record behind. */
 export async function hasUnfinishedRotation(store: ClusterStore): Promise<boolean> {
-  const found =
-    (await operationUnderWay(store)) ??
-    (await store.readState()).record ??
-    (await store.readState()).lost ??
-    (await store.readDocument(KEY_RECORD_DOCUMENT)) ??
-    (await store.readDocument(JOIN_RECORD_DOCUMENT));
-  return found !== undefined;
+  return (await readKnowledge(store)).isUnfinished;
 }
 
 /** The named operation. Without a name, the one in progress, or else the newest. Errors: `not-found`. */

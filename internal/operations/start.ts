@@ -1,4 +1,5 @@
 import { ROTATION_FINALIZER, type TalosOperation } from '../../api/v1alpha1/index.ts';
+import { isOvertakenBy } from '../rotation/queue.ts';
 import type { ClusterStore } from '../store/index.ts';
 import { saveSourceBundle } from '../store/source-bundle.ts';
 import { notItsTurn } from './admission/rotation.ts';
@@ -6,6 +7,8 @@ import { copyAnnotations } from './copies/notes.ts';
 import { OperationError } from './error.ts';
 import { draftOperation, operationUnderWay } from './operations.ts';
 import type { RotationPlan } from './plan/plan.ts';
+import { leakAnnotation } from './recovery/declaration.ts';
+import { dropOperation } from './recovery/leftovers.ts';
 
 /** Stores the operation for a plan. Errors: `refused` if the plan is blocked or must not wait for the active operation. */
 export async function startOperation(
@@ -23,10 +26,14 @@ export async function startOperation(
   if (plan.source && plan.spec.rotation?.to?.secretRef === undefined) await saveSourceBundle(store, plan.source);
   // A queued operation gets no finalizer: it has nothing to undo, and its abort must not touch the running one's
   // records.
-  return store.createOperation({
+  const created = await store.createOperation({
     name,
-    annotations: { ...annotations, ...copyAnnotations(plan.copies) },
+    annotations: { ...annotations, ...copyAnnotations(plan.copies), ...(await leakAnnotation(store, plan, name)) },
     spec: plan.spec,
     finalizers: ahead ? [] : [ROTATION_FINALIZER],
   });
+  // The controller ends overtaken responses itself, and keeps the objects, because a GitOps tool would recreate them.
+  for (const each of store.directory === undefined ? [] : await store.listOperations())
+    if (isOvertakenBy(each, created)) await dropOperation(store, each);
+  return created;
 }

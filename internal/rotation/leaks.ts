@@ -71,6 +71,16 @@ export function targetsAfterLeak(state: LeakState, asked: readonly Target[], dif
   return isOpen ? rest : [...asked];
 }
 
+/** How long schedules wait for the response to a declared leak. An unanswered leak must not stop them for good. */
+const RESPONSE_MS = 10 * 60_000;
+
+/** Whether a leak has just been declared, and none of its secrets is replaced yet. */
+export function awaitsResponse(leaked: readonly LeakedSecret[], now: number): boolean {
+  const last = leaked.at(-1);
+  if (last === undefined || Math.abs(now - Date.parse(last.listedAt)) > RESPONSE_MS) return false;
+  return !leaked.some(({ operation, revoked }) => revoked && operation === last.operation);
+}
+
 /** The union of two lists. No entry is ever removed, and a revoked secret stays revoked. */
 export function mergeLeaks(known: readonly LeakedSecret[], added: readonly LeakedSecret[]): LeakedSecret[] {
   const merged = new Map<string, LeakedSecret>();

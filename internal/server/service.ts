@@ -16,6 +16,7 @@ import type { HandoffOptions } from '../operations/handoff/handoff.ts';
 import { findOperation, operationName } from '../operations/operations.ts';
 import { setOperationPaused } from '../operations/pause.ts';
 import { planRotation } from '../operations/plan/plan.ts';
+import { declareRequest } from '../operations/recovery/declaration.ts';
 import { createReport } from '../operations/report/report.ts';
 import { startOperation } from '../operations/start.ts';
 import type { Logger } from '../telemetry/index.ts';
@@ -159,11 +160,12 @@ function lifecycle(shared: Shared) {
       const call = await gate.admit(request, context, RIGHTS.CreateOperation);
       using live = connect(shared, call, context);
       const asked = await requestWithSource(call, requestOf(request, settleMs), request, live.clock);
-      const plan = await planRotation(live, asked);
-      checkReviewed(plan.value, request);
       // Prefix the cluster name, as clusters share a namespace. Truncate it to keep the name within 63 characters.
       const prefix = request.namespace === '' ? '' : `${request.cluster.slice(0, 36)}-`;
       const name = operationName(live.clock.now(), prefix + asked.command);
+      await declareRequest(live, asked, name);
+      const plan = await planRotation(live, asked);
+      checkReviewed(plan.value, request);
       const operation = await call.cluster.start(() =>
         startOperation(live.store, plan, name, { [REQUESTED_BY_ANNOTATION]: call.caller.name }),
       );

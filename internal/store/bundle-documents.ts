@@ -1,5 +1,6 @@
 import { type BundleDocument, BundleError } from '../../pkg/bundle/index.ts';
 import { isKubeError } from '../../pkg/kube/index.ts';
+import type { History } from '../rotation/history/changes.ts';
 import { checkCondition, type DocumentStore, documentsIn, ENCRYPTION_PATCH_DOCUMENT } from './documents.ts';
 import { StoreError } from './error.ts';
 import { EXPORTED_DOCUMENTS, mergeDocuments } from './merge-documents.ts';
@@ -11,6 +12,8 @@ export interface BundleFile {
   read(): Promise<BundleDocument>;
   /** Removes the files that an export embedded in the bundle file. */
   detach(): Promise<void>;
+  /** The changes that came with the bundle, in the operations that git tracks beside it. */
+  readonly changes?: () => Promise<History>;
 }
 
 /** A store's YAML files, merged with those embedded in its bundle file if that file is an export. */
@@ -34,7 +37,7 @@ export function bundleDocuments(files: DocumentStore, file: BundleFile): BundleD
         return undefined;
       throw error;
     });
-  const stored = withOwnPatch(files, readBundle);
+  const stored = withOwnPatch(files, readBundle, file.changes);
 
   /** Returns the bundle file if it is an export whose embedded files may affect the stored file `name`. */
   async function exportFor(name?: string): Promise<BundleDocument | undefined> {

@@ -47,8 +47,11 @@ const ClusterHistory = z.object({
 });
 export type ClusterHistory = z.infer<typeof ClusterHistory>;
 
+/** A damaged history counts as missing. It holds no key, and is rebuilt from the store's other files. */
+const Rebuildable = ClusterHistory.catch(() => ClusterHistory.parse({}));
+
 export async function readHistory(store: Pick<DocumentStore, 'readDocument'>): Promise<ClusterHistory> {
-  return (await readTyped(store, HISTORY_DOCUMENT, ClusterHistory)) ?? ClusterHistory.parse({});
+  return (await readTyped(store, HISTORY_DOCUMENT, Rebuildable)) ?? ClusterHistory.parse({});
 }
 
 /** Updates the stored history. Writes only if something changes. `change` may run more than once. */
@@ -56,7 +59,7 @@ export function updateHistory(
   store: DocumentStore,
   change: (present: ClusterHistory) => Partial<ClusterHistory>,
 ): Promise<void> {
-  return updateTyped(store, HISTORY_DOCUMENT, ClusterHistory, (present = ClusterHistory.parse({})) => {
+  return updateTyped(store, HISTORY_DOCUMENT, Rebuildable, (present = ClusterHistory.parse({})) => {
     const next = { ...present, ...change(present) };
     return isDeepStrictEqual(next, present) ? undefined : next;
   });

@@ -42,6 +42,11 @@ export function isDocumentName(name: string): boolean {
   return /^[a-z0-9][-a-z0-9]{0,122}\.yaml$/.test(name) && name !== 'secrets.yaml' && name !== 'rotation.yaml';
 }
 
+/** Whether a document is a damaged file that Ichor has set aside. */
+export function isDamagedCopy(name: string): boolean {
+  return /^damaged-[0-9a-f]{8}-/.test(name);
+}
+
 /** Throws a `malformed` StoreError if the document name is invalid. `where` names the store. */
 export function checkDocumentName(name: string, where: string): void {
   if (isDocumentName(name)) return;

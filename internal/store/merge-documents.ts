@@ -65,5 +65,7 @@ export async function readExportedDocuments(store: DocumentStore, changes: Histo
     if (text !== undefined) found.set(name, text);
   }
   await addChanges(documentsIn(found), changes);
+  // An export must not fail on a damaged list or operation, because it may save the only copy of a key.
+  await addLeaks(documentsIn(found), await readLeaks(store).catch(() => []));
   return found;
 }

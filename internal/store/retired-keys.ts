@@ -13,7 +13,7 @@ import {
 import { type EncryptionKey, parseEncryptionKey, shortFingerprint } from '../../pkg/pki/index.ts';
 import { lossOf } from '../rotation/history/custody.ts';
 import { readBackups } from './backup-catalog.ts';
-import { type DocumentStore, ENCRYPTION_PATCH_DOCUMENT } from './documents.ts';
+import { type DocumentStore, ENCRYPTION_PATCH_DOCUMENT, isDamagedCopy } from './documents.ts';
 import { readTyped, updateTyped } from './typed-document.ts';
 
 /** The encryption keys that were removed from the nodes. Older etcd snapshots need them. */
@@ -128,6 +128,8 @@ export async function pruneRetiredKeys(
   store: DocumentStore & { exportedKeys?(): Promise<readonly string[]> },
   { keep, operation }: { readonly keep: number; readonly operation: string },
 ): Promise<readonly string[]> {
+  // A damaged catalog may list backups that need any of the keys.
+  if ((await store.listDocuments()).some(isDamagedCopy)) return [];
   let labels: string[] = [];
   await updateTyped(store, RETIRED_KEYS_DOCUMENT, RetiredKeys, async (document) => {
     const all = keysIn(document);

@@ -20,6 +20,9 @@ function parseTyped<T>(name: string, text: string | undefined, schema: z.ZodType
   try {
     value = parse(text, { logLevel: 'error' });
   } catch {
+    // A schema with a fallback also accepts a document that cannot be parsed.
+    const fallback = schema.safeParse(undefined);
+    if (fallback.success) return fallback.data;
     throw new StoreError('malformed', name, 'is not valid YAML. Restore it from a bundle export');
   }
   const result = schema.safeParse(value);

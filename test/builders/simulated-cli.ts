@@ -9,6 +9,8 @@ import { createFaultPlan, createProcess, createSimConnections } from '../simulat
 import { aCliEnvironment, aFolder, type CliRun } from './cli.ts';
 import { aTalosconfig } from './talosconfig.ts';
 
+export { createMint } from '../../internal/simulator/index.ts';
+
 /** A simulated cluster with a real directory. Time passes only while a command sleeps. */
 export async function aSimulatedCluster(mint: Mint, controlPlanes: number, workers = 0) {
   const folder = aFolder();
@@ -24,9 +26,9 @@ export async function aSimulatedCluster(mint: Mint, controlPlanes: number, worke
   );
   const faults = createFaultPlan(world, []);
   const sleep = (ms: number): Promise<void> => world.clock.run(world.clock.sleep(ms));
-  async function ichor(line: string): Promise<CliRun> {
+  async function ichor(line: string, interrupted = new AbortController().signal): Promise<CliRun> {
     const connections = createSimConnections(world, createProcess('cli'), faults);
-    const { environment, printed, questions } = aCliEnvironment({ directory: folder.path, connections });
+    const { environment, printed, questions } = aCliEnvironment({ directory: folder.path, connections, interrupted });
     const code = await runCli(line.split(' '), { ...environment, clock: { ...world.clock, sleep } });
     return { code, ...printed, questions };
   }
@@ -34,6 +36,7 @@ export async function aSimulatedCluster(mint: Mint, controlPlanes: number, worke
     world,
     ichor,
     sleep,
+    connect: () => createSimConnections(world, createProcess('test'), faults),
     path: folder.path,
     read: (name: string) => readFileSync(join(folder.path, name), 'utf8'),
   };

@@ -35,13 +35,8 @@ describe('ichor cluster rotate --compromised during an ordinary rotation', () =>
   it.each([
     ['is a dry run', '--all --dry-run', 'ok', 'Ichor aborts it'],
     ['names an unknown node', '--all --exclude-node w9 --yes', 'refused', 'no such Node'],
-    [
-      'uses the same --to bundle as the running rotation',
-      '--to next.yaml --only talos --yes',
-      'refused',
-      'leaked bundle',
-    ],
-  ])('neither aborts the rotation nor records a leak if the request %s', async (_what, flags, exit, said) => {
+    ['uses the same --to bundle as the running rotation', '--to next.yaml --only talos --yes', 'refused', 'has leaked'],
+  ])('does not abort the rotation if the request %s', async (_what, flags, exit, said) => {
     const cluster = await aCaCluster(1);
     writeFileSync(
       join(cluster.path, 'next.yaml'),
@@ -56,7 +51,7 @@ describe('ichor cluster rotate --compromised during an ordinary rotation', () =>
     exited(run, exit);
     expect((run.stdout + run.stderr).replaceAll(/\s+/g, ' ')).toContain(said);
     expect(exited(await cluster.run('operation get -o json'))).toBe(before);
-    expect(existsSync(join(cluster.path, 'documents/leaked-secrets.yaml'))).toBe(false);
+    expect(existsSync(join(cluster.path, 'documents/leaked-secrets.yaml'))).toBe(exit === 'refused');
   });
 
   it('can abort the ordinary rotation while a worker is off, if that worker is excluded', async () => {

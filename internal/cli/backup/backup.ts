@@ -17,6 +17,7 @@ import { isUnknownKey } from '../../operations/backup/snapshot-keys.ts';
 import { MAX_BACKUPS, takeBackup } from '../../operations/backup/take.ts';
 import { createClusterView } from '../../operations/cluster-view.ts';
 import { hasUnfinishedRotation } from '../../operations/operations.ts';
+import { setAsideDamaged } from '../../operations/recovery/leftovers.ts';
 import { type Backup, type NeededKey, readBackups } from '../../store/backup-catalog.ts';
 import { JOIN_RECORD_DOCUMENT } from '../../store/documents.ts';
 import { CliError } from '../cli-error.ts';
@@ -61,6 +62,7 @@ export async function backupNow(invocation: Invocation): Promise<ExitName> {
   const { clock, interrupted: signal } = environment;
   using view = createClusterView({ store, clock, connections: await environment.connections() });
 
+  for (const line of await setAsideDamaged(store)) output.say(line);
   const backup = await takeBackup({ store, view, clock }, { directory, signal });
 
   const unknown = backup.keys.filter(isUnknownKey);

@@ -10,12 +10,12 @@ import { checkCredentialFiles } from '../../operations/handoff/check-files.ts';
 import { type FinishOptions, finishCredentials, settleLeftovers } from '../../operations/handoff/finish.ts';
 import { refreshTalosconfig } from '../../operations/handoff/refresh.ts';
 import { retryHandoff } from '../../operations/handoff/retry.ts';
-import { changeSpec, openResponse, operationName, operationUnderWay } from '../../operations/operations.ts';
+import { changeSpec, openResponse, operationUnderWay } from '../../operations/operations.ts';
 import { dryRun } from '../../operations/plan/dry-run.ts';
 import { planRotation, type RotationPlan } from '../../operations/plan/plan.ts';
 import { policyForKey, withoutSharedKey } from '../../operations/policy/leak.ts';
 import { operationToResume, runInTurn } from '../../operations/recovery/escalate.ts';
-import { type RotateCommand, type RotationRequest, settingsOf } from '../../operations/request.ts';
+import { type RotateCommand, settingsOf } from '../../operations/request.ts';
 import { resumedSpec, withImpliedTargets } from '../../operations/resume.ts';
 import type { RunOutcome } from '../../operations/run.ts';
 import { startOperation } from '../../operations/start.ts';
@@ -35,6 +35,7 @@ import { type SourceReader, sourceReader } from '../source/read.ts';
 import { requestWithSource } from '../source/request.ts';
 import { afterAbort } from './after-abort.ts';
 import { checkRunOptions } from './check-options.ts';
+import { clearTheWay, declare, declareAndThrow, newOperationName, type Starting } from './declare.ts';
 import { dryRunText } from './dry-run-text.ts';
 import { replaceExpired } from './expired.ts';
 import { afterInterim, wasInterim } from './interim.ts';
@@ -80,6 +81,7 @@ async function rotateOnce(invocation: Invocation, command: RotateCommand, read: 
   const { store } = cluster;
   await checkRunOptions(invocation, cluster);
   await checkSealing(store);
+  await clearTheWay(invocation, store, asked);
   using view = createClusterView({ store, connections: await environment.connections(), clock });
   const isOnlyKey = asked.rotation?.compromised && asked.targets?.join() === 'etcd-encryption';
   const policy = isOnlyKey ? await policyForKey(store) : undefined;
@@ -92,7 +94,7 @@ async function rotateOnce(invocation: Invocation, command: RotateCommand, read: 
   const replaced = await replaceExpired(invocation, {
     ...{ cluster, view, request: own },
     renew: () => renewCredentials(invocation, cluster, view),
-  });
+  }).catch((error: unknown) => declareAndThrow(invocation, { cluster, view, request: own }, error));
   if (replaced !== undefined) return replaced;
   const sourced = await requestWithSource(invocation, { cluster, read }, own, resumed);
   if (sourced === undefined) return 'ok';
@@ -194,12 +196,6 @@ function underWayError(invocation: Invocation, cluster: OpenedTarget, { metadata
   );
 }
 
-interface Starting {
-  readonly cluster: OpenedTarget;
-  readonly view: ClusterView;
-  readonly request: RotationRequest;
-}
-
 async function showPlan(
   invocation: Invocation,
   { cluster, view, request }: Starting,
@@ -248,9 +244,18 @@ async function start(
   const isAlone = (await operationUnderWay(store)) === undefined;
   const settled = isAlone ? await settleLeftovers(cluster, now) : undefined;
   if (settled !== undefined) output.say(`note: ${settled}`);
-  const { plan, json, heading, annotations } = await showPlan(invocation, { cluster, view, request });
-  if (plan.blocked !== undefined) throw new CliError('refused', plan.blocked.message, plan.blocked.advice);
+  const starting = { cluster, view, request };
+  const name = newOperationName(starting, now);
+  checkNewRequest(request);
+  // Without --yes, only a prompt that the user declines keeps a leak from being recorded.
+  const isConfirmed = flag(invocation.options, 'yes');
+  if (isConfirmed) await declare(invocation, starting, name);
+  const refuse = (error: unknown): Promise<never> =>
+    isConfirmed ? Promise.reject(error) : declareAndThrow(invocation, starting, error);
+  const { plan, json, heading, annotations } = await showPlan(invocation, starting).catch(refuse);
+  if (plan.blocked !== undefined) return refuse(new CliError('refused', plan.blocked.message, plan.blocked.advice));
   if (!(await confirm(invocation, heading, 'Start the rotation?'))) return undefined;
+  if (!isConfirmed) await declare(invocation, starting, name);
   const offer: Offer = async (question) =>
     !flag(invocation.options, 'yes') && (await environment.ask?.confirm(`${heading}: ${question}`)) === true;
   const spec = await offerRestarts(offer, plan, request);
@@ -261,9 +266,7 @@ async function start(
   // record's new CA, which the bundle lacks.
   const renewed = record === undefined ? await refreshTalosconfig({ files, bundle, now }) : undefined;
   if (renewed?.said !== undefined) output.say(`note: ${renewed.said}`);
-  // Prefix the cluster name, because clusters share a namespace. Truncate it to keep the name within 63 characters.
-  const prefix = cluster.kind === 'controller' ? `${cluster.store.name.slice(0, 36)}-` : '';
-  const created = await startOperation(store, { ...plan, spec }, operationName(now, prefix + request.command), {
+  const created = await startOperation(store, { ...plan, spec }, name, {
     ...annotations,
     'ichor.maesh.dev/requested-by': await requester(invocation, cluster),
   });

@@ -5,7 +5,7 @@ import {
   type TalosCluster,
 } from '../../../api/v1alpha1/resources/index.ts';
 import { interruptedMessage } from '../../operations/admission/store.ts';
-import { blocksNothing, isLeakResponse } from '../../rotation/queue.ts';
+import { blocksNothing, inQueueOrder } from '../../rotation/queue.ts';
 import { parseOperation } from '../../store/kubernetes/index.ts';
 import { ignoresRecords } from './interrupted.ts';
 
@@ -15,8 +15,8 @@ export interface Obstacle {
   readonly message: string;
   readonly subject?: Subject | undefined;
   readonly remedies?: Remedies;
-  /** The phase to move a pending operation to. Set only if a preflight check failed. */
-  readonly phase?: 'Paused';
+  /** The phase to move a pending operation to. Set only if a preflight check failed, or if it will never run. */
+  readonly phase?: 'Paused' | 'Pending';
 }
 
 /**
@@ -46,9 +46,9 @@ export function obstacleOf(
   allowedHooks: readonly string[],
 ): Obstacle | undefined {
   const { reason, message = '' } = operation.status ?? {};
-  // Never retry these refusals. NameReused would repeat a completed rotation, and KeySharedWithPair would mark the
-  // pair's replacement key as leaked.
-  if (reason === 'NameReused' || reason === 'KeySharedWithPair') return { reason, message };
+  // Never retry these refusals. NameReused and Superseded would repeat a rotation, and KeySharedWithPair would mark
+  // the pair's replacement key as leaked.
+  if (reason === 'NameReused' || reason === 'Superseded' || reason === 'KeySharedWithPair') return { reason, message };
   try {
     parseOperation(operation);
   } catch (error) {
@@ -98,23 +98,17 @@ export function nextOperation(
   allowedHooks: readonly string[],
   { keyOwner, last }: Turns = {},
 ): OperationResource | undefined {
-  const rank = (each: OperationResource): string =>
-    `${isLeakResponse(each) ? 0 : 1} ${each.metadata.creationTimestamp} ${each.metadata.name}`;
-  const ordered = operations.toSorted((a, b) => (rank(a) < rank(b) ? -1 : 1));
   const canStart = (each: OperationResource): boolean =>
     isPendingOperation(each) &&
     !isRestored(each) &&
     !each.metadata.deletionTimestamp &&
     !obstacleOf(each, cluster, allowedHooks);
-  const running = ordered.filter(isRunning);
-  const retried = ordered.filter((each) => isRunning(each) || canStart(each));
-  return (
-    // A repair interrupts a rotation during which a CA has expired.
-    running.find((each) => each.spec.type === 'repair' && !blocksNothing(each)) ??
-    running.find((each) => !blocksNothing(each)) ??
-    running.find(({ metadata }) => metadata.uid === keyOwner || metadata.deletionTimestamp !== undefined) ??
-    ordered.find((each) => canStart(each) && !blocksNothing(each)) ??
-    retried[retried.findIndex(({ metadata }) => metadata.uid === last) + 1] ??
-    retried[0]
+  const ordered = inQueueOrder(
+    operations.filter((each) => isRunning(each) || canStart(each)),
+    keyOwner,
   );
+  const [first] = ordered;
+  const takesTurns =
+    first && blocksNothing(first) && first.metadata.uid !== keyOwner && !first.metadata.deletionTimestamp;
+  return (takesTurns && ordered[ordered.findIndex(({ metadata }) => metadata.uid === last) + 1]) || first;
 }

@@ -1,6 +1,7 @@
 import { Counter, Histogram } from 'prom-client';
 import { targetsOfOperation } from '../../../api/v1alpha1/index.ts';
 import type { OperationResource } from '../../../api/v1alpha1/resources/index.ts';
+import { isBlocked } from '../../rotation/queue.ts';
 import { parseUnlessRejected } from '../../store/kubernetes/operations.ts';
 import type { ControllerContext } from '../context.ts';
 import { isPendingOperation } from './order.ts';
@@ -69,7 +70,7 @@ export function registerOutcomeMetrics({
 function summaryOf({ status }: OperationResource): Seen {
   return {
     isCompleted: status?.completedAt !== undefined,
-    isBlocked: status?.phase === 'Paused' && status.reason !== 'PausedByUser',
+    isBlocked: isBlocked({ status }),
     reason: status?.reason ?? '',
     failures: status?.keyRotation?.failures ?? 0,
   };

@@ -12,6 +12,7 @@ import type { ControllerContext, Reconciler } from '../context.ts';
 import { setFinalizer } from '../finalizers.ts';
 import { clusterOf } from '../informer.ts';
 import { keyOf } from '../queue.ts';
+import { declareOnce, endIfOvertaken } from './declared-leak.ts';
 import { preempt } from './leak.ts';
 import { reportObstacle } from './obstacle.ts';
 import { isPendingOperation, isRestored, isRunning, nextOperation, type Obstacle, obstacleOf } from './order.ts';
@@ -32,6 +33,18 @@ export function pendingReconciler(context: ControllerContext): Reconciler {
    * should be read.
    */
   const checks = new Map<string, { readonly inputs: string; readonly until: number; readonly obstacle: Obstacle }>();
+
+  /** The uid of each waiting leak response whose leak this replica has recorded. */
+  const declared = new Map<string, string>();
+
+  /** Updates the status of a waiting operation, and returns when to check it again. */
+  async function report(operation: OperationResource): Promise<number | undefined> {
+    if (await endIfOvertaken(context, operation)) return undefined;
+    await declareOnce(context, operation, declared);
+    const obstacle = await whyWaiting(operation);
+    if (obstacle) await reportObstacle(context, operation, obstacle);
+    return isLeakResponse(operation) ? RECHECK_MS : undefined;
+  }
 
   async function whyWaiting(operation: OperationResource): Promise<Obstacle | undefined> {
     const cluster = clusters.get(clusterOf(operation));
@@ -100,7 +113,8 @@ export function pendingReconciler(context: ControllerContext): Reconciler {
     },
     async reconcile(name) {
       const operation = operations.get(name);
-      if (operation === undefined || !isWaiting(operation)) checks.delete(keyOf(name));
+      if (operation === undefined || !isWaiting(operation))
+        for (const each of [checks, declared]) each.delete(keyOf(name));
       if (operation === undefined) return undefined;
       const objects = objectsOf<OperationResource>(context.client, TALOS_OPERATION, name.namespace);
       if (isBehind(operation)) {
@@ -115,9 +129,7 @@ export function pendingReconciler(context: ControllerContext): Reconciler {
       } else if (isRestored(operation)) {
         return restore(context, await setFinalizer(objects, operation, ROTATION_FINALIZER, false));
       } else {
-        const obstacle = await whyWaiting(operation);
-        if (obstacle) await reportObstacle(context, operation, obstacle);
-        if (isLeakResponse(operation)) return RECHECK_MS;
+        return report(operation);
       }
       return undefined;
     },

@@ -28,6 +28,7 @@ import { setFinalizer } from '../finalizers.ts';
 import { clusterOf } from '../informer.ts';
 import type { HeldLease } from '../leases.ts';
 import { keyOf, pause } from '../queue.ts';
+import { endIfOvertaken } from './declared-leak.ts';
 import { reportObstacle } from './obstacle.ts';
 import { isPendingOperation, nextOperation, type Obstacle } from './order.ts';
 import { runEngine } from './run.ts';
@@ -149,6 +150,7 @@ async function takeTurn(
 ): Promise<'ran' | 'left-to-cli'> {
   const { client, clock, signal } = context;
   const operations = objectsOf<OperationResource>(client, TALOS_OPERATION, store.namespace);
+  if (isUnstarted(next) && (await endIfOvertaken(context, next))) return 'ran';
   if (isUnstarted(next) && next.spec.paused && next.status?.reason === 'PausedByUser') return 'ran';
   try {
     // An operation without a usable bundle stays pending, so that it can simply be deleted.

@@ -6,7 +6,7 @@ import {
   type RotationPolicyStatus,
 } from '../../../api/v1alpha1/resources/index.ts';
 import { isKubeError } from '../../../pkg/kube/index.ts';
-import { decidePolicy, type PolicyDecision } from '../../policy/index.ts';
+import type { PolicyDecision } from '../../policy/index.ts';
 import { StaleOperationError } from '../../store/index.ts';
 import { objectsOf, openKubernetesStore } from '../../store/kubernetes/index.ts';
 import type { ControllerContext, Reconciler } from '../context.ts';
@@ -16,6 +16,7 @@ import { act, removeKeyDocuments } from './act.ts';
 import type { PolicyContext } from './context.ts';
 import { adoptLeaks, publishReport } from './exchange.ts';
 import { exportIfStale } from './export.ts';
+import { decideBehindLeaks } from './leak-hold.ts';
 import { registerPolicyMetrics } from './metrics.ts';
 import { type ObservedPolicy, observePolicy } from './observe.ts';
 
@@ -61,7 +62,7 @@ export function policyReconciler(shared: ControllerContext): Reconciler {
         return undefined;
       }
       const observed = await observePolicy(context, policy);
-      const decision = decidePolicy({ ...observed, failure: failures.get(keyOf(name)) });
+      const decision = await decideBehindLeaks(context, { ...observed, failure: failures.get(keyOf(name)) });
       await storeStatus(context, policy, decision);
       const failure = await carryOut(context, observed, decision);
       if (failure === undefined) failures.delete(keyOf(name));

@@ -1,11 +1,11 @@
 import { TARGETS, type TalosOperation, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
 import type { LeakedSecret } from '../../../api/v1alpha1/leaked-secrets.ts';
 import { replacementsOf } from '../../rotation/history/changes.ts';
-import { continuedLeak, type HeldSecret, isListed, leakedTargets } from '../../rotation/leaks.ts';
+import { continuedLeak, type HeldSecret, isListed, leakedAmong, leakedTargets } from '../../rotation/leaks.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
 import { isLeakResponse } from '../../rotation/queue.ts';
-import { readJoinRecord } from '../../store/join-record.ts';
 import { readKeyRecord } from '../../store/key-record.ts';
+import { readKnowledge } from '../../store/knowledge.ts';
 import { addLeaks, readLeaks } from '../../store/leaked-secrets.ts';
 import { readCurrentLayout } from '../../store/retired-keys.ts';
 import type { EngineStore, Ports } from '../ports.ts';
@@ -40,7 +40,11 @@ export async function leakedSecrets(
   if (isRecovery && response.spec.rotation?.to) return [];
   const state = { leaked, bundle: secretsInBundle(previous), now: clock.now() };
   const scope = isRecovery ? targets : (continuedLeak(state, targets) ?? leakedTargets(targets));
-  const hasKeys = scope.includes('etcd-encryption') || isListed(state, 'etcd-encryption');
+  // A pair's policy may replace the key while the response waits. That key reached the cluster during the leak.
+  const hadKeys = leaked.some(
+    ({ target, operation }) => target === 'etcd-encryption' && operation === response.metadata.name,
+  );
+  const hasKeys = hadKeys || scope.includes('etcd-encryption') || isListed(state, 'etcd-encryption');
   const others = (await store.listOperations()).filter(
     (each) => !isLeakResponse(each) && each.status.phase !== 'Pending' && each.status.phase !== 'Completed',
   );
@@ -59,7 +63,7 @@ export async function declareLeak(lister: Lister, response: TalosOperation, node
   const leaked = await readLeaks(lister.store);
   const held = await leakedSecrets(lister, response, leaked, nodes);
   await addLeaks(lister.store, entriesFor(held, lister, response.metadata.name));
-  return (await readLeaks(lister.store)).slice(leaked.length);
+  return (await readLeaks(lister.store)).filter((entry) => leakedAmong(leaked, [entry]).length === 0);
 }
 
 /** List entries for secrets that have just been declared as leaked. */
@@ -74,9 +78,7 @@ export function entriesFor(held: readonly HeldSecret[], { store, clock }: Lister
 
 /** The new secrets in the rotation records. */
 export async function secretsInRecords(store: EngineStore): Promise<HeldSecret[]> {
-  const { bundle, record } = await store.readState();
-  const [keys, join] = [await readKeyRecord(store, bundle), await readJoinRecord(store, bundle)];
-  return secretsInReplacements({ ...record?.targets, ...keys?.keys, join: join?.new ?? {} });
+  return (await readKnowledge(store)).records.flatMap(({ secrets }) => secretsInReplacements(secrets));
 }
 
 /**
@@ -110,7 +112,7 @@ async function keysInUse(store: EngineStore, nodes: Nodes | undefined): Promise<
   const { bundle } = await store.readState();
   const planes = nodes?.machines.filter(({ role, talos }) => role === 'controlplane' && talos.known) ?? [];
   const held = nodes ? await Promise.all(planes.map((machine) => secretsOnNode(nodes.session, machine))) : [];
-  const before = (await readKeyRecord(store, bundle))?.encryption?.route[0] ?? [];
+  const before = (await readKeyRecord(store, bundle).catch(() => undefined))?.encryption?.route[0] ?? [];
   const stored = secretsInLayout([...(await readCurrentLayout(store, bundle)), ...before]);
   return [...stored, ...held.flat().filter(({ target }) => target === 'etcd-encryption')];
 }

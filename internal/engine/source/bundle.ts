@@ -1,6 +1,6 @@
 import { sourceName, type TalosOperation, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
 import { differingTargets, type SecretsBundle } from '../../../pkg/bundle/index.ts';
-import { readLeaks } from '../../store/leaked-secrets.ts';
+import { hasRefusedSource } from '../../rotation/queue.ts';
 import {
   notePartialRotation,
   readPartialRotation,
@@ -39,8 +39,8 @@ export async function releaseSource({ ports: { store }, observed }: Actor): Prom
   const isDone = operation.status.stage === 'Done';
   const rotated = isDone ? targetsOfOperation(operation) : [];
   const hasStarted = operation.status.stage !== 'Pending';
-  // A leak response that never started passes its options on to the next rotation only if it listed secrets as leaked.
-  const isOpen = hasStarted || (await readLeaks(store)).some((each) => each.operation === operation.metadata.name);
+  // A leak response that never started passes its options on to the next rotation, unless its bundle was refused.
+  const isOpen = hasStarted || !hasRefusedSource(operation);
   if (source?.known && hasStarted && (isDone || hasAnyOf(bundle, source.value, operation)))
     await notePartialRotation(store, bundle, kept, { name: sourceName(to), bundle: source.value, rotated });
   else if (compromised && isOpen && !(await readPartialRotation(store, bundle)))

@@ -139,7 +139,7 @@ function leaked({ listed, declared, operation, next }: Comparison, differing: re
     const [entry] = leakedAmong(listed, [secret]);
     if (entry === undefined && !declared.some(({ fingerprint }) => fingerprint === secret.fingerprint)) return [];
     const problem = entry
-      ? `has leaked, as the operation ${entry.operation} recorded`
+      ? `has leaked, as the operation ${entry.operation} recorded. Generate a new one`
       : isAnswer(secret.target)
         ? 'is already in use, in place of a leaked secret. After another leak, generate a new one'
         : 'is the same as in the leaked bundle, or was stored with it. Generate a new one';

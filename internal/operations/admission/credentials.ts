@@ -1,11 +1,12 @@
 import { isAtLeast, type TalosOperation, tracksOf } from '../../../api/v1alpha1/index.ts';
+import { isKubeError } from '../../../pkg/kube/index.ts';
 import { descriptorsOf } from '../../rotation/ca/targets/index.ts';
 import { targetsAskedFor } from '../operations.ts';
 import { hasHandoff } from '../status/progress.ts';
 import type { Facts } from './facts.ts';
 import type { IssueCredentials, Refusal } from './move.ts';
 import { byHand } from './steps.ts';
-import { storeNotCurrent } from './store.ts';
+import { missingRecordRefusal, storeNotCurrent } from './store.ts';
 
 /** Why credentials must not be issued, merged or acknowledged now. */
 export async function credentialsRefusal(
@@ -25,7 +26,11 @@ export async function credentialsRefusal(
     );
   const isDue =
     action === 'download' ? isAtLeast(status.stage, 'AwaitingCredentials') : status.stage === 'AwaitingCredentials';
-  return isDue ? undefined : notAwaiting(`the operation ${metadata.name} is in stage ${status.stage}`, action);
+  if (!isDue) return notAwaiting(`the operation ${metadata.name} is in stage ${status.stage}`, action);
+  // A user whose role may acknowledge, but may not read the keys, is not checked.
+  return missingRecordRefusal(facts).catch((error: unknown) =>
+    isKubeError(error, 'forbidden') ? undefined : Promise.reject(error),
+  );
 }
 
 /**

@@ -18,6 +18,7 @@ import { blocksNothing, isLeakResponse } from '../../rotation/queue.ts';
 import { abortability } from '../abortability.ts';
 import { isUnderWay, resumeCommand } from '../operations.ts';
 import { hurryingResponse } from '../recovery/hurry.ts';
+import { leftoverIn } from '../recovery/leftovers.ts';
 import { type RotationRequest, specOf } from '../request.ts';
 import { resumedKeys } from '../resume.ts';
 import type { Facts } from './facts.ts';
@@ -25,7 +26,7 @@ import type { Abort, Refusal, Resume } from './move.ts';
 import { exclusionRefusal, leakConflict, unknownNode, wrongExclusionIn } from './options.ts';
 import { rotationRefusal } from './rotation.ts';
 import { byHand, toEnd, toFinish } from './steps.ts';
-import { expiredCa, overtakenCopy } from './store.ts';
+import { expiredCa, missingRecordRefusal, overtakenCopy } from './store.ts';
 
 /** Why an operation must not continue, or must not take these changes. */
 export async function resumeRefusal(move: Resume, facts: Facts): Promise<Refusal | undefined> {
@@ -48,6 +49,8 @@ export async function resumeRefusal(move: Resume, facts: Facts): Promise<Refusal
   // Skip the remaining checks for a TalosCluster: the controller makes them, and the user may not have access to the
   // keys. A request that only changes the spec skips them too.
   if (facts.store.directory === undefined || move.change !== undefined) return undefined;
+  const lost = metadata.deletionTimestamp === undefined ? await missingRecordRefusal(facts) : undefined;
+  if (lost !== undefined) return lost;
   if (!blocksNothing(operation) || isRepair(operation.spec))
     return (await expiredCa(facts)) ?? overtakenCopy(facts, operation);
   // The operation has not started yet, so check it like a new one. Preflight failures are left for the engine to
@@ -156,6 +159,7 @@ async function overriddenPause(facts: Facts, operation: TalosOperation): Promise
 export async function abortRefusal({ operation }: Abort, facts: Facts): Promise<Refusal | undefined> {
   const { metadata, spec, status } = operation;
   if (!isUnderWay(operation) || status.stage === 'Done') return undefined;
+  if ((await leftoverIn(facts.store))?.metadata.uid === metadata.uid) return undefined;
   const { abandonable, why, stage } = await abortability(operation, facts.store.directory ? facts.view : undefined);
   if (abandonable) return stage === 'Pending' || isRepair(spec) ? undefined : rollbackRefusal(facts);
   const refusal = { reason: 'PastPointOfNoReturn', first: [toFinish(facts, operation)] } as const;

@@ -29,7 +29,7 @@ import type { Facts } from './facts.ts';
 import { forControlPlanes } from './foreign-nodes.ts';
 import type { AdvisedStep, Refusal, Rotate } from './move.ts';
 import { byHand, changedRotation, orByHand, stepsOf, toEnd, toRepair } from './steps.ts';
-import { expiredCa, storeNotCurrent, strandedRecordRefusal } from './store.ts';
+import { expiredCa, missingRecordRefusal, storeNotCurrent, strandedRecordRefusal } from './store.ts';
 
 /**
  * Why a rotation must not start. A leak response is admitted even while another operation is in progress, and then
@@ -41,7 +41,7 @@ export async function rotationRefusal(move: Rotate, facts: Facts): Promise<Refus
   const early =
     (await expiredCa(facts)) ??
     (await notItsTurn(facts, operation)) ??
-    (ahead === undefined ? await strandedRecordRefusal(facts, operation) : undefined);
+    (await (ahead === undefined ? strandedRecordRefusal(facts, operation) : cannotEnd(facts, ahead)));
   if (early !== undefined) return early;
 
   const seen = move.observation ?? (await observeStart(facts, move));
@@ -60,12 +60,28 @@ export async function rotationRefusal(move: Rotate, facts: Facts): Promise<Refus
   const gate = found ?? (ahead === undefined ? adoptionBlocker(observation) : undefined);
   const blocker = ahead === undefined && move.trial ? await move.trial(gate) : gate;
   if (blocker !== undefined) {
+    // An operation that started during these checks must not refuse a leak response, which queues behind it instead.
+    if (await isNewlyBehind(facts, operation, ahead))
+      return rotationRefusal({ ...move, observation: undefined }, facts);
     const limits = blocker === found ? limitsOf(blocker, observation, facts) : [];
     const first = await waysAround(blocker, limits, { move, facts, observation });
     return { reason: blocker.reason, message: blocker.message, first, isPreflight: blocker === found, limits };
   }
   const dead = await deadTokens(facts, observation);
   return dead && { ...dead, first: orByHand([...(await forDrift({ move, facts, observation })), ...dead.first], '') };
+}
+
+async function isNewlyBehind(
+  { store }: Facts,
+  operation: TalosOperation,
+  ahead: TalosOperation | undefined,
+): Promise<boolean> {
+  return isLeakResponse(operation) && ahead === undefined && (await operationAhead(store, operation)) !== undefined;
+}
+
+/** Refuses to wait for an operation that this store can neither abort nor finish. */
+async function cannotEnd(facts: Facts, ahead: TalosOperation): Promise<Refusal | undefined> {
+  return operationAbandonable(ahead).abandonable ? undefined : missingRecordRefusal(facts);
 }
 
 /**

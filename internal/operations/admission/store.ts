@@ -1,13 +1,14 @@
-import { isAtLeast, isRepair, TARGETS, type TalosOperation, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
+import { isAtLeast, isRepair, REASONS, TARGETS, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { expiredCas, expiryText } from '../../engine/expired-cas.ts';
 import { secretsInBundle } from '../../engine/leaks/held.ts';
 import { leakedAmong } from '../../rotation/leaks.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
 import { isLeakResponse } from '../../rotation/queue.ts';
+import { run } from '../../rotation/remedies/remedy.ts';
 import { contextOf } from '../../rotation/tracks.ts';
+import { readKnowledge, recordsFor, type StoredRecord } from '../../store/knowledge.ts';
 import { readLeaks } from '../../store/leaked-secrets.ts';
 import { outdatedForWrite } from '../recovery/outdated-store.ts';
-import { readRecords, recordsFor, type StoredRecord } from '../recovery/records.ts';
 import { readOutdated } from '../status/outdated.ts';
 import type { Facts } from './facts.ts';
 import type { AdvisedStep, Refusal } from './move.ts';
@@ -57,8 +58,8 @@ export async function expiredCa({ store, clock }: Facts): Promise<Refusal | unde
 
 /** Refuses while a rotation record without an operation exists, unless `resuming` is the operation that resumes it. */
 export async function strandedRecordRefusal(facts: Facts, resuming?: TalosOperation): Promise<Refusal | undefined> {
-  const records = await readRecords(facts.store);
-  const own = resuming === undefined ? [] : recordsFor(targetsOfOperation(resuming));
+  const { records } = await readKnowledge(facts.store);
+  const own = resuming === undefined ? [] : recordsFor(resuming);
   if (records.length === 0 || records.some(({ name }) => own.includes(name))) return undefined;
   const names = records.map(({ name }) => name).sort();
   return {
@@ -68,13 +69,29 @@ export async function strandedRecordRefusal(facts: Facts, resuming?: TalosOperat
   };
 }
 
+/** Refuses an action that needs the new secrets of the operation in progress, if this store lacks them. */
+export async function missingRecordRefusal({ store }: Facts): Promise<Refusal | undefined> {
+  const { underWay, missing, isLeftover } = await readKnowledge(store);
+  if (underWay === undefined || missing.length === 0) return undefined;
+  const { name } = underWay.metadata;
+  const message = `operation ${name} is in stage ${underWay.status.stage}, but this store lacks its new secrets (${missing.join(', ')})`;
+  const step =
+    isLeftover && store.directory !== undefined
+      ? { advice: run('A later rotation has replaced that operation, so remove it.', ['operation', 'abort', name]) }
+      : byHand(`Continue where the rotation was started, if that is elsewhere. ${REASONS.RecordLost}`);
+  return { reason: 'RecordLost', message, first: [step] };
+}
+
 /** The message for rotation records that no operation is resuming. */
 export function interruptedMessage(names: readonly string[]): string {
   return `a rotation is unfinished, and no operation is resuming it (${names.join(', ')}). To resume it, create an operation of the same type with the same targets`;
 }
 
 /** A step that resumes a rotation from its records. It uses `--compromised` if one of the targets has leaked. */
-export async function toResumeRecords(facts: Facts, records: readonly StoredRecord[]): Promise<AdvisedStep> {
+export async function toResumeRecords(
+  facts: Facts,
+  records: readonly Pick<StoredRecord, 'targets'>[],
+): Promise<AdvisedStep> {
   const targets = TARGETS.filter((target) => records.some((record) => record.targets.includes(target)));
   if (targets.length === 0) return byHand('Restore the damaged record from a backup, and resume its rotation.');
   const { store } = facts;

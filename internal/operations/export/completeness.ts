@@ -1,15 +1,11 @@
 import { isAtLeast, isRepair, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { keepsKey } from '../../../api/v1alpha1/key-source.ts';
-import { joinRecordStanding } from '../../../pkg/bundle/index.ts';
-import { isBundleReplaced } from '../../engine/material.ts';
 import { isPreSecretboxKey } from '../../rotation/keys/contract.ts';
 import { TALOS_KEY_NAME } from '../../rotation/keys/key-name.ts';
-import { ENCRYPTION_PATCH_DOCUMENT } from '../../store/documents.ts';
+import { ENCRYPTION_PATCH_DOCUMENT, JOIN_RECORD_DOCUMENT } from '../../store/documents.ts';
 import type { ClusterStore } from '../../store/index.ts';
-import { readJoinRecord } from '../../store/join-record.ts';
-import { readKeyRecord } from '../../store/key-record.ts';
+import { readKnowledge } from '../../store/knowledge.ts';
 import { RETIRED_KEYS_DOCUMENT } from '../../store/retired-keys.ts';
-import { operationUnderWay } from '../operations.ts';
 
 /** The warnings for an export to a tool that generates machine configs from the bundle. */
 export async function warningsForTool(store: ClusterStore): Promise<string[]> {
@@ -61,7 +57,7 @@ export async function pendingNotes(store: ClusterStore): Promise<string[]> {
 /** How far a rotation has moved the nodes away from the bundle. */
 export interface PendingRotation {
   readonly operation: TalosOperation | undefined;
-  /** Whether a rotation record holds a new secret that the bundle lacks. */
+  /** Whether a rotation record, even a missing or damaged one, may hold a new secret that the bundle lacks. */
   readonly isUnsaved: boolean;
   /** Every node still accepts the bundle's secrets. */
   readonly isAccepted: boolean;
@@ -69,17 +65,14 @@ export interface PendingRotation {
 
 /** Determines the progress of a pending rotation from the store, without contacting a node. */
 export async function pendingRotation(store: ClusterStore): Promise<PendingRotation> {
-  const active = await operationUnderWay(store);
-  const state = await store.readState();
-  const join = await readJoinRecord(store, state.bundle);
-  const hasJoinSecrets =
-    join !== undefined && Object.values(joinRecordStanding(join, state.bundle)).includes('pending');
-  const hasKeys = (await readKeyRecord(store, state.bundle))?.bundleReplaced === false;
+  const { underWay: active, records, missing } = await readKnowledge(store);
+  const unsaved = [...records.filter(({ isSaved }) => !isSaved).map(({ name }) => name), ...missing];
+  const hasJoinSecrets = unsaved.includes(JOIN_RECORD_DOCUMENT);
   const operation = active && !isRepair(active.spec) && !keepsKey(active.spec) ? active : undefined;
   const stage = operation?.status.stage;
   return {
     operation,
-    isUnsaved: hasJoinSecrets || hasKeys || (state.record !== undefined && !isBundleReplaced(state)),
+    isUnsaved: unsaved.length > 0,
     // Nodes accept the old secrets until Issuing, except join secrets, where old and new are never both valid. Without
     // an operation the stage is unknown, so assume that the old secrets are rejected.
     isAccepted: stage === 'Pending' || (stage !== undefined && !isAtLeast(stage, 'Issuing') && !hasJoinSecrets),

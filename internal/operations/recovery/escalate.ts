@@ -7,6 +7,7 @@ import {
 import { declareLeak } from '../../engine/leaks/declare.ts';
 import { hasRefusedSource, isLeakResponse } from '../../rotation/queue.ts';
 import type { ClusterStore } from '../../store/index.ts';
+import { openOperations } from '../../store/knowledge.ts';
 import { abortability } from '../abortability.ts';
 import { isResumedBy } from '../admission/operation.ts';
 import type { ClusterContext, ClusterView } from '../cluster-view.ts';
@@ -108,8 +109,8 @@ export async function runInTurn(
   const { store } = cluster;
   const { name, uid, finalizers } = operation.metadata;
   if (!isLeakResponse(operation) || operation.status.phase !== 'Pending') return run(name);
-  const ahead = await operationUnderWay(store);
-  if (ahead !== undefined && ahead.metadata.uid !== uid) {
+  const ahead = (await openOperations(store)).find(({ metadata }) => metadata.uid !== uid);
+  if (ahead !== undefined) {
     await makeWay(cluster, operation, ahead);
     const outcome = await run(ahead.metadata.name);
     if (outcome.end === 'detached' || outcome.end === 'stopped') return outcome;

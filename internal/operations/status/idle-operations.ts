@@ -9,9 +9,12 @@ import {
 } from '../../../api/v1alpha1/index.ts';
 import { isKnown } from '../../rotation/context.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
-import { hasRefusedSource, isLeakResponse, isRefused } from '../../rotation/queue.ts';
+import { blocksNothing, hasRefusedSource, isLeakResponse, isRefused } from '../../rotation/queue.ts';
 import { fix, runAbort } from '../../rotation/remedies/remedy.ts';
+import { isDamagedCopy } from '../../store/documents.ts';
 import { type ClusterStore, createProcesses, type RejectedOperation } from '../../store/index.ts';
+import { factsOf } from '../admission/facts.ts';
+import { missingRecordRefusal } from '../admission/store.ts';
 import { CLAIM_MS, isRenewed, readClaim } from '../claim.ts';
 import type { ClusterContext } from '../cluster-view.ts';
 import { isUnderWay, operationUnderWay } from '../operations.ts';
@@ -22,6 +25,8 @@ export interface IdleOperations {
   readonly findings: readonly Finding[];
   /** The manual step that these operations need, if Ichor has no command for it. */
   readonly step: NextStep | undefined;
+  /** Whether that step comes before those of all other findings. */
+  readonly isFirst?: boolean;
 }
 
 /** Reports the refused operations, and the operation in progress if no process is running it. */
@@ -31,14 +36,27 @@ export async function readIdleOperations(
   machines: readonly MachineObservation[],
 ): Promise<IdleOperations> {
   const refused = await readRefused(cluster.store);
-  const findings = refused.map(refusalFinding);
+  const damaged =
+    cluster.store.directory === undefined ? [] : (await cluster.store.listDocuments()).filter(isDamagedCopy);
+  const findings = [
+    ...refused.map(refusalFinding),
+    ...damaged.map((name): Finding => ({ kind: 'Unreadable', message: `documents/${name} could not be read` })),
+  ];
+  // An abort removes the records before the operation.
+  const lost = underWay && !underWay.metadata.deletionTimestamp && (await missingRecordRefusal(factsOf(cluster)));
+  if (lost && cluster.store.directory !== undefined) {
+    const finding = { kind: 'Unfinished', message: lost.message, operation: underWay.metadata.name } as const;
+    return { findings: [...findings, finding], step: lost.first[0].advice, isFirst: true };
+  }
+  const salvage =
+    damaged.length > 0 ? fix('Copy what you still need from each damaged file, and then delete it.') : undefined;
   // Add a finding only if no process is running the operation. A blocked one already has a more detailed finding.
   if (
     !underWay ||
     operationStanding(underWay).state === 'Blocked' ||
     !(await isUnattended(cluster, underWay, machines))
   )
-    return { findings, step: refused[0] && refusalStep(refused[0]) };
+    return { findings, step: refused[0] ? refusalStep(refused[0]) : salvage };
   const { name } = underWay.metadata;
   const message = `operation ${name} is unfinished in ${underWay.status.stage}, and no process is running it`;
   return {
@@ -64,8 +82,8 @@ async function readRefused(store: ClusterStore): Promise<RefusedOperation[]> {
   const started = operations.filter((each) => isLeakResponse(each) && each.status.stage !== 'Pending');
   const createdAt = ({ metadata }: RejectedOperation): number => Date.parse(metadata.creationTimestamp);
   return [
-    ...operations.filter((each) => isUnderWay(each) && isRefused(each)),
-    ...((await store.listRejected?.()) ?? []),
+    ...operations.filter((each) => isUnderWay(each) && (isLeakResponse(each) ? blocksNothing(each) : isRefused(each))),
+    ...((await store.listRejected?.()) ?? []).filter(({ status }) => status.reason !== 'Superseded'),
   ]
     .map((each) => ({
       ...each,
@@ -80,7 +98,7 @@ async function readRefused(store: ClusterStore): Promise<RefusedOperation[]> {
  */
 function refusalFinding({ metadata: { name }, status, leavesLeak }: RefusedOperation): Finding {
   const what = leavesLeak
-    ? `the leak response ${name} is refused and has replaced no secret`
+    ? `the leak response ${name} is ${status.reason === 'PausedByUser' ? 'paused' : 'refused'} and has replaced no secret`
     : `operation ${name} is refused`;
   return { kind: leavesLeak ? 'Exposed' : 'Blocked', message: `${what}: ${status.message}`, operation: name };
 }

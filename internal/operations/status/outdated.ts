@@ -2,7 +2,6 @@ import { CA_TARGETS, TARGETS, type Target } from '../../../api/v1alpha1/index.ts
 import type { Lease } from '../../../pkg/kube/index.ts';
 import { cipherFingerprint } from '../../../pkg/machineconfig/index.ts';
 import { publishedIn } from '../../engine/history/published.ts';
-import { secretsInRecords } from '../../engine/leaks/declare.ts';
 import { knownLeaks } from '../../engine/leaks/exposure.ts';
 import { encryptionKey, secretsInBundle, secretsOnNode } from '../../engine/leaks/held.ts';
 import { secretDrift } from '../../engine/observe/secret-drift.ts';
@@ -18,6 +17,7 @@ import type { SecretDrift } from '../../rotation/repair/model.ts';
 import { readBundleValues, readChanges, readValues } from '../../store/changes.ts';
 import type { ClusterState, ClusterStore } from '../../store/index.ts';
 import { readKeyRecord } from '../../store/key-record.ts';
+import { readKnowledge } from '../../store/knowledge.ts';
 import { readCurrentKeys } from '../../store/retired-keys.ts';
 import { claimantOf, isOver, readClaim } from '../claim.ts';
 import { noteIn } from '../claim-note.ts';
@@ -166,8 +166,10 @@ async function knownKeys(
 
 /** The targets of the store's unfinished rotations. If a rotation record is unreadable, returns all targets. */
 async function rotatingTargets(store: ClusterStore, { lost }: ClusterState): Promise<readonly Target[]> {
-  const recorded = await secretsInRecords(store).catch(() => undefined);
-  return recorded === undefined ? TARGETS : [...recorded.map(({ target }) => target), ...(lost?.targets ?? [])];
+  const recorded = (await readKnowledge(store)).records.flatMap(({ targets }) =>
+    targets.length > 0 ? targets : TARGETS,
+  );
+  return [...recorded, ...(lost?.targets ?? [])];
 }
 
 /** The targets of the rotation that holds the Lease `claim`, if it is unfinished and unknown to this store. */

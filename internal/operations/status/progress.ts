@@ -12,7 +12,7 @@ import {
   tracksOf,
 } from '../../../api/v1alpha1/index.ts';
 import { descriptorsOf } from '../../rotation/ca/targets/index.ts';
-import { isRefused } from '../../rotation/queue.ts';
+import { isBlocked, isRefused } from '../../rotation/queue.ts';
 import { openStages } from '../../rotation/summaries.ts';
 import { isUnderWay } from '../operations.ts';
 
@@ -60,7 +60,7 @@ export function operationStanding(operation: TalosOperation, stop?: Stop): Stand
   if (spec.paused && !isAbandoning) return { ...stored, state: 'Paused' };
   if (stop !== undefined)
     return { message: stop.message, advice: stop.advice, state: 'Stopped', reason: 'Stopped', remedies: [] };
-  if (status.phase === 'Paused' && status.reason !== 'PausedByUser') return { ...stored, state: 'Blocked' };
+  if (isBlocked(operation)) return { ...stored, state: 'Blocked' };
   if (isAbandoning) return { ...stored, state: 'Abandoning' };
   return {
     ...stored,

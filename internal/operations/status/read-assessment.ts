@@ -7,18 +7,18 @@ import type { Observation } from '../../rotation/observation.ts';
 import { hasRefusedSource, isRefused } from '../../rotation/queue.ts';
 import { repairOf } from '../../rotation/repair/model.ts';
 import type { ClusterStore } from '../../store/index.ts';
+import { readKnowledge } from '../../store/knowledge.ts';
 import { readKeptOptions, readPartialRotation } from '../../store/source-bundle.ts';
 import { factsOf } from '../admission/facts.ts';
 import type { ClusterView } from '../cluster-view.ts';
 import { draftOperation, isStoppedBeforeStart, operationUnderWay } from '../operations.ts';
 import { type ConfigPorts, inspectDrift, REPAIR } from '../recovery/inspect.ts';
 import { nextStep } from '../recovery/next-step.ts';
-import { readRecords } from '../recovery/records.ts';
 import { assess } from './assess.ts';
 import { withCauses } from './causes.ts';
 import { driftOf } from './drift.ts';
 import type { Compared, Stored } from './facts.ts';
-import { readIdleOperations } from './idle-operations.ts';
+import { type IdleOperations, readIdleOperations } from './idle-operations.ts';
 import { approvedSinceRotation, leftOutOf } from './left-out.ts';
 import { observeNodes } from './observe-nodes.ts';
 import { isUntrusted, readOutdated } from './outdated.ts';
@@ -90,10 +90,18 @@ async function assessOnce(ports: ConfigPorts, view: ClusterView): Promise<Assess
   const findings = withCauses([...idle.findings, ...found], compared, { machines, unread: secrets.unread, operations });
   const facts = factsOf({ store, view, clock }, report && (async () => report));
   const next =
-    (found.length === 0 && !stored.unstarted?.length && idle.step) ||
+    idleStep(idle, stored, found.length) ||
     (findings.length > 0 && (await nextStep(facts, { ...stored, kept: { ...stored.kept, excludeNodes } }, compared)));
   const assessment = { findings, ...(next && { next }) };
   return { assessment, stored, compared, observation, secrets, exposure };
+}
+
+function idleStep(
+  { step, isFirst }: IdleOperations,
+  { unstarted }: Stored,
+  otherFindings: number,
+): IdleOperations['step'] {
+  return isFirst || (otherFindings === 0 && !unstarted?.length) ? step : undefined;
 }
 
 function unreadiness({ name, node, apiServer }: Observation['machines'][number]): Compared['notReady'] {
@@ -111,13 +119,12 @@ function waitsForCluster(operation: TalosOperation): boolean {
 }
 
 async function readStored(store: ClusterStore): Promise<Stored> {
-  const underWay = await operationUnderWay(store);
-  const { bundle, lost } = await store.readState();
+  const { underWay, bundle, lost, records } = await readKnowledge(store);
   return {
     directory: store.directory,
     underWay,
     unstarted: underWay ? [] : (await store.listOperations()).filter(waitsForCluster),
-    stranded: underWay === undefined ? await readRecords(store) : [],
+    stranded: underWay === undefined ? records : [],
     lost,
     partial: await readPartialRotation(store, bundle),
     kept: await readKeptOptions(store, bundle),

@@ -11,7 +11,7 @@ import {
 } from '../../../api/v1alpha1/index.ts';
 import { type ConfigChange, type Decision, type Effect, machinesOf } from '../decision.ts';
 import { STEP_WORDS, wordsForKeyEffect } from '../keys/effects.ts';
-import { isRefused } from '../queue.ts';
+import { isBlocked } from '../queue.ts';
 import { USERS_TURN } from '../remedies/index.ts';
 import { openStages, stageSummary } from '../summaries.ts';
 
@@ -77,9 +77,8 @@ const STATES = { act: 'acting', wait: 'waiting', blocked: 'blocked', done: 'done
 
 /** An operation is blocked if it was refused, or if Ichor paused it. */
 function stateOfStatus(status: OperationStatus): Explanation['state'] {
-  const { phase, reason } = status;
-  if (phase === 'Completed') return 'done';
-  return isRefused({ status }) || (phase === 'Paused' && reason !== 'PausedByUser') ? 'blocked' : 'waiting';
+  if (status.phase === 'Completed') return 'done';
+  return isBlocked({ status }) ? 'blocked' : 'waiting';
 }
 
 /** The time of the first of the latest consecutive history entries that have this reason and stage. */

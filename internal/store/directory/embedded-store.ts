@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { type BundleCredentials, BundleError, openBundle } from '../../../pkg/bundle/index.ts';
 import { type Clock, createSystemClock } from '../../../pkg/clock/index.ts';
 import { addressOfEndpoint, parseTalosconfig } from '../../../pkg/talos/index.ts';
+import { changesIn } from '../../rotation/history/changes.ts';
 import type { ClusterAccess } from '../access.ts';
 import { openArchive, revokeArchive, type WritableArchive } from '../archive.ts';
 import { type BundleDocuments, bundleDocuments } from '../bundle-documents.ts';
@@ -26,6 +27,7 @@ import {
   settlePreviousFiles,
   writeRecordFile,
 } from './bundle-files.ts';
+import { setAsideDamaged } from './damaged-files.ts';
 import { createDocumentFiles, documentPath, plainKeyDocuments, sealedOtherwise } from './document-files.ts';
 import { createNodeFileSystem, type StoreFileSystem } from './file-system.ts';
 import { keepOutOfGit, letIntoGit, renewGitRules, storeGitRules } from './git-guard.ts';
@@ -153,6 +155,7 @@ class DirectoryStore implements EmbeddedStore {
     };
     this.#documents = bundleDocuments(this.#documentFiles, {
       read: () => this.readBundle(),
+      changes: async () => (await this.listOperations()).flatMap(changesIn),
       detach: () => this.#write(() => detachBundleFile(this.#bundles)),
     });
     const operations = { directory: join(directory, 'operations'), newUid: randomUUID, known: new Map() };
@@ -282,6 +285,10 @@ class DirectoryStore implements EmbeddedStore {
 
   listDocuments(): Promise<readonly string[]> {
     return this.#documents.listDocuments();
+  }
+
+  setAsideDamaged(): Promise<readonly string[]> {
+    return this.#write(() => setAsideDamaged(this.#bundles, this.#documentFiles, this.#keepOutOfGit));
   }
 
   listOperations() {

@@ -3,13 +3,12 @@ import {
   type OperationResourceStatus,
   stampConditions,
 } from '../../../api/v1alpha1/resources/index.ts';
-import { isRefused } from '../../rotation/queue.ts';
+import { isBlocked } from '../../rotation/queue.ts';
 
 /** The condition by which kstatus sees an operation as in progress or failed. A completed one has neither. */
 function healthType(status: OperationResourceStatus): (typeof HEALTH_CONDITIONS)[number] | undefined {
-  const { phase, reason } = status;
-  if (phase === 'Completed') return undefined;
-  return isRefused({ status }) || (phase === 'Paused' && reason !== 'PausedByUser') ? 'Stalled' : 'Reconciling';
+  if (status.phase === 'Completed') return undefined;
+  return isBlocked({ status }) ? 'Stalled' : 'Reconciling';
 }
 
 function isHealthCondition({ type }: { readonly type: string }): boolean {

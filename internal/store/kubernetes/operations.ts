@@ -177,7 +177,7 @@ function isReleased({ metadata }: TalosOperation): boolean {
  * must not stop the cluster's other operations.
  */
 export function parseUnlessRejected(resource: OperationResource): TalosOperation[] {
-  if (['NameReused', 'CompletionUnverified'].includes(resource.status?.reason ?? '')) return [];
+  if (['NameReused', 'Superseded', 'CompletionUnverified'].includes(resource.status?.reason ?? '')) return [];
   try {
     return [parseOperation(resource)];
   } catch (error) {

@@ -32,7 +32,7 @@ describe('an operation that drift keeps from starting', () => {
 });
 
 describe('a response to a leak', () => {
-  it('neither aborts the running operation nor lists leaked secrets if the bundle may be outdated', async () => {
+  it('records the leak, but does not abort the running operation, if the bundle may be outdated', async () => {
     const cluster = await aManagedCluster();
     const [plane] = cluster.world.planes();
     await cluster.rotate('planned', { targets: ['talos'] });
@@ -46,7 +46,7 @@ describe('a response to a leak', () => {
     const { message } = await cluster.until('leak', 'BundleMismatch');
     expect(message).toContain('talos-token');
     expect((await cluster.operations.get('planned')).metadata.deletionTimestamp).toBeUndefined();
-    expect(await cluster.leaked()).toEqual([]);
+    expect(await cluster.leaked()).toContain(cluster.held()[0]);
   });
 
   it('first finishes a paused service-account key rotation, without waiting for old tokens to expire', async () => {

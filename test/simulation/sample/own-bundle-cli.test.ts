@@ -90,12 +90,11 @@ describe('ichor cluster rotate --to', () => {
   });
 
   it('refuses a bundle that contains a leaked secret, both during the leak response and afterwards', async () => {
+    const whole = await withSource(NEXT);
+    expect(await whole.refusal(`${TO} --compromised`)).toContain('next.yaml: certs.os.crt: has leaked');
+    expect(await whole.refusal(`${TO} --compromised --only etcd`)).toContain('next.yaml: certs.os.crt: has leaked');
+
     const cluster = await withSource(NEXT);
-    for (const only of ['', ' --only etcd']) {
-      expect(await cluster.refusal(`${TO} --compromised${only}`)).toContain(
-        'next.yaml: certs.os.crt: is the same as in the leaked bundle',
-      );
-    }
     exited(await cluster.ichor(`${TO} --compromised --only talos-token`));
     exited(await cluster.ichor(`${TO} --compromised --only bootstrap-token,cluster-identity`));
 

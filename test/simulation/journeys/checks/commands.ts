@@ -13,7 +13,11 @@ export function refusalChangesNothing(): Check {
   return {
     name: 'refusal-changes-nothing',
     finished(result) {
-      const { name, isDryRun, changed } = result;
+      const { name, isDryRun, isCompromised } = result;
+      // A refused leak response still records the leak.
+      const changed = result.changed.filter(
+        (file) => isDryRun || !isCompromised || !file.endsWith('leaked-secrets.yaml'),
+      );
       if (changed.length === 0 || !(isDryRun || isRefusal(result))) return undefined;
       return `${name} ${isDryRun ? 'was a dry run' : 'was refused'}, and changed ${changed.join(', ')}`;
     },

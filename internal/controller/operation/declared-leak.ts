@@ -1,0 +1,67 @@
+import { ROTATION_FINALIZER } from '../../../api/v1alpha1/index.ts';
+import { type OperationResource, TALOS_OPERATION } from '../../../api/v1alpha1/resources/index.ts';
+import { asStarted } from '../../../api/v1alpha1/resources/operation-conversion.ts';
+import { recordLeak } from '../../engine/leaks/record.ts';
+import { messageOf } from '../../engine/unknown.ts';
+import { createClusterView } from '../../operations/cluster-view.ts';
+import { isLeakResponse, isOvertakenBy } from '../../rotation/queue.ts';
+import { objectsOf, openKubernetesStore } from '../../store/kubernetes/index.ts';
+import { parseUnlessRejected } from '../../store/kubernetes/operations.ts';
+import { readLeaks } from '../../store/leaked-secrets.ts';
+import type { ControllerContext } from '../context.ts';
+import { setFinalizer } from '../finalizers.ts';
+import { clusterOf } from '../informer.ts';
+import { keyOf } from '../queue.ts';
+import { reportObstacle } from './obstacle.ts';
+import { reusedName } from './reused-name.ts';
+import { resolveTargets } from './source.ts';
+
+/**
+ * Records the leak that a waiting operation declares, whether it is queued, paused or refused. `done` maps the
+ * operations that need no further attempt to their uids.
+ */
+export async function declareOnce(
+  context: ControllerContext,
+  resource: OperationResource,
+  done: Map<string, string>,
+): Promise<void> {
+  const { management, clusters, connections, clock, log } = context;
+  const { name, uid } = resource.metadata;
+  if (!isLeakResponse(resource) || done.get(keyOf(resource.metadata)) === uid) return;
+  const [response] = parseUnlessRejected(resource);
+  if (response === undefined || response.status.reason === 'KeySharedWithPair' || !clusters.get(clusterOf(resource)))
+    return;
+  const store = openKubernetesStore(management, { ...clusterOf(resource), registered: () => clusters.list() });
+  try {
+    using view = createClusterView({ store, connections, clock });
+    const isListed = (await readLeaks(store)).some(({ operation }) => operation === name);
+    // A response under a used name may be a replay from git. The status reports it for as long as it exists.
+    if (!isListed && !(await reusedName({ store, view }, resource))) {
+      const resolved = await resolveTargets(store, response, clock);
+      await recordLeak({ store, view, clock }, asStarted(response, resolved), resolved.bundle);
+    }
+    done.set(keyOf(resource.metadata), uid);
+  } catch (error) {
+    log.warn('cannot record the leak yet', { operation: name, error: messageOf(error) });
+  }
+}
+
+/** Ends a leak response for good if another has started in its place. Returns whether it has ended. */
+export async function endIfOvertaken(context: ControllerContext, resource: OperationResource): Promise<boolean> {
+  if (resource.status?.reason === 'Superseded') {
+    const objects = objectsOf<OperationResource>(context.client, TALOS_OPERATION, resource.metadata.namespace);
+    await setFinalizer(objects, resource, ROTATION_FINALIZER, false);
+    return true;
+  }
+  const [response] = isLeakResponse(resource) ? parseUnlessRejected(resource) : [];
+  if (response === undefined || response.status.reason === 'KeySharedWithPair') return false;
+  const other = context.operations
+    .ofCluster(clusterOf(resource))
+    .filter(isLeakResponse)
+    .flatMap(parseUnlessRejected)
+    .find((each) => each.status.stage !== 'Pending' && isOvertakenBy(response, each));
+  if (other === undefined) return false;
+  const message = `the leak response ${other.metadata.name} started in its place`;
+  await reportObstacle(context, resource, { reason: 'Superseded', phase: 'Pending', message });
+  return true;
+}

@@ -1,0 +1,53 @@
+import { describe, expect, it } from 'vitest';
+import { JOIN_TARGETS } from '../../../api/v1alpha1/index.ts';
+import { addLeaks } from '../../../internal/store/leaked-secrets.ts';
+import { CLUSTER } from '../journeys/controller/management.ts';
+import { aManagedCluster } from './managed-cluster.ts';
+
+describe('a leak that is declared to the controller', () => {
+  const rotation = { targets: JOIN_TARGETS, compromised: true };
+  const paused = { spec: { clusterRef: { name: CLUSTER.name }, type: 'rotation', rotation, paused: true } };
+  const findingsOf = ({ management }) => management.api.all('talosclusters')[0].status.findings.map(({ kind }) => kind);
+
+  it('is reported after its response was paused and deleted', async () => {
+    const cluster = await aManagedCluster();
+    await cluster.operations.create('leak', paused);
+    await cluster.until('leak', 'PausedByUser');
+
+    await cluster.operations.delete('leak');
+    await cluster.management.wait(150_000);
+
+    expect(await cluster.leaked()).toHaveLength(JOIN_TARGETS.length);
+    expect(findingsOf(cluster)).toEqual(['Exposed']);
+  });
+
+  it('ends a response that a later one has overtaken', async () => {
+    const cluster = await aManagedCluster();
+    await cluster.operations.create('first', paused);
+    await cluster.until('first', 'PausedByUser');
+    await cluster.rotate('second', rotation);
+    await cluster.until('second', 'Completed');
+    const applies = cluster.applies();
+
+    await cluster.operations.delete('second');
+    await cluster.operations.patch('first', { spec: { paused: false } });
+    await cluster.management.wait(150_000);
+
+    expect((await cluster.operations.get('first')).status.reason).toBe('Superseded');
+    expect(cluster.applies()).toBe(applies);
+    expect(findingsOf(cluster)).toEqual([]);
+  });
+
+  it('delays a schedule until its response exists, but not for good', async () => {
+    const cluster = await aManagedCluster();
+    const { api, store, wait } = cluster.management;
+    const listedAt = new Date(cluster.world.clock.now() - 8 * 60_000).toISOString();
+    await addLeaks(store, [{ target: 'talos', fingerprint: cluster.held()[0], operation: 'leak', listedAt }]);
+    await cluster.policy({ talosToken: { interval: '30s' } });
+
+    await wait(100_000);
+    expect(api.all('talosoperations')).toEqual([]);
+    await wait(60_000);
+    expect(api.all('talosoperations')).not.toEqual([]);
+  });
+});
