@@ -13,13 +13,17 @@ import { lacksHealthCondition, objectsOf, statusAdvice, withHealthCondition } fr
 import type { ControllerContext } from '../context.ts';
 import { clusterOf } from '../informer.ts';
 import type { Obstacle } from './order.ts';
+import { completeReplay } from './replay.ts';
 
 /** Shows why the engine cannot run in the operation's status and as an Event. The recorded progress is left alone. */
 export async function reportObstacle(
-  { client, clock, events }: ControllerContext,
+  context: ControllerContext,
   operation: OperationResource,
   { reason, message, subject = {}, remedies: given, phase }: Obstacle,
 ): Promise<void> {
+  const { client, clock, events } = context;
+  // Decide this first, because a GitOps tool fails its health check on the first refusal that it sees.
+  if (reason === 'NameReused' && (await completeReplay(context, operation))) return;
   const { metadata, spec, status = pendingStatus() } = operation;
   const isSame =
     status.reason === reason &&

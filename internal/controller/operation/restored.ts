@@ -1,5 +1,6 @@
 import { type OperationStatus, pendingStatus, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
 import { COMPLETED_ANNOTATION, type OperationResource } from '../../../api/v1alpha1/resources/index.ts';
+import { asStarted } from '../../../api/v1alpha1/resources/operation-conversion.ts';
 import type { StoredCompletion } from '../../store/cluster-history.ts';
 import { parseUnlessRejected } from '../../store/kubernetes/operations.ts';
 import type { Obstacle } from './order.ts';
@@ -11,12 +12,15 @@ import type { Obstacle } from './order.ts';
 export function restoredStatus(
   resource: OperationResource,
   completion: StoredCompletion | undefined,
+  source?: OperationStatus['source'],
 ): OperationStatus | undefined {
   const [operation] = parseUnlessRejected({ ...resource, status: undefined });
   if (operation === undefined || completion === undefined) return undefined;
-  if (!targetsOfOperation(operation).every((target) => completion.targets.includes(target))) return undefined;
+  if (!targetsOfOperation(asStarted(operation, { source })).every((target) => completion.targets.includes(target)))
+    return undefined;
   return {
     ...pendingStatus(),
+    ...(source && { source }),
     observedGeneration: resource.metadata.generation,
     phase: 'Completed',
     stage: 'Done',

@@ -21,10 +21,13 @@ export async function reusedName(
   const earlier =
     (await readCompletion(store, name)) ??
     (isLeakResponse(operation) ? undefined : completionIn(await published(view).catch(() => []), name));
+  const advice = isLeakResponse(operation)
+    ? 'if this is its manifest, applied again, remove it from git and delete it. If the secrets have leaked again, nothing has been done: use another name'
+    : 'to rotate again, use another name';
   return (
     earlier && {
       reason: 'NameReused',
-      message: `an operation named ${name} completed on this cluster at ${earlier.completedAt}; to rotate again, use another name`,
+      message: `an operation named ${name} completed on this cluster at ${earlier.completedAt}; ${advice}`,
     }
   );
 }

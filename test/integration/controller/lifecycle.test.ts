@@ -47,7 +47,7 @@ describeReal('a controller with two replicas', { tools: MANAGEMENT_TOOLS }, () =
     await operations.delete('rotate');
     await lab.untilGone('rotate');
     await lab.apply('rotate');
-    await until('rotate', { phase: 'Pending', reason: 'NameReused' });
+    await until('rotate', { phase: 'Completed', message: expect.stringContaining('was not run again') });
     await eventually(async () => expect(await store.leaseHolder()).toBeUndefined());
     const { bundle, record } = await store.readState();
     expect([bundle.talos.certificate.fingerprint, record]).toEqual([certificates[0]?.new, undefined]);
