@@ -100,6 +100,8 @@ export interface EngineStore extends DocumentStore {
   appendAudit(entry: AuditEntry): Promise<void>;
   /** Rejects if this process has lost the store's lock. */
   checkLock(): Promise<void>;
+  /** The fingerprints of the keys that the last export keeps outside the store. Only those may be pruned. */
+  exportedKeys?(): Promise<readonly string[]>;
   /** The bundles that rotations have replaced. */
   readArchive?(): Promise<readonly SecretsBundle[]>;
 }
