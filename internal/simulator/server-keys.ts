@@ -23,6 +23,14 @@ export function encryptionFileOf(config: string): string {
   return JSON.stringify({ apiVersion: 'v1', kind: 'EncryptionConfig', resources });
 }
 
+const TOKEN_FILE = /^\/var\/lib\/kubelet\/pods\/([^/]+)\/volumes\/kubernetes\.io~projected\/[^/]+\/token$/;
+
+/** The token that a node's kubelet has projected at this path, if it is the path of one. */
+export function tokenFileOf({ kubelet: { tokens } }: SimMachine, path: string): string | undefined {
+  const [, pod] = TOKEN_FILE.exec(path) ?? [];
+  return pod && tokens && signToken({ pod }, tokenKeysOf(tokens.config).signer).expose();
+}
+
 function providerOf({ provider, name, secret }: StorageKey): object {
   if (provider === 'kms') return { kms: { apiVersion: 'v2', name, endpoint: secret } };
   return { [provider]: provider === 'identity' ? {} : { keys: [{ name, secret }] } };

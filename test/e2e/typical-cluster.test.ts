@@ -1,12 +1,25 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { CA_TARGETS } from '../../api/v1alpha1/index.ts';
 import { caOf } from '../../pkg/bundle/index.ts';
+import type { PodObject } from '../../pkg/kube/index.ts';
 import { createCa } from '../../pkg/pki/index.ts';
 import { describeReal } from '../support/real.ts';
 import { output, run } from '../support/run.ts';
+import {
+  APPLICATIONS,
+  accountWithRole,
+  CALLER_PORTS,
+  type CephLog,
+  cephOperator,
+  ENFORCE,
+  isRunning,
+  POD_COUNTS,
+  WITH_ROLE,
+} from '../talos/applications.ts';
 import { succeeded } from '../talos/clients.ts';
 import { type TalosCluster, talosCluster } from '../talos/cluster.ts';
 import { regenerateConfiguration } from '../talos/configuration.ts';
@@ -59,12 +72,12 @@ function key1Patches(bundle: string): string[] {
 
 /**
  * A Deployment with the default strategy, which starts a new pod before it stops an old one. Only the worker can run
- * its pods.
+ * its pods. It has a role, so Ichor restarts it.
  */
 function deployment(app: string, replicas: number, container: object, pod: object = {}): object {
   const readinessProbe = { httpGet: { path: '/', port: 8080 }, periodSeconds: 1 };
   const containers = [{ name: 'web', image: 'ichor/web:1', readinessProbe, ...container }];
-  const template = { metadata: { labels: { app } }, spec: { containers, ...pod } };
+  const template = { metadata: { labels: { app } }, spec: { containers, ...WITH_ROLE, ...pod } };
   return {
     ...{ apiVersion: 'apps/v1', kind: 'Deployment', metadata: { name: app, namespace: NAME } },
     spec: { replicas, selector: { matchLabels: { app } }, template },
@@ -78,6 +91,8 @@ const MANIFESTS = [
     metadata: { name: NAME, labels: { 'pod-security.kubernetes.io/enforce': 'privileged' } },
   },
   STORAGE_CRD,
+  ...accountWithRole(NAME),
+  ...APPLICATIONS,
   deployment('single', 1, { ports: [{ containerPort: 8080, hostPort: 8080 }] }),
   deployment(
     'crowded',
@@ -99,6 +114,9 @@ describeReal(
     let code: number;
     let printed: string;
     let lifts = 0;
+    let rollingPlan: string;
+    let firstPods: PodObject[];
+    const ceph: CephLog = { isHealthy: false, stops: 0, mostOut: 0 };
     const podStatuses: Record<string, number[]> = {};
 
     const kubectl = async (...args: string[]): Promise<string> => succeeded('kubectl', await cluster.kubectl(args));
@@ -106,6 +124,32 @@ describeReal(
     const phases = async (): Promise<string[]> =>
       (await pods()).map(({ metadata, status }) => `${metadata.labels.app ?? metadata.name} ${status.phase}`).sort();
     const PHASES = ['crowded Pending', 'crowded Running', `${STORAGE_NAME} Running`, 'single Running'];
+
+    const running = async (): Promise<PodObject[]> =>
+      JSON.parse(await kubectl('get', 'pods', '-A', '-o=json')).items.filter(isRunning);
+    const within = (all: PodObject[], namespace: string): PodObject[] =>
+      all.filter(({ metadata }) => metadata.namespace === namespace);
+    const onWorker = (all: PodObject[], namespace: string): string[] =>
+      within(all, namespace)
+        .filter(({ spec }) => spec.nodeName === 'w1')
+        .map(({ metadata, status }) => `${metadata.uid} ${status?.containerStatuses?.[0]?.containerID}`);
+
+    /** Each restart of a workload, as the secret that caused it and the workload. */
+    function restarts(): string[] {
+      const steps = readAudit(directory.path)
+        .filter(({ phase, effect }) => phase === 'before' && effect === 'restart-workload')
+        .map(({ stage, message }) => `${stage === 'Rewriting' ? 'key' : 'CA'} ${message.split(':')[0]}`);
+      return [...new Set(steps)];
+    }
+
+    async function startApplications(): Promise<void> {
+      const allRun = async (): Promise<boolean> => {
+        firstPods = await running();
+        return Object.entries(POD_COUNTS).every(([namespace, count]) => within(firstPods, namespace).length === count);
+      };
+      await waitFor('the applications and Ceph', 600_000, async () => ceph.isHealthy && (await allRun()), 3_000);
+      await kubectl('label', '--overwrite', 'namespace', 'refused', `${ENFORCE}=restricted`);
+    }
 
     /** How many static pods Talos has a status for, on each control plane. */
     function countPodStatuses(): Promise<number[]> {
@@ -132,7 +176,8 @@ describeReal(
       before = await takeBefore(cluster);
 
       const input = JSON.stringify({ apiVersion: 'v1', kind: 'List', items: MANIFESTS });
-      succeeded('apply the workloads', await cluster.kubectl(['apply', '-f', '-'], { input }));
+      succeeded('apply the workloads', await cluster.kubectl(['apply', '-f', '-'], { input, timeoutMs: 300_000 }));
+      stack.use(runOperator(kubeconfig, cephOperator(ceph)));
       stack.use(
         runOperator(
           kubeconfig,
@@ -140,13 +185,19 @@ describeReal(
         ),
       );
       await createSecrets(cluster, SECRETS);
+      await startApplications();
       await waitFor('the pods', 300_000, async () => (await phases()).join() === PHASES.join(), 2_000);
       const newest = Math.max(...(await pods()).map(({ metadata }) => Date.parse(metadata.creationTimestamp)));
       await waitFor('the Pending pod to count as stuck', 60_000, () => Date.now() > newest + 35_000);
       podStatuses.before = await countPodStatuses();
 
-      const args = ['cluster', 'rotate', '--dir', directory.path, '--all', '--restart-workloads', '--yes', '--follow'];
-      const ichor = startIchor(args, { home: directory.path, network: await firewalledWorkstation(cluster) });
+      const args = ['cluster', 'rotate', '--dir', directory.path, '--all', '--restart-policy'];
+      const workstation = { home: directory.path, network: await firewalledWorkstation(cluster) };
+      const planning = startIchor([...args, 'rolling', '--dry-run', '-o', 'json'], workstation);
+      planning.child.stderr?.pipe(process.stderr, { end: false });
+      [rollingPlan] = await Promise.all([text(planning.child.stdout), planning.ended]);
+
+      const ichor = startIchor([...args, 'needed', '--yes', '--follow'], workstation);
       stack.defer(() => ichor.kill9());
       for (const stream of [ichor.child.stdout, ichor.child.stderr]) stream?.pipe(process.stderr, { end: false });
       const isPastIssuing = (): boolean => readAudit(directory.path).some(({ stage }) => stage === 'Rewriting');
@@ -162,6 +213,60 @@ describeReal(
     it('rotates everything with one command, through the load balancer', () => {
       expect(code, printed.slice(-2_000)).toBe(0);
       expect(printed).toContain('No direct route to kube-apiserver on cp1, cp2, cp3');
+    });
+
+    it('is never blocked', () => {
+      expect(printed).not.toMatch(/\bblocked\b/i);
+    });
+
+    it('verifies the renewed tokens on the nodes, and does not wait for them to expire', () => {
+      expect(readAudit(directory.path).map(({ message }) => message)).toContainEqual(
+        expect.stringContaining('have tokens of the new key'),
+      );
+      expect(printed).not.toMatch(/for the kubelets to renew|still uses a cached token|for old tokens/);
+    });
+
+    it('moves the twenty applications that never call the API only by drains', async () => {
+      expect(restarts().filter((each) => each.includes(' quiet/'))).toEqual([]);
+      expect(onWorker(firstPods, 'quiet')).toHaveLength(16);
+      expect(onWorker(await running(), 'quiet')).toEqual(onWorker(firstPods, 'quiet'));
+      const generations = '-o=jsonpath={.items[*].metadata.generation}';
+      expect(await kubectl('-n', 'quiet', 'get', 'deploy,sts', generations)).toBe(Array(20).fill(1).join(' '));
+      expect(within(await running(), 'quiet')).toHaveLength(20);
+    });
+
+    it.each(Object.entries(CALLER_PORTS))(
+      'keeps the API reachable for %s, which reads ca.crt once',
+      async (name, port) => {
+        const pod = within(await running(), 'callers').find(({ metadata }) => metadata.labels?.name === name);
+        const url = `http://${cluster.machine(pod?.spec.nodeName ?? '').address}:${port}/stats`;
+        const successes = async (): Promise<number> => {
+          const { requests, failures } = await (await fetch(url, { signal: AbortSignal.timeout(10_000) })).json();
+          return requests - failures;
+        };
+        const soFar = await successes();
+        await expect.poll(successes, { timeout: 60_000, interval: 1_000 }).toBeGreaterThan(soFar);
+      },
+    );
+
+    it('names the application whose replacement Pod Security would refuse, and leaves it running', async () => {
+      expect(onWorker(firstPods, 'refused')).toHaveLength(1);
+      expect(onWorker(await running(), 'refused')).toEqual(onWorker(firstPods, 'refused'));
+      expect(printed).toContain('refused/Deployment/legacy');
+    });
+
+    it('never has more than one OSD down or recovering', () => {
+      expect(ceph.mostOut).toBe(1);
+      expect(ceph.stops).toBeGreaterThanOrEqual(5);
+      expect(restarts().filter((each) => each.includes(' rook-ceph/'))).toEqual([]);
+    });
+
+    it('makes fewer restarts than the plan of the policy rolling', () => {
+      const planned = JSON.parse(rollingPlan).workloads.filter(({ verdict }) => verdict === 'restart').length;
+      process.stderr.write(
+        `Restarts: ${restarts().length} with needed (${restarts().join(', ')}); ${2 * planned} with rolling, whose plan has ${planned} workloads, once for the CA and once for the key\n`,
+      );
+      expect(restarts().length).toBeLessThan(planned);
     });
 
     it('rotates although Talos reports no static pod status between the Issuing and Dropping stages', async () => {
@@ -180,10 +285,13 @@ describeReal(
 
     it('warns of downtime, and evicts pods that cannot roll out, once for the new CA and once for the new service-account key', async () => {
       const evictions = readAudit(directory.path)
-        .filter(({ phase, message }) => phase === 'before' && message.includes('so Ichor evicts'))
+        .filter(
+          ({ phase, message }) =>
+            phase === 'before' && message.startsWith(`${NAME}/`) && message.includes('so Ichor evicts'),
+        )
         .map(({ stage, message }) => `${stage} ${/Deployment\/(\w+)/.exec(message)?.[1]}`);
 
-      expect(printed).toMatch(/down for a moment at each restart: \S+crowded, \S+single/);
+      expect(printed).toMatch(/down for a moment at each restart: (\S+, )*\S+crowded, \S+single/);
       expect(evictions.sort()).toEqual(
         ['Accepting', 'Rewriting'].flatMap((stage) => ['crowded', 'crowded', 'single'].map((app) => `${stage} ${app}`)),
       );

@@ -95,8 +95,6 @@ export function storageOperator(namespace: string, node: string, onLift: () => v
       metadata: { ...metadata, ownerReferences: [{ ...kind, name: STORAGE_NAME, uid, controller: true }] },
       spec: {
         nodeName: node,
-        // Mount no token. Ichor cannot restart this pod, so it would wait an hour for the kubelet to renew one.
-        automountServiceAccountToken: false,
         containers: [{ name: 'web', image: 'ichor/web:1' }],
       },
     });

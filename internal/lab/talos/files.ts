@@ -1,6 +1,6 @@
 import { talosHas } from '../../../pkg/machineconfig/index.ts';
 import { writeCertificates } from '../../../pkg/pki/index.ts';
-import { ENCRYPTION_FILE, encryptionFileOf } from '../../simulator/server-keys.ts';
+import { ENCRYPTION_FILE, encryptionFileOf, tokenFileOf } from '../../simulator/server-keys.ts';
 import { asText } from '../configuration.ts';
 import { kubePrismPort } from '../other-inputs.ts';
 import type { Boot } from './boot.ts';
@@ -74,7 +74,7 @@ function bootstrapKubeconfig({ machine, configuration }: Boot): string {
 
 /** The content of a file; undefined where there is none. */
 export function fileOf(boot: Boot, path: string): Buffer | 'directory' | undefined {
-  const content = FILES[path]?.(boot);
+  const content = FILES[path]?.(boot) ?? tokenFileOf(boot.machine, path);
   if (content !== undefined) return Buffer.from(content);
   const directory = path.endsWith('/') ? path : `${path}/`;
   return Object.keys(FILES).some((file) => file.startsWith(directory)) ? 'directory' : undefined;

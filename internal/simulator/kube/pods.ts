@@ -208,7 +208,10 @@ const VOLUMES = frozen([
   {
     name: 'token',
     projected: {
-      sources: [{ serviceAccountToken: { expirationSeconds: 3_607 } }, { configMap: { name: 'kube-root-ca.crt' } }],
+      sources: [
+        { serviceAccountToken: { expirationSeconds: 3_607, path: 'token' } },
+        { configMap: { name: 'kube-root-ca.crt' } },
+      ],
     },
   },
 ]);

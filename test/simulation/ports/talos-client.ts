@@ -6,7 +6,7 @@ import { discoveredBy, isRouted, peersOf, restartApid } from '../../../internal/
 import { shared, sharedByAll } from '../../../internal/simulator/kube/shared.ts';
 import type { SimMachine } from '../../../internal/simulator/machine.ts';
 import type { Mint } from '../../../internal/simulator/mint.ts';
-import { ENCRYPTION_FILE, encryptionFileOf } from '../../../internal/simulator/server-keys.ts';
+import { ENCRYPTION_FILE, encryptionFileOf, tokenFileOf } from '../../../internal/simulator/server-keys.ts';
 import {
   applyConfiguration,
   checkApidRestart,
@@ -291,6 +291,8 @@ export function createSimTalos(options: TalosClientOptions): TalosMachine {
           return Buffer.from(writeCertificates(world.mint.pair(machine.plane.etcdLeaf).certificates));
         }
         if (path === ENCRYPTION_FILE && machine.plane) return Buffer.from(encryptionFileOf(machine.config));
+        const token = tokenFileOf(machine, path);
+        if (token !== undefined) return Buffer.from(token);
         const { clientIssuer } = machine.kubelet;
         if (path === KUBELET_CLIENT_FILE && clientIssuer !== undefined) {
           return Buffer.from(writeCertificates(world.mint.pair(clientIssuer).certificates));
