@@ -4,6 +4,7 @@ import type { ClientObservation } from './clients/observation.ts';
 import type { JoinObservation, NodeJoin } from './join/observation.ts';
 import type { StrayNode } from './membership/participation.ts';
 import type { RebootRisks, SavedConfigReading } from './node-disk.ts';
+import type { RebootObservation } from './reboot/model.ts';
 import type { RepairObservation } from './repair/model.ts';
 import type { SourceReading } from './source/model.ts';
 import type { UpgraderReading } from './upgraders/model.ts';
@@ -337,6 +338,7 @@ export interface Observation extends ClientObservation {
   readonly unlisted?: Reading<readonly UnlistedMachine[]>;
   readonly kubernetes: KubernetesObservation;
   readonly join?: JoinObservation;
+  readonly reboot?: RebootObservation;
   readonly repair?: RepairObservation;
   /** The bundle to rotate to. Read in Pending only. */
   readonly source?: Reading<SourceReading>;

@@ -78,7 +78,11 @@ export interface Volume {
     readonly sources?: readonly {
       readonly configMap?: Reference;
       readonly secret?: Reference;
-      readonly serviceAccountToken?: { readonly expirationSeconds?: number; readonly audience?: string };
+      readonly serviceAccountToken?: {
+        readonly expirationSeconds?: number;
+        readonly audience?: string;
+        readonly path?: string;
+      };
     }[];
   };
 }

@@ -72,3 +72,13 @@ export function tokenLifetimes(pod: PodObject): number[] {
       token === undefined ? [] : [token.expirationSeconds ?? DEFAULT_SECONDS],
     );
 }
+
+/** Where the kubelet keeps a pod's projected tokens on its node. */
+export function tokenPaths({ metadata, spec }: PodObject): string[] {
+  const volumes = `/var/lib/kubelet/pods/${metadata.uid}/volumes/kubernetes.io~projected`;
+  return (spec.volumes ?? []).flatMap(({ name, projected }) =>
+    (projected?.sources ?? []).flatMap(({ serviceAccountToken: token }) =>
+      token ? `${volumes}/${name}/${token.path}` : [],
+    ),
+  );
+}

@@ -84,11 +84,32 @@ export interface TokenHolder extends StaleWorkload {
   readonly failed?: readonly PodToEvict[];
   /** Whether its pods have the label of Ichor's chart. */
   readonly isIchor?: boolean;
+  /** Its pods' token files. Listed only when they are to be renewed. */
+  readonly files?: readonly TokenFile[];
+  /** The new key signed the token in each of those files. */
+  readonly isRenewed?: boolean;
+}
+
+/** A projected token on a node. */
+export interface TokenFile {
+  readonly node: string;
+  readonly path: string;
+  /** The pod has not started, so the file may not exist yet. */
+  readonly isPending: boolean;
+}
+
+/** A node with pods that keep running through the change of the key. */
+export interface TokenNode {
+  readonly name: string;
+  /** `no-kubelet`: a token is old, and the kubelet is unhealthy. `unknown`: the node cannot be read. */
+  readonly state: 'renewed' | 'old' | 'no-kubelet' | 'unknown';
 }
 
 /** Where tokens of the old service-account key may be. */
 export interface OldTokens {
   readonly holders: readonly TokenHolder[];
+  /** Read only under the policy `Needed`. */
+  readonly nodes?: readonly TokenNode[];
   /** Token Secrets, as `namespace/name`. */
   readonly secrets: readonly string[];
 }

@@ -27,6 +27,7 @@ export const UNVERIFIED: StatusPatch = {
   convergedAt: undefined,
   storageVerifiedAt: undefined,
   staleTokens: undefined,
+  kubeletRestarts: undefined,
   verifiedAt: undefined,
 };
 

@@ -43,9 +43,3 @@ export interface RebootObservation {
   /** The storage faults from before the reboots of an operation that has only just ended. */
   readonly earlierFaults?: readonly { readonly name: string; readonly count: number }[] | undefined;
 }
-
-declare module '../observation.ts' {
-  interface Observation {
-    readonly reboot?: RebootObservation;
-  }
-}

@@ -290,9 +290,8 @@ export function createSimTalos(options: TalosClientOptions): TalosMachine {
         if (ETCD_LEAF_FILE.test(path) && machine.plane !== undefined) {
           return Buffer.from(writeCertificates(world.mint.pair(machine.plane.etcdLeaf).certificates));
         }
-        if (path === ENCRYPTION_FILE && machine.plane) return Buffer.from(encryptionFileOf(machine.config));
-        const token = tokenFileOf(machine, path);
-        if (token !== undefined) return Buffer.from(token);
+        const keyed = keyedFileOf(machine, path);
+        if (keyed !== undefined) return Buffer.from(keyed);
         const { clientIssuer } = machine.kubelet;
         if (path === KUBELET_CLIENT_FILE && clientIssuer !== undefined) {
           return Buffer.from(writeCertificates(world.mint.pair(clientIssuer).certificates));
@@ -443,3 +442,8 @@ function nameOfGet(type: string): string {
 }
 
 const namesOfGet = new Map<string, string>();
+
+/** The files whose content depends on the encryption key or the service-account key. */
+function keyedFileOf(machine: SimMachine, path: string): string | undefined {
+  return path === ENCRYPTION_FILE ? machine.plane && encryptionFileOf(machine.config) : tokenFileOf(machine, path);
+}
