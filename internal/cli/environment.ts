@@ -33,6 +33,8 @@ export interface CliEnvironment {
   readonly workingDirectory: string;
   readonly homeDirectory: string;
   readonly clock: Clock;
+  /** Calls back after this much real time, unless disposed. Without it, slow work is not announced. */
+  readonly after?: (ms: number, callback: () => void) => Disposable;
   /** Aborts when the user presses Ctrl-C. */
   readonly interrupted: AbortSignal;
   /** The command line that starts this program, without its arguments. */

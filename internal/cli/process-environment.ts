@@ -35,6 +35,7 @@ export function createProcessEnvironment(): CliEnvironment {
     workingDirectory: process.cwd(),
     homeDirectory: homedir(),
     clock: createSystemClock(),
+    after: (ms, callback) => setTimeout(callback, ms).unref(),
     get interrupted() {
       return listen().signal;
     },

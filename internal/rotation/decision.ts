@@ -159,6 +159,8 @@ export type Decision =
        * The nodes whose state can end the wait. Empty if only the user or time can end it, and absent if any node can.
        */
       readonly watch?: readonly string[];
+      /** The time left in a long wait that only time ends. */
+      readonly leftMs?: number;
       /** When the wait becomes a block. Absent if it ends by itself or when the user confirms. */
       readonly limit?: Wait;
     }

@@ -39,7 +39,7 @@ export interface Plan {
   readonly reboots: CaPlan['reboots'];
   readonly rebootsWorkers: boolean;
   readonly outages: readonly PlanOutage[];
-  /** The estimated duration, without the hand-off, rewriting stored objects and waiting for tokens to be renewed. */
+  /** The estimated duration, without the hand-off and waiting for tokens to be renewed. */
   readonly aboutMs: number;
   readonly notes: readonly Note[];
   readonly pointOfNoReturn: { readonly stage: OperationStage; readonly why: string };

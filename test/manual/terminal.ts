@@ -45,7 +45,9 @@ export async function openTerminal(page: string): Promise<Terminal> {
     const options = { cwd: home, env, timeoutMs: 1_800_000 };
     const { code, stdout } = await run('sh', ['-c', `${command} ${extra} 2>&1`], options);
     if (code !== exit) throw new Error(`${page}: ${command} exited with code ${code}:\n${tail(stdout, 20)}`);
+    // Whether a step is slow enough to be announced depends on the host.
     return stdout
+      .replaceAll(/^(?:[\d:]{8} +)?[a-z]+ing .*\.\.\.\n/gm, '')
       .replaceAll(home, '/home/you')
       .replaceAll(/\b127\.77\.\d+\./g, '192.0.2.')
       .trimEnd();

@@ -27,6 +27,7 @@ import type { ExitName } from '../exit-codes.ts';
 import { checkName } from '../import/export-bundle.ts';
 import { type OpenedTarget, openTarget } from '../open-target.ts';
 import { refuseOwnFile } from '../own-files.ts';
+import { announceActivity } from '../progress/activity.ts';
 import { textTable } from '../text-table.ts';
 
 function keysText(keys: readonly NeededKey[]): string {
@@ -63,7 +64,8 @@ export async function backupNow(invocation: Invocation): Promise<ExitName> {
   using view = createClusterView({ store, clock, connections: await environment.connections() });
 
   for (const line of await setAsideDamaged(store)) output.say(line);
-  const backup = await takeBackup({ store, view, clock }, { directory, signal });
+  const { onActivity } = announceActivity(environment);
+  const backup = await takeBackup({ store, view, clock, onActivity }, { directory, signal });
 
   const unknown = backup.keys.filter(isUnknownKey);
   if (unknown.length > 0) output.say(`warning: no known key opens some objects: ${countsText(unknown)}`);

@@ -1,20 +1,23 @@
 import { isAtLeast, KEY_STAGES, type KeyStep } from '../../../api/v1alpha1/index.ts';
 import { keyStatusOf } from '../../rotation/keys/context.ts';
-import { RESTART_MS } from '../../rotation/keys/plan.ts';
 import { positionsOf } from '../../rotation/keys/position.ts';
 import { POSITIONS } from '../../rotation/keys/route.ts';
+import { storageWork } from '../../rotation/keys/storage-work.ts';
 import { keyContextOf } from '../../rotation/tracks.ts';
 import type { Cell, Look, Picture } from '../progress/picture.ts';
 
 const CELLS = { Pending: 'todo', Deploying: 'told', Success: 'done', Unknown: 'unknown' } as const;
 
-/** The live display of a key rotation. Its time estimate covers the API server restarts. */
+/** The live display of a key rotation. */
 export function keyPictureOf({ operation, observation, decision }: Look): Picture {
   const { stage } = operation.status;
   const { targets, step = 'Add', nodes = [], rewrite } = keyStatusOf(operation);
   const at = POSITIONS.indexOf(step);
   const last = positionsOf(keyContextOf(observation).record).length - 1;
   const restarts = Math.max(0, last - at) * nodes.length + nodes.filter(({ state }) => state !== 'Success').length;
+  const rewrites = last === POSITIONS.length - 1 ? 2 : 1;
+  const purged = operation.spec.keyRotation?.purgeHistory ? nodes.length : 0;
+  const hasWork = targets.includes('etcd-encryption') && stage !== 'Done';
   const cellOf = (column: KeyStep, state: keyof typeof CELLS): Cell => {
     if (column === step) return CELLS[state];
     return POSITIONS.indexOf(column) < at ? 'done' : 'todo';
@@ -37,7 +40,8 @@ export function keyPictureOf({ operation, observation, decision }: Look): Pictur
         ? progressBar(rewrite.done, rewrite.total)
         : decision.message,
     isBlocked: decision.kind === 'blocked',
-    leftMs: restarts * RESTART_MS,
+    restarts,
+    work: hasWork ? storageWork({ rewrites, purged }, keyStatusOf(operation)) : undefined,
     finalRestarts: Math.min(restarts, Math.max(0, last - POSITIONS.indexOf('Remove')) * nodes.length),
   };
 }

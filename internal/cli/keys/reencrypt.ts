@@ -4,6 +4,7 @@ import { flag, type Invocation } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
 import { checkName } from '../import/export-bundle.ts';
 import { openTarget } from '../open-target.ts';
+import { announceActivity } from '../progress/activity.ts';
 
 /** `ichor etcd reencrypt` */
 export async function reencrypt(invocation: Invocation): Promise<ExitName> {
@@ -16,7 +17,8 @@ export async function reencrypt(invocation: Invocation): Promise<ExitName> {
   const { clock } = environment;
   using view = createClusterView({ store, clock, connections: await environment.connections() });
 
-  const objects = await reencryptObjects({ store, view, clock }, { dryRun });
+  const { onActivity } = announceActivity(environment);
+  const objects = await reencryptObjects({ store, view, clock, onActivity }, { dryRun });
 
   const lines = objects.map(({ key, from, to, problem }) =>
     problem === undefined

@@ -1,6 +1,8 @@
 import type { Target } from '../../../api/v1alpha1/index.ts';
 import { DEFAULT_SETTINGS } from '../../rotation/context.ts';
+import type { StorageCosts } from '../../rotation/keys/storage-work.ts';
 import { type Cell, COLUMNS, type Picture } from './picture.ts';
+import { createStorageTime, type StorageTime } from './storage-time.ts';
 
 /** The kinds of step that the time estimate counts. */
 type Step = 'plane' | 'worker' | 'roll';
@@ -16,13 +18,13 @@ const TYPICAL_MS: Readonly<Record<Step, number>> = { plane: 15_000, worker: 5_00
 const PROOFS_MS = 15_000;
 
 /**
- * The extra time that Finalizing takes for a target: apid restarts after a new Talos CA, and etcd is scanned again
- * after a new encryption key.
+ * The extra time that Finalizing takes for a target: apid restarts after a new Talos CA, and the API servers
+ * are tested after a new encryption key.
  */
 const CLEAN_UP_MS: Readonly<Partial<Record<Target, number>>> = { talos: 15_000, 'etcd-encryption': 20_000 };
 
 /** Estimates a rotation's remaining time from the duration of its steps so far. */
-export interface Estimator {
+export interface Estimator extends Pick<StorageTime, 'onActivity'> {
   /** Records the current progress and returns the remaining time in ms, excluding waits for the user. */
   look(picture: Picture, now: number): number;
 }
@@ -33,21 +35,27 @@ export interface KnownDurations {
   readonly settleMs?: number | undefined;
   /** How long a control plane of this cluster took to reboot in earlier rotations. */
   readonly rebootMs?: number | undefined;
+  /** What the link's latency adds to each step. */
+  readonly stepDelayMs?: number | undefined;
+  readonly costs?: StorageCosts | undefined;
 }
 
 /** An estimator that has measured nothing yet. */
 export function createEstimator({
   settleMs = DEFAULT_SETTINGS.aggregatorSettleMs,
   rebootMs = TYPICAL_MS.roll,
+  stepDelayMs = 0,
+  costs,
 }: KnownDurations = {}): Estimator {
   const typical = { ...TYPICAL_MS, roll: rebootMs };
+  const storage = createStorageTime(costs);
   const measured: Record<Step, number[]> = { plane: [], worker: [], roll: [] };
   let before: { readonly counts: Record<Step, number>; readonly at: number } | undefined;
 
   function costOf(step: Step): number {
     // Use the median, because the duration of the first step after a wait includes that wait.
     const times = measured[step].toSorted((a, b) => a - b);
-    return times[Math.floor((times.length - 1) / 2)] ?? typical[step];
+    return times[Math.floor((times.length - 1) / 2)] ?? typical[step] + stepDelayMs;
   }
 
   function measure(counts: Record<Step, number>, now: number): void {
@@ -67,10 +75,14 @@ export function createEstimator({
 
   let isWaitingForPeople = false;
   return {
+    onActivity: storage.onActivity,
     look(picture, now) {
-      if (picture.leftMs !== undefined) return picture.leftMs + tokenWaitMs(picture);
-      const counts = remaining(picture);
+      const { restarts, work, reason, waitMs = 0 } = picture;
+      const counts = restarts === undefined ? remaining(picture) : { plane: restarts, worker: 0, roll: 0 };
       measure(counts, now);
+      // Scans and rewrites have rates of their own, and are no part of the next step.
+      if (reason === 'Migrating' || reason === 'VerifyingKeys') before = { counts, at: now };
+      const storageMs = work === undefined ? 0 : storage.leftMs(work, reason === 'Migrating', now);
       isWaitingForPeople =
         picture.isBlocked ||
         picture.reason === 'AwaitingTokens' ||
@@ -82,19 +94,11 @@ export function createEstimator({
       const planes = picture.rows.filter(({ role }) => role === 'controlplane').length;
       const overlapMs = picture.targets.includes('etcd') ? planes * costOf('roll') : 0;
       return (
-        steps.reduce((sum, each) => sum + each, tokenWaitMs(picture)) +
-        settles(picture, Math.max(0, settleMs - overlapMs))
+        steps.reduce((sum, each) => sum + each, waitMs + storageMs) +
+        (restarts === undefined ? settles(picture, Math.max(0, settleMs - overlapMs)) : 0)
       );
     },
   };
-}
-
-/**
- * The time left in the wait for old service-account tokens, which can take hours. It is parsed from the status message,
- * the only place that has it.
- */
-function tokenWaitMs({ reason, message }: Picture): number {
-  return reason === 'AwaitingTokens' ? Number(/^waiting (\d+) s /.exec(message)?.[1] ?? 0) * 1_000 : 0;
 }
 
 /** How many steps of each kind are still to be done. */

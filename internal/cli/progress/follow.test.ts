@@ -56,8 +56,13 @@ describe('rotation progress printed as plain lines', () => {
   it('replaces the live display on a terminal if NO_COLOR is set', () => {
     const { environment, printed } = aCliEnvironment({ isTerminal: true, env: { NO_COLOR: '1' } });
 
-    createProgress(createOutput(environment, 'text'), createManualClock()).look(aLook('cp1: proving'));
+    const progress = createProgress(createOutput(environment, 'text'), createManualClock());
 
+    // The live display moves the cursor only when it draws for the second time.
+    progress.look(aLook('cp1: proving'));
+    progress.look(aLook('cp2: proving'));
+
+    assert.match(printed.stdout, /^12:00:00 stage Accepting/);
     assert.ok(!printed.stdout.includes('\u001b'));
   });
 });
@@ -214,13 +219,10 @@ describe('the estimate of the remaining time of a rotation', () => {
   });
 
   it('adds the time left to wait for kubelets to replace old service account tokens', () => {
-    const picture = { ...onePlane(0), leftMs: 135_000 };
+    const picture = { ...onePlane(0), restarts: 9 };
 
     assert.equal(createEstimator().look(picture, 0), 135_000);
-    assert.equal(
-      createEstimator().look({ ...picture, reason: 'AwaitingTokens', message: 'waiting 600 s for the kubelets' }, 0),
-      735_000,
-    );
+    assert.equal(createEstimator().look({ ...picture, reason: 'AwaitingTokens', waitMs: 600_000 }, 0), 735_000);
   });
 
   it('excludes time spent waiting for the user', () => {

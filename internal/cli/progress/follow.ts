@@ -1,9 +1,12 @@
 import type { CommandText, Subject } from '../../../api/v1alpha1/index.ts';
 import type { Clock } from '../../../pkg/clock/index.ts';
+import type { OnActivity } from '../../engine/activity.ts';
 import { briefly } from '../../operations/status/briefly.ts';
 import { blockAdvice } from '../block-text.ts';
+import type { CliEnvironment } from '../environment.ts';
 import { wrap } from '../layout/wrap.ts';
 import type { Output } from '../output.ts';
+import { LINE_INTERVAL_MS, SLOW_MS, watchActivity } from './activity.ts';
 import { createEstimator, type Estimator, type KnownDurations } from './estimate.ts';
 import { createLiveArea, heightOf } from './live-area.ts';
 import type { Look, Picture } from './picture.ts';
@@ -14,10 +17,18 @@ import { createStepPrinter } from './steps.ts';
 /** Displays the progress of a rotation. */
 export interface Progress {
   look(look: Look): void;
+  /** Shows an action that has begun, unless it ends at once. */
+  readonly onEffect: (look: Look) => void;
+  readonly onActivity: OnActivity;
   /** Prints a permanent line, above the live display if there is one. */
   say(line: string): void;
   /** Stops redrawing the live display. Later output appears below it. */
   end(): void;
+}
+
+interface Display extends Pick<Progress, 'look' | 'say' | 'end'> {
+  /** Shows what the current action is doing. */
+  detail(text: string): void;
 }
 
 /** Uses a live display on a terminal. Elsewhere, or with NO_COLOR, it prints one line for each change. */
@@ -26,10 +37,37 @@ export function createProgress(
   clock: Clock,
   known?: KnownDurations,
   commandText?: CommandText,
+  after?: CliEnvironment['after'],
 ): Progress {
   const estimator = createEstimator(known);
   // NO_COLOR asks for plain text, so it also turns off the live display.
-  return (output.color && !output.verbose ? livePicture : plainLines)(output, clock, estimator, commandText);
+  const isLive = output.color && !output.verbose;
+  const display = (isLive ? livePicture : plainLines)(output, clock, estimator, commandText);
+  const slow = watchActivity(after, isLive ? SLOW_MS : LINE_INTERVAL_MS, (text) => display.detail(text));
+  let begun: Disposable | undefined;
+  function endEffect(): void {
+    begun?.[Symbol.dispose]();
+    slow.onActivity(undefined);
+  }
+  return {
+    look(look) {
+      endEffect();
+      display.look(look);
+    },
+    onEffect(look) {
+      endEffect();
+      begun = after?.(SLOW_MS, () => display.look(look));
+    },
+    onActivity(activity) {
+      estimator.onActivity(activity, clock.monotonic());
+      slow.onActivity(activity);
+    },
+    say: (line) => display.say(line),
+    end() {
+      endEffect();
+      display.end();
+    },
+  };
 }
 
 /** What the live display shows. */
@@ -46,13 +84,13 @@ interface Frame {
 
 const RESUMES = 'While Ichor runs, it resumes by itself once the cause is gone.';
 
-function livePicture(output: Output, clock: Clock, estimator: Estimator, commandText?: CommandText): Progress {
+function livePicture(output: Output, clock: Clock, estimator: Estimator, commandText?: CommandText): Display {
   const { people, color } = output;
   const area = createLiveArea(people);
   let frame: Frame | undefined;
   let advisedAbove = '';
 
-  function draw({ picture, subject, createdAt, leftMs, advice, others }: Frame, said: string): void {
+  function draw({ picture, subject, createdAt, leftMs, advice, others }: Frame, said: string, detail?: string): void {
     const { columns, rows = Number.POSITIVE_INFINITY } = people;
     const wrapped = advice === '' ? '' : `${wrap(advice, columns)}\n`;
     // Advice that is too tall to fit under the live display is printed once above it.
@@ -61,7 +99,7 @@ function livePicture(output: Output, clock: Clock, estimator: Estimator, command
     const above = once === advisedAbove ? '' : once;
     advisedAbove = once;
     const lines = renderPicture(
-      { ...picture, message: briefly({ ...picture, subject, nodes: nodesIn(picture) }) },
+      { ...picture, message: detail ?? briefly({ ...picture, subject, nodes: nodesIn(picture) }) },
       {
         columns,
         rows: rows - heightOf(below, columns),
@@ -90,6 +128,11 @@ function livePicture(output: Output, clock: Clock, estimator: Estimator, command
       };
       draw(frame, '');
     },
+    detail(text) {
+      if (frame === undefined) output.say(text);
+      else if (!frame.picture.isBlocked)
+        draw({ ...frame, leftMs: estimator.look(frame.picture, clock.monotonic()) }, '', text);
+    },
     say: (line) => (frame === undefined ? output.say(line) : draw(frame, `${wrap(line, people.columns)}\n`)),
     end() {
       area.release();
@@ -98,7 +141,7 @@ function livePicture(output: Output, clock: Clock, estimator: Estimator, command
   };
 }
 
-function plainLines(output: Output, clock: Clock, estimator: Estimator, commandText?: CommandText): Progress {
+function plainLines(output: Output, clock: Clock, estimator: Estimator, commandText?: CommandText): Display {
   const printStep = createStepPrinter(output, clock, commandText);
   return {
     look(look) {
@@ -107,6 +150,7 @@ function plainLines(output: Output, clock: Clock, estimator: Estimator, commandT
       const { stage, remedies, subject } = look.operation.status;
       printStep({ ...picture, nodes: nodesIn(picture), stage, remedies, subject, leftMs });
     },
+    detail: (text) => output.say(`${new Date(clock.now()).toISOString().slice(11, 19)}     ${text}`),
     say: (line) => output.say(line),
     end: () => undefined,
   };

@@ -2,6 +2,7 @@ import type { CaTarget, OperationStage, Reason, TalosOperation, Target } from '.
 import { targetsOf } from '../../rotation/ca/needs.ts';
 import { descriptorsOf } from '../../rotation/ca/targets/index.ts';
 import type { Decision } from '../../rotation/decision.ts';
+import type { StorageWork } from '../../rotation/keys/storage-work.ts';
 import { CONFIG_STAGES, configStageOf, type MachineObservation, type Observation } from '../../rotation/observation.ts';
 
 /** The progress of one node in one stage. */
@@ -41,8 +42,11 @@ export interface StageMark {
 export interface Picture {
   readonly operation: string;
   readonly targets: readonly Target[];
-  /** The time left, if the operation type estimates it itself. */
-  readonly leftMs?: number;
+  /** The API server restarts that remain, if the operation has no other steps. */
+  readonly restarts?: number;
+  readonly work?: StorageWork | undefined;
+  /** The time left in the wait for old service-account tokens, which can take hours. */
+  readonly waitMs?: number | undefined;
   /** The API server restarts that remain in Finalizing, which has no column. */
   readonly finalRestarts?: number;
   readonly stages: readonly StageMark[];

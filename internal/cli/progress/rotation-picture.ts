@@ -30,6 +30,8 @@ export function rotationPictureOf(look: Look): Picture {
         : row,
     ),
     finalRestarts: keys?.finalRestarts ?? 0,
+    work: keys?.work,
+    waitMs: look.decision.kind === 'wait' ? look.decision.leftMs : undefined,
     message: keys?.message ?? base.message,
   };
 }

@@ -29,6 +29,7 @@ import type { ExitName } from '../exit-codes.ts';
 import { secondsOf } from '../keys/request.ts';
 import { commandFor, expectedName, type OpenedTarget, openTarget, remedyCommands } from '../open-target.ts';
 import { refuseOwnFile } from '../own-files.ts';
+import { announcing } from '../progress/activity.ts';
 import { type MetricsFile, openMetricsFile } from '../progress/metrics-file.ts';
 import { requester } from '../requester.ts';
 import { type SourceReader, sourceReader } from '../source/read.ts';
@@ -110,7 +111,9 @@ async function rotateOnce(invocation: Invocation, command: RotateCommand, read: 
       throw underWayError(invocation, cluster, resumed);
     await checkLiveName(expectedName(cluster, invocation), view);
     const { plan, json } = await showPlan(invocation, starting);
-    const found = await dryRun({ store, view, clock }, plan);
+    const found = await announcing(environment, 'trying the changes in a dry run', () =>
+      dryRun({ store, view, clock }, plan),
+    );
     const value = { plan: json, blocked: plan.blocked ?? null, ...dryRunJson(command, plan, found) };
     await output.result(value, dryRunText(plan, found, output.verbose));
     return 'ok';
@@ -210,15 +213,19 @@ async function showPlan(
   checkNewRequest(request);
   const say = (line: string): void => output.say(line);
   const commandText = remedyCommands(invocation, cluster);
-  const plan = await planRotation(
-    { store: cluster.store, view, clock, commandText, signal: environment.interrupted, say },
-    request,
+  const plan = await announcing(environment, 'reading the nodes', (onActivity) =>
+    planRotation(
+      { store: cluster.store, view, clock, commandText, signal: environment.interrupted, say, onActivity },
+      request,
+    ),
   );
   const { targets, stages, compromised } = plan.value;
   if (stages.some(({ name }) => name === 'AwaitingCredentials')) await checkCredentialFiles(cluster.files);
   const isThorough = flag(options, 'dryRun') || Boolean(plan.spec.waitForClientsSeconds) || compromised;
   const connections = await environment.connections();
-  const clients = await previewClients({ view, clock }, { connections, targets, isThorough });
+  const clients = await announcing(environment, 'looking for clients in the logs', () =>
+    previewClients({ view, clock }, { connections, targets, isThorough }),
+  );
   const {
     staleCopies,
     lines: staleLines,

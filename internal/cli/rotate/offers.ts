@@ -6,6 +6,7 @@ import { isFreshBackup } from '../../operations/plan/backup-note.ts';
 import type { RotationPlan } from '../../operations/plan/plan.ts';
 import type { RotationRequest } from '../../operations/request.ts';
 import type { Invocation } from '../command.ts';
+import { announceActivity } from '../progress/activity.ts';
 
 /** Asks whether to take an optional step. With `--yes`, the step is declined without a prompt. */
 export type Offer = (question: string) => Promise<boolean>;
@@ -35,9 +36,13 @@ export async function offerBackup(
   if (isFreshBackup(value.lastBackupAt, cluster.clock.now()) || value.outages.length === 0) return;
   const caveat = value.compromised ? ' The leaked bundle can decrypt this backup, so replace it afterwards.' : '';
   if (!(await offer(`Back up etcd first? Recommended.${caveat}`))) return;
-  const { path } = await takeBackup(cluster, {
-    directory: join(cluster.directory, 'backups'),
-    signal: environment.interrupted,
-  });
+  const { onActivity } = announceActivity(environment);
+  const { path } = await takeBackup(
+    { ...cluster, onActivity },
+    {
+      directory: join(cluster.directory, 'backups'),
+      signal: environment.interrupted,
+    },
+  );
   output.say(`Backed up etcd to ${path}`);
 }

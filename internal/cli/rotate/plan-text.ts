@@ -8,6 +8,7 @@ import type { Plan } from '../../rotation/plan.ts';
 import { sourceLines } from '../../rotation/source/plan.ts';
 import { accessLines, previewLines } from '../clients/text.ts';
 import { fitScreen, type Screen } from '../layout/screen.ts';
+import { megabytes } from '../progress/activity.ts';
 import { duration } from '../progress/render.ts';
 import { checkLines, podsLine, stepLines } from './plan-details.ts';
 
@@ -181,13 +182,14 @@ function timeLine({ value: { aboutMs, stages, keys, reboots }, spec }: RotationP
   const extras = [
     stages.some(({ name }) => name === 'AwaitingCredentials') && 'your switch to the new credentials',
     spec.evacuationHook !== undefined && reboots.atMost > 0 && 'the evacuation hook',
-    keys?.encryption && 'the rewriting',
     keys &&
       keys.tokenWaitMs > 0 &&
       `up to ${duration(keys.tokenWaitMs)} for old tokens${spec.restartWorkloads === 'Rolling' ? '' : ' (--restart-workloads shortens that)'}`,
   ].filter((each) => typeof each === 'string');
   const total = aboutMs < 120_000 ? duration(aboutMs) : `${Math.round(aboutMs / 60_000)} min`;
-  return `About ${total} in total${extras.length === 0 ? '' : `, plus ${extras.join(' and ')}`}.`;
+  const { transferBytes = 0 } = keys ?? {};
+  const transfer = transferBytes < 1e6 ? '' : ` Scans and rewrites transfer about ${megabytes(transferBytes)}.`;
+  return `About ${total} in total${extras.length === 0 ? '' : `, plus ${extras.join(' and ')}`}.${transfer}`;
 }
 
 function abortLine({ pointOfNoReturn: { stage, why }, stages, join }: Plan): string {

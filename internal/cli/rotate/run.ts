@@ -10,6 +10,7 @@ import { followOperation } from '../../operations/follow.ts';
 import { acknowledge, offerCredentials } from '../../operations/handoff/handoff.ts';
 import { createEvacuationHook } from '../../operations/hook/evacuation-hook.ts';
 import { findOperation, resumeCommand } from '../../operations/operations.ts';
+import type { Estimate } from '../../operations/plan/estimate.ts';
 import { measuredDurations } from '../../operations/plan/measured.ts';
 import { driveOperation, type RunOutcome } from '../../operations/run.ts';
 import type { Settings } from '../../rotation/context.ts';
@@ -22,6 +23,7 @@ import { switchedLines } from '../credentials/switched.ts';
 import type { CliEnvironment } from '../environment.ts';
 import { commandFor, type OpenedTarget, remedyCommands, type Suggesting } from '../open-target.ts';
 import type { Output } from '../output.ts';
+import { announcing } from '../progress/activity.ts';
 import { createProgress } from '../progress/follow.ts';
 import type { MetricsFile } from '../progress/metrics-file.ts';
 import { createStepPrinter, stepOf } from '../progress/steps.ts';
@@ -41,6 +43,8 @@ export interface RunContext extends Suggesting {
   /** Do not prompt. With `follow`, switch to the new credentials automatically. */
   readonly yes: boolean;
   readonly settings: Settings;
+  /** Set if this process has just planned the operation. */
+  readonly estimate?: Estimate | undefined;
 }
 
 /** Runs an operation, or follows it if the controller runs it. Shows its progress and performs the hand-off. */
@@ -88,8 +92,8 @@ async function runHere(context: RunContext, name: string): Promise<RunOutcome> {
     signal: interrupted,
   });
   const { rebootMs } = measuredDurations((await store.readAudit()).entries);
-  const known = { settleMs: context.settings.aggregatorSettleMs, rebootMs };
-  const progress = createProgress(output, clock, known, remedyCommands(context, context.cluster));
+  const known = { ...context.estimate, settleMs: context.settings.aggregatorSettleMs, rebootMs };
+  const progress = createProgress(output, clock, known, remedyCommands(context, context.cluster), environment.after);
   let isOffered = false;
   const onLeaving = (): void =>
     progress.say('Stopping after this step. Press Ctrl-C again to stop now, which is also safe.');
@@ -107,8 +111,10 @@ async function runHere(context: RunContext, name: string): Promise<RunOutcome> {
     return handOff(context, (line) => progress.say(line), name);
   }
   try {
-    const ports = { clock, connections, store, evacuation };
+    const { onEffect, onActivity } = progress;
+    const ports = { clock, connections, store, evacuation, onEffect, onActivity, planned: context.estimate?.storage };
     const say = (line: string): void => progress.say(line);
+    onActivity({ doing: 'reading the nodes' });
     return await driveOperation({ ports, settings, log, signal: interrupted, say, onLook }, name);
   } finally {
     interrupted.removeEventListener('abort', onLeaving);
@@ -121,7 +127,9 @@ async function handOff(context: RunContext, say: (line: string) => void, name: s
   const { environment, view, cluster, output } = context;
   const { store, files } = cluster;
   const { clock, interrupted: signal } = environment;
-  const tried = await offerCredentials({ store, view, clock, signal, say }, files);
+  const tried = await announcing(environment, 'testing the new credentials', () =>
+    offerCredentials({ store, view, clock, signal, say }, files),
+  );
   say(`New credentials verified and written to ${files.path('talosconfig')}.new and ${files.path('kubeconfig')}.new`);
   if (output.verbose) for (const line of tried) say(`  ${line}`);
   const operation = await store.readOperation(name);

@@ -43,8 +43,10 @@ export interface KeyPlan {
   /** Set if the new service-account key replaces the old one without an overlap. */
   readonly swapsSigner?: true;
   readonly apiServerRestarts: number;
-  /** The estimated duration, without rewriting stored objects and waiting for tokens to be renewed. */
+  /** The estimated duration, without waiting for tokens to be renewed. */
   readonly aboutMs: number;
+  /** About how much the scans of etcd and the rewrites will transfer. */
+  readonly transferBytes?: number;
   /** How long old tokens delay the rotation if no workload is restarted. */
   readonly tokenWaitMs: number;
   readonly notes: readonly Note[];
