@@ -1,3 +1,4 @@
+import type { EngineStore } from '../../engine/index.ts';
 import { readingOf } from '../../engine/unknown.ts';
 import {
   type StorageCosts,
@@ -37,7 +38,8 @@ export async function estimateFor(
   storage: StorageFindings | undefined,
 ): Promise<Estimate> {
   // A controller inside the cluster does not use this host's link.
-  const isInside = cluster.store.isInside?.() === true;
+  const store: EngineStore = cluster.store;
+  const isInside = store.isInside?.() === true;
   const roundTripMs = isInside ? 0 : await roundTripOf(cluster, observation);
   const stepDelayMs = roundTripMs * ROUND_TRIPS_PER_STEP;
   const { rewrite, purgeHistory } = observation.operation.spec.keyRotation ?? {};
