@@ -9,7 +9,7 @@ import { RepairSpec, RepairStatus } from './repair.ts';
 import { ApidRestart, ApprovedNode, JoinRotationStatus, RotationSpec, SourceStatus } from './rotation.ts';
 import { Subject } from './subject.ts';
 import { CA_TARGETS } from './targets.ts';
-import { RootCaBundleStatus, SkipWorkloads, StaleWorkloadsStatus } from './workloads.ts';
+import { RESTART_STATUS_FIELDS, RootCaBundleStatus, SkipWorkloads, StaleWorkloadsStatus } from './workloads.ts';
 
 /** Group and version of every Ichor object. */
 export const API_VERSION = 'ichor.maesh.dev/v1alpha1';
@@ -114,6 +114,7 @@ const CaRotationStatus = z.strictObject({
   retiredNodes: z.array(RetiredNode).optional(),
   rootCaBundle: RootCaBundleStatus.optional(),
   staleWorkloads: StaleWorkloadsStatus.optional(),
+  ...RESTART_STATUS_FIELDS,
   apidRestarts: z.array(ApidRestart).optional(),
   approvedNodes: z.array(ApprovedNode).optional(),
 });

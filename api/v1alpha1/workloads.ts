@@ -27,7 +27,20 @@ export const StaleWorkloadsStatus = z.strictObject({
   total: z.int().nonnegative(),
   /** Each as `namespace/Kind/name`, networking and DNS first. */
   owners: z.array(z.string()).max(MAX_NAMED_WORKLOADS),
+  /** For those that need more than the usual restart: why Ichor left each, and the name of the way to restart it. */
+  details: z
+    .array(z.strictObject({ owner: z.string(), reason: z.string(), procedure: z.string().optional() }))
+    .max(MAX_NAMED_WORKLOADS)
+    .optional(),
 });
+
+/** What the status keeps about restarts, so that a new process judges the pods as the last one did. */
+export const RESTART_STATUS_FIELDS = {
+  /** The workload whose last ready pod Ichor stopped most recently. */
+  stoppedWorkload: z.strictObject({ owner: z.string(), at: Timestamp }).optional(),
+  /** When the stale pods were listed, and when the newest of them was created by the cluster's clock. */
+  stalePodCutoff: z.strictObject({ listedAt: Timestamp, createdAt: Timestamp }).optional(),
+};
 
 /** Reasons that concern pods and kubelets, with their advice. */
 export const WORKLOAD_REASONS = {
@@ -37,7 +50,7 @@ export const WORKLOAD_REASONS = {
   RemovingRootCABundle:
     'Ichor restores kube-root-ca.crt and deletes the admission policy ichor-root-ca-bundle. This needs a working Kubernetes API.',
   AwaitingWorkloadRestarts:
-    'Restart the workloads that ichor cluster status lists. To proceed without them, or to let Ichor restart them, run ichor operation resume --restart-policy with system, rolling or never.',
+    'Restart the workloads that ichor cluster status lists. To let Ichor restart them, run ichor operation resume --restart-policy needed. To continue without one, use --skip-workload.',
   WorkloadsListed: 'Ichor recorded which workloads still need a restart. ichor cluster status lists them.',
   KubeletCertificatePending:
     'A kubelet with serverTLSBootstrap has no serving certificate from the new CA. Check that the CSR approver is running, or review its newest request (kubectl get csr) and run kubectl certificate approve.',

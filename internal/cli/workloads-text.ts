@@ -1,5 +1,5 @@
 import type { TalosOperation } from '../../api/v1alpha1/index.ts';
-import { type StaleWorkloads, staleWorkloadsOf } from '../operations/stale-workloads.ts';
+import { type StaleWorkloads, staleWorkloadsOf, stepLine } from '../operations/stale-workloads.ts';
 
 /** Lists the workloads that may not have loaded the new Kubernetes CA, each as the command that restarts it. */
 export function staleWorkloadLines(stale: StaleWorkloads | undefined): string[] {
@@ -7,9 +7,7 @@ export function staleWorkloadLines(stale: StaleWorkloads | undefined): string[] 
   const more = stale.total - stale.items.length;
   return [
     `These workloads may not have loaded the new Kubernetes CA. ${stale.advice} Run the commands in this cluster's kubectl context.`,
-    ...stale.items.map(
-      ({ owner, command }) => `  ${command ?? `# ${owner.replaceAll(/\p{C}/gu, '?')}: recreate its pods`}`,
-    ),
+    ...stale.items.map((item) => `  ${stepLine(item)}`),
     ...(more > 0 ? [`  # and ${more} more: ichor cluster status lists all of them`] : []),
   ];
 }

@@ -1,32 +1,36 @@
-import { type CaRotationStatus, isAtLeast, type TalosOperation } from '../../api/v1alpha1/index.ts';
-import { listPodOwners, mayPredate } from '../../pkg/kube/index.ts';
+import { isAtLeast, type TalosOperation } from '../../api/v1alpha1/index.ts';
+import { type KubeClient, listPodOwners, mayPredate, type PodGroup } from '../../pkg/kube/index.ts';
 import { viaAny } from '../engine/observe/kubernetes.ts';
 import { ownerText } from '../engine/observe/workloads.ts';
+import { Survey } from '../engine/workloads/survey.ts';
 import { rootCaFinalAt } from '../rotation/ca/stages/root-ca-bundle.ts';
 import { CLOCKS_APART_MS } from '../rotation/gates/clocks-agree.ts';
 import type { Observation } from '../rotation/observation.ts';
+import { type LeftWorkloads, leftWorkloads } from '../rotation/workloads/left.ts';
+import { type Step, stepOf } from '../rotation/workloads/steps.ts';
+import type { WorkloadFacts } from '../rotation/workloads/verdict.ts';
 import type { ClusterContext } from './cluster-view.ts';
-
-type Listed = NonNullable<CaRotationStatus['staleWorkloads']>;
 
 /** Workloads that may lack the new Kubernetes CA, and what to do about them. */
 export interface StaleWorkloads {
   readonly total: number;
   readonly advice: string;
-  /** `command` is `null` where only the pods' own controller or creator can replace them. */
-  readonly items: readonly { readonly owner: string; readonly command: string | null }[];
+  readonly items: readonly (Step & { readonly owner: string; readonly reason?: string })[];
 }
 
 /** The workloads that an operation recorded, or those in `listed`. `undefined` if there are none. */
 export function staleWorkloadsOf(
   operation: TalosOperation,
-  listed: Listed | undefined = operation.status.caRotation.staleWorkloads,
+  listed: LeftWorkloads | undefined = operation.status.caRotation.staleWorkloads,
 ): StaleWorkloads | undefined {
   if (listed === undefined || listed.total === 0) return undefined;
   return {
     total: listed.total,
     advice: adviceOf(operation),
-    items: listed.owners.map((owner) => ({ owner, command: restartCommand(owner) })),
+    items: listed.owners.map((owner) => {
+      const { reason, procedure } = listed.details?.find((each) => each.owner === owner) ?? {};
+      return { owner, ...stepOf({ owner, procedure }), ...(reason && { reason }) };
+    }),
   };
 }
 
@@ -41,16 +45,6 @@ function adviceOf({ spec, status }: TalosOperation): string {
     : 'Without the root CA bundle, a restart helps only after Issuing has published the new CA.';
 }
 
-/**
- * The `kubectl rollout restart` command for a workload, or `null`. The names are checked, because they come from owner
- * references and the command is pasted into a shell.
- */
-function restartCommand(owner: string): string | null {
-  const [, namespace, kind, name] =
-    /^([a-z0-9-]+)\/(Deployment|StatefulSet|DaemonSet)\/([a-z0-9.-]+)$/.exec(owner) ?? [];
-  return kind === undefined ? null : `kubectl -n ${namespace} rollout restart ${kind.toLowerCase()}/${name}`;
-}
-
 /** The workloads that still need a restart after the latest Kubernetes CA rotation. Falls back to its recorded list. */
 export async function currentStaleWorkloads(
   { store, view }: Pick<ClusterContext, 'store' | 'view'>,
@@ -58,26 +52,56 @@ export async function currentStaleWorkloads(
 ): Promise<StaleWorkloads | undefined> {
   const { stalePods } = observation.kubernetes;
   if (stalePods?.known)
-    return staleWorkloadsOf(observation.operation, listOf(stalePods.value.map(({ owner }) => owner)));
-  const last = (await store.listOperations())
-    .filter(({ status }) => status.caRotation.targets.includes('kubernetes'))
-    .toSorted((a, b) => a.metadata.creationTimestamp.localeCompare(b.metadata.creationTimestamp))
-    .at(-1);
+    return staleWorkloadsOf(observation.operation, leftWorkloads(observation.operation.spec, stalePods.value));
+  const operations = await store.listOperations();
+  const last = latestOf(operations.filter(({ status }) => status.caRotation.targets.includes('kubernetes')));
   const recorded = last?.status.caRotation.staleWorkloads;
   if (last === undefined || recorded === undefined || recorded.total === 0) return undefined;
-  const publishedAt = Date.parse(rootCaFinalAt(last) ?? last.status.completedAt ?? '');
-  if (Number.isNaN(publishedAt)) return staleWorkloadsOf(last);
+  if (Number.isNaN(publishedAtOf(last))) return staleWorkloadsOf(last);
   const ask = observation.machines.filter(({ role, talos }) => role === 'controlplane' && talos.known);
-  const live = await viaAny({ session: view.session, ask }, (client) =>
-    listPodOwners(client, {}, (pod) => mayPredate(pod, publishedAt, CLOCKS_APART_MS)),
-  );
-  if (!live.known) return staleWorkloadsOf(last);
-  // Also include workloads with pods older than the operation, because the list in its status may be truncated.
-  const startedAt = Date.parse(last.metadata.creationTimestamp);
-  const left = live.value.filter((each) => each.oldestStartAt < startedAt || recorded.owners.includes(ownerText(each)));
-  return staleWorkloadsOf(last, listOf(left.map(ownerText)));
+  const live = await viaAny({ session: view.session, ask }, async (client) => {
+    const groups = await ownersWithOldCa(client, last);
+    // The audit logs are not read again: a client that has lost access no longer shows in them.
+    const factsOf = await new Survey().read(client, { operation: last, now: observation.now }, groups);
+    return groups.map((group) => ({ ...asRecorded(factsOf(group), recorded), pods: group.pods.length }));
+  });
+  return staleWorkloadsOf(last, live.known ? leftWorkloads(last.spec, live.value) : recorded);
 }
 
-function listOf(owners: string[]): Listed {
-  return { total: owners.length, owners };
+/** Adds what only the rotation could see: a request in the audit log, or a restart that would have done harm. */
+function asRecorded(facts: WorkloadFacts, { owners, details }: LeftWorkloads): WorkloadFacts {
+  const detail = details?.find(({ owner }) => owner === facts.owner);
+  const procedure = (['fix-first', 'budget', 'operator'] as const).find((each) => each === detail?.procedure);
+  return {
+    ...facts,
+    ...(facts.usesApi === false && owners.includes(facts.owner) && { usesApi: 'request' }),
+    ...(detail && procedure && { obstacle: detail.reason, procedure }),
+  };
+}
+
+/** The operation that was created last. */
+export function latestOf(operations: readonly TalosOperation[]): TalosOperation | undefined {
+  return operations.toSorted((a, b) => a.metadata.creationTimestamp.localeCompare(b.metadata.creationTimestamp)).at(-1);
+}
+
+/** The pods that still run from before a rotation of the Kubernetes CA, by owner. */
+export async function ownersWithOldCa(client: KubeClient, operation: TalosOperation): Promise<PodGroup[]> {
+  const { staleWorkloads, stalePodCutoff } = operation.status.caRotation;
+  const newestOldAt = stalePodCutoff && Date.parse(stalePodCutoff.createdAt);
+  const publishedAt = publishedAtOf(operation);
+  const live = await listPodOwners(client, {}, (pod) => mayPredate(pod, publishedAt, CLOCKS_APART_MS, newestOldAt));
+  // Also include workloads with pods older than the operation, because the list in its status may be truncated.
+  const startedAt = Date.parse(operation.metadata.creationTimestamp);
+  return live.filter((each) => each.oldestStartAt < startedAt || staleWorkloads?.owners.includes(ownerText(each)));
+}
+
+function publishedAtOf(operation: TalosOperation): number {
+  return Date.parse(rootCaFinalAt(operation) ?? operation.status.completedAt ?? '');
+}
+
+/** A workload's step as a line that can be pasted into a shell. */
+export function stepLine({ owner, reason, command, note }: StaleWorkloads['items'][number]): string {
+  const line =
+    command === null ? `# ${owner}${reason ? ` (${reason})` : ''}: ${note}` : `${command}${note ? ` # ${note}` : ''}`;
+  return line.replaceAll(/\p{C}/gu, '?');
 }

@@ -1,6 +1,7 @@
 import { type KubeClient, pathOf } from './client.ts';
 import { withDryRun } from './dry-run.ts';
 import { isKubeError, type KubeError } from './errors.ts';
+import { listSome } from './lists.ts';
 import type { KubeObject, PodObject, PodSpec, WorkloadObject } from './objects.ts';
 import { controllerOf } from './pods.ts';
 import { podsOfWorkload, type WorkloadName } from './workloads.ts';
@@ -80,6 +81,18 @@ function withOwnClaims({ spec: { template, volumeClaimTemplates = [] } }: Worklo
   );
   const volumes = [...own, ...(template.spec?.volumes ?? []).filter((each) => !isOwn(each))];
   return { ...template, spec: { ...template.spec, volumes } };
+}
+
+/** The claims, as `namespace/name`, that were deleted and exist only as long as a pod uses them. */
+export async function listDeletedClaims(client: KubeClient): Promise<readonly string[]> {
+  const request = { path: pathOf('api', 'v1', 'persistentvolumeclaims'), metadataOnly: true, doing: 'list the claims' };
+  const { items } = await listSome(
+    client,
+    request,
+    ({ metadata: { namespace, name, deletionTimestamp } }: KubeObject) =>
+      deletionTimestamp === undefined ? undefined : `${namespace}/${name}`,
+  );
+  return items;
 }
 
 async function claimTrouble(client: KubeClient, namespace: string, name: string): Promise<string | undefined> {

@@ -27,7 +27,13 @@ export {
   type WatchEvent,
   type WatchRequest,
 } from './client.ts';
-export { type NoComeback, refusalText, whyPodCannotReturn, whyWorkloadCannotReturn } from './comeback.ts';
+export {
+  listDeletedClaims,
+  type NoComeback,
+  refusalText,
+  whyPodCannotReturn,
+  whyWorkloadCannotReturn,
+} from './comeback.ts';
 export { type CordonRequest, type CordonResult, cordonNode, type UncordonResult, uncordonNode } from './cordon.ts';
 export { listSigningRequests, type SigningRequest } from './csrs.ts';
 export { drainRound, type HeldPod } from './drain.ts';
@@ -88,6 +94,7 @@ export {
   listStalePods,
   mayPredate,
   type OwnerKind,
+  type PodGroup,
   type StalePods,
   type StaleQuery,
 } from './owners.ts';
@@ -96,6 +103,7 @@ export type { PodTrouble } from './pod-trouble.ts';
 export { controllerOf, latestPodCreation, listPods, podsOnNode, unreadySince } from './pods.ts';
 export { type RewriteOptions, rewriteSlice } from './rewrite.ts';
 export type { RewriteFailure, RewriteProgress } from './rewrite-progress.ts';
+export { accountUser, type HasRole, readRoleHolders } from './role-holders.ts';
 export { listRootCas, type NamespaceRootCa, type RootCaWrite, writeRootCa } from './root-ca.ts';
 export {
   createRootCaPolicy,
@@ -121,6 +129,7 @@ export {
   type ExhaustedBudget,
   exhaustedBudget,
   listWorkloadPods,
+  listWorkloads,
   markRestarted,
   type RolloutState,
   readWorkload,

@@ -1,6 +1,7 @@
 import { type CallOptions, type KubeClient, pathOf } from './client.ts';
 import { listSome } from './lists.ts';
 import type { KubeObject, OwnerReference, PodObject } from './objects.ts';
+import { type PodTraits, traitsOf } from './pod-traits.ts';
 import { controllerOf, isFinished, isMirrorPod, mountsRootCa, scanPods } from './pods.ts';
 import { type SystemRole, systemRoleOf } from './system-role.ts';
 import { parseTime } from './times.ts';
@@ -27,6 +28,11 @@ export interface StalePods {
   readonly system?: SystemRole;
 }
 
+/** The pods of one owner, with the traits of each. */
+export interface PodGroup extends StalePods {
+  readonly traits: readonly PodTraits[];
+}
+
 /** Selects the pods that have not been restarted since a given time. */
 export interface StaleQuery extends CallOptions {
   /** Match pods created before this time (ms since the epoch) with a container that started before it or soon after. */
@@ -42,7 +48,8 @@ export interface StaleQuery extends CallOptions {
  */
 export async function listStalePods(client: KubeClient, query: StaleQuery): Promise<readonly StalePods[]> {
   const { startedBefore, ...rest } = query;
-  return await listPodOwners(client, rest, (pod) => predates(pod, startedBefore));
+  const groups = await listPodOwners(client, rest, (pod) => predates(pod, startedBefore));
+  return groups.map(({ traits: _traits, ...pods }) => pods);
 }
 
 /** Groups the running pods that mount `kube-root-ca.crt` and match `isStale` by owner. Sorted like `listStalePods`. */
@@ -50,7 +57,7 @@ export async function listPodOwners(
   client: KubeClient,
   query: Omit<StaleQuery, 'startedBefore'>,
   isStale: (pod: PodObject) => boolean,
-): Promise<readonly StalePods[]> {
+): Promise<readonly PodGroup[]> {
   return await groupPodOwners(client, query, (pod) => isStale(pod) && mountsRootCa(pod));
 }
 
@@ -59,7 +66,7 @@ export async function groupPodOwners(
   client: KubeClient,
   query: Omit<StaleQuery, 'startedBefore'>,
   matches: (pod: PodObject) => boolean,
-): Promise<readonly StalePods[]> {
+): Promise<readonly PodGroup[]> {
   const stale = await scanPods(client, query, (pod) =>
     matches(pod) && isLiveWorkload(pod) ? summaryOf(pod) : undefined,
   );
@@ -71,9 +78,11 @@ export async function groupPodOwners(
 
 /**
  * Whether a pod may have read `ca.crt` before it changed at `changedAt`. Pod times come from clocks that may be `skewMs`
- * ahead. A pod from a rollout that was requested after the change is newer, whatever those clocks say.
+ * ahead. A pod from a rollout that was requested after the change is newer, whatever those clocks say. So is one
+ * that was created after `newestOldAt`, the creation of the newest old pod in a list that was made after the change.
  */
-export function mayPredate(pod: PodObject, changedAt: number, skewMs: number): boolean {
+export function mayPredate(pod: PodObject, changedAt: number, skewMs: number, newestOldAt: number = Infinity): boolean {
+  if (madeAt(pod) > newestOldAt && isRestartAfter(madeAt(pod), changedAt)) return false;
   return !isRestartAfter(restartTimeIn(pod.metadata.annotations), changedAt) && predates(pod, changedAt + skewMs);
 }
 
@@ -92,11 +101,19 @@ interface PodSummary {
   readonly owner: OwnerReference | undefined;
   readonly startedAt: number;
   readonly system: SystemRole | undefined;
+  readonly traits: PodTraits;
 }
 
 function summaryOf(pod: PodObject): PodSummary {
   const { namespace = '', name } = pod.metadata;
-  return { namespace, name, owner: controllerOf(pod), startedAt: startOf(pod), system: systemRoleOf(pod) };
+  return {
+    namespace,
+    name,
+    owner: controllerOf(pod),
+    startedAt: startOf(pod),
+    system: systemRoleOf(pod),
+    traits: traitsOf(pod),
+  };
 }
 
 /**
@@ -148,7 +165,7 @@ async function deploymentsByReplicaSet(
   return new Map(items);
 }
 
-function group(pods: readonly PodSummary[], replicaSets: ReadonlyMap<string, string>): StalePods[] {
+function group(pods: readonly PodSummary[], replicaSets: ReadonlyMap<string, string>): PodGroup[] {
   const groups = Map.groupBy(pods, (pod) => {
     const { owner, name } = ownerOf(pod, replicaSets);
     return JSON.stringify([pod.namespace, owner, name]);
@@ -166,6 +183,7 @@ function group(pods: readonly PodSummary[], replicaSets: ReadonlyMap<string, str
         oldestStartAt: Math.min(...members.map((pod) => pod.startedAt)),
         restartable: owner === 'Deployment' || owner === 'StatefulSet' || owner === 'DaemonSet',
         ...(system !== undefined && { system }),
+        traits: members.map((pod) => pod.traits),
       };
     });
 }

@@ -154,6 +154,8 @@ export interface CoveringBudget {
   readonly name: string;
   /** Why the PodDisruptionBudget allows no disruption now, or `undefined` if it allows one. */
   readonly exhausted: string | undefined;
+  /** Set if it allows none although every pod is healthy: `operated` if it belongs to another object. */
+  readonly strict?: 'plain' | 'operated' | undefined;
 }
 
 /** The budgets that cover a workload's pods. */
@@ -175,7 +177,14 @@ function budgetsOf(workload: WorkloadObject, budgets: readonly DisruptionBudgetO
   const labels = workload.spec.template.metadata?.labels ?? {};
   return budgets
     .filter(({ spec }) => selects(spec.selector, labels))
-    .map((budget) => ({ name: budget.metadata.name, exhausted: whyExhausted(budget) }));
+    .map((budget) => ({ name: budget.metadata.name, exhausted: whyExhausted(budget), strict: strictnessOf(budget) }));
+}
+
+function strictnessOf({ metadata, status }: DisruptionBudgetObject): CoveringBudget['strict'] {
+  if (status?.disruptionsAllowed !== 0 || !status.expectedPods || status.currentHealthy < status.expectedPods)
+    return undefined;
+  if (status.desiredHealthy < status.expectedPods) return undefined;
+  return metadata.ownerReferences?.length ? 'operated' : 'plain';
 }
 
 function whyExhausted({ metadata, status }: DisruptionBudgetObject): string | undefined {
@@ -196,11 +205,22 @@ export async function scanWorkloads<Kept>(
     doing: 'list the PodDisruptionBudgets',
   });
   const budgets = Map.groupBy(all, ({ metadata }) => metadata.namespace);
+  return await listWorkloads(client, kinds, (name, workload) =>
+    pick(name, workload, budgetsOf(workload, budgets.get(name.namespace) ?? [])),
+  );
+}
+
+/** Like `scanWorkloads`, without the budgets. */
+export async function listWorkloads<Kept>(
+  client: KubeClient,
+  kinds: Iterable<WorkloadName['kind']>,
+  pick: (name: WorkloadName, workload: WorkloadObject) => Kept | undefined,
+): Promise<Kept[]> {
   const lists = [...kinds].map(async (kind) => {
     const request = { path: pathOf('apis', 'apps', 'v1', PLURAL[kind]), doing: `list the ${kind}s` };
     const { items } = await listSome(client, request, (workload: WorkloadObject) => {
       const { namespace = '', name } = workload.metadata;
-      return pick({ kind, namespace, name }, workload, budgetsOf(workload, budgets.get(namespace) ?? []));
+      return pick({ kind, namespace, name }, workload);
     });
     return items;
   });

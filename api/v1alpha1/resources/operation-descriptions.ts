@@ -84,7 +84,9 @@ export const OPERATION_DESCRIPTIONS: Readonly<Record<string, string>> = {
   'status.caRotation.waits': 'What Ichor has waited for since its last progress, and when each cause blocks.',
   'status.caRotation.rootCaBundle': 'Whether both Kubernetes CAs are published in kube-root-ca.crt.',
   'status.caRotation.staleWorkloads':
-    'Workloads that may not have loaded the new Kubernetes CA, as namespace/Kind/name. Restart them with kubectl rollout restart.',
+    'Workloads that may not have loaded the new Kubernetes CA, as namespace/Kind/name. ichor cluster status prints the step that restarts each.',
+  'status.caRotation.stoppedWorkload': 'The workload that was taken down last. No other goes down until it is back.',
+  'status.caRotation.stalePodCutoff': 'The creation time of the newest pod that lacked the new Kubernetes CA.',
   'status.caRotation.evacuation': 'The current call to the evacuation hook and its last answer.',
   'status.caRotation.apiServerInstances':
     "By control plane, the kube-apiserver container that ran before this stage's config was applied.",

@@ -958,7 +958,7 @@ spec:
                           type: string
                           format: date-time
                     staleWorkloads:
-                      description: Workloads that may not have loaded the new Kubernetes CA, as namespace/Kind/name. Restart them with kubectl rollout restart.
+                      description: Workloads that may not have loaded the new Kubernetes CA, as namespace/Kind/name. ichor cluster status prints the step that restarts each.
                       type: object
                       required:
                         - total
@@ -972,6 +972,46 @@ spec:
                           type: array
                           items:
                             type: string
+                        details:
+                          maxItems: 200
+                          type: array
+                          items:
+                            type: object
+                            required:
+                              - owner
+                              - reason
+                            properties:
+                              owner:
+                                type: string
+                              reason:
+                                type: string
+                              procedure:
+                                type: string
+                    stoppedWorkload:
+                      description: The workload that was taken down last. No other goes down until it is back.
+                      type: object
+                      required:
+                        - owner
+                        - at
+                      properties:
+                        owner:
+                          type: string
+                        at:
+                          type: string
+                          format: date-time
+                    stalePodCutoff:
+                      description: The creation time of the newest pod that lacked the new Kubernetes CA.
+                      type: object
+                      required:
+                        - listedAt
+                        - createdAt
+                      properties:
+                        listedAt:
+                          type: string
+                          format: date-time
+                        createdAt:
+                          type: string
+                          format: date-time
                     apidRestarts:
                       description: The restarts of apid that end connections opened under the old Talos CA.
                       type: array

@@ -47,6 +47,7 @@ export function parseAuditEvent(line: string): AuditEvent | undefined {
     credential,
     credentialId,
     agent,
+    pod: lastOf(pod).slice(0, 253) || undefined,
     // Use the last source IP. The earlier ones come from headers that the client chooses.
     address: printable(lastOf(event.sourceIPs), 45),
     isOwn: isComponent || agent === 'ichor',

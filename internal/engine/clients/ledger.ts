@@ -6,6 +6,8 @@ export interface Request extends Caller {
   readonly time: number;
   /** False for the earlier entries of a request that is logged several times. */
   readonly isCounted: boolean;
+  /** The pod that the request's token is bound to. */
+  readonly pod?: string | undefined;
 }
 
 /** Selects the logged requests that a `Ledger` counts. */
@@ -14,6 +16,8 @@ export interface LedgerOptions {
   readonly since: number;
   /** Also list Ichor and the cluster's components. */
   readonly includeOwn?: boolean | undefined;
+  /** Sees every request, whether or not it is counted. */
+  readonly onRequest?: (request: Request) => void;
 }
 
 type Writable<T> = { -readonly [Key in keyof T]: T[Key] };
@@ -42,6 +46,7 @@ export class Ledger {
   }
 
   add(request: Request): void {
+    this.#options.onRequest?.(request);
     const isOwn = request.isOwn && !this.isImpostor(request);
     if (isOwn && this.#options.includeOwn !== true) return;
     const { api, user, agent, address, time } = request;

@@ -13,6 +13,7 @@ import { writeAccessBaseline } from '../../store/client-evidence.ts';
 import { checksAccess, compareAccess } from '../access/observe.ts';
 import type { Observed, ObserveInput } from '../observe/observe.ts';
 import { createSession, type Session } from '../session.ts';
+import { surveyOf } from '../workloads/survey.ts';
 import { hasLogs } from './capability.ts';
 import { type ActivityReader, createActivityReader } from './reader.ts';
 
@@ -91,7 +92,7 @@ export class ClientWatch {
     this.#run = undefined;
   }
 
-  #runOf({ ports, memory }: Input, operation: TalosOperation): Run | undefined {
+  #runOf({ ports, memory, session: shared }: Input, operation: TalosOperation): Run | undefined {
     if (!hasLogs(ports.connections)) return undefined;
     const { metadata, spec, status } = operation;
     const apis = apisOf(targetsOfOperation(operation));
@@ -102,7 +103,14 @@ export class ClientWatch {
     const session = createSession(ports);
     const lookbackMs = Math.max(LOOKBACK_MS, (spec.waitForClientsSeconds ?? 0) * 1_000);
     const since = Date.parse(metadata.creationTimestamp) - lookbackMs;
-    const reader = createActivityReader({ session, clock: ports.clock, apis, since });
+    const { callers } = surveyOf(shared);
+    const reader = createActivityReader({
+      session,
+      clock: ports.clock,
+      apis,
+      since,
+      onRequest: (each) => callers.add(each),
+    });
     this.#run = {
       uid: metadata.uid,
       session,

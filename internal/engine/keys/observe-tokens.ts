@@ -3,6 +3,7 @@ import {
   groupPodOwners,
   type KubeClient,
   listTokenSecrets,
+  type PodGroup,
   type PodObject,
   parseTime,
   tokenLifetimes,
@@ -12,12 +13,16 @@ import { isTokenOf, type ServiceAccountKey } from '../../../pkg/pki/index.ts';
 import { CLOCKS_APART_MS } from '../../rotation/gates/clocks-agree.ts';
 import type { OldTokens, TokenHolder } from '../../rotation/keys/observation.ts';
 import type { PodToEvict } from '../../rotation/workloads/model.ts';
+import { lastStopped } from '../workloads/last-stopped.ts';
 import type { RestartRequests } from '../workloads/requests.ts';
 import { type Entry, entryOf, readRollouts } from '../workloads/rollouts.ts';
+import { Survey, type SurveyQuery } from '../workloads/survey.ts';
 
 interface OldTokenOptions {
   readonly now?: number;
   readonly requests?: RestartRequests;
+  readonly survey?: Survey;
+  readonly planes?: SurveyQuery['planes'];
   /**
    * The new service-account key. Set if the nodes accept several old keys: a token of any other key then counts as old.
    */
@@ -30,10 +35,11 @@ interface OldTokenOptions {
  */
 export async function readOldTokens(
   client: KubeClient,
-  { metadata, spec, status }: TalosOperation,
+  operation: TalosOperation,
   old: ServiceAccountKey,
-  { now = 0, requests = new Map(), next }: OldTokenOptions = {},
+  { now = 0, requests = new Map(), next, survey = new Survey(), planes }: OldTokenOptions = {},
 ): Promise<OldTokens> {
+  const { metadata, spec, status } = operation;
   const { signingSince, convergedAt } = status.keyRotation ?? {};
   const [entries, secrets] = await Promise.all([
     listHolders(client, {
@@ -43,11 +49,28 @@ export async function readOldTokens(
     }),
     listTokenSecrets(client),
   ]);
+  if (convergedAt !== undefined) {
+    const factsOf = await survey.read(
+      client,
+      { operation, now, planes },
+      entries.map(({ group }) => group),
+    );
+    for (const entry of entries) entry.workload = { ...entry.workload, ...factsOf(entry.group) };
+  }
   const policy = convergedAt === undefined ? 'Never' : spec.restartWorkloads;
   const changedAt = (): number => parseTime(convergedAt) ?? Number.POSITIVE_INFINITY;
   const holders = await readRollouts(
     client,
-    { policy, now, changedAt, requests, excluded: spec.excludeNodes, leavesUnready: true },
+    {
+      policy,
+      now,
+      changedAt,
+      requests,
+      excluded: spec.excludeNodes,
+      skipped: spec.skipWorkloads,
+      stopped: lastStopped(operation),
+      leavesUnready: true,
+    },
     entries,
   );
   return {
@@ -65,7 +88,10 @@ interface HolderQuery {
   readonly excluded: readonly string[] | undefined;
 }
 
-async function listHolders(client: KubeClient, { createdUntil, startedAt, excluded }: HolderQuery): Promise<Entry[]> {
+async function listHolders(
+  client: KubeClient,
+  { createdUntil, startedAt, excluded }: HolderQuery,
+): Promise<(Entry & { group: PodGroup })[]> {
   const lifetimes = new Map<string, number[]>();
   const unreadyTimes = new Map<string, number>();
   const failedPods = new Map<string, PodToEvict>();
@@ -93,7 +119,7 @@ async function listHolders(client: KubeClient, { createdUntil, startedAt, exclud
       ...(failed.length > 0 && { failed }),
       ...(each.pods.some((pod) => ichorPods.has(`${each.namespace}/${pod}`)) && { isIchor: true }),
     };
-    return { namespace, workload: holder };
+    return { namespace, workload: holder, group: each };
   });
 }
 

@@ -11,6 +11,7 @@ import { readKeyRecord, readSuppliedKey } from '../../store/key-record.ts';
 import { viaAny } from '../observe/kubernetes.ts';
 import type { Memory, Observed, ObserveInput } from '../observe/observe.ts';
 import { readingOf } from '../unknown.ts';
+import { surveyOf } from '../workloads/survey.ts';
 import { nodesWithoutPlugin } from './kms-socket.ts';
 import { hasOnlyAescbc } from './material.ts';
 import { type NodeCache, observeNodeKeys } from './observe-node.ts';
@@ -52,6 +53,8 @@ export async function observeKeys(input: ObserveInput, base: Observed): Promise<
           readOldTokens(client, withValidExclusions(operation, machines), bundle.serviceAccount, {
             now: base.observation.now,
             requests: session.restarts,
+            survey: surveyOf(session),
+            planes: machines,
             next:
               base.state.lost?.strays['service-account'] && record.known
                 ? record.value?.keys['service-account']

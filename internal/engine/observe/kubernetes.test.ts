@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { aPod, aWorkload } from '../../../test/builders/kube-objects.ts';
-import { aCondition, anOperation } from '../../../test/builders/rotation.ts';
+import { aCondition, anOperation, NOW } from '../../../test/builders/rotation.ts';
 import { type KubernetesInput, observeKubernetes } from './kubernetes.ts';
 
 /**
@@ -14,8 +14,8 @@ async function staleWith(restartedAt: string | undefined, updatedReplicas = 3, m
     metadata: { creationTimestamp: madeAt },
     status: { containerStatuses: [{ name: 'main', state: { running: { startedAt: madeAt } } }] },
   });
-  const request = async ({ path }: { readonly path: string }) =>
-    path.endsWith('/statefulsets/db') ? db : { metadata: {}, items: path.endsWith('/pods') ? [pod] : [] };
+  const request = async ({ path, body }: { readonly path: string; readonly body?: unknown }) =>
+    body ?? (path.endsWith('/statefulsets/db') ? db : { metadata: {}, items: path.endsWith('/pods') ? [pod] : [] });
   const { stalePods } = await observeKubernetes({
     session: { anyKube: async (_machine: unknown, work: (client: object) => unknown) => work({ request }) },
     ask: [{ name: 'cp1', address: '10.0.0.1' }],
@@ -27,13 +27,14 @@ async function staleWith(restartedAt: string | undefined, updatedReplicas = 3, m
       conditions: [aCondition('RootCaPublished', 'True', 10)],
     }),
     aheadMs: 0,
+    now: NOW,
     rootCa: undefined,
     talosCas: [],
   } as unknown as KubernetesInput);
   return stalePods?.known === true ? stalePods.value : stalePods;
 }
 
-const STALE = { owner: 'default/StatefulSet/db', pods: 1, restartable: true };
+const STALE = { owner: 'default/StatefulSet/db', pods: 1, restartable: true, newestPodAt: expect.any(Number) };
 
 describe('a workload whose pods seem to predate the publication of the new Kubernetes CA', () => {
   it.each([undefined, '2026-11-05T11:59:49Z', 'yesterday'])(

@@ -22,6 +22,7 @@ import type {
 } from '../../rotation/observation.ts';
 import type { MachineRef, Session } from '../session.ts';
 import { readingOf } from '../unknown.ts';
+import { surveyOf } from '../workloads/survey.ts';
 import { signedBy } from './machine.ts';
 import { bundleOf, readRootCaBundle } from './root-ca.ts';
 import { readServingRequests } from './serving-certificate.ts';
@@ -153,7 +154,15 @@ async function observePods(input: KubernetesInput): Promise<Pick<KubernetesObser
   const query = { operation, now, aheadMs, publishedAt, bundledAt: bundle?.since ?? new Map<string, number>() };
   return {
     ...kubernetes,
-    stalePods: await viaAny(input, (client) => readStaleWorkloads(client, query, workloads, input.session.restarts)),
+    stalePods: await viaAny(input, (client) =>
+      readStaleWorkloads(
+        client,
+        { ...query, planes: input.ask },
+        workloads,
+        input.session.restarts,
+        surveyOf(input.session),
+      ),
+    ),
   };
 }
 

@@ -1,9 +1,11 @@
 import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
-import { type KubeClient, listPodOwners, mayPredate } from '../../../pkg/kube/index.ts';
+import { type KubeClient, listPodOwners, mayPredate, type PodGroup } from '../../../pkg/kube/index.ts';
 import { CLOCKS_APART_MS } from '../../rotation/gates/clocks-agree.ts';
 import type { StaleWorkload } from '../../rotation/workloads/model.ts';
+import { lastStopped } from '../workloads/last-stopped.ts';
 import type { RestartRequests } from '../workloads/requests.ts';
 import { type Entry, entryOf, readRollouts } from '../workloads/rollouts.ts';
+import { Survey, type SurveyQuery } from '../workloads/survey.ts';
 
 export { ownerText, parseOwner } from '../workloads/owner.ts';
 
@@ -20,13 +22,15 @@ interface Scan {
   /** Until this time, pods are not listed again, even while the operation waits for workloads to restart. */
   readonly freshUntil: number;
   bundledAt: ReadonlyMap<string, number>;
-  entries: Entry[];
+  entries: Listed[];
+}
+
+interface Listed extends Entry {
+  readonly group: PodGroup;
 }
 
 /** The input for finding pods that may lack the new CA. Times are on the operation's clock, in ms since the epoch. */
-export interface WorkloadQuery {
-  readonly operation: TalosOperation;
-  readonly now: number;
+export interface WorkloadQuery extends SurveyQuery {
   /** How far the wall clock, which pod timestamps use, is ahead of `now`. */
   readonly aheadMs: number;
   /** When each namespace got the root CA bundle. */
@@ -47,13 +51,29 @@ export async function readStaleWorkloads(
   query: WorkloadQuery,
   memory: WorkloadMemory,
   requests: RestartRequests = new Map(),
+  survey: Survey = new Survey(),
 ): Promise<StaleWorkload[]> {
   const scan = await currentScan(client, query, memory.scan);
   memory.scan = scan;
+  const factsOf = await survey.read(
+    client,
+    query,
+    scan.entries.map(({ group }) => group),
+  );
+  for (const entry of scan.entries) {
+    const { group } = entry;
+    const newestPodAt = Math.max(...group.traits.map(({ createdAt }) => createdAt));
+    entry.workload = { ...factsOf(group), pods: group.pods.length, newestPodAt };
+  }
   const changedAt = (namespace: string): number => trustedSince(query, namespace);
-  const { restartWorkloads: policy, excludeNodes: excluded } = query.operation.spec;
+  const { restartWorkloads: policy, excludeNodes: excluded, skipWorkloads: skipped } = query.operation.spec;
   const skewMs = query.aheadMs + CLOCKS_APART_MS;
-  return readRollouts(client, { policy, now: query.now, changedAt, requests, excluded, skewMs }, scan.entries);
+  const stopped = lastStopped(query.operation);
+  return readRollouts(
+    client,
+    { policy, now: query.now, changedAt, requests, excluded, skipped, stopped, skewMs },
+    scan.entries,
+  );
 }
 
 async function currentScan(client: KubeClient, query: WorkloadQuery, last: Scan | undefined): Promise<Scan> {
@@ -78,14 +98,21 @@ async function scanPods(
   client: KubeClient,
   query: WorkloadQuery,
   namespace?: string,
-): Promise<{ entries: Entry[]; pods: number }> {
+): Promise<{ entries: Listed[]; pods: number }> {
   let pods = 0;
   const owners = await listPodOwners(client, { namespace }, (pod) => {
     pods += 1;
     if (query.operation.spec.excludeNodes?.includes(pod.spec.nodeName ?? '')) return false;
-    return mayPredate(pod, trustedSince(query, pod.metadata.namespace ?? ''), query.aheadMs + CLOCKS_APART_MS);
+    const changedAt = trustedSince(query, pod.metadata.namespace ?? '');
+    return mayPredate(pod, changedAt, query.aheadMs + CLOCKS_APART_MS, newestOldPodAt(query.operation, changedAt));
   });
-  return { entries: owners.map(entryOf), pods };
+  return { entries: owners.map((group) => ({ ...entryOf(group), group })), pods };
+}
+
+/** The creation time of the newest stale pod, if the pods were listed after this change. */
+function newestOldPodAt({ status }: TalosOperation, changedAt: number): number | undefined {
+  const cutoff = status.caRotation.stalePodCutoff;
+  return cutoff && Date.parse(cutoff.listedAt) >= changedAt ? Date.parse(cutoff.createdAt) : undefined;
 }
 
 function trustedSince({ bundledAt, publishedAt }: WorkloadQuery, namespace: string): number {

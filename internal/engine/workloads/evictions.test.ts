@@ -59,10 +59,10 @@ async function read(states, { kind = 'Deployment', pod = {}, spec = {}, status =
     pods: { items: pods },
     nodes: { items: nodes },
     poddisruptionbudgets: { items: budgets },
-    once: { spec: { accessModes: ['ReadWriteOnce'] } },
-    many: { spec: { accessModes: ['ReadWriteMany'] } },
+    once: { metadata: aMeta('once'), spec: { accessModes: ['ReadWriteOnce'] } },
+    many: { metadata: aMeta('many'), spec: { accessModes: ['ReadWriteMany'] } },
   };
-  const client = { request: async ({ path }) => replies[path.split('/').at(-1)] };
+  const client = { request: async ({ path, body }) => body ?? replies[path.split('/').at(-1)] };
   const workload = { owner: `default/${kind}/app`, pods: 1, restartable: true };
   const requests = new Map(request && [[workload.owner, request]]);
   const when = { policy: 'Rolling', now: NOW + seconds * 1_000, changedAt: () => NOW, requests, ...query };

@@ -18,7 +18,17 @@ import { failedPods, mayHaveStalled, stuckPods, troubleText, whyNoPods, whyStall
 /** What is known about a workload's restart. Empty if a rollout can start. */
 export type EvictionProgress = Pick<
   StaleWorkload,
-  'restart' | 'heldBy' | 'stalled' | 'budgets' | 'evict' | 'replacements'
+  | 'restart'
+  | 'heldBy'
+  | 'stalled'
+  | 'budgets'
+  | 'evict'
+  | 'replacements'
+  | 'obstacle'
+  | 'procedure'
+  | 'isSkipped'
+  | 'goesDown'
+  | 'waitsFor'
 >;
 
 /** A workload to restart, and what is needed to read its progress. Times are in ms since the epoch. */
@@ -50,7 +60,7 @@ export async function firstRestartStep(subject: Subject): Promise<EvictionProgre
   if (first === undefined && !rollout.done)
     return heldBefore(whyStalled(object, pods, now) ?? whyMissing(subject, pods)) ?? waiting;
   const next = nextToEvict(pods);
-  const refused = heldBefore(whyNotEvicted(subject, pods, stuck) ?? (await whyNoReturn(subject, pods)));
+  const refused = heldBefore(whyNotEvicted(subject, pods, stuck) ?? (await whyNoPlace(subject, pods)));
   if (refused !== undefined || next === undefined) return refused ?? waiting;
   const why = first === undefined ? `a new pod needs an old one's ${contended}` : troubleText(first);
   return { evict: { name: next.name, uid: next.uid, why, isFirst: true } };
@@ -97,13 +107,13 @@ function whyNotEvicted(
   return warning && troubleText(warning);
 }
 
-/** Why a Deployment's only ready pod must not be evicted: its replacement could not take its place. */
-async function whyNoReturn(
+/** Why a workload's only ready pod must not be stopped: its replacement could not take its place. */
+export async function whyNoPlace(
   { placement, name, object }: Subject,
   pods: readonly WorkloadPod[],
 ): Promise<string | undefined> {
   const [only, ...others] = pods.filter(({ isReady }) => isReady);
-  if (name.kind !== 'Deployment' || only?.node === undefined || others.length > 0) return undefined;
+  if (name.kind === 'DaemonSet' || only?.node === undefined || others.length > 0) return undefined;
   return (await placement.takes(only.node, object))
     ? undefined
     : `its only ready pod is on ${only.node}, where no new pod can be scheduled`;

@@ -14,8 +14,8 @@ import type { Actor } from '../act/actor.ts';
 import { EffectRefusedError } from '../act/effect-error.ts';
 import { viaPlanes } from '../act/kubernetes.ts';
 import { parseOwner } from './owner.ts';
+import { budgetsOfRollout, heldByBudget } from './precautions.ts';
 import type { RestartRequest } from './requests.ts';
-import { heldByBudget } from './rollouts.ts';
 
 /** Performs one step of a restart. A rollout or an eviction needs the workload's PodDisruptionBudgets to allow it. */
 export async function restartOwner(actor: Actor, { owner, evict, replacements, failed }: RestartEffect): Promise<void> {
@@ -53,7 +53,8 @@ async function beginEvictions(client: KubeClient, owner: string, at: number): Pr
 async function requestRestart(client: KubeClient, owner: string, at: number): Promise<RestartRequest> {
   const name = parseOwner(owner);
   const object = await readWorkload(client, name);
-  const why = whyNotRestartable(object) ?? heldByBudget(await coveringBudgets(client, name.namespace, object));
+  const budgets = budgetsOfRollout(name, object, await coveringBudgets(client, name.namespace, object));
+  const why = whyNotRestartable(object) ?? heldByBudget(budgets);
   if (why !== undefined) throw new EffectRefusedError(`${owner} cannot be restarted: ${why}`);
   const pods = await listWorkloadPods(client, name, object);
   const { generation = 0 } = (await restartWorkload(client, name, at)).metadata;

@@ -73,7 +73,8 @@ describe('a workload that needs a restart and has an unready pod on a node exclu
     const annotations = isRequested ? { 'kubectl.kubernetes.io/restartedAt': new Date(NOW).toISOString() } : {};
     const db = aWorkload('db', { spec: { replicas: 2, selector: {}, template: { metadata: { annotations } } } });
     const client = {
-      request: async ({ path }) => (path.endsWith('/db') ? db : { items: path.endsWith('/pods') ? items : [] }),
+      request: async ({ path, body }) =>
+        body ?? (path.endsWith('/db') ? db : { items: path.endsWith('/pods') ? items : [] }),
     };
     const workload = { owner: `default/${kind}/db`, pods: 1, restartable: true };
     const request = { at: NOW, generation: 1, pods: new Set(['old']) };

@@ -6,52 +6,39 @@ import {
   isKubeError,
   isRestartAfter,
   type KubeClient,
-  listWorkloadPods,
   type Placement,
   readWorkload,
-  restartAskedAt,
-  rolloutState,
   type StalePods,
   SYSTEM_ROLES,
-  type WorkloadName,
-  type WorkloadObject,
-  wantedPods,
-  whyNotRestartable,
 } from '../../../pkg/kube/index.ts';
 import { isRestartedBy, type StaleWorkload, sharesBudget } from '../../rotation/workloads/model.ts';
-import { type EvictionProgress, firstRestartStep, nextRestartStep, type Subject } from './evictions.ts';
+import { namesWorkload } from '../../rotation/workloads/verdict.ts';
+import type { Subject } from './evictions.ts';
+import { declaredBy } from './facts.ts';
+import { type Stopped, turnAfter } from './last-stopped.ts';
 import { ownerText, parseOwner } from './owner.ts';
+import { checkStep, heldByBudget } from './precautions.ts';
+import { type ProgressQuery, progressOf, type Rollout } from './progress.ts';
 import type { RestartRequest, RestartRequests } from './requests.ts';
-import { mayHaveStalled, whyStalled } from './stalls.ts';
 
 /** A workload that needs a restart, and what was last read about its rollout. */
 export interface Entry {
   readonly namespace: string;
-  readonly workload: StaleWorkload;
+  workload: StaleWorkload;
   rollout?: Rollout | undefined;
   readAt?: number;
 }
 
-type Rollout = EvictionProgress | 'replaced';
-
 /** The input for reading workloads' rollouts. Times are on the operation's clock, in ms since the epoch. */
-export interface RolloutQuery {
+export interface RolloutQuery extends ProgressQuery {
   readonly policy: OperationSpec['restartWorkloads'];
   readonly now: number;
   /** The time from which new pods in a namespace get the new CA, or a token of the new service-account key. */
   readonly changedAt: (namespace: string) => number;
   readonly requests: RestartRequests;
-  /** Nodes whose pods may never be replaced. */
-  readonly excluded?: readonly string[] | undefined;
   readonly leavesUnready?: Subject['leavesUnready'];
-  /** The allowance for clock skew: a pod created within this time after `changedAt` still needs a restart. */
-  readonly skewMs?: number;
-}
-
-interface Restart extends Pick<RolloutQuery, 'excluded'> {
-  readonly request: RestartRequest | undefined;
-  /** A restart was requested, but the workload no longer has the restart annotation. */
-  readonly isUndone: boolean;
+  readonly stopped?: Stopped | undefined;
+  readonly skipped?: readonly string[] | undefined;
 }
 
 const HELD_RECHECK_MS = 20_000;
@@ -70,9 +57,13 @@ export async function readRollouts(
 ): Promise<StaleWorkload[]> {
   const all = inRestartOrder([...entries, ...awaitingNewPods(query, entries)]);
   const selected = all.filter((each) => each.rollout !== 'replaced' && isRestartedBy(query.policy, each.workload));
+  // A workload that was skipped in the middle of its restart is no longer followed.
+  for (const each of all)
+    if (each.rollout !== 'replaced' && !isRestartedBy(query.policy, each.workload)) each.rollout = undefined;
   const placement = createPlacement(client);
   const read = async (entry: Entry): Promise<void> => {
-    entry.rollout = await readRollout(client, placement, query, entry);
+    const rollout = await readRollout(client, placement, query, entry);
+    entry.rollout = await inTurn(client, query, selected, entry.workload, rollout);
     entry.readAt = query.now;
   };
   const [started, waiting] = partition(selected, (each) => requestOf(query, each) !== undefined);
@@ -90,6 +81,21 @@ export async function readRollouts(
   return all.flatMap(({ workload, rollout }) => (rollout === 'replaced' ? [] : [{ ...workload, ...rollout }]));
 }
 
+/** Lets a workload go down only after the last one is back. A failed application does not hold a system workload. */
+async function inTurn(
+  client: KubeClient,
+  { stopped, now }: RolloutQuery,
+  selected: readonly Entry[],
+  { owner, system }: StaleWorkload,
+  rollout: Rollout,
+): Promise<Rollout> {
+  if (rollout === 'replaced' || !rollout.goesDown || stopped === undefined || stopped.owner === owner) return rollout;
+  const other = selected.find(({ workload }) => workload.owner === stopped.owner)?.rollout;
+  const turn = await turnAfter(client, stopped, now, other !== 'replaced' && other?.restart !== undefined);
+  // Without `goesDown`, the failed workload stays on record.
+  return { ...rollout, ...(system !== undefined && turn.heldBy !== undefined ? { goesDown: false } : turn) };
+}
+
 function partition<T>(items: readonly T[], test: (item: T) => boolean): [T[], T[]] {
   return [items.filter(test), items.filter((item) => !test(item))];
 }
@@ -101,6 +107,7 @@ function awaitingNewPods(query: RolloutQuery, entries: readonly Entry[]): Entry[
   const listed = new Set(entries.map(({ workload }) => workload.owner));
   return [...query.requests]
     .filter(([owner, { isFinished }]) => !isFinished && !listed.has(owner))
+    .filter(([owner]) => !query.skipped?.some((entry) => namesWorkload(entry, owner)))
     .map(([owner, { system }]) => ({
       namespace: parseOwner(owner).namespace,
       workload: { owner, pods: 0, restartable: true, ...(system && { system }) },
@@ -145,106 +152,36 @@ async function readRollout(
     query.requests.delete(entry.workload.owner);
     return 'replaced';
   }
-  const why = whyNotRestartable(object);
-  if (why !== undefined) return { heldBy: why };
+  const { obstacle, isSkipped } = declaredBy(object);
+  if (isSkipped) return { isSkipped, heldBy: 'it is skipped' };
+  if (obstacle !== undefined) return { obstacle, heldBy: obstacle };
   const { now, leavesUnready } = query;
   const subject = { client, placement, name, object, now, leavesUnready, changedAt: query.changedAt(name.namespace) };
   const progress = await progressOf(subject, query, request);
   if (progress === 'replaced' && request === undefined) return progress;
-  return withBudgets(progress, await coveringBudgets(client, name.namespace, object), subject, request);
+  return withChecks(progress, await coveringBudgets(client, name.namespace, object), subject, request);
 }
 
-/** An exhausted PodDisruptionBudget blocks the next step, unless its status may just be lagging behind the new pods. */
-function withBudgets(
+/** Checks the next step, if one is due. First waits for a budget whose status may be lagging behind the new pods. */
+async function withChecks(
   progress: Rollout,
   covering: readonly CoveringBudget[],
-  { name, now }: Subject,
+  subject: Subject,
   request: RestartRequest | undefined,
-): Rollout {
+): Promise<Rollout> {
+  const { name, now } = subject;
   const budgets = covering.length === 0 ? {} : { budgets: covering.map((each) => `${name.namespace}/${each.name}`) };
-  const heldBy = heldByBudget(covering);
+  const heldBy = heldByBudget(covering.filter(({ strict }) => strict === undefined));
   if (progress !== 'replaced' && (progress.restart || progress.heldBy)) return { ...progress, ...budgets };
   if (request !== undefined && heldBy !== undefined && (progress === 'replaced' || request.evictedAt !== undefined)) {
     request.replacedAt ??= now;
     if (now - request.replacedAt < BUDGET_LAG_MS)
       return { ...budgets, restart: { message: heldBy, since: request.replacedAt } };
   }
-  if (progress !== 'replaced') return { ...progress, ...budgets, ...(heldBy && { heldBy }) };
+  if (progress !== 'replaced')
+    return { ...progress, ...budgets, ...(await checkStep(subject, progress.evict, covering)) };
   if (request !== undefined) request.isFinished = true;
   return progress;
-}
-
-async function progressOf(
-  subject: Subject,
-  { excluded, skewMs }: RolloutQuery,
-  request: RestartRequest | undefined,
-): Promise<Rollout> {
-  const { client, name, object, now, changedAt } = subject;
-  if (request?.ready !== undefined) return nextRestartStep(subject, request, skewMs);
-  const annotated = restartAskedAt(object);
-  const since = isRestartAfter(annotated, changedAt) ? annotated : undefined;
-  const isUndone = request !== undefined && since === undefined;
-  const byPods = await progressByPods(client, name, object, { request, isUndone, excluded });
-  if (byPods === undefined && since === undefined) return firstRestartStep(subject);
-  const rollout = rolloutState(name.kind, object);
-  const progress =
-    byPods ?? (rollout.done ? 'replaced' : { restart: { message: rollout.message, ...(since && { since }) } });
-  const began = progress === 'replaced' ? undefined : progress.restart?.since;
-  if (began === undefined || !mayHaveStalled(began, now)) return progress;
-  const pods = await listWorkloadPods(client, name, object);
-  const heldBy = whyStalled(
-    object,
-    pods.filter(({ node = '' }) => !excluded?.includes(node)),
-    now,
-  );
-  return heldBy === undefined ? progress : { heldBy, stalled: 'by-restart' };
-}
-
-/**
- * Judges a restart by its pods where the workload's status cannot tell. `undefined` for any other workload.
- *
- * - Something removed the annotation that Ichor wrote, and would remove the next one too. The old pods are evicted.
- * - A pod on an excluded node may never become available or go away. A Deployment rolls past it, and a DaemonSet stops,
- *   so its other pods are evicted. A StatefulSet might not recreate an evicted pod.
- */
-async function progressByPods(
-  client: KubeClient,
-  name: WorkloadName,
-  object: WorkloadObject,
-  { request, isUndone, excluded = [] }: Restart,
-): Promise<Rollout | undefined> {
-  if (!isUndone && excluded.length === 0) return undefined;
-  const since = request?.evictedAt ?? request?.at;
-  const inProgress = (message: string): Rollout => ({ restart: { message, ...(since !== undefined && { since }) } });
-  if ((object.metadata.generation ?? 0) < (request?.generation ?? 0))
-    return inProgress('the API server has an old copy of it');
-  const all = await listWorkloadPods(client, name, object);
-  const stuck = all.filter(
-    ({ node = '', isReady }) => excluded.includes(node) && (name.kind === 'DaemonSet' || !isReady),
-  );
-  const pods = all.filter((pod) => !stuck.includes(pod));
-  const old = pods.find(({ uid }) => request?.pods.has(uid));
-  const [first] = stuck;
-  if (first === undefined) {
-    if (!isUndone) return undefined;
-    const rollout = rolloutState(name.kind, object);
-    if (!rollout.done) return inProgress(rollout.message);
-  } else if (name.kind === 'StatefulSet' && (old !== undefined || request === undefined)) {
-    return { heldBy: `its pod ${first.name} is not ready on the excluded node ${first.node}` };
-  }
-  // The workload's status lags behind an eviction. Its pods don't.
-  const ready = pods.filter(({ isReady }) => isReady).length;
-  const wanted = Math.max(all.length, wantedPods(name.kind, object)) - stuck.length;
-  if (ready < wanted) return inProgress(`${ready} of ${wanted} pods are ready`);
-  if (old === undefined) return request === undefined ? {} : 'replaced';
-  const isRolling = name.kind === 'Deployment' && !isUndone;
-  return isRolling ? inProgress(`${old.name} is not replaced yet`) : { evict: { name: old.name, uid: old.uid } };
-}
-
-/** The first of these budgets that allows no disruption, in one clause. */
-export function heldByBudget(budgets: readonly CoveringBudget[]): string | undefined {
-  const budget = budgets.find(({ exhausted }) => exhausted !== undefined);
-  return budget && `PodDisruptionBudget ${budget.name}: ${budget.exhausted}`;
 }
 
 /** A group of stale pods whose rollout has not been read. */

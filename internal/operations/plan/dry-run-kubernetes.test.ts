@@ -66,7 +66,7 @@ it('dry-runs each Kubernetes API write of a rotation, and reports what would blo
     'default/Deployment/web: can be restarted',
     'default/Deployment/paused: restart-workload: its rollouts are paused',
   ]);
-  expect(changes).toBe(6);
+  expect(changes).toBe(5);
 });
 
 it('dry-runs only the changes that the selected targets need', async () => {

@@ -2,9 +2,10 @@ import type { Target } from '../../../api/v1alpha1/index.ts';
 import {
   type KubeClient,
   listApiServices,
-  listStalePods,
+  listPodOwners,
+  mayPredate,
+  type PodGroup,
   readTalosAccess,
-  type StalePods,
   type TalosAccessSecret,
 } from '../../../pkg/kube/index.ts';
 import { type Certificate, verifyChain } from '../../../pkg/pki/index.ts';
@@ -15,7 +16,7 @@ import type { Observation } from '../../rotation/observation.ts';
 import type { ClusterView } from '../cluster-view.ts';
 
 /** The pods of one workload that have loaded the current Kubernetes CA. */
-export interface PodsToRestart extends Pick<StalePods, 'pods' | 'restartable' | 'system'> {
+export interface PodsToRestart extends Pick<PodGroup, 'pods' | 'restartable' | 'system'> {
   /** `namespace/kind/name` */
   readonly owner: string;
 }
@@ -25,6 +26,7 @@ export interface Dependents {
   readonly notes: readonly Note[];
   /** Absent if the pods were not listed. */
   readonly pods?: readonly PodsToRestart[];
+  readonly groups?: readonly PodGroup[];
 }
 
 /** Finds the programs in the cluster that depend on the rotated CAs. A failed listing is a warning, not an error. */
@@ -45,6 +47,8 @@ export async function dependentsOf(
     const talosClients = (rotates('talos') ? await readTalosAccess(client) : []).map(
       (access) => `${access.namespace}/${access.name} (${accessText(access, ca)})`,
     );
+    // Set no limit on the start time: every pod that runs now predates the new root CA.
+    const groups = rotates('kubernetes') && (await listPodOwners(client, {}, (pod) => mayPredate(pod, Infinity, 0)));
     return {
       notes: [
         ...notes(
@@ -62,8 +66,7 @@ export async function dependentsOf(
             `Clients that verify kubelets${metrics ? `, such as ${metrics},` : ''} reject them from Issuing until Dropping.`,
         ),
       ],
-      // Set no limit on the start time: every pod that runs now predates the new root CA.
-      ...(rotates('kubernetes') && { pods: podsOf(await listStalePods(client, { startedBefore: Infinity })) }),
+      ...(groups && { pods: podsOf(groups), groups }),
     };
   }
   const found = await view
@@ -102,7 +105,7 @@ function accessText({ pods, certificate, problem }: TalosAccessSecret, ca: Certi
     : `${used}; Talos has not renewed its certificate, which the current CA did not sign`;
 }
 
-function podsOf(stale: readonly StalePods[]): PodsToRestart[] {
+function podsOf(stale: readonly PodGroup[]): PodsToRestart[] {
   return stale.map(({ namespace, owner, name, pods, restartable, system }) => ({
     owner: `${namespace}/${owner}/${name}`,
     pods,

@@ -35,7 +35,7 @@ import { draftOperation, openResponse, operationUnderWay } from '../operations.t
 import { withoutSharedKey } from '../policy/leak.ts';
 import { endingOf } from '../recovery/escalate.ts';
 import { type RotationRequest, settingsOf, specOf } from '../request.ts';
-import { workloadNotes } from '../workloads/plan.ts';
+import { planWorkloads } from '../workloads/plan.ts';
 import { backupNote } from './backup-note.ts';
 import { drainWarnings } from './drain-warnings.ts';
 import { expiryWarnings } from './expiry-warnings.ts';
@@ -137,7 +137,11 @@ async function planFrom(facts: Facts, request: RotationRequest, observation: Obs
     tokens?.known ? tokens.value.holders : undefined,
     dependents.pods?.map((each) => ({ ...each, pods: each.pods.length })),
   ].filter((each) => each !== undefined);
-  const workloads = [...new Map(listed.flat().map((each) => [each.owner, each])).values()];
+  const stale = [...new Map(listed.flat().map((each) => [each.owner, each])).values()];
+  const { workloads, notes: restarts } =
+    listed.length > 0
+      ? await planWorkloads(view, observation, plan.targets.includes('kubernetes'), stale, dependents.groups)
+      : { workloads: [], notes: [] };
 
   // Detect machines that may boot slowly. A hidden STATE partition means Talos is on a disk, not in a container.
   const isMetal = machines.some(({ talos }) => talos.known && talos.value.hidesState);
@@ -156,9 +160,7 @@ async function planFrom(facts: Facts, request: RotationRequest, observation: Obs
     ...plan.notes,
     ...notes('risk', ...newerTalosWarnings(observation), ...(storage?.warnings ?? [])),
     ...notes('risk', ...(reboots ? await drainWarnings(view, observation, plan.rebootsWorkers) : [])),
-    ...(listed.length > 0
-      ? await workloadNotes(view, spec, plan.targets.includes('kubernetes'), workloads, clock.now())
-      : []),
+    ...restarts,
     ...dependents.notes,
     ...(copies ? copyNotes(copies) : []),
     ...routes,

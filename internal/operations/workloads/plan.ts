@@ -1,42 +1,61 @@
-import type { OperationSpec } from '../../../api/v1alpha1/index.ts';
+import type { OperationSpec, TalosOperation } from '../../../api/v1alpha1/index.ts';
 import {
   type CoveringBudget,
-  controllerOf,
   createPlacement,
-  isKubeError,
+  groupPodOwners,
   type KubeClient,
-  restartWorkload,
+  type PodGroup,
   scanWorkloads,
-  stopsAllPods,
   whyNotRestartable,
-  withDryRun,
 } from '../../../pkg/kube/index.ts';
+import { createLimiter } from '../../engine/reach/limit.ts';
 import { messageOf } from '../../engine/unknown.ts';
 import { firstRestartStep, type Subject } from '../../engine/workloads/evictions.ts';
 import { ownerText, parseOwner } from '../../engine/workloads/owner.ts';
-import { heldByBudget } from '../../engine/workloads/rollouts.ts';
+import { checkStep } from '../../engine/workloads/precautions.ts';
+import { surveyOf } from '../../engine/workloads/survey.ts';
+import { someNames } from '../../rotation/names.ts';
 import { type Note, notes } from '../../rotation/notes.ts';
 import { isRestartedBy } from '../../rotation/workloads/model.ts';
 import { type PlannedWorkload, restartNotes } from '../../rotation/workloads/plan.ts';
+import { verdictOf } from '../../rotation/workloads/verdict.ts';
 import type { ClusterView } from '../cluster-view.ts';
 
 type Policy = OperationSpec['restartWorkloads'];
 
-/** What a plan says about the restarts of these workloads. */
-export async function workloadNotes(
+const CHECKS_AT_ONCE = 8;
+
+/**
+ * Adds the facts for each workload's verdict, and says what the plan makes of them. `groups` are pods that the plan has
+ * listed already.
+ */
+export async function planWorkloads(
   view: Pick<ClusterView, 'session' | 'controlPlanes'>,
-  spec: OperationSpec,
+  { operation, now }: { readonly operation: TalosOperation; readonly now: number },
   changesRootCa: boolean,
-  workloads: readonly PlannedWorkload[],
-  now: number,
-): Promise<Note[]> {
+  stale: readonly PlannedWorkload[],
+  groups: readonly PodGroup[] = [],
+): Promise<{ workloads: readonly PlannedWorkload[]; notes: Note[] }> {
+  const { spec } = operation;
+  const survey = surveyOf(view.session);
   try {
-    const inspected = await view.session.anyKube(await view.controlPlanes(), (client) =>
-      inspect(client, spec.restartWorkloads, workloads, { now, leavesUnready: !changesRootCa }),
-    );
-    return restartNotes(spec, changesRootCa, inspected);
+    const planes = await view.controlPlanes();
+    const workloads = await view.session.anyKube(planes, async (client) => {
+      const all = groups.length === stale.length ? groups : await groupPodOwners(client, {}, () => true);
+      const factsOf = await survey.read(client, { operation, now, planes }, all);
+      const facts = new Map(all.map((group) => [ownerText(group), factsOf(group)]));
+      const known = stale.map((each) => ({ ...each, ...facts.get(each.owner) }));
+      return inspect(client, spec.restartWorkloads, known, { now, leavesUnready: !changesRootCa });
+    });
+    const unread =
+      survey.unreadLogs.length > 0 &&
+      `A workload that calls the API without a role may be missed: the audit log of ${someNames(survey.unreadLogs)} is filtered or could not be read.`;
+    return { workloads, notes: [...restartNotes(spec, changesRootCa, workloads), ...notes('check', unread)] };
   } catch (error) {
-    return notes('check', `Cannot check whether workloads can be restarted: ${messageOf(error)}`);
+    return {
+      workloads: stale,
+      notes: notes('check', `Cannot check whether workloads can be restarted: ${messageOf(error)}`),
+    };
   }
 }
 
@@ -55,23 +74,14 @@ export async function dryRunRestarts(
   workloads: readonly PlannedWorkload[],
   now: number,
 ): Promise<RestartDryRunResult[]> {
-  const results: RestartDryRunResult[] = [];
-  const selected = workloads.filter((each) => isRestartedBy(policy, each));
-  for (const { owner, heldBy } of await inspect(client, policy, selected, { now })) {
-    const found = [heldBy, await refusalOf(client, owner, now)].filter((each) => each !== undefined);
-    results.push({ change: 'restart-workload', object: owner, found });
-  }
-  return results;
-}
-
-async function refusalOf(client: KubeClient, owner: string, now: number): Promise<string | undefined> {
-  try {
-    await restartWorkload(withDryRun(client), parseOwner(owner), now);
-    return undefined;
-  } catch (error) {
-    if (!isKubeError(error, 'forbidden', 'invalid', 'webhook', 'not-found', 'conflict')) throw error;
-    return error.message;
-  }
+  const selected = workloads.filter(
+    (each) => isRestartedBy(policy, each) || verdictOf({ restartWorkloads: policy }, each).isAwaited,
+  );
+  return (await inspect(client, policy, selected, { now })).map(({ owner, obstacle, heldBy = obstacle }) => ({
+    change: 'restart-workload',
+    object: owner,
+    found: heldBy === undefined ? [] : [heldBy],
+  }));
 }
 
 /** For each workload that the policy selects, adds how it would be restarted and what would prevent or undo that. */
@@ -95,26 +105,20 @@ async function inspect(
     leavesUnready,
     changedAt: Number.POSITIVE_INFINITY,
   };
-  const byOwner = new Map<string, Findings>();
-  for (const { owner, name, object, budgets } of found)
-    byOwner.set(owner, await findingsOf({ ...shared, name, object }, budgets));
+  const inTurn = createLimiter(CHECKS_AT_ONCE);
+  const checks = found.map(({ owner, name, object, budgets }) =>
+    inTurn(async () => [owner, await findingsOf({ ...shared, name, object }, budgets)] as const),
+  );
+  const byOwner = new Map(await Promise.all(checks));
   return workloads.map((each) => ({ ...each, ...byOwner.get(each.owner) }));
 }
 
-type Findings = Pick<PlannedWorkload, 'heldBy' | 'managedBy' | 'evictedBecause' | 'goesDown'>;
-
-async function findingsOf(subject: Subject, budgets: readonly CoveringBudget[]): Promise<Findings> {
-  const { name, object } = subject;
-  const refusal = whyNotRestartable(object);
-  const {
-    heldBy: cause,
-    restart,
-    evict,
-  } = refusal === undefined ? await firstRestartStep(subject) : { heldBy: refusal };
-  const heldBy = cause ?? (restart ? `its last rollout is unfinished: ${restart.message}` : heldByBudget(budgets));
-  const manager = controllerOf(object);
-  const managed = manager && { managedBy: `${manager.kind}/${manager.name}` };
-  if (heldBy !== undefined) return { heldBy, ...managed };
-  const goesDown = evict ? object.status?.availableReplicas === 1 : stopsAllPods(name.kind, object);
-  return { ...managed, goesDown, ...(evict?.why && { evictedBecause: evict.why }) };
+async function findingsOf(subject: Subject, budgets: readonly CoveringBudget[]): Promise<Partial<PlannedWorkload>> {
+  const obstacle = whyNotRestartable(subject.object);
+  if (obstacle !== undefined) return { obstacle };
+  const { heldBy, restart, evict } = await firstRestartStep(subject);
+  if (heldBy !== undefined) return { heldBy };
+  if (restart !== undefined) return { heldBy: `its last rollout is unfinished: ${restart.message}` };
+  const checked = await checkStep(subject, evict, budgets);
+  return { ...checked, ...(checked.heldBy === undefined && evict?.why && { evictedBecause: evict.why }) };
 }

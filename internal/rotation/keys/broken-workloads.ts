@@ -5,6 +5,7 @@ import { act } from '../decision.ts';
 import { someNames } from '../names.ts';
 import { isRestartedBy, type StaleWorkload } from '../workloads/model.ts';
 import { heldText } from '../workloads/restart.ts';
+import { restartsApplications } from '../workloads/verdict.ts';
 import type { KeyContext } from './context.ts';
 import type { TokenHolder } from './observation.ts';
 import { swapsSigner } from './signer.ts';
@@ -31,11 +32,11 @@ export function hasBrokenPods({ observation, shared }: KeyContext, { unready }: 
 }
 
 /**
- * The workloads that have had no ready pod since before the rotation. Only the `Rolling` policy skips them, and it
- * never skips a network workload.
+ * The workloads that have had no ready pod since before the rotation. Only `Rolling` and `Needed` skip them, and
+ * never a network workload.
  */
 export function unreadyWorkloads({ observation }: KeyContext, holders: readonly TokenHolder[]): TokenHolder[] {
-  if (observation.operation.spec.restartWorkloads !== 'Rolling') return [];
+  if (!restartsApplications(observation.operation.spec.restartWorkloads)) return [];
   return holders.filter(({ pods, unready, system }) => unready?.pods === pods && system !== 'network');
 }
 

@@ -2,8 +2,9 @@ import { type Settings, settledSince, timestamp } from '../context.ts';
 import { act, BLOCKED_RECHECK_MS, blockedBy, type Decision, waitFor } from '../decision.ts';
 import { hold } from '../hold.ts';
 import { someNames } from '../names.ts';
-import { isRestartedBy, type StaleWorkload } from '../workloads/model.ts';
+import type { StaleWorkload } from '../workloads/model.ts';
 import { heldText, type RestartProgress, restartStale } from '../workloads/restart.ts';
+import { isCoveredBy, verdictOf } from '../workloads/verdict.ts';
 import {
   hasBrokenPods,
   nameNotRestarted,
@@ -104,8 +105,13 @@ function notRestarted(
 ): StaleWorkload[] {
   const policy = observation.operation.spec.restartWorkloads;
   return holders
-    .filter((each) => spec.oldTokens === 'Invalidate' || isRestartedBy(policy, { ...each, restartable: true }))
-    .map((each) => held.find(({ owner }) => owner === each.owner) ?? each)
+    .filter((each) => spec.oldTokens === 'Invalidate' || isCoveredBy(policy, each))
+    .flatMap((each) => {
+      const { verdict, reason } = verdictOf(observation.operation.spec, each);
+      if (verdict === 'unaffected') return [];
+      const isSpecial = verdict === 'yours' && (each.isSkipped || each.procedure !== undefined);
+      return held.find(({ owner }) => owner === each.owner) ?? (isSpecial ? { ...each, heldBy: reason } : each);
+    })
     .filter(({ pods, stalled }) => pods > 0 || stalled === 'by-restart');
 }
 

@@ -1,15 +1,16 @@
 import type { OperationSpec } from '../../../api/v1alpha1/index.ts';
+import { verdictOf, type WorkloadFacts } from './verdict.ts';
 
 /** A workload with pods that started before a change of the Kubernetes CA or the service-account key. */
-export interface StaleWorkload {
-  /** `namespace/Kind/name` */
-  readonly owner: string;
+export interface StaleWorkload extends WorkloadFacts {
   /** How many of its pods are stale. 0 while Ichor only waits for their replacements. */
   readonly pods: number;
-  /** Whether a rollout can restart it (Deployment, StatefulSet, DaemonSet). */
-  readonly restartable: boolean;
-  /** The workload's role, if other pods or kubelets depend on it. */
-  readonly system?: 'network' | 'dns' | 'csr-approver';
+  /** When the newest of them was created, by the cluster's clock. */
+  readonly newestPodAt?: number;
+  /** Whether its next step stops its last ready pod. */
+  readonly goesDown?: boolean;
+  /** The workload that is down, and must be back before this one goes down. */
+  readonly waitsFor?: string;
   /** The workload's unfinished rollout, while its pods are being replaced. */
   readonly restart?: RolloutReading;
   /** Why it cannot be restarted now, in one clause. */
@@ -63,11 +64,8 @@ export interface RestartEffect {
 }
 
 /** Whether Ichor restarts this workload under the given policy. */
-export function isRestartedBy(
-  policy: OperationSpec['restartWorkloads'],
-  { restartable, system }: Pick<StaleWorkload, 'restartable' | 'system'>,
-): boolean {
-  return restartable && (policy === 'Rolling' || (policy === 'System' && system !== undefined));
+export function isRestartedBy(policy: OperationSpec['restartWorkloads'], facts: WorkloadFacts): boolean {
+  return verdictOf({ restartWorkloads: policy }, facts).verdict === 'restart';
 }
 
 /**

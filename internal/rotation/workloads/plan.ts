@@ -3,6 +3,8 @@ import { someNames } from '../names.ts';
 import { type Note, notes } from '../notes.ts';
 import { isRestartedBy, type StaleWorkload } from './model.ts';
 import { heldText } from './restart.ts';
+import { stepClause, stepOf } from './steps.ts';
+import { isCoveredBy, restartsApplications, type Verdict, verdictOf } from './verdict.ts';
 
 /** The facts about a rotation that determine whether its options for workloads have any effect. */
 export interface WorkloadEffects {
@@ -12,26 +14,49 @@ export interface WorkloadEffects {
 }
 
 /** A workload that the rotation will make stale, as it is now. */
-export interface PlannedWorkload extends Pick<StaleWorkload, 'owner' | 'restartable' | 'system' | 'heldBy'> {
-  /** The object that controls it, as `Kind/name`. */
-  readonly managedBy?: string;
+export interface PlannedWorkload extends StaleWorkload {
   /** Why its pods are evicted in place of a rollout, in one clause. */
   readonly evictedBecause?: string;
-  /** Whether its restart leaves it without a ready pod for a moment. */
-  readonly goesDown?: boolean;
 }
 
-type Spec = Pick<OperationSpec, 'restartWorkloads' | 'rootCaBundle' | 'drain'>;
+/** A workload as a plan shows it. */
+export interface JudgedWorkload
+  extends Pick<StaleWorkload, 'owner' | 'pods' | 'restartable'>,
+    Omit<Verdict, 'isAwaited'> {
+  /** How its owner restarts it, if Ichor does not. */
+  readonly step?: string;
+}
+
+/** The verdict on each workload of a plan. */
+export function judged(spec: Spec, workloads: readonly PlannedWorkload[]): JudgedWorkload[] {
+  return workloads.map((each) => {
+    const { owner, pods, restartable } = each;
+    const { verdict, reason } = verdictOf(spec, each);
+    return {
+      owner,
+      pods,
+      restartable,
+      verdict,
+      reason,
+      ...(verdict === 'yours' && { step: stepClause(stepOf(each)) }),
+    };
+  });
+}
+
+type Spec = Pick<OperationSpec, 'restartWorkloads' | 'rootCaBundle' | 'drain' | 'skipWorkloads' | 'rotation'>;
 
 /** Warns about options that differ from their default and have no effect on this rotation. */
 export function idleOptionWarnings(
-  { restartWorkloads, rootCaBundle, drain = 'Auto' }: Spec,
+  { restartWorkloads, rootCaBundle, drain = 'Auto', skipWorkloads = [] }: Spec,
   { changesRootCa, changesSigner, reboots }: WorkloadEffects,
 ): string[] {
   return [
-    (restartWorkloads === 'Rolling' || restartWorkloads === 'Wait') &&
+    (restartsApplications(restartWorkloads) || restartWorkloads === 'Wait') &&
       !(changesRootCa || changesSigner) &&
       `The restart policy ${restartWorkloads.toLowerCase()} has no effect: only the Kubernetes CA and the service-account key need restarts.`,
+    skipWorkloads.length > 0 &&
+      !(changesRootCa || changesSigner) &&
+      '--skip-workload has no effect, because no workload is restarted.',
     rootCaBundle === 'Skip' &&
       !changesRootCa &&
       '--root-ca-bundle has no effect, because the Kubernetes CA is not rotated.',
@@ -40,23 +65,23 @@ export function idleOptionWarnings(
 }
 
 /** Which workloads the policy restarts, which it cannot, and which it leaves out. */
-export function restartNotes(
-  { restartWorkloads: policy }: Spec,
-  changesRootCa: boolean,
-  workloads: readonly PlannedWorkload[],
-): Note[] {
-  if (policy !== 'System' && policy !== 'Rolling') return [];
+export function restartNotes(spec: Spec, changesRootCa: boolean, workloads: readonly PlannedWorkload[]): Note[] {
+  const policy = spec.restartWorkloads;
+  if (policy === 'Never' || policy === 'Wait') return [];
   const selected = workloads.filter((each) => isRestartedBy(policy, each));
-  const held = selected.filter(({ heldBy }) => heldBy !== undefined);
+  const held = workloads.flatMap((each) => {
+    const { verdict, reason, isAwaited } = verdictOf(spec, each);
+    if (isAwaited) return { ...each, heldBy: reason };
+    return verdict === 'restart' && each.heldBy !== undefined ? each : [];
+  });
   const managed = selected.flatMap(({ owner, managedBy }) => (managedBy ? `${owner} (${managedBy})` : []));
   const evicted = selected.flatMap(({ owner, evictedBecause: why }) => (why ? `${owner} (${why})` : []));
   const down = selected.filter(({ goesDown }) => goesDown).map(({ owner }) => owner);
-  const foreign = workloads.filter(
-    (each) => !each.restartable && isRestartedBy(policy, { ...each, restartable: true }),
-  );
-  const skipped = workloads.filter((each) => each.restartable && !selected.includes(each)).map(({ owner }) => owner);
+  const covered = workloads.filter((each) => isCoveredBy(policy, each));
+  const skipped = workloads.filter((each) => each.restartable && !isCoveredBy(policy, each)).map(({ owner }) => owner);
+  const blocks = !spec.rotation?.compromised || held.some(({ system }) => system !== undefined);
   const outcome = changesRootCa
-    ? 'If that lasts, the rotation blocks until you fix the cause or replace their pods'
+    ? `If that lasts, the rotation ${blocks ? 'blocks until you fix the cause or skip them' : 'continues without them'}`
     : 'If that lasts, their pods keep the old tokens until those are renewed';
   return [
     ...notes(
@@ -65,7 +90,7 @@ export function restartNotes(
       policy === 'System' &&
         !workloads.some(({ system }) => system === 'network') && [
           'The restart policy system matches no CNI or kube-proxy.',
-          'If the cluster has one, use --restart-workloads.',
+          'If the cluster has one, use --restart-policy needed.',
         ],
     ),
     ...notes(
@@ -74,20 +99,49 @@ export function restartNotes(
       changesRootCa &&
         skipped.length > 0 && [
           `These workloads are not restarted, and lose API access in Issuing if they read ca.crt only at startup: ${someNames(skipped)}.`,
-          'Use --restart-workloads (recommended).',
+          'Use --restart-policy needed (recommended).',
         ],
-      down.length > 0 && `These workloads are down for a moment at each restart: ${someNames(down, 20)}.`,
+      down.length > 0 &&
+        `These workloads are down for a moment at each restart, one at a time: ${someNames(down, 20)}.`,
       evicted.length > 0 &&
         `A rollout of these workloads could not finish, so Ichor evicts their pods one at a time: ${someNames(evicted, 20)}.`,
       managed.length > 0 &&
         `An operator manages these workloads. If it undoes a restart, Ichor evicts their pods one at a time, which interrupts a single replica: ${someNames(managed, 20)}.`,
-      foreign.length > 0 &&
-        `Ichor restarts only Deployments, StatefulSets and DaemonSets, and leaves these running: ${heldText(foreign)}.`,
+      ...yoursTexts(judged(spec, covered), momentOf(spec, changesRootCa)),
     ),
     ...notes(
       'interruption',
+      policy === 'Needed' && countsText(judged(spec, workloads)),
       selected.length > 0 &&
         `These workloads restart, at most twice: ${someNames(selected.map(({ owner }) => owner))}.`,
     ),
+  ];
+}
+
+function countsText(workloads: readonly JudgedWorkload[]): string {
+  const { restart = [], unaffected = [], yours = [] } = Object.groupBy(workloads, ({ verdict }) => verdict);
+  return `Workloads: ${restart.length} to restart, ${unaffected.length} unaffected, ${yours.length} yours to restart.`;
+}
+
+/** When a new pod gets what the old one lacks. */
+function momentOf({ rootCaBundle, rotation }: Spec, changesRootCa: boolean): string {
+  return changesRootCa && rootCaBundle !== 'Skip' && !rotation?.compromised ? 'at the hand-off' : 'after Issuing';
+}
+
+const MAX_STEPS = 12;
+
+/** Names the workloads that are the owner's to restart. Those with the same reason and step share a line. */
+function yoursTexts(workloads: readonly JudgedWorkload[], moment: string): string[] {
+  const yours = workloads.filter(({ verdict }) => verdict === 'yours');
+  const groups = [...Map.groupBy(yours, ({ reason, step }) => `(${reason}): ${step}`)];
+  const names = (group: readonly JudgedWorkload[]): string =>
+    someNames(
+      group.map(({ owner }) => owner),
+      20,
+    );
+  const rest = groups.slice(MAX_STEPS).flatMap(([, group]) => group);
+  return [
+    ...groups.slice(0, MAX_STEPS).map(([text, group]) => `Yours to restart ${moment}: ${names(group)} ${text}`),
+    ...(rest.length > 0 ? [`Also yours to restart ${moment}: ${names(rest)}.`] : []),
   ];
 }

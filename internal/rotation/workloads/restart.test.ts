@@ -67,7 +67,7 @@ describe('the plan of a rotation', () => {
       [workload('a', { managedBy: 'ClusterServiceVersion/x' })],
       /operator.*\/a \(ClusterServiceVersion\/x\)/,
     ],
-    ['System', [workload('cni', { restartable: false, system: 'network' })], /leaves these running: .*cni/],
+    ['System', [workload('cni', { restartable: false, system: 'network' })], /Yours to restart.*cni/],
   ])('warns about the drawbacks of the restart policy %s (workloads %j)', (restartWorkloads, workloads, warning) => {
     const found = restartNotes({ restartWorkloads }, false, workloads).filter(({ rank }) => rank !== 'interruption');
 

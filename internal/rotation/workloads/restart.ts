@@ -1,8 +1,9 @@
-import type { Reason } from '../../../api/v1alpha1/index.ts';
-import { type Context, elapsedSince } from '../context.ts';
+import type { Reason, TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { type Context, elapsedSince, timestamp } from '../context.ts';
 import { type Decision, waitFor } from '../decision.ts';
 import { someNames } from '../names.ts';
-import { isRestartedBy, type StaleWorkload, sharesBudget } from './model.ts';
+import { type StaleWorkload, sharesBudget } from './model.ts';
+import { verdictOf } from './verdict.ts';
 
 /** A change that running pods don't pick up by themselves. */
 export interface RestartRound {
@@ -21,11 +22,23 @@ export interface RestartProgress {
   readonly held: readonly StaleWorkload[];
 }
 
+/** Set, in memory only, on an operation that a leak response waits for. */
+export const HURRIED_ANNOTATION = 'ichor.maesh.dev/hurried';
+
+/** Whether leaked secrets stay valid until this operation ends, so that no application may hold it up. */
+export function isUrgent({ metadata, spec }: TalosOperation): boolean {
+  return spec.rotation?.compromised === true || metadata.annotations[HURRIED_ANNOTATION] !== undefined;
+}
+
 /** Restarts the stale workloads that the policy selects, a few at a time. */
 export function restartStale(context: Context, round: RestartRound): RestartProgress {
   const { reason } = round;
   const left = round.stale
-    .filter((each) => isRestartedBy(context.observation.operation.spec.restartWorkloads, each))
+    .flatMap((each) => {
+      const { verdict, reason: heldBy, isAwaited } = verdictOf(context.observation.operation.spec, each);
+      if (verdict === 'restart') return each;
+      return isAwaited ? { ...each, heldBy } : [];
+    })
     .map((each) => heldWhenOverdue(context, round, each))
     .filter(
       ({ pods, restart, evict, stalled }) => pods > 0 || (restart ?? evict) !== undefined || stalled === 'by-restart',
@@ -37,14 +50,23 @@ export function restartStale(context: Context, round: RestartRound): RestartProg
     left.find(
       (each) => !rolling.includes(each) && !held.includes(each) && !rolling.some((other) => sharesBudget(each, other)),
     );
+  if (next?.waitsFor !== undefined)
+    return {
+      held,
+      decision: waitFor({
+        reason,
+        message: `waiting for ${next.waitsFor} to come back; ${counted(left.length, 'workload')} left`,
+      }),
+    };
   if (next?.replacements || (next !== undefined && !waitsForSystem(left, next) && hasRoom(context, rolling)))
-    return { held, decision: stepOf(round, next) };
+    return { held, decision: stepOf(context, round, next) };
   if (rolling.length === 0) return { held };
   const message = `restarting ${someNames(rolling.map(rollingText))}; ${counted(left.length, 'workload')} left`;
   return { held, decision: waitFor({ reason, message }) };
 }
 
-function stepOf({ reason, symptom }: RestartRound, { owner, pods, evict, replacements }: StaleWorkload): Decision {
+function stepOf(context: Context, { reason, symptom }: RestartRound, workload: StaleWorkload): Decision {
+  const { owner, pods, evict, replacements, goesDown } = workload;
   const effect = {
     kind: 'restart-workload',
     owner,
@@ -56,7 +78,8 @@ function stepOf({ reason, symptom }: RestartRound, { owner, pods, evict, replace
   const action = evict ? `${why}, so Ichor evicts ${evict.name}` : 'restarting it';
   // Omit a count of zero stale pods, which occurs when Ichor continues a restart that another change began.
   const found = pods > 0 ? `${counted(pods, 'pod')} ${symptom}; ` : '';
-  return { kind: 'act', effect, reason, message: `${owner}: ${found}${action}` };
+  const marked = goesDown && { mark: { stoppedWorkload: { owner, at: timestamp(context) } } };
+  return { kind: 'act', effect, reason, message: `${owner}: ${found}${action}`, ...marked };
 }
 
 /**
@@ -102,7 +125,8 @@ function hasRoom({ settings, observation }: Context, rolling: readonly StaleWork
 function heldWhenOverdue(context: Context, { changedAt }: RestartRound, workload: StaleWorkload): StaleWorkload {
   const { restart, ...rest } = workload;
   if (restart === undefined) return workload;
-  const { rolloutDeadlineMs } = context.settings;
+  const isBrief = workload.system === undefined && isUrgent(context.observation.operation);
+  const rolloutDeadlineMs = isBrief ? TURN_MS : context.settings.rolloutDeadlineMs;
   const requestedMs = context.observation.now - (restart.since ?? Number.NEGATIVE_INFINITY);
   if (Math.min(requestedMs, elapsedSince(context, changedAt)) < rolloutDeadlineMs) return workload;
   return {

@@ -107,7 +107,6 @@ export function createSimKube({ world, process, faults, options }: SimKubeOption
       new KubeError({ kind: 'timeout', server, doing: request.doing, found: 'no reply', outcome: 'unknown' });
     return faults.make(process, {
       name: `${request.method} ${kindOf(request.path)}`,
-      isDryRun: request.query?.dryRun === 'All',
       deadlineMs: request.deadlineMs ?? KUBE_DEADLINE_MS,
       perform: () => perform(request) as T,
       canLand: () => route()?.isUp === true,
@@ -123,10 +122,11 @@ export function createSimKube({ world, process, faults, options }: SimKubeOption
       if (options.credentials.kind === 'token')
         return reviewSelf(request, options.credentials.token.expose()) as Promise<T>;
       if (request.path.endsWith('/selfsubjectreviews')) return reviewAdmin(request) as Promise<T>;
-      if (request.method !== 'GET') return write<T>(request);
-      if (!asked.has(request.path)) {
-        asked.add(request.path);
-        faults.log.requests.add(`GET ${request.path}`);
+      // A dry run stores nothing, so it is not among the calls that can be lost or land late.
+      if (request.method !== 'GET' && request.query?.dryRun !== 'All') return write<T>(request);
+      if (!asked.has(request.method + request.path)) {
+        asked.add(request.method + request.path);
+        faults.log.requests.add(`${request.method} ${request.path}`);
       }
       // As in the Talos client, the answer is computed synchronously and only then wrapped in a promise.
       try {

@@ -293,12 +293,20 @@ describe('before the old Kubernetes CA is dropped', () => {
     expect(decide(issuing(stale(paused, going), { restartWorkloads: 'Rolling' }))).toMatchObject({ kind: 'wait' });
   });
 
+  /** The decision that follows once the list of stale workloads is stored. */
+  const onceListed = (kubernetes: Observation['kubernetes'], options: ObservationOptions) => {
+    const listing = decide(issuing(kubernetes, options));
+    expect(listing.reason).toBe('WorkloadsListed');
+    return decide(issuing(kubernetes, { ...options, status: listing.mark }));
+  };
+
   it('workloads that a rollout cannot restart are reported after the others have restarted', () => {
-    expect(decide(issuing(stale(paused, onDelete), { restartWorkloads: 'Rolling' }))).toEqual({
+    expect(onceListed(stale(paused, onDelete), { restartWorkloads: 'Rolling' })).toEqual({
       kind: 'blocked',
       reason: 'RestartingWorkloads',
       message:
-        'pods that started with the old root CA cannot be restarted: default/Deployment/app (its rollouts are paused), default/DaemonSet/cni (it replaces a pod only when somebody deletes it); replace these pods yourself',
+        'pods that started with the old root CA cannot be restarted: default/Deployment/app (its rollouts are paused), default/DaemonSet/cni (it replaces a pod only when somebody deletes it)',
+      remedies: [expect.objectContaining({ action: 'fix' }), expect.objectContaining({ field: 'spec.skipWorkloads' })],
       recheckAfterMs: 30_000,
     });
   });
@@ -321,11 +329,12 @@ describe('before the old Kubernetes CA is dropped', () => {
     expect(decide(issuing(stale(stuck, { ...stuck, owner: 'default/Deployment/api' }, db), rolling))).toMatchObject({
       effect: { kind: 'restart-workload', owner: 'default/StatefulSet/db' },
     });
-    expect(decide(issuing(stale(stuck, foreign), rolling))).toEqual({
+    expect(onceListed(stale(stuck, foreign), rolling)).toEqual({
       kind: 'blocked',
       reason: 'RestartingWorkloads',
       message:
-        'pods that started with the old root CA cannot be restarted: default/Deployment/web (its rollout has not finished after 20 minutes: 1 of 3 pods are new), default/StatefulSet/db (its rollout has not finished after 20 minutes: 0 of 1 new pods are available); replace these pods yourself',
+        'pods that started with the old root CA cannot be restarted: default/Deployment/web (its rollout has not finished after 20 minutes: 1 of 3 pods are new), default/StatefulSet/db (its rollout has not finished after 20 minutes: 0 of 1 new pods are available)',
+      remedies: [expect.objectContaining({ action: 'fix' }), expect.objectContaining({ field: 'spec.skipWorkloads' })],
       recheckAfterMs: 30_000,
     });
     // A rollout that was already running gets twenty minutes from the publication of the new root CA.

@@ -2,8 +2,9 @@ import type { Context } from '../../context.ts';
 import { blockedBy, type Decision, waitFor } from '../../decision.ts';
 import { unreadable } from '../../hold.ts';
 import { someNames } from '../../names.ts';
+import { forHeldWorkloads } from '../../remedies/workloads.ts';
 import type { StaleWorkload } from '../../workloads/model.ts';
-import { heldText, restartStale } from '../../workloads/restart.ts';
+import { heldText, isUrgent, restartStale } from '../../workloads/restart.ts';
 import { bundleInUse, rootCaFinalAt } from './root-ca-bundle.ts';
 import { workloadsListed } from './workloads-listed.ts';
 
@@ -21,26 +22,27 @@ export function workloadsRestarted(context: Context): Decision | undefined {
   if (reading === undefined)
     return waitFor({ reason: 'RestartingWorkloads', message: 'listing pods that started with the old root CA' });
   if (!reading.known) return unreadable(context, 'pods', reading);
-  if (policy === 'Wait') return workloadsListed(context) ?? awaitOwners(reading.value);
+  if (policy === 'Wait')
+    return workloadsListed(context) ?? awaitOwners(reading.value.filter(({ isSkipped }) => !isSkipped));
   const reason = 'RestartingWorkloads';
-  const { decision, held } = restartStale(context, {
+  const { decision, held: all } = restartStale(context, {
     stale: reading.value,
     changedAt: rootCaFinalAt(context.observation.operation) ?? context.status.stageStartedAt,
     reason,
     symptom: 'started with the old root CA',
   });
+  const held = all.filter(({ system }) => system !== undefined || !isUrgent(context.observation.operation));
   if (decision !== undefined || held.length === 0) return decision;
-  // Report workloads whose new pods fail separately: the usual advice to replace the old pods would take them down.
   const failing = held.filter(({ stalled }) => stalled !== undefined);
   const refused = held.filter(({ stalled }) => stalled === undefined);
   const message = [
-    refused.length > 0 &&
-      `pods that started with the old root CA cannot be restarted: ${heldText(refused)}; replace these pods yourself`,
+    refused.length > 0 && `pods that started with the old root CA cannot be restarted: ${heldText(refused)}`,
     failing.length > 0 && `these workloads cannot finish a restart until you fix the cause: ${heldText(failing)}`,
   ]
     .filter(Boolean)
     .join('; ');
-  return blockedBy({ reason, message });
+  // The list is stored first, so that a pod which the owner replaces at once is known to be new.
+  return workloadsListed(context) ?? blockedBy({ reason, message, remedies: forHeldWorkloads(context, held) });
 }
 
 function awaitOwners(stale: readonly StaleWorkload[]): Decision | undefined {

@@ -1,0 +1,46 @@
+import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { isKubeError, type KubeClient, listWorkloadPods, readWorkload, wantedPods } from '../../../pkg/kube/index.ts';
+import { namesWorkload } from '../../rotation/workloads/verdict.ts';
+import type { EvictionProgress } from './evictions.ts';
+import { declaredBy } from './facts.ts';
+import { parseOwner } from './owner.ts';
+import { whyStalled } from './stalls.ts';
+
+// Only one workload is down at a time. Its name is in the status, because once its old pods are gone nothing else would
+// tell a new process that it has not come back.
+
+/** The workload whose last ready pod Ichor stopped most recently, and when. */
+export interface Stopped {
+  readonly owner: string;
+  readonly at: number;
+}
+
+/** After this time, restarts that take nothing down no longer queue behind a workload that is down. */
+const RETURN_MS = 120_000;
+
+/** The workload that the operation stopped last, unless the owner has skipped it since. */
+export function lastStopped({ spec, status }: TalosOperation): Stopped | undefined {
+  const last = status.caRotation.stoppedWorkload;
+  if (last === undefined || spec.skipWorkloads?.some((entry) => namesWorkload(entry, last.owner))) return undefined;
+  return { owner: last.owner, at: Date.parse(last.at) };
+}
+
+/** What keeps the next workload from going down. `isRestarting` covers the moment before the old pod stops. */
+export async function turnAfter(
+  client: KubeClient,
+  { owner, at }: Stopped,
+  now: number,
+  isRestarting: boolean,
+): Promise<Pick<EvictionProgress, 'heldBy' | 'waitsFor'>> {
+  if (isRestarting && now - at < RETURN_MS) return { waitsFor: owner };
+  const name = parseOwner(owner);
+  const object = await readWorkload(client, name).catch((error: unknown) => {
+    if (!isKubeError(error, 'not-found')) throw error;
+  });
+  if (object === undefined || wantedPods(name.kind, object) === 0 || declaredBy(object).isSkipped) return {};
+  const pods = await listWorkloadPods(client, name, object);
+  if (!isRestarting && pods.some(({ isReady }) => isReady)) return {};
+  const cause = whyStalled(object, pods, now);
+  if (cause === undefined && now - at < RETURN_MS) return { waitsFor: owner };
+  return { heldBy: `${owner} has not come back${cause ? `: ${cause}` : ''}` };
+}

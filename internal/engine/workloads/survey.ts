@@ -1,0 +1,119 @@
+import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
+import {
+  isKubeError,
+  type KubeClient,
+  listDeletedClaims,
+  listWorkloads,
+  type PodGroup,
+  readRoleHolders,
+} from '../../../pkg/kube/index.ts';
+import type { WorkloadFacts } from '../../rotation/workloads/verdict.ts';
+import { createActivityReader } from '../clients/reader.ts';
+import type { MachineRef, Session } from '../session.ts';
+import { Callers } from './callers.ts';
+import { declaredBy, type Evidence, factsOf } from './facts.ts';
+import { ownerText, parseOwner } from './owner.ts';
+
+/** How long the lists are used. A workload is read again just before its restart, so an old list restarts nothing. */
+const FRESH_MS = 60_000;
+
+/** How far before the operation the audit logs are read, and for how long. The newest file is read first. */
+const LOOKBACK_MS = 3_600_000;
+const LOG_DEADLINE_MS = 120_000;
+
+/** What a survey needs besides the pods. */
+export interface SurveyQuery {
+  readonly operation: TalosOperation;
+  readonly now: number;
+  /** The control planes whose audit logs are read. */
+  readonly planes?: readonly MachineRef[] | undefined;
+}
+
+/** Gathers the facts about workloads with a few lists, however many workloads there are. */
+export class Survey {
+  readonly callers: Callers = new Callers();
+  /** The control planes whose audit log is filtered, or could not be read in full. */
+  unreadLogs: readonly string[] = [];
+  readonly #session: Pick<Session, 'talos'> | undefined;
+  #logs: Promise<void> | undefined;
+  #last: { readonly evidence: Evidence; readonly parts: readonly string[]; usedSince?: number } | undefined;
+
+  constructor(session?: Pick<Session, 'talos'>) {
+    this.#session = session;
+  }
+
+  /** Reads what these groups of pods need, and returns the facts about each. */
+  async read(
+    client: KubeClient,
+    query: SurveyQuery,
+    groups: readonly PodGroup[],
+  ): Promise<(pods: PodGroup) => WorkloadFacts> {
+    const { restartWorkloads: policy, skipWorkloads } = query.operation.spec;
+    const needsRoles = policy === 'Needed' && groups.some(({ system }) => system === undefined);
+    if (needsRoles) {
+      this.#logs ??= this.#readLogs(query);
+      await this.#logs;
+    }
+    const evidence = await this.#evidence(client, groups, needsRoles, query.now);
+    return (pods) => factsOf(pods, evidence, skipWorkloads);
+  }
+
+  async #evidence(
+    client: KubeClient,
+    groups: readonly PodGroup[],
+    needsRoles: boolean,
+    now: number,
+  ): Promise<Evidence> {
+    const kinds = new Set(groups.filter((each) => each.restartable).map((each) => parseOwner(ownerText(each)).kind));
+    const needsClaims = groups.some(({ traits }) => traits.some(({ claims }) => claims.length > 0));
+    const parts = [...kinds, ...(needsClaims ? ['claims'] : []), ...(needsRoles ? ['roles'] : [])];
+    const last = this.#last;
+    if (last !== undefined && parts.every((part) => last.parts.includes(part))) {
+      // The age counts from the next use, so that lists which came slowly are not fetched again at once.
+      last.usedSince ??= now;
+      if (Math.abs(now - last.usedSince) < FRESH_MS) return last.evidence;
+    }
+    const [declared, claims, hasRole] = await Promise.all([
+      listWorkloads(
+        client,
+        kinds,
+        (name, object) => [ownerText({ ...name, owner: name.kind }), declaredBy(object)] as const,
+      ),
+      needsClaims ? listDeletedClaims(client) : [],
+      needsRoles ? readRoleHolders(client).catch(unlessTransient) : undefined,
+    ]);
+    const evidence = { declared: new Map(declared), deletedClaims: new Set(claims), hasRole, callers: this.callers };
+    this.#last = { evidence, parts };
+    return evidence;
+  }
+
+  /** Reads the logs once. During a rotation, the reader of its clients adds the later requests. */
+  async #readLogs({ operation, now, planes = [] }: SurveyQuery): Promise<void> {
+    if (this.#session === undefined) return;
+    const reader = createActivityReader({
+      session: this.#session,
+      clock: { now: () => now },
+      apis: ['kubernetes'],
+      since: Date.parse(operation.metadata.creationTimestamp) - LOOKBACK_MS,
+      onRequest: (request) => this.callers.add(request),
+    });
+    const nodes = planes.map((each) => ({ ...each, role: 'controlplane' as const }));
+    const { coverage } = await reader.read(nodes, AbortSignal.timeout(LOG_DEADLINE_MS));
+    this.unreadLogs = coverage.filter(({ problem, isFiltered }) => problem || isFiltered).map(({ node }) => node);
+  }
+}
+
+/** Roles that cannot be read restart everything, so an API server that is only restarting must not count as that. */
+function unlessTransient(error: unknown): undefined {
+  if (isKubeError(error, 'forbidden', 'too-large') || (isKubeError(error) && error.status === 404)) return undefined;
+  throw error;
+}
+
+const surveys = new WeakMap<object, Survey>();
+
+/** The survey that every reader of a session shares. */
+export function surveyOf(session: Pick<Session, 'talos'>): Survey {
+  const survey = surveys.get(session) ?? new Survey(session);
+  surveys.set(session, survey);
+  return survey;
+}

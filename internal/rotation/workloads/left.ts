@@ -1,0 +1,20 @@
+import type { CaRotationStatus, OperationSpec } from '../../../api/v1alpha1/index.ts';
+import type { StaleWorkload } from './model.ts';
+import { verdictOf } from './verdict.ts';
+
+/** The workloads that are left for their owners to restart. */
+export type LeftWorkloads = NonNullable<CaRotationStatus['staleWorkloads']>;
+
+/** Lists up to `limit` of the workloads that still have stale pods, apart from the unaffected ones. */
+export function leftWorkloads(spec: OperationSpec, stale: readonly StaleWorkload[], limit?: number): LeftWorkloads {
+  const all = stale.filter((each) => each.pods > 0 && verdictOf(spec, each).verdict !== 'unaffected');
+  const named = all.slice(0, limit);
+  const details = named.flatMap((each) => {
+    const { owner, heldBy, isSkipped } = each;
+    // The same restart by hand would fail too, or override a budget.
+    const procedure = each.procedure ?? (heldBy && 'fix-first');
+    const reason = heldBy ?? verdictOf(spec, each).reason;
+    return procedure || isSkipped ? { owner, reason, ...(procedure && { procedure }) } : [];
+  });
+  return { total: all.length, owners: named.map(({ owner }) => owner), ...(details.length > 0 && { details }) };
+}

@@ -1,0 +1,75 @@
+import type { OperationSpec } from '../../../api/v1alpha1/index.ts';
+import { isStorage, type Procedure } from './steps.ts';
+
+/** What is known about a workload. A fact that is absent never spares it a restart. */
+export interface WorkloadFacts {
+  /** `namespace/Kind/name` */
+  readonly owner: string;
+  /** Whether a rollout can restart it (Deployment, StatefulSet, DaemonSet). */
+  readonly restartable: boolean;
+  /** The workload's role, if other pods or kubelets depend on it. */
+  readonly system?: 'network' | 'dns' | 'csr-approver';
+  /** The evidence that it may use the Kubernetes API, or false if there is none. Read only for the policy `Needed`. */
+  readonly usesApi?: keyof typeof API_USE | false;
+  /** Whether the spec or an annotation skips it. */
+  readonly isSkipped?: boolean;
+  /** The object that controls it, as `Kind/name`. */
+  readonly managedBy?: string;
+  /** Why a restart would replace nothing, be refused or do harm, in one clause. */
+  readonly obstacle?: string;
+  /** How its owner restarts it, unless that is the usual way for its kind. */
+  readonly procedure?: Procedure;
+}
+
+/** Who restarts a workload, if anyone has to. */
+export interface Verdict {
+  readonly verdict: 'unaffected' | 'restart' | 'yours';
+  /** One clause. */
+  readonly reason: string;
+  /** Whether the rotation waits until the owner has restarted or skipped it. */
+  readonly isAwaited?: true;
+}
+
+type Policy = OperationSpec['restartWorkloads'];
+
+const API_USE = {
+  role: 'its service account has a role',
+  request: 'the audit log shows that it calls the API',
+  mount: 'it mounts ca.crt itself, or a token for another audience',
+  unknown: 'the roles cannot be read, so it may use the API',
+} as const;
+
+const SYSTEM = { network: 'it is networking', dns: 'it is DNS', 'csr-approver': 'it approves kubelet CSRs' } as const;
+
+/** The verdict on a workload that has the old Kubernetes CA or a token of the old key. */
+export function verdictOf({ restartWorkloads: policy }: { restartWorkloads: Policy }, facts: WorkloadFacts): Verdict {
+  const { system, usesApi = 'unknown', obstacle, managedBy } = facts;
+  const yours = (reason: string): Verdict => ({ verdict: 'yours', reason });
+  const isSparing = policy === 'Needed' && system === undefined;
+  if (isSparing && usesApi === false)
+    return { verdict: 'unaffected', reason: 'it has no role, and the audit log shows no request of it' };
+  if (facts.isSkipped) return yours(obstacle === undefined ? 'it is skipped' : `it is skipped, and ${obstacle}`);
+  if (isStorage(facts.procedure)) return yours(obstacle ?? 'it is a storage daemon');
+  if (!facts.restartable) return yours(obstacle ?? 'it is not a Deployment, StatefulSet or DaemonSet');
+  if (!isCoveredBy(policy, facts)) return yours(obstacle ?? `the restart policy is ${policy.toLowerCase()}`);
+  if (obstacle !== undefined) return { ...yours(obstacle), ...(!isSparing && { isAwaited: true }) };
+  if (isSparing && managedBy !== undefined) return yours(`it belongs to ${managedBy}`);
+  const reason = isSparing && usesApi ? API_USE[usesApi] : 'it mounts ca.crt or a token';
+  return { verdict: 'restart', reason: system === undefined ? reason : SYSTEM[system] };
+}
+
+/** Whether the policy is about this workload at all, whoever restarts it. */
+export function isCoveredBy(policy: Policy, { system }: Pick<WorkloadFacts, 'system'>): boolean {
+  return restartsApplications(policy) || (policy === 'System' && system !== undefined);
+}
+
+/** Whether the policy restarts more than networking, DNS and approvers. */
+export function restartsApplications(policy: Policy): boolean {
+  return policy === 'Rolling' || policy === 'Needed';
+}
+
+/** Whether an entry of `skipWorkloads` names this workload. The kind may be left out, or be in any case. */
+export function namesWorkload(entry: string, owner: string): boolean {
+  const parts = owner.toLowerCase().split('/');
+  return [parts.join('/'), `${parts[0]}/${parts.at(-1)}`].includes(entry.toLowerCase());
+}
