@@ -13,7 +13,7 @@ import type { Ports } from './ports.ts';
 import { createSession, type Readers, type Session } from './session.ts';
 import { type Reconciled, type Shell, write } from './shell.ts';
 import { observeOperation } from './tracks.ts';
-import { pacedRecheck, type Resting, stillWaiting, watchedFor } from './waiting.ts';
+import { pacedRecheck, type Resting, stillWaiting, waitingAfter } from './waiting.ts';
 
 export type { Reconciled };
 
@@ -76,13 +76,13 @@ async function reconcile(shell: Shell, name: string): Promise<Reconciled | undef
   if (stored === undefined) return undefined;
   const operation = (await shell.ports.withOptions?.(stored)) ?? stored;
   const { waiting } = shell;
-  const still = waiting && (await stillWaiting(waiting, { ...shell, operation }));
+  const still = waiting && (await stillWaiting(waiting, { ...shell, operation, observe: observeOperation }));
+  shell.waiting = still?.waiting;
   if (still !== undefined) return rest(shell, operation, still);
   const observed = shell.clients.observe(shell, await observeOperation({ ...shell, operation }));
   const { observation } = observed;
   const decision = decide(observation, shell.settings);
-  const machines = watchedFor(decision);
-  shell.waiting = machines && { observed, machines };
+  shell.waiting = waitingAfter(decision, observed);
   if (decision.kind !== 'act') return rest(shell, operation, { decision, observation });
   const { effect } = decision;
   const final =

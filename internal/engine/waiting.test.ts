@@ -1,12 +1,14 @@
 import { describe, expect, it } from 'vitest';
 import { HANDOFF_ANNOTATION, handoffToken } from '../../api/v1alpha1/index.ts';
 import { ago, anObservation, NOW, type ObservationOptions, wasTold } from '../../test/builders/rotation.ts';
+import { awaitedAfter } from '../rotation/awaited.ts';
 import { DEFAULT_SETTINGS } from '../rotation/context.ts';
 import { decide } from '../rotation/decide.ts';
 import type { Effect } from '../rotation/decision.ts';
 import type { Observation } from '../rotation/observation.ts';
-import type { Observed } from './observe/observe.ts';
-import { pacedRecheck, stillWaiting, watchedFor } from './waiting.ts';
+import { pacedRecheck, stillWaiting } from './waiting.ts';
+
+const watchedFor = (decision) => awaitedAfter(decision, anObservation())?.machines;
 
 const applied = [wasTold('cp2', 'Accepting', { bootID: 'boot-1', apiServerInstance: 'old', appliedAt: ago(5) })];
 
@@ -19,6 +21,8 @@ interface Again {
   /** The last full observation, which determined the nodes to wait for. */
   readonly before?: Observation;
   readonly machines?: readonly string[];
+  readonly kubernetes?: boolean;
+  readonly isChanged?: boolean;
   /**
    * Milliseconds since that observation began, on the monotonic clock and on the wall clock, and how long the responses
    * take.
@@ -28,46 +32,52 @@ interface Again {
   readonly answersAfter?: number;
 }
 
-/** Observes the awaited nodes again, with their state taken from `now`. `asked` lists every node that was read. */
+/** Observes the awaited nodes again, with their state taken from `now`. `asked` lists what was read. */
 async function lookAgain(
   now: Observation,
-  { before = restarting(), machines = ['cp2'], passed = 4_999, wall = passed, answersAfter = 0 }: Again = {},
+  { before = restarting(), machines = ['cp2'], passed = 4_999, wall = passed, answersAfter = 0, ...rest }: Again = {},
 ) {
   const asked: string[] = [];
   let took = 0;
+  const read = async (name: string, what: string) => {
+    asked.push(what);
+    took = answersAfter;
+    return now.machines.find((each) => each.name === name);
+  };
   const observed = {
     observation: before,
     startedAt: NOW,
     // The wall clock of this host is an hour ahead.
     aheadMs: 3_600_000,
-    lookAgain: async (name: string) => {
-      asked.push(name);
-      took = answersAfter;
-      return now.machines.find((each) => each.name === name);
-    },
-  } as Pick<Observed, 'observation' | 'startedAt' | 'aheadMs' | 'lookAgain'> as Observed;
+    lookAgain: (name) => read(name, name),
+    lookAtProcesses: ({ name }) => read(name, `processes of ${name}`),
+  };
   const still = await stillWaiting(
-    { observed, machines },
+    { observed, fullReading: observed, machines, ...rest },
     {
       ports: { clock: { now: () => NOW + 3_600_000 + wall + took } },
       memory: { time: { now: () => NOW + passed + took, since: () => 0 } },
       settings: DEFAULT_SETTINGS,
       clients: { observe: (_, seen) => seen },
       operation: now.operation,
+      async observe({ earlier }) {
+        asked.push('Kubernetes');
+        return { ...observed, observation: { ...earlier, kubernetes: now.kubernetes } };
+      },
     },
   );
   return { still, message: still?.decision.message, asked };
 }
 
 describe('an operation that is waiting for one node', () => {
-  it('polls only that node while the node is not ready, and reuses the last readings of the remaining nodes', async () => {
+  it('polls only the processes of that node while they restart, and reuses the last readings of the remaining nodes', async () => {
     const now = restarting({ except: { cp2: { instance: undefined }, cp1: { unknown: 'unreachable' } } });
     const { still, message, asked } = await lookAgain(now);
     const before = restarting();
     const machines = before.machines.map((old) => (old.name === 'cp2' ? now.machines[1] : old));
 
     expect(message).toBe('cp2: its kube-apiserver is not running');
-    expect(asked).toEqual(['cp2']);
+    expect(asked).toEqual(['processes of cp2']);
     expect(still?.observation).toEqual({ ...before, now: NOW + 4_999, operation: now.operation, machines });
   });
 
@@ -81,19 +91,34 @@ describe('an operation that is waiting for one node', () => {
     expect((await lookAgain(restarting({ except: {} }), { before })).still).toBeUndefined();
   });
 
+  it('reads the whole node after a change, and until Talos has rendered its config', async () => {
+    const before = restarting({ except: { cp2: { instance: 'old', runs: 'Before' } } });
+
+    expect((await lookAgain(restarting(), { isChanged: true })).asked).toEqual(['cp2']);
+    expect((await lookAgain(restarting(), { before })).asked).toEqual(['cp2']);
+    expect(await lookAgain(before, { before, passed: 5_000 })).toMatchObject({ still: undefined, asked: [] });
+  });
+
+  it('also reads Kubernetes every five seconds', async () => {
+    const { message, asked } = await lookAgain(restarting(), { passed: 5_000 });
+
+    expect(message).toBeDefined();
+    expect(asked).toEqual(['processes of cp2', 'Kubernetes']);
+  });
+
   it.each([
-    ['five seconds', { passed: 5_000 }],
-    ['five seconds of wall clock time, as when the host slept', { passed: 1_000, wall: 5_000 }],
-    ['five seconds of monotonic time, if the wall clock was set back', { passed: 5_000, wall: -60_000 }],
+    ['30 seconds', { passed: 30_000 }],
+    ['30 seconds of wall clock time, as when the host slept', { passed: 1_000, wall: 30_000 }],
+    ['30 seconds of monotonic time, if the wall clock was set back', { passed: 30_000, wall: -60_000 }],
   ])('goes straight to rereading every node once its readings have aged by %s', async (_what, again) => {
     expect(await lookAgain(restarting(), again)).toMatchObject({ still: undefined, asked: [] });
   });
 
-  it('rereads every node if the last reading of the whole cluster turns five seconds old during a poll of the awaited node', async () => {
-    expect((await lookAgain(restarting(), { passed: 1_000, answersAfter: 3_999 })).message).toBeDefined();
-    expect(await lookAgain(restarting(), { passed: 1_000, answersAfter: 4_000 })).toMatchObject({
+  it('rereads every node if the last reading of the whole cluster turns 30 seconds old during a poll of the awaited node', async () => {
+    expect((await lookAgain(restarting(), { passed: 1_000, answersAfter: 28_999 })).message).toBeDefined();
+    expect(await lookAgain(restarting(), { passed: 1_000, answersAfter: 29_000 })).toMatchObject({
       still: undefined,
-      asked: ['cp2'],
+      asked: ['processes of cp2'],
     });
   });
 
@@ -108,7 +133,10 @@ describe('an operation that is waiting for one node', () => {
   it('rereads every node if the awaited node disappears from the node list', async () => {
     const machines = restarting().machines.filter(({ name }) => name !== 'cp2');
 
-    expect(await lookAgain({ ...restarting(), machines })).toMatchObject({ still: undefined, asked: ['cp2'] });
+    expect(await lookAgain({ ...restarting(), machines })).toMatchObject({
+      still: undefined,
+      asked: ['processes of cp2', 'cp2'],
+    });
   });
 
   it('stops polling only that node when the user pauses the operation', async () => {
@@ -149,15 +177,39 @@ describe('an operation that is waiting for a batch of updated workers', () => {
   });
 });
 
+describe('an operation that is waiting for Kubernetes', () => {
+  const withUnready = (value: string[]) => {
+    const seen = anObservation({ targets: ['talos'], status: { waits: [] } });
+    return { ...seen, kubernetes: { ...seen.kubernetes, unreadyControlPlanePods: { known: true, value } } };
+  };
+  const before = withUnready(['kube-scheduler-cp1']);
+  const again = { before, passed: 1_500, ...awaitedAfter(decide(before), before) };
+
+  it('reads no node', async () => {
+    const { still, asked } = await lookAgain(before, again);
+
+    expect([still?.decision.reason, asked]).toEqual(['ControlPlanePodNotReady', ['Kubernetes']]);
+  });
+
+  it('rereads every node once the wait is over', async () => {
+    expect((await lookAgain(withUnready([]), again)).still).toBeUndefined();
+  });
+});
+
 describe('an operation that is waiting for the user', () => {
   it('keeps waiting at the hand-off without polling any node', async () => {
-    const annotations = { 'ichor.maesh.dev/credentials-handoff': '' };
-    const now = anObservation({ stage: 'AwaitingCredentials', annotations });
+    const now = waitingFor('AwaitingCredentials');
 
     expect(await lookAgain(now, { machines: [], before: now })).toMatchObject({
       message: 'the new talosconfig and kubeconfig are ready; waiting for you to acknowledge them',
       asked: [],
     });
+  });
+
+  it('reads every node before it first asks the user', async () => {
+    const now = waitingFor('SettlingAggregator');
+
+    expect((await lookAgain(now, { machines: [], before: now })).still).toBeUndefined();
   });
 
   function waitingFor(reason: string, options: ObservationOptions = {}): Observation {
@@ -200,17 +252,18 @@ describe('the next reconcile of an operation', () => {
     { kind: 'apply-config', machine: 'cp1', stage: 'Issuing' },
     { kind: 'revert-config', machine: 'cp1', to: 'Before' },
     { kind: 'apply-configs', machines: ['cp1'], stage: 'Issuing' },
-  ])('reads only the updated node after a config change ($kind)', (effect) => {
+    { kind: 'restart-kubelet', machine: 'cp1' },
+    { kind: 'reboot', machine: 'cp1' },
+  ])('reads only the changed node after a step that restarts its processes ($kind)', (effect) => {
     expect(about(effect)).toEqual(['cp1']);
   });
 
   it.each<Effect>([
     { kind: 'cordon', machine: 'cp1' },
     { kind: 'uncordon', machine: 'cp1' },
-    { kind: 'reboot', machine: 'cp1' },
     { kind: 'update-status' },
     { kind: 'enter-stage', stage: 'Issuing' },
-  ])('reads every node after a step that is not a config change ($kind)', (effect) => {
+  ])('reads every node after any other step ($kind)', (effect) => {
     expect(about(effect)).toBeUndefined();
   });
 

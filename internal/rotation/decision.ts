@@ -194,7 +194,7 @@ export const RECHECK_MS = 1_500;
  */
 export const PROVING_RECHECK_MS = 500;
 
-/** How soon to observe again during a timed wait. It is also the longest interval between reads of all nodes. */
+/** How soon to observe again during a timed wait. */
 export const SETTLE_RECHECK_MS = 5_000;
 
 /** How soon to observe again when the user has to act. */

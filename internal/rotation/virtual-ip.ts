@@ -80,5 +80,5 @@ export function awaitReconnects(context: Context, { name }: KnownMachine): Decis
   // More than the whole delay is left only if the clock was set back.
   if (leftMs <= 0 || leftMs > RECONNECT_MS) return undefined;
   const message = `${name}: waiting for clients of the virtual IP to reconnect, before this API server stops`;
-  return waitFor({ reason: 'ProvingMachine', message, machines: [name] }, Math.min(leftMs, RECHECK_MS));
+  return waitFor({ reason: 'ProvingMachine', message, machines: [] }, Math.min(leftMs, RECHECK_MS));
 }

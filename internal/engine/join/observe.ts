@@ -1,14 +1,14 @@
 import { type JoinRotationRecord, joinSecretsOf } from '../../../pkg/bundle/index.ts';
 import { readBootstrapSecret } from '../../../pkg/kube/index.ts';
 import { joinFingerprints } from '../../../pkg/pki/index.ts';
-import { readLoadedJoinSecrets } from '../../../pkg/talos/index.ts';
+import { DISCOVERY_CONFIG, type TalosMachine } from '../../../pkg/talos/index.ts';
 import { delivered } from '../../rotation/join/delivery.ts';
 import type { JoinObservation, NodeJoin } from '../../rotation/join/observation.ts';
 import { joinTargets, nodeJoin } from '../../rotation/join/state.ts';
 import { needsProbes } from '../../rotation/join/verify.ts';
 import { isApproved } from '../../rotation/membership/approvals.ts';
 import { withoutSetAside } from '../../rotation/membership/participation.ts';
-import type { MachineObservation, Observation } from '../../rotation/observation.ts';
+import type { MachineObservation, Observation, PkiReading } from '../../rotation/observation.ts';
 import { readJoinRecord } from '../../store/join-record.ts';
 import { viaAny } from '../observe/kubernetes.ts';
 import type { Memory, Observed, ObserveInput } from '../observe/observe.ts';
@@ -55,7 +55,9 @@ export async function observeJoin(input: ObserveInput, base: Observed): Promise<
     const isWatched = operation.status.joinRotation?.bootstrapTokenRevokedAt !== undefined && ask.length > 0;
     const { bootstrapToken } = record.old;
     const [probes, hasOldSecret] = await Promise.all([
-      isProbed ? probeTokens({ session, state, record, planes, allowIndirect }) : undefined,
+      isProbed
+        ? (input.earlier?.join?.probes ?? probeTokens({ session, state, record, planes, allowIndirect }))
+        : undefined,
       bootstrapToken && (isProbed || isWatched)
         ? viaAny({ session, ask }, async (client) => (await readBootstrapSecret(client, bootstrapToken)) === 'present')
         : undefined,
@@ -83,6 +85,8 @@ async function withJoin(
   machine: MachineObservation,
 ): Promise<MachineObservation> {
   const { talos, name } = machine;
+  // A reading that a wait reuses has its join secrets already.
+  if (machine.join !== undefined) return machine;
   if (!talos.known) return { ...machine, join: talos };
   const cache: ConfigCache = caches.get(memory) ?? new Map();
   caches.set(memory, cache);
@@ -100,7 +104,7 @@ async function withJoin(
       const readsPeers = usesKubeSpan && joinTargets({ operation }).includes('cluster-identity');
       return {
         ...known.value,
-        loaded: await readLoadedJoinSecrets(client),
+        loaded: await readLoaded(client, talos.value.pki),
         mesh: readsPeers
           ? await readMesh(client, {
               clusterId: base.state.bundle.clusterId,
@@ -116,6 +120,18 @@ async function withJoin(
   // The staged or trial config is Ichor's own and may be overwritten, so hide it from the gates that protect such
   // configs.
   return { ...machine, join, talos: { ...talos, value: { ...talos.value, keptDigest: digest } } };
+}
+
+async function readLoaded(
+  client: TalosMachine,
+  { talosToken, bootstrapToken }: PkiReading,
+): Promise<NodeJoin['loaded']> {
+  const identity = (await client.get(DISCOVERY_CONFIG))?.spec.identity;
+  return {
+    ...(talosToken && { 'talos-token': talosToken }),
+    ...(bootstrapToken && { 'bootstrap-token': bootstrapToken }),
+    ...(identity && { 'cluster-identity': identity }),
+  };
 }
 
 function addressesOf({ machines }: Observed, { name, address, talos }: MachineObservation): string[] {

@@ -8,6 +8,7 @@ import type { ConfigKeys, KeyMachine, NodeKeys, ServerKeys } from '../../rotatio
 import type { Database } from '../../rotation/keys/room.ts';
 import { quotaOf } from '../../rotation/keys/server-flags.ts';
 import type { MachineObservation, TalosReading } from '../../rotation/observation.ts';
+import { sizeOf } from '../observe/machine.ts';
 import { digestOf } from '../observe/standing.ts';
 import type { Session } from '../session.ts';
 import { readingOf } from '../unknown.ts';
@@ -42,7 +43,9 @@ export interface NodeInput {
 }
 
 /** Adds the keys to the observation of a control plane. */
-export async function observeNodeKeys(input: NodeInput, machine: MachineObservation): Promise<KeyMachine> {
+export async function observeNodeKeys(input: NodeInput, machine: MachineObservation | KeyMachine): Promise<KeyMachine> {
+  // A reading that a wait reuses has its keys already.
+  if ('keys' in machine) return machine;
   const { talos, role } = machine;
   if (role === 'worker') return { ...machine, keys: { known: false, why: 'failed', message: 'workers have no keys' } };
   return { ...machine, keys: talos.known ? await readingOf(() => readKeys(input, machine, talos.value)) : talos };
@@ -83,15 +86,15 @@ function hasLoaded(server: ServerKeys | undefined, fileHash: string, config: Con
  */
 async function readDatabase(
   client: TalosMachine,
-  { bootId, etcdService }: TalosReading,
+  { bootId, etcdService, etcd }: TalosReading,
   { flags }: ConfigKeys,
   cache: NodeCache,
 ): Promise<Database> {
-  const { databaseBytes, databaseBytesInUse } = await client.etcd.status();
+  const size = (etcd?.known && etcd.value.size) || sizeOf(await client.etcd.status());
   const process = `${bootId} ${etcdService?.startedAt}`;
   if (cache.quota?.of !== process) cache.quota = { of: process, bytes: await runningQuota(client) };
   const quotaBytes = Math.min(flags.etcdQuotaBytes, cache.quota.bytes ?? flags.etcdQuotaBytes);
-  return { bytes: Number(databaseBytes), inUseBytes: Number(databaseBytesInUse), quotaBytes };
+  return { ...size, quotaBytes };
 }
 
 /** Pods may run other etcd processes on a control plane. Talos's own is the one with its certificates. */

@@ -9,7 +9,8 @@ import { aBundleDocument } from '../../../test/builders/bundle.ts';
 import { aNode } from '../../../test/builders/kube-objects.ts';
 import { createManualClock } from '../../../test/builders/manual-clock.ts';
 import { createHeartbeats } from './heartbeats.ts';
-import { type MachineInput, observeMachine, runningApiServers } from './machine.ts';
+import { type MachineInput, observeMachine } from './machine.ts';
+import { runningApiServers } from './processes.ts';
 
 /** Builds a CRI container as Talos reports it. */
 function aContainer(pod: string, name: string, overrides: Partial<ContainerStatus> = {}): ContainerStatus {

@@ -6,13 +6,12 @@ import { type Certificate, type Fingerprint, verifyChain } from '../../../pkg/pk
 import {
   API_CERTIFICATES,
   type CertificatesOfKey,
-  type ContainerStatus,
   ETCD_CERTIFICATES,
   ETCD_ROOT,
+  type EtcdStatus,
   KUBELET_SECRETS,
   KUBERNETES_ROOT,
   OS_ROOT,
-  type ServiceStatus,
   type TalosMachine,
 } from '../../../pkg/talos/index.ts';
 import type {
@@ -20,7 +19,6 @@ import type {
   MachineObservation,
   NodeReading,
   PkiReading,
-  ServiceReading,
   TalosReading,
 } from '../../rotation/observation.ts';
 import { authoritiesOf } from '../identities.ts';
@@ -31,6 +29,7 @@ import { readingOf } from '../unknown.ts';
 import { readApiServer } from './api-server.ts';
 import { readEtcdRestart } from './etcd-restart.ts';
 import { clockAheadMs, type Heartbeats } from './heartbeats.ts';
+import { readApiServerContainers, serviceOf } from './processes.ts';
 import type { RebootRiskReader } from './reboot-risks.ts';
 import { readConfigFile, readSavedConfig } from './saved-config.ts';
 import { lacksServingCertificate, usesServerTlsBootstrap } from './serving-certificate.ts';
@@ -58,7 +57,7 @@ export async function observeMachine(input: MachineInput): Promise<MachineObserv
   const { session, machine, risks } = input;
   const isPlane = machine.role === 'controlplane';
   // Evaluate the Node first. After a slow Talos API call, its Lease would look older than it was when it was read.
-  const node = machine.node === undefined ? undefined : toNode(machine.node, input);
+  const node = observeNode(input);
   const talos = await readingOf(() => session.talos(machine, (client) => readTalos(client, input)));
   if (talos.known && talos.value.apiServerPort !== undefined) session.listensOn(machine, talos.value.apiServerPort);
   const via = session.via(machine);
@@ -79,11 +78,19 @@ export async function observeMachine(input: MachineInput): Promise<MachineObserv
             : talos,
         }
       : {}),
-    node: { known: true, value: node },
+    node,
   };
 }
 
-function toNode(node: NodeView, { now, owners, heartbeats }: MachineInput): NodeReading {
+type NodeInput = Pick<MachineInput, 'machine' | 'now' | 'owners' | 'heartbeats'>;
+
+/** The state of a machine's Node, from the node list. It makes no call. */
+export function observeNode(input: NodeInput): MachineObservation['node'] {
+  const { node } = input.machine;
+  return { known: true, value: node && toNode(node, input) };
+}
+
+function toNode(node: NodeView, { now, owners, heartbeats }: NodeInput): NodeReading {
   const nodeTime = heartbeats.nodeTime(node, now);
   const why = whyNotReady(node, { now: nodeTime });
   return {
@@ -114,7 +121,7 @@ async function readTalos(
     isPlane ? readPlane(client) : undefined,
   ]);
   const text = active.config.expose();
-  const apidStartedAt = toService(services.find((service) => service.id === 'apid')).startedAt;
+  const apidStartedAt = serviceOf(services, 'apid').startedAt;
   const read = configs.read(text, { state, replaced }, `the configuration of ${machine.name}`);
   const { digest, standing, unfit, apiServerPort, shutdownDelayMs } = read;
   const newCa = standing.kubernetes.stage === 'Dropping' ? state.record?.targets.kubernetes?.certificate : undefined;
@@ -136,8 +143,8 @@ async function readTalos(
     ...(lacksCertificate && { lacksServingCertificate: true }),
     pki,
     ...(apidStartedAt !== undefined && { apidStartedAt }),
-    kubelet: toService(services.find((service) => service.id === 'kubelet')),
-    ...(plane === undefined ? {} : { etcdService: etcdServiceOf(services), ...plane }),
+    kubelet: serviceOf(services, 'kubelet'),
+    ...(plane === undefined ? {} : { etcdService: serviceOf(services, 'etcd'), ...plane }),
     ...(isPlane && talosHas(version.tag, 'etcdRestartsItself') && (await readAfterEtcdRestart(client, read.etcdCas))),
   };
 }
@@ -161,59 +168,12 @@ async function readAfterEtcdRestart(
 ): Promise<Pick<TalosReading, 'etcdRestart' | 'etcdService' | 'etcd'>> {
   const etcdRestart = await readEtcdRestart(client, configured);
   const [services, etcd] = await Promise.all([client.services(), readingOf(() => readEtcd(client))]);
-  return { etcdRestart, etcdService: etcdServiceOf(services), etcd };
-}
-
-function etcdServiceOf(services: readonly ServiceStatus[]): ServiceReading {
-  return toService(services.find((service) => service.id === 'etcd'));
-}
-
-function toService(service: ServiceStatus | undefined): ServiceReading {
-  const startedAt = startOf(service?.events ?? []);
-  return {
-    running: service?.state === 'Running',
-    healthy: service?.healthy === true,
-    ...(startedAt === undefined ? {} : { startedAt }),
-  };
-}
-
-/** The number of events that Talos keeps per service. A full list may have lost its earliest events. */
-const KEPT_EVENTS = 64;
-
-/**
- * When a service started: the last `Running` event that follows another state. Each health change adds a further
- * `Running` event (docs/reference/talos-observed.md).
- */
-function startOf(events: ServiceStatus['events']): number | undefined {
-  const isStart = (at: number): boolean =>
-    at === 0 ? events.length < KEPT_EVENTS : events[at - 1]?.state !== 'Running';
-  return events.findLast(({ state }, at) => state === 'Running' && isStart(at))?.at;
+  return { etcdRestart, etcdService: serviceOf(services, 'etcd'), etcd };
 }
 
 async function readPlane(client: TalosMachine): Promise<Pick<TalosReading, 'etcd' | 'apiServers' | 'apiServerPods'>> {
-  const [etcd, containers] = await Promise.all([readingOf(() => readEtcd(client)), client.containers()]);
-  const apiServerPods = containers.flatMap(({ podId, podUid }) => (podId.startsWith(API_SERVER_POD) && podUid) || []);
-  return { etcd, apiServers: apiServersAmong(containers), ...(apiServerPods.length > 0 && { apiServerPods }) };
-}
-
-/**
- * The static pod's name, without the Node name that follows it. The pod name is needed because hosted clusters run
- * containers that are also called kube-apiserver.
- */
-const API_SERVER_POD = 'kube-system/kube-apiserver-';
-
-/**
- * The IDs of the kube-apiserver containers on a control plane. There are two while the previous one is still exiting.
- */
-export async function runningApiServers(client: TalosMachine): Promise<string[]> {
-  return apiServersAmong(await client.containers());
-}
-
-function apiServersAmong(containers: readonly ContainerStatus[]): string[] {
-  return containers
-    .filter(({ podId, name }) => podId.startsWith(API_SERVER_POD) && name === 'kube-apiserver')
-    .filter(({ sandbox, status }) => !sandbox && status === 'CONTAINER_RUNNING')
-    .map(({ id }) => id.split(':').at(-1) ?? id);
+  const [etcd, containers] = await Promise.all([readingOf(() => readEtcd(client)), readApiServerContainers(client)]);
+  return { etcd, ...containers };
 }
 
 async function readEtcd(client: TalosMachine): Promise<EtcdReading> {
@@ -230,9 +190,15 @@ async function readEtcd(client: TalosMachine): Promise<EtcdReading> {
     ...(addresses.length > 0 && { addresses }),
     memberId: status.memberId,
     leaderId: status.leader,
+    size: sizeOf(status),
     members: members.map(({ id, name, learner }) => ({ id, name, learner })),
     alarms: [...alarms.map(({ alarm, memberId }) => `${alarm} of member ${memberId}`), ...status.errors],
   };
+}
+
+/** The size of an etcd member's database. */
+export function sizeOf({ databaseBytes, databaseBytesInUse }: EtcdStatus): NonNullable<EtcdReading['size']> {
+  return { bytes: Number(databaseBytes), inUseBytes: Number(databaseBytesInUse) };
 }
 
 async function readPki(client: TalosMachine, state: ClusterState, isPlane: boolean): Promise<PkiReading> {
@@ -262,6 +228,8 @@ async function readPki(client: TalosMachine, state: ClusterState, isPlane: boole
   };
   const listed = etcdRoot?.spec.accepted?.slice(etcdRoot.spec.ca?.certificates.length);
   set(reading, 'etcdListed', listed && fingerprints(listed));
+  set(reading, 'talosToken', osRoot?.spec.token);
+  set(reading, 'bootstrapToken', kubelet?.spec.bootstrapToken);
   set(reading, 'talosIssuing', osRoot?.spec.issuing?.certificates[0]?.fingerprint);
   set(reading, 'apidIssuer', issuerOf([api?.spec.server], talosAuthorities));
   set(reading, 'kubernetesIssuing', root?.issuing?.certificates[0]?.fingerprint);

@@ -3,6 +3,7 @@ import { isAtLeast, tracksOf } from '../../../api/v1alpha1/index.ts';
 import type { SecretsBundle } from '../../../pkg/bundle/index.ts';
 import type { Clock } from '../../../pkg/clock/index.ts';
 import { needsOf } from '../../rotation/ca/needs.ts';
+import type { KnownMachine } from '../../rotation/context.ts';
 import { hasDroppedOldCas } from '../../rotation/membership/exclusions.ts';
 import { isDispensable, type StrayNode, withValidExclusions } from '../../rotation/membership/participation.ts';
 import { blockingStrays, describeStrays } from '../../rotation/membership/strays.ts';
@@ -20,7 +21,8 @@ import { createSparingReader, type SparingReader } from './absent-workers.ts';
 import { observeEtcdServed } from './etcd-served.ts';
 import { createHeartbeats, type Heartbeats } from './heartbeats.ts';
 import { observeKubernetes } from './kubernetes.ts';
-import { observeMachine } from './machine.ts';
+import { observeMachine, observeNode } from './machine.ts';
+import { observeProcesses } from './processes.ts';
 import { createReadyTimes, type ReadyTimes } from './ready-times.ts';
 import { createRebootRiskReader, type RebootRiskReader } from './reboot-risks.ts';
 import { locate, observeRefusals } from './refusals.ts';
@@ -67,6 +69,8 @@ export interface ObserveInput {
   readonly operation: TalosOperation;
   /** For a plan, the source bundle that the store has no copy of yet. */
   readonly source?: SecretsBundle | undefined;
+  /** During a wait, an observation whose readings of the nodes are reused. No action may follow from the result. */
+  readonly earlier?: Observation;
 }
 
 /** An immutable observation of the cluster, together with the stored state that it was compared with. */
@@ -81,10 +85,12 @@ export interface Observed {
    * if behind.
    */
   readonly aheadMs: number;
-  /** When the observation began, on the operation's own clock. None of its data is older. */
+  /** When the observation began, on the operation's own clock. Only reused readings of nodes are older. */
   readonly startedAt: number;
   /** Reads one of the machines once more. */
   readonly lookAgain: (machine: string) => Promise<MachineObservation | undefined>;
+  /** Reads only a machine's processes once more. `undefined` if it has rebooted or cannot be read. */
+  readonly lookAtProcesses: (machine: KnownMachine) => Promise<MachineObservation | undefined>;
 }
 
 /** Narrows an observation, which by default covers every node and all that the operation's next step needs. */
@@ -95,7 +101,7 @@ export interface Scope {
 
 /** Reads the store, every node over its own APIs, and whatever else the engine needs to choose its next step. */
 export async function observe(input: ObserveInput, scope?: Scope): Promise<Observed> {
-  const { ports, session, memory, operation } = input;
+  const { ports, session, memory, operation, earlier } = input;
   const startedAt = memory.time.now(operation);
   const aheadMs = ports.clock.now() - startedAt;
   const state = await ports.store.readState();
@@ -113,9 +119,10 @@ export async function observe(input: ObserveInput, scope?: Scope): Promise<Obser
   const store = observeStore(state, { now, operation, otherOperations: others });
   const needs = scope?.needs ?? needsOf({ operation, store });
   const owners = await cordonOwners(ports.store, ownersOf(state, operation), list.machines);
-  const unlistedBeside = needs.unlisted
-    ? lookForUnlisted({ session, clock: ports.clock, members: memory.members, machines: list.machines })
-    : undefined;
+  const unlistedBeside =
+    needs.unlisted && earlier === undefined
+      ? lookForUnlisted({ session, clock: ports.clock, members: memory.members, machines: list.machines })
+      : undefined;
   const { configs, heartbeats } = memory;
   const risks = needs.rebootRisks ? memory.rebootRisks : undefined;
   const allowIndirect = operation.spec.unreachableEndpoints !== 'Hold';
@@ -126,8 +133,12 @@ export async function observe(input: ObserveInput, scope?: Scope): Promise<Obser
     return { ...seen, etcdServed: await observeEtcdServed({ session, machine: seen, authorities, allowIndirect }) };
   }
   const inScope = list.machines.filter(({ role }) => role === (scope?.role ?? role));
-  const read = (each: ListedMachine): Promise<MachineObservation> =>
-    isDispensable(operation, each) ? memory.sparingly(each, () => lookAt(each)) : lookAt(each);
+  const reused = new Map(earlier?.machines.map((each) => [each.name, each]));
+  async function read(machine: ListedMachine): Promise<MachineObservation> {
+    const known = reused.get(machine.name);
+    if (known !== undefined) return { ...known, node: observeNode({ machine, now, owners, heartbeats }) };
+    return isDispensable(operation, machine) ? memory.sparingly(machine, () => lookAt(machine)) : lookAt(machine);
+  }
   const machines = memory.readyTimes(await Promise.all(inScope.map(read)));
   const ready = machines.filter((machine) => machine.apiServer?.known === true && machine.apiServer.value.ready);
   const kubernetes = await observeKubernetes({
@@ -160,7 +171,7 @@ export async function observe(input: ObserveInput, scope?: Scope): Promise<Obser
           issueLeaf: input.identities.issue,
         })
       : undefined;
-  const unlisted = await unlistedBeside?.(machines);
+  const unlisted = (await unlistedBeside?.(machines)) ?? earlier?.unlisted;
   const observation: Observation = {
     now: memory.time.now(operation),
     watchedSince: memory.time.since(operation),
@@ -181,6 +192,7 @@ export async function observe(input: ObserveInput, scope?: Scope): Promise<Obser
       const machine = list.machines.find((each) => each.name === name);
       return machine === undefined ? undefined : lookAt(machine);
     },
+    lookAtProcesses: (machine) => observeProcesses(session, machine, ports.clock.now()),
   };
 }
 

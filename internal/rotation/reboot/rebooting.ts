@@ -88,7 +88,6 @@ function sameBoot(context: Context, machine: KnownMachine): Decision {
     return blockedBy({ reason: 'RebootOverdue', message: `${message}; expected another one` });
   }
   if (settledSince(context, context.status.etcdRestartedAt) < context.settings.rebootRetryMs) {
-    // The wait watches no node, because an open connection to a rebooting node hangs until its deadline.
     return waitFor({ reason: 'RebootingEtcd', message });
   }
   if (context.observation.operation.spec.paused) {
