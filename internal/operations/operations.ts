@@ -124,9 +124,17 @@ export function draftOperation(spec: OperationSpec, now: number): TalosOperation
   };
 }
 
+const SETTLE_ANNOTATION = 'ichor.maesh.dev/settle-seconds';
+
+/** Records the `--settle` of a rehearsal, so that printed commands repeat it. It shortens no wait by itself. */
+export function settleAnnotation(settleMs: number | undefined): Record<string, string> {
+  return settleMs === undefined ? {} : { [SETTLE_ANNOTATION]: String(settleMs / 1_000) };
+}
+
 /** The command that resumes an operation. */
-export function resumeCommand({ spec }: Pick<TalosOperation, 'spec'>): string {
-  return `ichor ${RESUME_COMMANDS[spec.type]}`;
+export function resumeCommand({ metadata, spec }: Pick<TalosOperation, 'metadata' | 'spec'>): string {
+  const seconds = Number(metadata.annotations[SETTLE_ANNOTATION]);
+  return `ichor ${RESUME_COMMANDS[spec.type]}${seconds > 0 ? ` --settle ${seconds}s` : ''}`;
 }
 
 /** Who runs a cluster's operations: a process that locked its directory, or the controller replica that holds its Lease. */
@@ -137,6 +145,6 @@ export function nextOf({ metadata, spec }: TalosOperation, holder: Runner | unde
   if (spec.paused) return `it is paused; resume it with ichor operation resume ${metadata.name}${options}`;
   if (holder !== undefined && 'controller' in holder) return 'the controller continues it';
   return holder === undefined
-    ? `no process is running it, so run ${resumeCommand({ spec })}${options}`
+    ? `no process is running it, so run ${resumeCommand({ metadata, spec })}${options}`
     : `process ${holder.pid} on ${holder.host} continues it`;
 }

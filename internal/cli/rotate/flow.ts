@@ -10,7 +10,7 @@ import { checkCredentialFiles } from '../../operations/handoff/check-files.ts';
 import { type FinishOptions, finishCredentials, settleLeftovers } from '../../operations/handoff/finish.ts';
 import { refreshTalosconfig } from '../../operations/handoff/refresh.ts';
 import { retryHandoff } from '../../operations/handoff/retry.ts';
-import { changeSpec, openResponse, operationUnderWay } from '../../operations/operations.ts';
+import { changeSpec, openResponse, operationUnderWay, settleAnnotation } from '../../operations/operations.ts';
 import { dryRun } from '../../operations/plan/dry-run.ts';
 import { planRotation, type RotationPlan } from '../../operations/plan/plan.ts';
 import { policyForKey, withoutSharedKey } from '../../operations/policy/leak.ts';
@@ -27,6 +27,7 @@ import { flag, type Invocation, text } from '../command.ts';
 import { clusterHeading, confirm } from '../confirm.ts';
 import type { ExitName } from '../exit-codes.ts';
 import { secondsOf } from '../keys/request.ts';
+import { screenOf } from '../layout/screen.ts';
 import { commandFor, expectedName, type OpenedTarget, openTarget, remedyCommands } from '../open-target.ts';
 import { refuseOwnFile } from '../own-files.ts';
 import { announcing } from '../progress/activity.ts';
@@ -233,8 +234,9 @@ async function showPlan(
   } = await staleCopiesFor('plan', invocation, cluster, { spec: plan.spec });
   const heading = await clusterHeading(cluster, view);
   const backupCommand = commandFor(invocation, cluster, 'etcd backup now');
+  const screen = screenOf(output.people, flag(options, 'dryRun') ? 4 : 2);
   if (plan.ahead) output.say(`Operation ${plan.ahead.metadata.name} is in progress without --compromised.`);
-  output.say(`${heading}\n${planText(plan, { verbose: output.verbose, clients, staleLines, backupCommand })}`);
+  output.say(`${heading}\n${planText(plan, { verbose: output.verbose, clients, staleLines, backupCommand, screen })}`);
   const json = { ...planJson(request.command, plan), clients, access: plan.observation.access, staleCopies };
   return { plan, json, heading, annotations };
 }
@@ -275,6 +277,7 @@ async function start(
   if (renewed?.said !== undefined) output.say(`note: ${renewed.said}`);
   const created = await startOperation(store, { ...plan, spec }, name, {
     ...annotations,
+    ...settleAnnotation(request.settleMs),
     'ichor.maesh.dev/requested-by': await requester(invocation, cluster),
   });
   output.say(`operation ${created.metadata.name} (uid ${created.metadata.uid})`);
