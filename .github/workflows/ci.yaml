@@ -20,6 +20,18 @@ jobs:
           cache: npm
       - run: npm ci && npm test
 
+  macos:
+    runs-on: macos-15
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 20
+          cache: npm
+      # With CI=true, the suites that need /proc or more loopback addresses would fail instead of being skipped.
+      - run: npm ci && CI=false npm test
+
   real-components:
     runs-on: ubuntu-24.04
     timeout-minutes: 75

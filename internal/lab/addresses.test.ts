@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { createServer } from 'node:net';
 import { describe, it } from 'vitest';
+import { describeReal } from '../../test/support/real.ts';
 import { addressesOf, allAddresses, checkFree, reserveAddresses } from './addresses.ts';
 
 describe('the loopback addresses of a lab', () => {
@@ -17,7 +18,7 @@ describe('the loopback addresses of a lab', () => {
   });
 });
 
-describe('reserving loopback addresses for a lab', () => {
+describeReal('reserving loopback addresses for a lab', { loopback: true }, () => {
   it('suggests the command that adds loopback addresses if the host lacks them, as on macOS', async () => {
     // Use 192.0.0.0/16, which is not a loopback network, so that the host cannot listen on the lab's addresses.
     const reserving = reserveAddresses({ controlPlanes: 1, workers: 1 }, '192.0');
@@ -42,7 +43,7 @@ describe('reserving loopback addresses for a lab', () => {
   });
 });
 
-describe('checking that a port is free for a lab node', () => {
+describeReal('checking that a port is free for a lab node', { loopback: true }, () => {
   it('names the node whose configured API server port is already in use', async () => {
     const other = createServer();
     const port = await new Promise<number>((resolve) => {

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect, createServer, type Server } from 'node:net';
-import { afterEach, beforeAll, describe, it } from 'vitest';
+import { afterEach, beforeAll, it } from 'vitest';
+import { describeReal } from '../../test/support/real.ts';
 import { createMint, createWorld, type Mint, type World } from '../simulator/index.ts';
 import { addressesOf } from './addresses.ts';
 import { forward } from './endpoint.ts';
@@ -51,7 +52,7 @@ async function aCluster(): Promise<{ world: World; ask: () => Promise<string> }>
   return { world, ask };
 }
 
-describe('the load balancer of the cluster endpoint', () => {
+describeReal('the load balancer of the cluster endpoint', { loopback: true }, () => {
   it('gives each connection to the next API server', async () => {
     const { ask } = await aCluster();
 

@@ -1,5 +1,5 @@
 import { request } from 'node:https';
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import {
   cordonNode,
   createEvent,
@@ -30,9 +30,10 @@ import {
   toPkcs8,
 } from '../../pkg/pki/index.ts';
 import { aKubeLab, type KubeLab } from '../../test/builders/kube-lab.ts';
+import { describeReal } from '../../test/support/real.ts';
 import { untilListening } from './listening.ts';
 
-describe('the Kubernetes API of a lab', () => {
+describeReal('the Kubernetes API of a lab', { loopback: true }, () => {
   let lab: KubeLab;
   let client: KubeClient;
 
@@ -215,7 +216,7 @@ describe('the Kubernetes API of a lab', () => {
   });
 });
 
-describe('the Kubernetes API of a lab in a rotation', () => {
+describeReal('the Kubernetes API of a lab in a rotation', { loopback: true }, () => {
   it('reloads its serving certificate and client CAs without a restart, also for open connections', async () => {
     // Delay static pod restarts until after the test, so that any change must come from reloading files.
     const timing = { staticPodPoll: [60_000, 60_000] } as const;
@@ -268,7 +269,7 @@ describe('the Kubernetes API of a lab in a rotation', () => {
   });
 });
 
-describe('the Kubernetes API of a lab without etcd', () => {
+describeReal('the Kubernetes API of a lab without etcd', { loopback: true }, () => {
   let lab: KubeLab;
 
   beforeAll(async () => {

@@ -15,6 +15,7 @@ import { type HostnameResponse, MachineServiceClient } from '../../proto/generat
 import { type CertificateResponse, SecurityServiceClient } from '../../proto/generated/talos/security.ts';
 import { aSigningRequest } from '../../test/builders/signing-request.ts';
 import { aTalosLab, type TalosLab, type TalosLabShape } from '../../test/builders/talos-lab.ts';
+import { describeReal } from '../../test/support/real.ts';
 import { powerOff, powerOn, restartKubelet } from '../simulator/index.ts';
 
 const opened: AsyncDisposable[] = [];
@@ -60,7 +61,7 @@ function hostnameThrough(lab: TalosLab, name: string, routing: Record<string, st
   }).finally(() => client.close());
 }
 
-describe('the Talos API of a lab', () => {
+describeReal('the Talos API of a lab', { loopback: true }, () => {
   it('returns the version, machine config, machine status and CAs', async () => {
     const lab = await aLab();
     const client = lab.client('cp1');

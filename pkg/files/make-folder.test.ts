@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { describeReal } from '../../test/support/real.ts';
 import { makeFolder } from './index.ts';
 
 let root = '';
@@ -34,7 +35,9 @@ describe('making a folder', () => {
     await expect(makeFolder(join(root, 'file', 'a'))).rejects.toMatchObject({ code: 'ENOTDIR' });
   });
 
-  it.runIf(process.platform === 'linux')('fails instead of hanging under /proc', async () => {
-    await expect(makeFolder('/proc/ichor/a')).rejects.toMatchObject({ code: 'ENOENT' });
+  describeReal('on a host with /proc', { proc: true }, () => {
+    it('fails instead of hanging under /proc', async () => {
+      await expect(makeFolder('/proc/ichor/a')).rejects.toMatchObject({ code: 'ENOENT' });
+    });
   });
 });

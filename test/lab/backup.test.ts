@@ -2,7 +2,7 @@ import { createReadStream } from 'node:fs';
 import { cp, readdir, readFile, rename, stat, truncate, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { generateX25519Identity, identityToRecipient } from 'age-encryption';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it } from 'vitest';
 import { createConnections } from '../../internal/engine/index.ts';
 import { type Lab, startLab } from '../../internal/lab/index.ts';
 import { saveBackup } from '../../internal/operations/backup/take.ts';
@@ -17,8 +17,9 @@ import { createSystemClock } from '../../pkg/clock/index.ts';
 import { IDENTITY } from '../../pkg/machineconfig/index.ts';
 import { createEncryptionKey, newJoinSecrets, parseEncryptionKey } from '../../pkg/pki/index.ts';
 import { aClusterFolder, aFolder, type CliRun, runInProcess, type TestFolder } from '../builders/cli.ts';
+import { describeReal } from '../support/real.ts';
 
-describe('ichor etcd backup', () => {
+describeReal('ichor etcd backup', { loopback: true }, () => {
   const home = aFolder();
   const clock = createSystemClock();
   let lab: Lab;

@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it } from 'vitest';
 import { createConnections } from '../../internal/engine/index.ts';
 import { type Lab, startLab } from '../../internal/lab/index.ts';
 import { auditRequest } from '../../internal/lab/request-logs.ts';
@@ -12,8 +12,9 @@ import { createCa } from '../../pkg/pki/index.ts';
 import { aFolder, runInProcess } from '../builders/cli.ts';
 import { callKubernetes, callTalos } from '../builders/other-clients.ts';
 import { PLANTED, withAcceptedCa } from '../builders/planted-access.ts';
+import { describeReal } from '../support/real.ts';
 
-describe('`ichor cluster clients` and `ichor cluster access`', () => {
+describeReal('`ichor cluster clients` and `ichor cluster access`', { loopback: true }, () => {
   const home = aFolder();
   let lab: Lab;
 

@@ -1,6 +1,6 @@
 import { readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it } from 'vitest';
 import { createConnections } from '../../internal/engine/index.ts';
 import { type Lab, startLab } from '../../internal/lab/index.ts';
 import { type SimMachine, storeConfiguration } from '../../internal/simulator/index.ts';
@@ -8,8 +8,9 @@ import { createJoinRotationRecord, writeJoinRotationRecord } from '../../pkg/bun
 import { renderJoinSecrets } from '../../pkg/machineconfig/index.ts';
 import { JOIN_TARGETS, newJoinSecrets } from '../../pkg/pki/index.ts';
 import { aFolder, runInProcess } from '../builders/cli.ts';
+import { describeReal } from '../support/real.ts';
 
-describe('drift in keys and join secrets', () => {
+describeReal('drift in keys and join secrets', { loopback: true }, () => {
   const home = aFolder();
   const other = newJoinSecrets(JOIN_TARGETS);
   let lab: Lab;

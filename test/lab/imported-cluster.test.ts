@@ -1,6 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, expect, it } from 'vitest';
+import { expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { shellQuote } from '../../pkg/files/index.ts';
 import { Secret } from '../../pkg/pki/index.ts';
@@ -8,6 +8,7 @@ import { createTalosMachine, readTalosconfigFile, selectContext, type TalosMachi
 import { aTerraformState } from '../builders/terraform.ts';
 import { builtIchor } from '../support/built-ichor.ts';
 import { folderOf } from '../support/folder.ts';
+import { describeReal } from '../support/real.ts';
 import { run } from '../support/run.ts';
 
 /** This name needs shell quoting, so a suggested command fails if Ichor does not quote it. */
@@ -23,7 +24,7 @@ function suggested(text: string, command: string): string {
   return new RegExp(`ichor ${command} --.*`).exec(text)?.[0] ?? `echo no suggestion for ${command}; exit 99`;
 }
 
-describe('a cluster imported from Terraform', () => {
+describeReal('a cluster imported from Terraform', { loopback: true }, () => {
   it('is rehearsed, rotated, exported and repaired by pasting the suggested commands', async () => {
     await using home = await folderOf({});
     const at = (...path: string[]): string => join(home.path, ...path);

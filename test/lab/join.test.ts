@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it } from 'vitest';
 import { createConnections } from '../../internal/engine/index.ts';
 import { probeBearerToken } from '../../internal/engine/reach/bearer-probe.ts';
 import { type Lab, startLab } from '../../internal/lab/index.ts';
@@ -20,11 +20,17 @@ import {
 } from '../../pkg/pki/index.ts';
 import { KUBESPAN_PEER, readApidProcess, readLoadedJoinSecrets, type TalosMachine } from '../../pkg/talos/index.ts';
 import { aFolder } from '../builders/cli.ts';
+import { describeReal } from '../support/real.ts';
 
 const POLL = { timeout: 10_000, interval: 100 };
 const OTHER = Secret.of('token', 'abcdef.0123456789abcdef');
 
-describe.each(['1.14.1', '1.12.11'])('the Talos and Kubernetes clients, on a lab with Talos %s', (talosVersion) => {
+for (const version of ['1.14.1', '1.12.11'])
+  describeReal(`the Talos and Kubernetes clients, on a lab with Talos ${version}`, { loopback: true }, () =>
+    suite(version),
+  );
+
+function suite(talosVersion: string): void {
   const home = aFolder();
   const connections = createConnections({});
   let lab: Lab;
@@ -92,4 +98,4 @@ describe.each(['1.14.1', '1.12.11'])('the Talos and Kubernetes clients, on a lab
     await talos.apply({ config: Secret.of('machine-config', text), mode: 'NO_REBOOT' });
     await expect.poll(() => readLoadedJoinSecrets(talos), POLL).toEqual(joinFingerprints({ ...old, ...next }));
   });
-});
+}

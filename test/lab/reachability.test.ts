@@ -1,7 +1,8 @@
 import { join } from 'node:path';
-import { describe, expect, it } from 'vitest';
+import { expect, it } from 'vitest';
 import { createTalosMachine, readTalosconfigFile, selectContext } from '../../pkg/talos/index.ts';
 import { forwardProxy } from '../support/forward-proxy.ts';
+import { describeReal } from '../support/real.ts';
 
 import { EVERYTHING, firewalledLab, forwardPort } from './firewalled-lab.ts';
 
@@ -10,7 +11,7 @@ const { folder, lab, addressOf, rotate, edit } = firewalledLab();
 const WORKER = /\.31:/;
 const CLUSTER_ENDPOINT = /\.10:/;
 
-describe('Ichor, with a cluster behind a firewall', { timeout: 300_000 }, () => {
+describeReal('Ichor, with a cluster behind a firewall', { loopback: true }, () => {
   it.each(['http://me:secret@', 'socks5://'])('connects through a proxy-url of the form %s', async (prefix) => {
     using proxy = await forwardProxy('me:secret');
     edit('talosconfig', /^( +)endpoints:/m, `$1proxy-url: ${prefix}${proxy.address}\n$&`);

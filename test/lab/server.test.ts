@@ -19,6 +19,7 @@ import { PointOfNoReturnSchema } from '../../proto/generated/ichor/v1/plan_pb.ts
 import { aFolder } from '../builders/cli.ts';
 import { anOperation } from '../builders/rotation.ts';
 import { type Api, apiClient, callEveryRoute } from '../support/api-client.ts';
+import { describeReal } from '../support/real.ts';
 
 const stack = new AsyncDisposableStack();
 const access = createLocalAccess('operator');
@@ -72,7 +73,7 @@ async function storeOperation(name: string, stage: 'Accepting' | 'Dropping'): Pr
   return { [Symbol.asyncDispose]: async () => void (await store.deleteOperation(name)) };
 }
 
-describe('the local server', () => {
+describeReal('the local server', { loopback: true }, () => {
   it('serves JSON and gRPC on one port', async () => {
     const session = { user: 'operator', store: 'directory', version: '1.2.3' };
 
@@ -200,7 +201,7 @@ describe('the local server', () => {
   });
 });
 
-describe("the server's API for operations", () => {
+describeReal("the server's API for operations", { loopback: true }, () => {
   it('plans a rotation of the Talos and Kubernetes CAs if the request names no targets', async () => {
     const { caTargets, plan } = await api.planOperation({ cluster });
 

@@ -1,9 +1,10 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { afterEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, expect, it, vi } from 'vitest';
 import { isFrozen } from './frozen.ts';
+import { describeReal } from './real.ts';
 
-describe.runIf(process.platform === 'linux')('isFrozen', () => {
+describeReal('isFrozen', { proc: true }, () => {
   let child: ChildProcess;
 
   afterEach(() => child.kill('SIGKILL'));

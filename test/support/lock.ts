@@ -157,7 +157,7 @@ export function ownerNow(purpose: string, pid = process.pid): LockOwner {
  */
 export function ownerRuns(owner: LockOwner): boolean | undefined {
   const self = ownerNow('');
-  if (owner.boot !== self.boot) return false;
+  if (owner.boot !== self.boot) return [owner.boot, self.boot].includes('unknown') ? undefined : false;
   if (owner.namespace !== self.namespace) return undefined;
   return startOf(owner.pid) === owner.started;
 }
@@ -172,7 +172,7 @@ function isAlive(directory: string, number: number, owner: LockOwner): boolean {
 
 /** When a process started, in the kernel's ticks; undefined if there is none of that number. */
 function startOf(pid: number): string | undefined {
-  if (process.platform === 'linux') {
+  if (readText('/proc/self/stat') !== undefined) {
     const stat = readText(`/proc/${pid}/stat`);
     // Split after the process name, which can contain any character. That puts the state (Z for a zombie) at index 0,
     // and the start time (field 22) at index 19.

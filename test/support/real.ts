@@ -1,6 +1,7 @@
 import { describe, it } from 'vitest';
 import { usesKubernetesSource } from '../tools/packaged-kubernetes.ts';
 import { ensureTools, unavailableTools } from '../tools/tools.ts';
+import { HAS_LOOPBACK_RANGE, HAS_PROC } from './host.ts';
 import { addInstalledPrograms, findProgram } from './programs.ts';
 
 addInstalledPrograms();
@@ -15,12 +16,17 @@ export interface RealNeeds {
   readonly newestKubernetes?: boolean;
   readonly root?: boolean;
   readonly linux?: boolean;
+  /** Needs loopback addresses besides 127.0.0.1, as every lab does. */
+  readonly loopback?: boolean;
+  readonly proc?: boolean;
 }
 
 /** Lists the missing prerequisites, one sentence each, in the order in which they are checked. */
 export function unmetNeeds(needs: RealNeeds): string[] {
   const unmet: string[] = [];
   if (needs.linux && process.platform !== 'linux') unmet.push(`needs Linux, this is ${process.platform}`);
+  if (needs.loopback && !HAS_LOOPBACK_RANGE) unmet.push('needs all of 127.0.0.0/8');
+  if (needs.proc && !HAS_PROC) unmet.push('needs /proc');
   if (needs.root && process.getuid?.() !== 0) unmet.push('needs root');
   if (needs.newestKubernetes && !usesKubernetesSource()) unmet.push('needs ICHOR_KUBERNETES=source');
   for (const { name, reason } of unavailableTools(needs.tools ?? [])) unmet.push(`needs ${name}: ${reason}`);

@@ -32,4 +32,15 @@ describe('the temporary directory of a test run', () => {
 
     expect(readdirSync(parent.path).sort()).toEqual([basename(running.path), basename(next.path)].sort());
   });
+
+  it('is kept if its run has no /proc to identify itself by', async () => {
+    await using parent = await folderOf({});
+    const running = makeTemporaryDirectory(parent.path);
+    const owner = { ...ownerNow('running the tests'), boot: 'unknown', namespace: 'unknown', started: 'running' };
+    writeFileSync(join(running.path, 'owner.json'), JSON.stringify(owner));
+
+    makeTemporaryDirectory(parent.path);
+
+    expect(existsSync(running.path)).toBe(true);
+  });
 });

@@ -1,4 +1,4 @@
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { sayOnStderr } from './clock-lines.ts';
@@ -48,7 +48,8 @@ function isAbandoned(path: string): boolean {
 
 /** The global set-up of every test run. Vitest calls the returned function at the end of the run. */
 export function setup(): () => void {
-  const directory = makeTemporaryDirectory(tmpdir());
+  // On macOS the temporary directory is behind a symbolic link, and tests compare paths.
+  const directory = makeTemporaryDirectory(realpathSync(tmpdir()));
   // Worker processes inherit this variable.
   process.env.TMPDIR = directory.path;
   return () => {

@@ -15,6 +15,7 @@ import {
   someMaterial,
 } from '../../../test/builders/machine-config.ts';
 import { aTalosconfig } from '../../../test/builders/talosconfig.ts';
+import { describeReal } from '../../../test/support/real.ts';
 
 const RECIPIENT = 'age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p';
 
@@ -92,19 +93,21 @@ describe('ichor cluster import', () => {
     },
   );
 
-  it.runIf(process.platform === 'linux')('fails with the cause if --dir is a path under /proc', async () => {
-    using folder = aFolder();
-    const material = await someMaterial();
-    writeFileSync(join(folder.path, 'config'), await aTalosconfig(material.talos, MADE_AT));
+  describeReal('on a host with /proc', { proc: true }, () => {
+    it('fails with the cause if --dir is a path under /proc', async () => {
+      using folder = aFolder();
+      const material = await someMaterial();
+      writeFileSync(join(folder.path, 'config'), await aTalosconfig(material.talos, MADE_AT));
 
-    const run = await runInProcess(['cluster', 'import', '--dir', '/proc/ichor', '--talosconfig', 'config'], {
-      directory: folder.path,
-      now: MADE_AT,
-      connections: machines(aConfig({ shape: 'typed', material })),
+      const run = await runInProcess(['cluster', 'import', '--dir', '/proc/ichor', '--talosconfig', 'config'], {
+        directory: folder.path,
+        now: MADE_AT,
+        connections: machines(aConfig({ shape: 'typed', material })),
+      });
+
+      assert.notEqual(run.code, 0);
+      assert.match(run.stderr, /\/proc\/ichor cannot be created on this file system/);
     });
-
-    assert.notEqual(run.code, 0);
-    assert.match(run.stderr, /\/proc\/ichor cannot be created on this file system/);
   });
 
   it('imports a bundle unchanged if it matches the cluster', async () => {

@@ -2,11 +2,12 @@ import { type ClientHttp2Session, connect } from 'node:http2';
 import { connect as connectTcp } from 'node:net';
 import { duplexPair } from 'node:stream';
 import { connect as connectTls } from 'node:tls';
-import { afterEach, describe, expect, it } from 'vitest';
+import { afterEach, expect, it } from 'vitest';
 import { toPkcs8 } from '../../../pkg/pki/index.ts';
 import { APID_PORT, BOOT_ID } from '../../../pkg/talos/index.ts';
 import { MachineServiceService, RebootRequest } from '../../../proto/generated/talos/machine.ts';
 import { aTalosLab, type TalosLab } from '../../../test/builders/talos-lab.ts';
+import { describeReal } from '../../../test/support/real.ts';
 import { frame } from './grpc.ts';
 
 const opened: AsyncDisposable[] = [];
@@ -81,7 +82,7 @@ function sendReboot(session: ClientHttp2Session): void {
 
 const POLL = { timeout: 20_000, interval: 50 };
 
-describe('a reboot of a lab node', () => {
+describeReal('a reboot of a lab node', { loopback: true }, () => {
   it('replies to the caller even if the node shuts down immediately', async () => {
     const lab = await aLab();
     const client = lab.client('cp1');

@@ -5,6 +5,7 @@ import { chmodSync, existsSync, readFileSync, realpathSync, rmSync, writeFileSyn
 import { join } from 'node:path';
 import { describe, it } from 'vitest';
 import { aFolder, type TestFolder } from '../../../test/builders/cli.ts';
+import { HAS_PROC } from '../../../test/support/host.ts';
 import { checkHook, createEvacuationHook, type HookOptions } from './evacuation-hook.ts';
 
 /** Creates a hook from this shell script, and a call to it for cp1. */
@@ -33,7 +34,7 @@ function isAlive(pid: number): boolean {
   try {
     process.kill(pid, 0);
     // A zombie process counts as dead.
-    return !/^State:\s+Z/m.test(readFileSync(`/proc/${pid}/status`, 'utf8'));
+    return !HAS_PROC || !/^State:\s+Z/m.test(readFileSync(`/proc/${pid}/status`, 'utf8'));
   } catch {
     return false;
   }

@@ -1,14 +1,17 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { describe, expect, it } from 'vitest';
+import { describeReal } from '../../../test/support/real.ts';
 import { createProcesses } from './process-identity.ts';
 
 describe('checking whether the process that owns a lock still runs', () => {
   const processes = createProcesses();
   const self = processes.self();
 
-  it.runIf(process.platform === 'linux')('reports "alive" for the current process', () => {
-    expect(processes.liveness(self)).toBe('alive');
+  describeReal('on a host with /proc', { proc: true }, () => {
+    it('reports "alive" for the current process', () => {
+      expect(processes.liveness(self)).toBe('alive');
+    });
   });
 
   it('reports "dead" for a process that has exited', async () => {
@@ -19,14 +22,13 @@ describe('checking whether the process that owns a lock still runs', () => {
     expect(processes.liveness({ ...self, pid })).toBe('dead');
   });
 
-  it.runIf(process.platform === 'linux')(
-    'reports "dead" for a process from before the last reboot, or one whose PID was reused',
-    () => {
+  describeReal('on a host with /proc', { proc: true }, () => {
+    it('reports "dead" for a process from before the last reboot, or one whose PID was reused', () => {
       expect(self.bootId).toMatch(/^[0-9a-f-]{36}$/);
       expect(processes.liveness({ ...self, bootId: 'another boot' })).toBe('dead');
       expect(processes.liveness({ ...self, startedAt: '1' })).toBe('dead');
-    },
-  );
+    });
+  });
 
   it('reports "unknown" for a process on a different host, in a different container or without a boot ID', () => {
     expect(processes.liveness({ ...self, host: 'elsewhere' })).toBe('unknown');

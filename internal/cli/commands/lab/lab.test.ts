@@ -4,10 +4,11 @@ import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync 
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { afterAll, afterEach, describe, it } from 'vitest';
+import { afterAll, afterEach, it } from 'vitest';
 import { openBundle } from '../../../../pkg/bundle/index.ts';
 import { shellQuote } from '../../../../pkg/files/index.ts';
 import { aFolder, type CliRun, runInProcess } from '../../../../test/builders/cli.ts';
+import { describeReal } from '../../../../test/support/real.ts';
 import { type LabStatus, readLabRecord } from '../../../lab/index.ts';
 import { writeConfiguration } from '../../../simulator/index.ts';
 
@@ -58,7 +59,7 @@ function isGone(pid: number): boolean {
   }
 }
 
-describe('ichor lab', () => {
+describeReal('ichor lab', { loopback: true }, () => {
   it('adds, moves, renames and replaces a worker, but refuses to replace the only control plane', async () => {
     await up();
     const isReady = async (name: string) =>
