@@ -36,7 +36,8 @@ export interface IchorOptions {
   readonly home: string;
   readonly program?: string | undefined;
   /** The path of the network namespace to run it in. */
-  readonly network?: string;
+  readonly network?: string | undefined;
+  readonly env?: Readonly<Record<string, string>> | undefined;
 }
 
 /** Starts `ichor` with these arguments; nothing of the caller's terminal or home is used. */
@@ -45,7 +46,7 @@ export function startIchor(args: readonly string[], options: IchorOptions): Icho
   const enter = options.network === undefined ? [] : [`--net=${options.network}`, process.execPath];
   const child = spawn(enter.length > 0 ? 'nsenter' : process.execPath, [...enter, options.program ?? BUILT, ...args], {
     stdio: ['ignore', 'pipe', 'pipe'],
-    env: { PATH: process.env.PATH, HOME: options.home, NO_COLOR: '1' },
+    env: { PATH: process.env.PATH, HOME: options.home, NO_COLOR: '1', ...options.env },
   });
   const atEnd = atExit(() => child.kill('SIGKILL'));
   let text = '';

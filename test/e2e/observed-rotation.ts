@@ -6,7 +6,7 @@ import { recordIfAsked } from '../recordings/directory.ts';
 import { sayOnStderr } from '../support/clock-lines.ts';
 import type { TalosCluster } from '../talos/cluster.ts';
 import { startTraffic, type Traffic, type TrafficReport } from '../talos/traffic.ts';
-import { type IchorProcess, readAudit, startIchor } from './ichor-process.ts';
+import { type IchorOptions, type IchorProcess, readAudit, startIchor } from './ichor-process.ts';
 import { credentialsIn } from './kubeconfig-credentials.ts';
 
 /** One rotation of a real cluster by `ichor` in a process of its own, with traffic running. */
@@ -31,7 +31,7 @@ export interface ObservedRotation {
 }
 
 /** What to rotate, and which cluster directory to use. */
-export interface RotationRequest {
+export interface RotationRequest extends Pick<IchorOptions, 'network' | 'env'> {
   readonly cluster: TalosCluster;
   readonly directory: string;
   /** The `ichor cluster` subcommand to run. Defaults to `rotate-ca`. */
@@ -63,7 +63,12 @@ export async function observeRotation(request: RotationRequest): Promise<Observe
   });
   const started = performance.now();
   const args = ['cluster', request.command ?? 'rotate-ca', '--dir', directory, '--yes', '--follow', ...request.args];
-  const ichor = startIchor(args, { home: directory, program: request.program });
+  const ichor = startIchor(args, {
+    home: directory,
+    program: request.program,
+    network: request.network,
+    env: request.env,
+  });
   const usage = watchUsage(ichor);
   const follow = setInterval(() => request.onOutput?.(ichor.output()), 500);
   const hand = followKubeconfig(kubeconfig, traffic);

@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { loadavg } from 'node:os';
 import { join } from 'node:path';
 import { operatorDirectory } from '../../e2e/cluster-directory.ts';
+import { tryLeakedSecrets, workingSecrets } from '../../e2e/leak-check.ts';
 import { observeRotation } from '../../e2e/observed-rotation.ts';
 import { sayOnStderr } from '../../support/clock-lines.ts';
 import { takingDown } from '../../support/leaving.ts';
@@ -11,10 +12,14 @@ import { type TalosCluster, talosCluster } from '../../talos/cluster.ts';
 import { KUBE_PROXY_PATCH } from '../../talos/kube-proxy.ts';
 import { createSecrets, deployRouteClients, ROUTE_PORTS } from '../../talos/workloads.ts';
 import { countClients } from '../../talos/workloads-clients.ts';
+import { timeSnapshot, workstationFor } from './far.ts';
+import { fillCluster } from './fill.ts';
 import { untilHealthy } from './healthy.ts';
+import { openMeter } from './meter.ts';
 import { clientFigures, type RotationFigures } from './result.ts';
 import { rotateWithTalosctl } from './talosctl-rotation.ts';
 import { countVirtualIp } from './virtual-ip-client.ts';
+import type { Link, Workstation } from './workstation.ts';
 
 interface Row {
   /** The arguments of `ichor cluster rotate`. Without them, talosctl rotates. */
@@ -24,6 +29,12 @@ interface Row {
   readonly edit?: SourceEdit;
   /** Whether to send 50 requests a second through the Service, and apply `docs/examples/graceful-api-server.yaml`. */
   readonly isBusy?: boolean;
+  /** Fills the cluster, with this multiple of the usual Secrets. */
+  readonly fill?: number;
+  /** The link between Ichor and the cluster. The clients stay next door. */
+  readonly link?: Link;
+  /** One node without workloads, so that the host holds the data only once. */
+  readonly isSingle?: boolean;
 }
 
 const LEAK = ['--all', '--compromised'];
@@ -39,6 +50,8 @@ export const ROWS: Readonly<Record<string, Row>> = {
   'leak-released': { args: LEAK, commit: '6e3ba07f' },
   'leak-plain-reboots': { args: LEAK, edit: REBOOT_WITHOUT_STOP },
   'leak-busy': { args: LEAK, isBusy: true },
+  far: { args: LEAK, fill: 1, link: { roundTripMs: 80, megabits: 50 } },
+  large: { args: ['--only', 'etcd-encryption'], fill: 10, isSingle: true },
   'two-cas': { args: ['--only', 'talos,kubernetes'] },
   talosctl: {},
 };
@@ -59,20 +72,46 @@ export function measureRow(name: string): Promise<object> {
     sayOnStderr(`bench: ${name}`);
     const patches = { controlPlane: [KUBE_PROXY_PATCH, ...(row.isBusy ? [readFileSync(EXAMPLE_PATCH, 'utf8')] : [])] };
     await using build = await checkOutRelease(row.commit ?? 'HEAD', row.edit);
-    const shape = { controlPlanes: 3, workers: 1, virtualIp: row.args === LEAK };
+    const shape = row.isSingle
+      ? { controlPlanes: 1, workers: 0 }
+      : { controlPlanes: 3, workers: 1, virtualIp: row.args === LEAK };
     const cluster = await keep(talosCluster({ ...shape, name: 'bench31', patches, signal }));
-    await deployRouteClients(cluster, { service: row.isBusy ? 20 : 250, kubePrism: 250 });
+    if (!row.isSingle) await deployRouteClients(cluster, { service: row.isBusy ? 20 : 250, kubePrism: 250 });
     await createSecrets(cluster, 50);
+    if (row.fill !== undefined) await fillCluster(cluster.kubeconfigFile, row.fill);
     await untilHealthy(cluster);
-    const { result, clients: pods } = await countClients(cluster, ROUTE_PORTS, () =>
-      row.args ? rotate(cluster, row.args, join(build.path, 'dist', 'ichor.js')) : rotateWithTalosctl(cluster, signal),
-    );
+    await using workstation = row.link && (await workstationFor(cluster, row.link));
+    const talosctlSnapshot = workstation && (await timeSnapshot(cluster, workstation).catch(String));
+    if (workstation) sayOnStderr(`bench: talosctl etcd snapshot: ${JSON.stringify(talosctlSnapshot)}`);
+    const leaked = readFileSync(cluster.secretsFile, 'utf8');
+    const program = join(build.path, 'dist', 'ichor.js');
+    const work = () =>
+      row.args ? rotate(cluster, row.args, program, workstation) : rotateWithTalosctl(cluster, signal);
+    const { result, clients: pods } = row.isSingle
+      ? { result: await work(), clients: undefined }
+      : await countClients(cluster, ROUTE_PORTS, work);
     const reboots = cluster.machines.reduce((sum, machine) => sum + machine.boots() - 1, 0);
-    return { name, ...result, reboots, pods, hostLoad: loadavg()[2] };
+    const hostLoad = loadavg()[2];
+    // A check that fails gives its error in place of the list, so that the other figures are not lost.
+    const workingOldSecrets =
+      row.args === LEAK ? await tryLeakedSecrets(cluster, leaked).then(workingSecrets, String) : undefined;
+    return { name, ...result, talosctlSnapshot, workingOldSecrets, reboots, pods, hostLoad };
   });
 }
 
-async function rotate(cluster: TalosCluster, args: readonly string[], program: string): Promise<RotationFigures> {
+async function rotate(
+  cluster: TalosCluster,
+  args: readonly string[],
+  program: string,
+  workstation: Workstation | undefined,
+): Promise<RotationFigures> {
+  await using meter = await openMeter();
+  const before = await workstation?.traffic();
+  let shown = 0;
+  function onOutput(text: string): void {
+    process.stderr.write(text.slice(shown));
+    shown = text.length;
+  }
   await using directory = await operatorDirectory(cluster);
   const afterwards = (): Promise<void> => directory.handBack().then(() => untilHealthy(cluster));
   const observe = () =>
@@ -83,18 +122,26 @@ async function rotate(cluster: TalosCluster, args: readonly string[], program: s
       args,
       program,
       afterwards,
+      onOutput,
+      network: workstation?.network,
+      env: meter.env,
     });
   const { result: seen, virtualIp } =
     args === LEAK
       ? await countVirtualIp(cluster.endpoint, join(directory.path, 'kubeconfig'), observe)
       : { result: await observe(), virtualIp: undefined };
-  if (seen.exitCode !== 0) throw new Error(`ichor exited with ${seen.exitCode}:\n${tail(seen.output, 20)}`);
-  sayOnStderr(seen.output);
+  onOutput(seen.output);
   const { wallMs, afterwardsMs, peakRssBytes, cpuMs, stages } = seen;
+  const after = await workstation?.traffic();
+  const link = before &&
+    after && { receivedBytes: after.received - before.received, sentBytes: after.sent - before.sent };
+  const cost = { peakRssBytes, cpuMs, ...(await meter.read()), link };
+  sayOnStderr(`bench: ${JSON.stringify({ wallMs, ...cost })}`);
+  if (seen.exitCode !== 0) throw new Error(`ichor exited with ${seen.exitCode}:\n${tail(seen.output, 20)}`);
   return {
     wallMs,
     healthyMs: afterwardsMs,
     clients: clientFigures(seen.traffic),
-    ...{ virtualIp, peakRssBytes, cpuMs, stages },
+    ...{ virtualIp, ...cost, stages },
   };
 }

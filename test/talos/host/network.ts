@@ -48,7 +48,7 @@ export function namespaceName(cluster: string, machine: string): string {
   return `ichor-${cluster}-${machine}`;
 }
 
-function bridgeOf({ index }: ClusterNetwork): string {
+export function bridgeOf({ index }: ClusterNetwork): string {
   return `ichor${index}`;
 }
 
