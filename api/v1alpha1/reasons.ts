@@ -90,7 +90,7 @@ export const REASONS = {
   RenewingTalosAccess:
     'Secrets of talos.dev ServiceAccounts still hold a certificate of the old Talos CA. Talos normally renews them. If it does not, delete the Secret named in the message and Talos recreates it.',
   RestartingWorkloads:
-    'Workloads that started with the old CA are being restarted, a few at a time. If one is blocked, fix its rollout or replace its pods. To proceed without it, run ichor operation resume --restart-policy never.',
+    'Workloads that started with the old CA are being restarted, a few at a time. If one is blocked, fix the cause that the message names. To continue without it, run ichor operation resume --skip-workload NAMESPACE/NAME.',
   ReplacingBundle: 'Ichor is atomically replacing the bundle.',
   ResettingAuthentication:
     'Ichor deletes extension-apiserver-authentication to remove the old CAs from it. If it is not recreated, check the kube-apiserver logs.',

@@ -6,7 +6,7 @@ const GROUPS: Readonly<Record<string, string>> = {
   'After a leak': 'compromised approve-node keep-trusted',
   Running: 'dry-run yes follow await-approval approve previous-bundle take-over settle',
   'Workloads and clients':
-    'restart-workloads restart-policy root-ca-bundle token-overlap old-tokens wait-for-clients waive-client',
+    'restart-workloads restart-policy skip-workload root-ca-bundle token-overlap old-tokens wait-for-clients waive-client',
   'Nodes and reboots':
     'exclude-node worker-batch-size drain reboot-mode ignore-storage evacuation-hook accept-mesh-interruption',
   'Encryption in etcd':

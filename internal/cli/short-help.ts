@@ -4,7 +4,7 @@ import { longNameOf } from './option-groups.ts';
 
 const WIDTH = 80;
 
-const ROTATING = 'dry-run yes restart-workloads exclude-node dir namespace cluster';
+const ROTATING = 'dry-run yes restart-policy exclude-node dir namespace cluster';
 
 /** What `-h` lists for the commands with too many options for one screen. */
 const COMMON: Readonly<Record<string, string>> = {
@@ -13,7 +13,7 @@ const COMMON: Readonly<Record<string, string>> = {
   'cluster rotate-key': `all key ${ROTATING}`,
   'cluster register': 'dir talosconfig secrets endpoint context namespace yes',
   'config apply': 'dry-run yes approve-node exclude-node skip-reboots dir namespace cluster',
-  'operation resume': 'restart-policy drain exclude-node waive-client dir namespace cluster',
+  'operation resume': 'skip-workload drain exclude-node waive-client dir namespace cluster',
   controller: 'kubeconfig namespace listen ui-address log-level',
 };
 

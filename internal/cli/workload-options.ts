@@ -21,13 +21,22 @@ export const EXCLUDE_NODE_OPTION: OptionSpec = {
   isList: true,
 };
 
+/** The option that skips a workload, shared by all rotate commands. */
+export const SKIP_WORKLOAD_OPTION: OptionSpec = {
+  flags: '--skip-workload <names>',
+  summary: 'workloads that Ichor does not restart or wait for, as NAMESPACE/KIND/NAME or NAMESPACE/NAME',
+  isList: true,
+};
+
 /** Options that decide what a CA rotation does to pods and nodes. They can be changed while it runs. */
 export const WORKLOAD_OPTIONS: NonNullable<Command['options']> = [
   {
     flags: '--restart-policy <policy>',
-    summary: 'which workloads to restart for a new Kubernetes CA; a new rotation uses system (networking and DNS)',
+    summary:
+      'which workloads to restart for a new Kubernetes CA; needed is recommended, and a new rotation uses system (networking and DNS)',
     choices: Object.keys(RESTART_POLICIES),
   },
+  SKIP_WORKLOAD_OPTION,
   {
     flags: '--root-ca-bundle <choice>',
     summary: 'keep both Kubernetes CAs in every kube-root-ca.crt during the rotation; a new rotation uses publish',
@@ -55,7 +64,10 @@ export const WORKLOAD_OPTIONS: NonNullable<Command['options']> = [
 export function workloadOptionsOf(
   options: OptionValues,
 ): Partial<
-  Pick<OperationSpec, 'restartWorkloads' | 'rootCaBundle' | 'drain' | 'rebootMode' | 'ignoreStorage' | 'excludeNodes'>
+  Pick<
+    OperationSpec,
+    'restartWorkloads' | 'skipWorkloads' | 'rootCaBundle' | 'drain' | 'rebootMode' | 'ignoreStorage' | 'excludeNodes'
+  >
 > {
   const choice = <T>(name: string, choices: Readonly<Record<string, T>>): T | undefined =>
     choices[text(options, name) ?? ''];
@@ -74,10 +86,21 @@ export function workloadOptionsOf(
   const excluded = list(options, 'excludeNode');
   return {
     ...(restartWorkloads && { restartWorkloads }),
+    ...skipsOf(options),
     ...(rootCaBundle && { rootCaBundle }),
     ...(drain && { drain }),
     ...(rebootMode && { rebootMode }),
     ...(ignoreStorage && { ignoreStorage: [...ignoreStorage] }),
     ...(excluded && { excludeNodes: [...new Set(excluded)] }),
   };
+}
+
+function skipsOf(options: OptionValues): Pick<OperationSpec, 'skipWorkloads'> {
+  const names = list(options, 'skipWorkload');
+  const malformed = names?.find((name) => !/^[^/\s]+(\/[^/\s]+){1,3}$/.test(name));
+  if (malformed === undefined) return names ? { skipWorkloads: [...new Set(names)] } : {};
+  throw new CliError(
+    'usage',
+    `--skip-workload takes NAMESPACE/KIND/NAME or NAMESPACE/NAME, not ${JSON.stringify(malformed)}`,
+  );
 }

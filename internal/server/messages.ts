@@ -25,6 +25,7 @@ import { staleWorkloadsOf } from '../operations/stale-workloads.ts';
 import { briefHistory } from '../operations/status/briefly.ts';
 import { operationStanding, type Stop, stageProgressOf } from '../operations/status/progress.ts';
 import { replacementsOf } from '../rotation/history/changes.ts';
+import { stepClause } from '../rotation/workloads/steps.ts';
 import { clientFields } from './clients.ts';
 import { nodeGrid } from './node-grid.ts';
 import { resultOf } from './result.ts';
@@ -115,6 +116,9 @@ export function operationMessage(
     stages: stageProgressOf(operation),
     staleWorkloads: status.caRotation.staleWorkloads?.owners ?? [],
     staleWorkloadCount: status.caRotation.staleWorkloads?.total ?? 0,
+    staleWorkloadSteps: (staleWorkloadsOf(operation)?.items ?? []).map(
+      (item) => `${item.reason ? `${item.reason}; ` : ''}${stepClause(item)}`,
+    ),
     staleWorkloadAdvice: staleWorkloadsOf(operation)?.advice ?? '',
     ...clientFields(operation),
     etcdRestarted: status.caRotation.etcdRestarted,

@@ -1,6 +1,6 @@
 import { create } from '@bufbuild/protobuf';
 import { timestampFromMs } from '@bufbuild/protobuf/wkt';
-import { CA_TARGETS, isCaTarget, KEY_TARGETS, TARGETS } from '../../api/v1alpha1/index.ts';
+import { CA_TARGETS, isCaTarget, KEY_TARGETS, TARGETS, TalosOperation } from '../../api/v1alpha1/index.ts';
 import {
   type CreateOperationRequest,
   type PlanOperationRequest,
@@ -15,6 +15,7 @@ import { RESTART_MS } from '../rotation/keys/plan.ts';
 import { type Note, notes, noteText, ranked } from '../rotation/notes.ts';
 import type { Plan } from '../rotation/plan.ts';
 import { sourceLines } from '../rotation/source/plan.ts';
+import { judged } from '../rotation/workloads/plan.ts';
 
 type Request = Omit<PlanOperationRequest, '$typeName'> & Partial<Pick<CreateOperationRequest, 'approvedNodes'>>;
 
@@ -38,10 +39,34 @@ export function requestOf(request: Request, settleMs: number | undefined): Rotat
   return {
     command: (targets && 'rotate') ?? (keys && 'rotate-key') ?? 'rotate-ca',
     targets: targets ?? keys ?? cas,
-    given: request.restartWorkloads ? { restartWorkloads: 'Rolling' } : {},
+    given: restartsOf(request),
     rotation: compromised ? { compromised } : {},
     settleMs,
   };
+}
+
+function restartsOf({
+  restartWorkloads,
+  restartPolicy,
+  skipWorkloads = [],
+  compromised,
+}: Request): NonNullable<RotationRequest['given']> {
+  const fields = TalosOperation.shape.spec.shape;
+  const policy = restartPolicy || (restartWorkloads ? 'Rolling' : undefined);
+  const known = fields.restartWorkloads.options.find((each) => each.toLowerCase() === policy?.toLowerCase());
+  if (policy !== undefined && known === undefined)
+    throw new OperationError(
+      'usage',
+      `restart_policy: unknown policy ${JSON.stringify(policy.slice(0, 64))}`,
+      `Use ${fields.restartWorkloads.options.join(', ')}.`,
+    );
+  if (restartWorkloads && known !== 'Rolling')
+    throw new OperationError('usage', 'restart_workloads means the restart_policy Rolling; set only one of them');
+  if (compromised && known === 'System')
+    throw new OperationError('usage', 'compromised cannot be combined with the restart_policy System');
+  if (!fields.skipWorkloads.safeParse(skipWorkloads).success)
+    throw new OperationError('usage', 'skip_workloads takes at most 500 names of 1 to 400 characters');
+  return { ...(known && { restartWorkloads: known }), ...(skipWorkloads.length > 0 && { skipWorkloads }) };
 }
 
 function targetsIn<T extends string>(field: string, given: readonly string[], known: readonly T[]): T[] | undefined {
@@ -106,7 +131,7 @@ export function planResponse(
       durationSeconds: seconds(value.aboutMs + (spec.restartWorkloads === 'Rolling' ? 0 : (keys?.tokenWaitMs ?? 0))),
       downtimeSeconds: isAlone ? outages.reduce((sum, each) => sum + each.times * each.secondsEach, 0) : 0,
       outages,
-      workloads: [...workloads],
+      workloads: judged(spec, workloads),
       warnings: all.map(noteText),
       notes: all,
       lastBackupAt: lastBackupAt === null ? undefined : timestampFromMs(Date.parse(lastBackupAt)),

@@ -9,7 +9,7 @@ import {
   TAKE_OVER_OPTION,
   TARGET_OPTIONS,
 } from '../command.ts';
-import { EXCLUDE_NODE_OPTION } from '../workload-options.ts';
+import { EXCLUDE_NODE_OPTION, SKIP_WORKLOAD_OPTION } from '../workload-options.ts';
 import { clusterRotateCa } from './cluster-rotate-ca.ts';
 
 /** The values of `--key`, copied from the API module so that printing the help does not load it. */
@@ -26,7 +26,7 @@ export const clusterRotateKey: Command = {
 Needs Talos 1.14 and Kubernetes 1.34 or later. Run the same command to resume.
 
 Examples:
-  ichor cluster rotate-key --dir prod --all --restart-workloads
+  ichor cluster rotate-key --dir prod --all --restart-policy needed
   ichor cluster rotate-key --dir prod --resources configmaps --purge-history
   ichor cluster rotate-key --dir prod --if-older-than 2160h --yes`,
   argument: { name: '[NAME]', summary: 'the TalosCluster, or the cluster name that the nodes must report' },
@@ -74,8 +74,9 @@ Examples:
       flags: '--restart-policy <policy>',
       summary:
         'which workloads to restart for a new service-account key (default: system, which is networking and DNS)',
-      choices: ['system', 'rolling', 'never'],
+      choices: ['system', 'needed', 'rolling', 'never'],
     },
+    SKIP_WORKLOAD_OPTION,
     EXCLUDE_NODE_OPTION,
     {
       flags: '--token-overlap <duration>',

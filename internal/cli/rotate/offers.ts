@@ -12,7 +12,7 @@ import { announceActivity } from '../progress/activity.ts';
 export type Offer = (question: string) => Promise<boolean>;
 
 /**
- * Offers to restart all workloads (`Rolling`) if the user chose no restart policy and the default would leave some on
+ * Offers to restart the workloads that need it if the user chose no restart policy and the default would leave some on
  * the old CA.
  */
 export async function offerRestarts(
@@ -22,8 +22,8 @@ export async function offerRestarts(
 ): Promise<OperationSpec> {
   const others = podsToRestart.filter(({ restartable, system }) => restartable && system === undefined);
   if (given?.restartWorkloads !== undefined || spec.restartWorkloads === 'Rolling' || others.length === 0) return spec;
-  const question = `Also restart the other workloads (${others.length}), so that none loses API access? Recommended.`;
-  return (await offer(question)) ? { ...spec, restartWorkloads: 'Rolling' } : spec;
+  const question = `Also restart the other workloads that may use the API (at most ${others.length})? Recommended.`;
+  return (await offer(question)) ? { ...spec, restartWorkloads: 'Needed' } : spec;
 }
 
 /** Offers an etcd backup before a rotation that restarts API servers or reboots. If it fails, nothing starts. */

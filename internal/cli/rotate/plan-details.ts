@@ -1,6 +1,7 @@
 import type { PodsToRestart } from '../../operations/plan/in-cluster.ts';
 import type { CaPlan, PlanStage } from '../../rotation/ca/plan.ts';
 import { someNames } from '../../rotation/names.ts';
+import type { JudgedWorkload } from '../../rotation/workloads/plan.ts';
 
 /** The steps of one stage of a CA rotation, for `--verbose`. */
 export function stepLines(stage: PlanStage): string[] {
@@ -48,4 +49,9 @@ export function checkLines(checks: CaPlan['checks']): string[] {
 /** The pods of one workload. */
 export function podsLine({ owner, pods, restartable, system }: PodsToRestart): string {
   return `${owner}: ${someNames(pods)}${system === undefined ? '' : ` (system: ${system})`}${restartable ? '' : ' (restart these yourself)'}`;
+}
+
+/** The verdict on one workload. */
+export function verdictLine({ owner, verdict, reason, step }: JudgedWorkload): string {
+  return `${owner}: ${verdict} (${reason})${step === undefined ? '' : `: ${step}`}`;
 }

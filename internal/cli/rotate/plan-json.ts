@@ -2,14 +2,15 @@ import type { DryRun } from '../../operations/plan/dry-run.ts';
 import type { RotationPlan } from '../../operations/plan/plan.ts';
 import type { RotateCommand } from '../../operations/request.ts';
 import { noteText } from '../../rotation/notes.ts';
+import { judged } from '../../rotation/workloads/plan.ts';
 
 /** The plan as JSON. Each rotate command keeps its own released format. `warnings` has the text of every note. */
-export function planJson(command: RotateCommand, { value, podsToRestart }: RotationPlan): object {
+export function planJson(command: RotateCommand, { value, podsToRestart, spec, workloads }: RotationPlan): object {
   const { notes, lastBackupAt } = value;
   const ca = value.ca && { ...value.ca, podsToRestart };
   const keys = value.keys && { ...value.keys, notes: undefined, warnings: notes.map(noteText) };
   const released = { rotate: { ...value, ca, keys }, 'rotate-ca': ca, 'rotate-key': keys }[command];
-  return { ...released, warnings: notes.map(noteText), notes, lastBackupAt };
+  return { ...released, warnings: notes.map(noteText), notes, lastBackupAt, workloads: judged(spec, workloads) };
 }
 
 /** The result of a dry run as JSON. Each rotate command keeps its own released format. */

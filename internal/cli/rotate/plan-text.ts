@@ -6,11 +6,13 @@ import { someNames } from '../../rotation/names.ts';
 import { noteText, type Rank } from '../../rotation/notes.ts';
 import type { Plan } from '../../rotation/plan.ts';
 import { sourceLines } from '../../rotation/source/plan.ts';
+import { judged } from '../../rotation/workloads/plan.ts';
+import { restartsApplications } from '../../rotation/workloads/verdict.ts';
 import { accessLines, previewLines } from '../clients/text.ts';
 import { fitScreen, type Screen } from '../layout/screen.ts';
 import { megabytes } from '../progress/activity.ts';
 import { duration } from '../progress/render.ts';
-import { checkLines, podsLine, stepLines } from './plan-details.ts';
+import { checkLines, podsLine, stepLines, verdictLine } from './plan-details.ts';
 
 /** What the CLI adds to a plan. */
 export interface PlanExtras {
@@ -73,6 +75,7 @@ export function planText(plan: RotationPlan, extras: PlanExtras): string {
             'Pods that have loaded the current Kubernetes CA and may need a restart:',
             podsToRestart.map(podsLine),
           ),
+          ...section('Workloads:', judged(plan.spec, plan.workloads).map(verdictLine)),
           ...section('Safety checks:', value.ca ? checkLines(value.ca.checks) : []),
         ]
       : []),
@@ -184,7 +187,7 @@ function timeLine({ value: { aboutMs, stages, keys, reboots }, spec }: RotationP
     spec.evacuationHook !== undefined && reboots.atMost > 0 && 'the evacuation hook',
     keys &&
       keys.tokenWaitMs > 0 &&
-      `up to ${duration(keys.tokenWaitMs)} for old tokens${spec.restartWorkloads === 'Rolling' ? '' : ' (--restart-workloads shortens that)'}`,
+      `up to ${duration(keys.tokenWaitMs)} for old tokens${restartsApplications(spec.restartWorkloads) ? '' : ' (--restart-policy needed shortens that)'}`,
   ].filter((each) => typeof each === 'string');
   const total = aboutMs < 120_000 ? duration(aboutMs) : `${Math.round(aboutMs / 60_000)} min`;
   const { transferBytes = 0 } = keys ?? {};

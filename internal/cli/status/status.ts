@@ -6,6 +6,7 @@ import { isBundleBackupStale } from '../../operations/export/directory.ts';
 import { failedChecks } from '../../operations/status/check.ts';
 import { driftLines } from '../../operations/status/drift.ts';
 import { type ClusterStatus, clusterStatus } from '../../operations/status/status.ts';
+import { deadNetworking } from '../../operations/workloads/networking.ts';
 import type { Invocation } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
 import { commandFor, expectedName, locationOf, openTarget } from '../open-target.ts';
@@ -45,7 +46,8 @@ export async function showStatus(invocation: Invocation): Promise<ExitName> {
     credentials: await adminCredentials(cluster, clock.now()),
   };
   await writeStatusMetrics(invocation, cluster, status);
-  const failed = expiresBefore === undefined ? undefined : failedChecks(status, expiresBefore);
+  const networking = expiresBefore === undefined || live.cluster === null ? [] : await deadNetworking({ store, view });
+  const failed = expiresBefore === undefined ? undefined : [...failedChecks(status, expiresBefore), ...networking];
   const shown = shownFindings(invocation, status.findings);
   const checks = expiresBefore === undefined ? [] : failedChecks({ ...status, findings: shown }, expiresBefore);
   // Print each finding once: drift in its own section, or with --check every finding as a failed check.
@@ -56,7 +58,7 @@ export async function showStatus(invocation: Invocation): Promise<ExitName> {
     ...(status.bundleBackupStale
       ? [`A rotation changed the bundle. To back it up, run: ${commandFor(invocation, cluster, EXPORT)}`]
       : []),
-    ...checks.map((line) => `Check failed: ${line}`),
+    ...[...checks, ...networking].map((line) => `Check failed: ${line}`),
     ...assessmentLines(invocation, cluster, { findings, next: status.next }),
   ];
   await output.result({ ...status, failedChecks: failed }, lines.join('\n'));

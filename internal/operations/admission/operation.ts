@@ -25,6 +25,7 @@ import type { Facts } from './facts.ts';
 import type { Abort, Refusal, Resume } from './move.ts';
 import { exclusionRefusal, leakConflict, unknownNode, wrongExclusionIn } from './options.ts';
 import { rotationRefusal } from './rotation.ts';
+import { unknownSkip } from './skips.ts';
 import { byHand, toEnd, toFinish } from './steps.ts';
 import { expiredCa, missingRecordRefusal, overtakenCopy } from './store.ts';
 
@@ -41,6 +42,7 @@ export async function resumeRefusal(move: Resume, facts: Facts): Promise<Refusal
     (isLeakResponse(operation) ? leakConflict(change, request?.keys) : undefined) ??
     (request && (stillPaused(facts, operation) ?? lateKeyChange(operation, request))) ??
     (await wrongExclusion(facts, move, change?.excludeNodes)) ??
+    (await unknownSkip(facts, change?.skipWorkloads, operation.spec.skipWorkloads)) ??
     (request?.approveNodes && isLeakResponse(operation)
       ? unknownNode(request.approveNodes, await facts.view.machines())
       : undefined);

@@ -28,6 +28,7 @@ import { deadTokens } from './dead-tokens.ts';
 import type { Facts } from './facts.ts';
 import { forControlPlanes } from './foreign-nodes.ts';
 import type { AdvisedStep, Refusal, Rotate } from './move.ts';
+import { unknownSkip } from './skips.ts';
 import { byHand, changedRotation, orByHand, stepsOf, toEnd, toRepair } from './steps.ts';
 import { expiredCa, missingRecordRefusal, storeNotCurrent, strandedRecordRefusal } from './store.ts';
 
@@ -41,6 +42,7 @@ export async function rotationRefusal(move: Rotate, facts: Facts): Promise<Refus
   const early =
     (await expiredCa(facts)) ??
     (await notItsTurn(facts, operation)) ??
+    (await unknownSkip(facts, operation.spec.skipWorkloads)) ??
     (await (ahead === undefined ? strandedRecordRefusal(facts, operation) : cannotEnd(facts, ahead)));
   if (early !== undefined) return early;
 

@@ -6,6 +6,7 @@ import {
   tracksOf,
 } from '../../../api/v1alpha1/index.ts';
 import { isLeakResponse } from '../../rotation/queue.ts';
+import { HURRIED_ANNOTATION } from '../../rotation/workloads/restart.ts';
 import type { ClusterStore } from '../../store/index.ts';
 import { revisionOf } from '../policy/leak.ts';
 
@@ -30,7 +31,12 @@ export async function asHurried(store: Operations, operation: TalosOperation): P
   if (response === undefined) return operation;
   const { spec } = operation;
   const finishes = !operationAbandonable(operation).abandonable;
-  return { ...operation, spec: { ...spec, ...inherited(spec, response.spec), ...(finishes && withoutWaits(spec)) } };
+  const annotations = { ...operation.metadata.annotations, [HURRIED_ANNOTATION]: response.metadata.name };
+  return {
+    ...operation,
+    metadata: { ...operation.metadata, annotations },
+    spec: { ...spec, ...inherited(spec, response.spec), ...(finishes && withoutWaits(spec, response.spec)) },
+  };
 }
 
 /** The options, such as excluded nodes and drain mode, that an operation takes from the leak response behind it. */
@@ -42,19 +48,22 @@ function inherited(spec: OperationSpec, given: OperationSpec): Partial<Operation
     paused: false,
     previousBundle: 'Remove',
     ...Object.fromEntries(Object.entries(choices).filter(([, value]) => value !== undefined)),
+    ...(given.skipWorkloads && { skipWorkloads: [...(spec.skipWorkloads ?? []), ...given.skipWorkloads] }),
     ...(excludeNodes && { excludeNodes: [...new Set([...(spec.excludeNodes ?? []), ...excludeNodes])] }),
   };
 }
 
 /** The options with which an operation finishes without waiting for people, clients or tokens. */
-function withoutWaits(spec: OperationSpec): Partial<OperationSpec> {
+function withoutWaits(spec: OperationSpec, response: OperationSpec): Partial<OperationSpec> {
+  const policy = response.restartWorkloads === 'Needed' ? 'Needed' : 'Rolling';
   const hasKeys = tracksOf(spec).includes('keys');
   return {
     ...(spec.waitForClientsSeconds && { waitForClientsSeconds: 0 }),
     ...(hasKeys && {
       keyRotation: { ...spec.keyRotation, oldTokens: 'Invalidate', awaitApproval: false, tokenOverlapSeconds: 0 },
     }),
+    ...(spec.restartWorkloads === 'Wait' && { restartWorkloads: policy }),
     // Pods whose tokens become invalid need a restart.
-    ...(hasKeys && spec.restartWorkloads === 'System' && { restartWorkloads: 'Rolling' }),
+    ...(hasKeys && spec.restartWorkloads === 'System' && { restartWorkloads: policy }),
   };
 }

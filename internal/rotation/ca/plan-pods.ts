@@ -11,7 +11,7 @@ const RESTARTS: Readonly<Record<OperationSpec['restartWorkloads'], readonly [Ran
   Needed: ['background', 'Ichor restarts the workloads that may use the Kubernetes API, networking and DNS first.'],
   Rolling: [
     'background',
-    'Ichor restarts every Deployment, StatefulSet and DaemonSet that mounts ca.crt, networking and DNS first.',
+    'Ichor restarts every Deployment, StatefulSet and DaemonSet that mounts ca.crt, except storage daemons, with networking and DNS first.',
   ],
   Wait: ['check', 'Ichor restarts no workloads. After the hand-off it waits until you have restarted all of them.'],
   Never: [

@@ -1,6 +1,7 @@
 import { controlPlanePodsReady } from '../gates/control-plane-pods-ready.ts';
 import { someNames } from '../names.ts';
 import { type Note, notes } from '../notes.ts';
+import { restartsApplications } from '../workloads/verdict.ts';
 import { ciphersOf } from './adopt.ts';
 import { unreadyWorkloads } from './broken-workloads.ts';
 import type { KeyContext } from './context.ts';
@@ -88,16 +89,16 @@ function tokenNotes(context: KeyContext): Note[] {
       'lockout',
       `Service-account tokens that were copied out of the cluster stop working in ${swaps ? 'Issuing' : 'Dropping'}.`,
       !swaps &&
-        policy !== 'Rolling' && [
+        !restartsApplications(policy) && [
           'So do the tokens that a workload requests itself, as Calico, Istio and Vault clients do, unless it is restarted.',
-          'Use --restart-workloads or --wait-for-clients.',
+          'Use --restart-policy needed or --wait-for-clients.',
         ],
     ),
     ...notes(
       'background',
       invalidates && 'Pods that are not restarted get 401 from the API until their kubelet renews their token.',
       !swaps &&
-        policy === 'Rolling' && [
+        restartsApplications(policy) && [
           'Tokens that a workload requests itself, as Calico, Istio and Vault clients do, stop working in Dropping unless the restart renews them.',
           'Only --wait-for-clients waits for them.',
         ],

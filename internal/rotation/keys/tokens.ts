@@ -2,6 +2,7 @@ import { type Settings, settledSince, timestamp } from '../context.ts';
 import { act, BLOCKED_RECHECK_MS, blockedBy, type Decision, waitFor } from '../decision.ts';
 import { hold } from '../hold.ts';
 import { someNames } from '../names.ts';
+import { forHeldWorkloads } from '../remedies/workloads.ts';
 import type { StaleWorkload } from '../workloads/model.ts';
 import { heldText, type RestartProgress, restartStale } from '../workloads/restart.ts';
 import { isCoveredBy, verdictOf } from '../workloads/verdict.ts';
@@ -141,8 +142,8 @@ function networkRestarted({ shared, status }: KeyContext, held: readonly StaleWo
   const network = held.filter(({ system }) => system === 'network');
   const waitMs = Math.min(CNI_TOKEN_MS, shared.settings.tokenWaitLimitMs ?? CNI_TOKEN_MS);
   if (network.length === 0 || settledSince(shared, status.convergedAt) >= waitMs) return undefined;
-  const message = `networking may have requested its own tokens, and cannot be restarted: ${heldText(network)}; replace these pods, or the old key stays for 24 hours`;
-  return blockedBy({ reason: 'OldTokensInUse', message });
+  const message = `networking may have requested its own tokens, and cannot be restarted: ${heldText(network)}; until it restarts, the old key stays for 24 hours`;
+  return blockedBy({ reason: 'OldTokensInUse', message, remedies: forHeldWorkloads(shared, network) });
 }
 
 /**

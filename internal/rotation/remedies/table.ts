@@ -14,11 +14,6 @@ function fixOr(how: string, otherwise: string, change: OptionChange, command: ty
   return (context) => [fix(how), command(context, otherwise, change)];
 }
 
-const NO_RESTARTS: OptionChange = {
-  flags: ['--restart-policy', 'never'],
-  field: 'spec.restartWorkloads',
-  value: 'Never',
-};
 const NO_PURGE: OptionChange = { flags: ['--no-purge-history'], field: 'spec.keyRotation.purgeHistory', value: false };
 const INVALIDATE: OptionChange = {
   flags: ['--old-tokens', 'invalidate'],
@@ -82,11 +77,15 @@ export const ADVISERS: Readonly<Partial<Record<Reason, Adviser>>> = {
     'Stop waiting for clients. Those with old credentials will lose access.',
     { flags: ['--wait-for-clients', '0s'], field: 'spec.waitForClientsSeconds', value: 0 },
   ),
-  AwaitingWorkloadRestarts: fixOr('Restart the workloads that ichor cluster status lists.', 'Let Ichor restart them.', {
-    flags: ['--restart-policy', 'rolling'],
-    field: 'spec.restartWorkloads',
-    value: 'Rolling',
-  }),
+  AwaitingWorkloadRestarts: fixOr(
+    'Restart the workloads that ichor cluster status lists.',
+    'Let Ichor restart those that need it.',
+    {
+      flags: ['--restart-policy', 'needed'],
+      field: 'spec.restartWorkloads',
+      value: 'Needed',
+    },
+  ),
   DrainingControlPlane: fixOr(
     'Move the pods that the message names, or change the PodDisruptionBudget that blocks them.',
     'If the node holds no storage, reboot without a drain. Its pods stop until it is back.',
@@ -124,11 +123,6 @@ export const ADVISERS: Readonly<Partial<Record<Reason, Adviser>>> = {
     'Finish without the purge. etcd snapshots may still hold the old values.',
     NO_PURGE,
     rotateWith,
-  ),
-  RestartingWorkloads: fixOr(
-    'Fix the cause that the message names. Replace pods yourself only if their replacements can start.',
-    'Continue without restarting workloads.',
-    NO_RESTARTS,
   ),
 
   // Reasons that need nothing from the user.

@@ -50,10 +50,10 @@ describe('ichor cluster rotate', () => {
   });
 
   it.each([
-    ['rotate --only kubernetes', true, 'Rolling'],
+    ['rotate --only kubernetes', true, 'Needed'],
     ['rotate --only kubernetes', false, 'System'],
-    ['rotate-ca --ca kubernetes', true, 'Rolling'],
-  ])('asks whether to restart all workloads (command: %s, answer: %s, policy: %s)', async (line, answer, policy) => {
+    ['rotate-ca --ca kubernetes', true, 'Needed'],
+  ])('asks whether to restart applications (command: %s, answer: %s, policy: %s)', async (line, answer, policy) => {
     const cluster = await aCluster(1, { workers: 1 }, { answers: [true, answer] });
 
     const { questions } = await cluster.ichor(`cluster ${line} --settle 1s`);

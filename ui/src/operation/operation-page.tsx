@@ -89,7 +89,11 @@ function Progress({ operation, may }: { operation: Operation; may: May }): React
           {operation.staleWorkloadCount > 0 && (
             <Notice tone="warning" title={`Ichor did not restart ${count(operation.staleWorkloadCount, 'workload')}`}>
               <p>{operation.staleWorkloadAdvice}</p>
-              <Lines lines={operation.staleWorkloads} />
+              <Lines
+                lines={operation.staleWorkloads.map(
+                  (owner, at) => `${owner}: ${operation.staleWorkloadSteps[at] ?? 'restart it'}`,
+                )}
+              />
             </Notice>
           )}
           <Clients operation={operation} />

@@ -96,8 +96,8 @@ function abortText({ stage, why }: PointOfNoReturn, targets: readonly string[]):
   return `You can abort the rotation until ${stage} starts. After that, ${why}.${except}`;
 }
 
-function workloadText({ owner, pods, restartable }: Workload): string {
-  return `${owner} (${count(pods, 'pod')}) uses an old CA or token${restartable ? '' : ', and Ichor cannot restart it'}.`;
+function workloadText({ owner, pods, verdict, reason, step }: Workload): string {
+  return `${owner} (${count(pods, 'pod')}): ${verdict} (${reason})${step && `: ${step}`}`;
 }
 
 function StageRow({ stage, isFinal }: { stage: PlanStage; isFinal: boolean }): ReactNode {

@@ -29,7 +29,8 @@ interface Reviewed {
     targets: string[];
     compromised: boolean;
     sourceSecret: string;
-    restartWorkloads: boolean;
+    restartPolicy: string;
+    skipWorkloads: string[];
   };
   readonly response: PlanOperationResponse;
 }
@@ -59,20 +60,21 @@ export function StartButton({ target, isLeakOnly = false }: StartProps): ReactNo
 function Steps({ target, isLeakOnly }: Required<StartProps>): ReactNode {
   const [targets, setTargets] = useState<string[]>(isLeakOnly ? ALL : [...DEFAULT_CA_TARGETS]);
   const [compromised, setCompromised] = useState(isLeakOnly);
-  const [restartWorkloads, setRestartWorkloads] = useState(false);
+  const [restartPolicy, setRestartPolicy] = useState('');
+  const [skipped, setSkipped] = useState('');
   const [sourceSecret, setSourceSecret] = useState('');
   const [reviewed, setReviewed] = useState<Reviewed>();
   const action = useAction();
   const hasAll = targets.length === ALL.length;
-  // Restarting pods is a choice only in a routine rotation, because after a leak every workload restarts anyway.
-  const affectsPods = !compromised && targets.some((name) => name === 'kubernetes' || name === 'service-account');
+  const affectsPods = targets.some((name) => name === 'kubernetes' || name === 'service-account');
   async function plan(): Promise<void> {
     const request = {
       ...target,
       targets,
       compromised,
       sourceSecret: sourceSecret.trim(),
-      restartWorkloads: affectsPods && restartWorkloads,
+      restartPolicy: affectsPods ? restartPolicy : '',
+      skipWorkloads: affectsPods ? skipped.split(/[\s,]+/).filter(Boolean) : [],
     };
     setReviewed({ request, response: await api.planOperation(request) });
   }
@@ -82,7 +84,7 @@ function Steps({ target, isLeakOnly }: Required<StartProps>): ReactNode {
       <Heading slot="title">Rotate {target.cluster}</Heading>
       <Checkbox
         title="After a leak"
-        description="Selects all nine secrets, invalidates old tokens, restarts every workload and keeps no copy of the old secrets."
+        description="Selects all nine secrets, invalidates old tokens, restarts workloads and keeps no copy of the old secrets."
         isSelected={compromised}
         isReadOnly={isLeakOnly && compromised}
         onChange={(isSelected) => {
@@ -107,12 +109,26 @@ function Steps({ target, isLeakOnly }: Required<StartProps>): ReactNode {
         </Notice>
       )}
       {affectsPods && (
-        <Checkbox
-          title="Restart all affected workloads"
-          description="Recommended. By default, Ichor restarts only networking and DNS, and waits for other pods' tokens to be renewed."
-          isSelected={restartWorkloads}
-          onChange={setRestartWorkloads}
-        />
+        <>
+          <Checkbox
+            title="Restart the workloads that need it"
+            description={`Recommended. Leaves those that never call the Kubernetes API. By default, Ichor restarts ${compromised ? 'all of them' : 'only networking and DNS'}.`}
+            isSelected={restartPolicy === 'Needed'}
+            onChange={(isSelected) => setRestartPolicy(isSelected ? 'Needed' : '')}
+          />
+          {!compromised && (
+            <Checkbox
+              title="Restart all affected workloads"
+              description="Every workload that mounts the CA or a token, except storage daemons."
+              isSelected={restartPolicy === 'Rolling'}
+              onChange={(isSelected) => setRestartPolicy(isSelected ? 'Rolling' : '')}
+            />
+          )}
+          <TextField className="field" value={skipped} onChange={setSkipped}>
+            <Label>Workloads to skip (optional)</Label>
+            <Input placeholder="namespace/name, namespace/name" />
+          </TextField>
+        </>
       )}
       <Failure error={action.error} />
       <div className="row end">

@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file ichor/v1/plan.proto.
  */
 export const file_ichor_v1_plan: GenFile = /*@__PURE__*/
-  fileDesc("ChNpY2hvci92MS9wbGFuLnByb3RvEghpY2hvci52MSKDBAoEUGxhbhIjCgZzdGFnZXMYASADKAsyEy5pY2hvci52MS5QbGFuU3RhZ2USEwoLbWluX3JlYm9vdHMYAiABKAUSEwoLbWF4X3JlYm9vdHMYAyABKAUSGAoQZHVyYXRpb25fc2Vjb25kcxgEIAEoBRIhCgdvdXRhZ2VzGAUgAygLMhAuaWNob3IudjEuT3V0YWdlEiUKCXdvcmtsb2FkcxgGIAMoCzISLmljaG9yLnYxLldvcmtsb2FkEhAKCHdhcm5pbmdzGAcgAygJEjUKEnBvaW50X29mX25vX3JldHVybhgIIAEoCzIZLmljaG9yLnYxLlBvaW50T2ZOb1JldHVybhIPCgdibG9ja2VyGAkgASgJEg4KBmFkdmljZRgKIAEoCRIYChBkb3dudGltZV9zZWNvbmRzGAsgASgFEi4KDmFwcHJvdmVkX25vZGVzGAwgAygLMhYuaWNob3IudjEuQXBwcm92ZWROb2RlEiEKBW5vdGVzGA0gAygLMhIuaWNob3IudjEuUGxhbk5vdGUSMgoObGFzdF9iYWNrdXBfYXQYDiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhcKD3JlYm9vdHNfd29ya2VycxgPIAEoCBIkCgZzb3VyY2UYECABKAsyFC5pY2hvci52MS5QbGFuU291cmNlIkAKClBsYW5Tb3VyY2USDAoEbmFtZRgBIAEoCRITCgtmaW5nZXJwcmludBgCIAEoCRIPCgdkZXRhaWxzGAMgAygJIjQKCFBsYW5Ob3RlEgwKBHJhbmsYASABKAkSDAoEdGV4dBgCIAEoCRIMCgRoaW50GAMgASgJIi0KDEFwcHJvdmVkTm9kZRIMCgRuYW1lGAEgASgJEg8KB2FkZHJlc3MYAiABKAkibwoJUGxhblN0YWdlEgwKBG5hbWUYASABKAkSDwoHc3VtbWFyeRgCIAEoCRIPCgdyZWJvb3RzGAMgAygJEh0KEGR1cmF0aW9uX3NlY29uZHMYBCABKAVIAIgBAUITChFfZHVyYXRpb25fc2Vjb25kcyI+CgZPdXRhZ2USDwoHc2VydmljZRgBIAEoCRINCgV0aW1lcxgCIAEoBRIUCgxzZWNvbmRzX2VhY2gYAyABKAUiPAoIV29ya2xvYWQSDQoFb3duZXIYASABKAkSDAoEcG9kcxgCIAEoBRITCgtyZXN0YXJ0YWJsZRgDIAEoCCItCg9Qb2ludE9mTm9SZXR1cm4SDQoFc3RhZ2UYASABKAkSCwoDd2h5GAIgASgJYgZwcm90bzM", [file_google_protobuf_timestamp]);
+  fileDesc("ChNpY2hvci92MS9wbGFuLnByb3RvEghpY2hvci52MSKDBAoEUGxhbhIjCgZzdGFnZXMYASADKAsyEy5pY2hvci52MS5QbGFuU3RhZ2USEwoLbWluX3JlYm9vdHMYAiABKAUSEwoLbWF4X3JlYm9vdHMYAyABKAUSGAoQZHVyYXRpb25fc2Vjb25kcxgEIAEoBRIhCgdvdXRhZ2VzGAUgAygLMhAuaWNob3IudjEuT3V0YWdlEiUKCXdvcmtsb2FkcxgGIAMoCzISLmljaG9yLnYxLldvcmtsb2FkEhAKCHdhcm5pbmdzGAcgAygJEjUKEnBvaW50X29mX25vX3JldHVybhgIIAEoCzIZLmljaG9yLnYxLlBvaW50T2ZOb1JldHVybhIPCgdibG9ja2VyGAkgASgJEg4KBmFkdmljZRgKIAEoCRIYChBkb3dudGltZV9zZWNvbmRzGAsgASgFEi4KDmFwcHJvdmVkX25vZGVzGAwgAygLMhYuaWNob3IudjEuQXBwcm92ZWROb2RlEiEKBW5vdGVzGA0gAygLMhIuaWNob3IudjEuUGxhbk5vdGUSMgoObGFzdF9iYWNrdXBfYXQYDiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhcKD3JlYm9vdHNfd29ya2VycxgPIAEoCBIkCgZzb3VyY2UYECABKAsyFC5pY2hvci52MS5QbGFuU291cmNlIkAKClBsYW5Tb3VyY2USDAoEbmFtZRgBIAEoCRITCgtmaW5nZXJwcmludBgCIAEoCRIPCgdkZXRhaWxzGAMgAygJIjQKCFBsYW5Ob3RlEgwKBHJhbmsYASABKAkSDAoEdGV4dBgCIAEoCRIMCgRoaW50GAMgASgJIi0KDEFwcHJvdmVkTm9kZRIMCgRuYW1lGAEgASgJEg8KB2FkZHJlc3MYAiABKAkibwoJUGxhblN0YWdlEgwKBG5hbWUYASABKAkSDwoHc3VtbWFyeRgCIAEoCRIPCgdyZWJvb3RzGAMgAygJEh0KEGR1cmF0aW9uX3NlY29uZHMYBCABKAVIAIgBAUITChFfZHVyYXRpb25fc2Vjb25kcyI+CgZPdXRhZ2USDwoHc2VydmljZRgBIAEoCRINCgV0aW1lcxgCIAEoBRIUCgxzZWNvbmRzX2VhY2gYAyABKAUiawoIV29ya2xvYWQSDQoFb3duZXIYASABKAkSDAoEcG9kcxgCIAEoBRITCgtyZXN0YXJ0YWJsZRgDIAEoCBIPCgd2ZXJkaWN0GAQgASgJEg4KBnJlYXNvbhgFIAEoCRIMCgRzdGVwGAYgASgJIi0KD1BvaW50T2ZOb1JldHVybhINCgVzdGFnZRgBIAEoCRILCgN3aHkYAiABKAliBnByb3RvMw", [file_google_protobuf_timestamp]);
 
 /**
  * @generated from message ichor.v1.Plan
@@ -270,7 +270,7 @@ export const OutageSchema: GenMessage<Outage> = /*@__PURE__*/
   messageDesc(file_ichor_v1_plan, 5);
 
 /**
- * A workload that must restart to pick up the new CA or key.
+ * A workload that has the old CA, or a token of the old key.
  *
  * @generated from message ichor.v1.Workload
  */
@@ -293,6 +293,25 @@ export type Workload = Message<"ichor.v1.Workload"> & {
    * @generated from field: bool restartable = 3;
    */
   restartable: boolean;
+
+  /**
+   * `unaffected`, `restart`, or `yours` if its owner has to restart it.
+   *
+   * @generated from field: string verdict = 4;
+   */
+  verdict: string;
+
+  /**
+   * @generated from field: string reason = 5;
+   */
+  reason: string;
+
+  /**
+   * For `yours`: how to restart it.
+   *
+   * @generated from field: string step = 6;
+   */
+  step: string;
 };
 
 /**
