@@ -92,7 +92,8 @@ describeReal('secrets on a cluster with one control plane', NEEDS, () => {
     expect(await ichor('cluster status --check')).toMatch(
       /^exit 11\n.*talos-token.*bootstrap-token.*cluster-identity/s,
     );
-    expect(await ichor('config apply --yes')).toMatch(/^exit 0/);
+    expect(await ichor('config apply --yes')).toMatch(/^exit 4/);
+    expect(await ichor('config apply --yes --approve-node w1')).toMatch(/^exit 0/);
     expect(await ichor('cluster status --check')).toMatch(/^exit 0/);
   });
 

@@ -136,6 +136,7 @@ export async function backupDecrypt(invocation: Invocation): Promise<ExitName> {
     `Keys: ${countsText(keys)}`,
     ...(patch ? [`Control plane patch with its keys: ${patch}`] : []),
     'NOT encrypted: delete after the restore.',
+    'After the restore, restart the kubelet of every worker that kept running, unless ichor config apply does.',
     generateLine(result),
   ];
   await output.result(result, lines.join('\n'));

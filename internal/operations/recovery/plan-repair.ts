@@ -1,5 +1,6 @@
 import type { CommandText } from '../../../api/v1alpha1/index.ts';
 import { keepsKey } from '../../../api/v1alpha1/key-source.ts';
+import { staleKubelets } from '../../rotation/repair/kubelets.ts';
 import { showsRestore } from '../../rotation/repair/leftovers.ts';
 import { repairOf } from '../../rotation/repair/model.ts';
 import { admit } from '../admission/admit.ts';
@@ -47,5 +48,9 @@ export async function planConfigApply(
   const moving = draft.underWay?.spec;
   const isMoving = moving !== undefined && keepsKey(moving) && moving.keyRotation?.purgeHistory === true;
   const isOnlyKeys = repairOf(draft).secrets.every(({ target }) => target === 'etcd-encryption');
-  return { ...draft, blocked, looksRestored: isMoving || (showsRestore(draft) && isOnlyKeys) };
+  return {
+    ...draft,
+    blocked,
+    looksRestored: isMoving || staleKubelets(draft).length > 0 || (showsRestore(draft) && isOnlyKeys),
+  };
 }

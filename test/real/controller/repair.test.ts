@@ -25,7 +25,7 @@ describeReal('a TalosOperation of the type repair', { tools: MANAGEMENT_TOOLS },
 
     const drifted = renderJoinSecrets(workerConfig, newJoinSecrets(['cluster-identity']));
     storeConfiguration(world, worker, drifted, { staged: false });
-    await managed.apply('repair', repair);
+    await managed.apply('repair', { ...repair, repair: { nodes: [{ name: 'w1' }] } });
     await managed.until('repair', { phase: 'Completed', message: 'every node matches the bundle' });
     // Compare parsed YAML instead of text, because some random IDs are written back in quotes.
     expect(documentsOf(worker.config)).toEqual(documentsOf(workerConfig));
