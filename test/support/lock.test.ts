@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { isLock, type LockOwner, lock, tryLock } from './lock.ts';
+import { describeReal } from './real.ts';
 
 describe('a lock', () => {
   let directory: string;
@@ -52,10 +53,12 @@ describe('a lock', () => {
     expect(isLock(tryLock(directory, 'next'))).toBe(true);
   });
 
-  it('is taken over if the host has rebooted since the lock was acquired', () => {
-    ownerFile({ boot: 'another boot' });
+  describeReal('on a host with a boot ID', { proc: true }, () => {
+    it('is taken over if the host has rebooted since the lock was acquired', () => {
+      ownerFile({ boot: 'another boot' });
 
-    expect(isLock(tryLock(directory, 'next'))).toBe(true);
+      expect(isLock(tryLock(directory, 'next'))).toBe(true);
+    });
   });
 
   it('of another container is respected while its heartbeat is fresh, and taken over a minute later', () => {
