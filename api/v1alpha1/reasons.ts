@@ -19,7 +19,7 @@ export const REASONS = {
   VersionUnsupported: 'The node runs a Talos version that this rotation does not support. Upgrade it first.',
   CertificateRefused: 'A CA failed validation. The message names the CA and the problem.',
   BundleMismatch:
-    'secrets.yaml is not the bundle of this cluster. Find the right file, or import the cluster from its nodes into a new directory.',
+    'secrets.yaml is not the bundle of this cluster. Run ichor cluster status to see whether the store or the nodes are outdated. Do not import the cluster if its nodes got an old config.',
   ConfigurationRefused:
     'The machine config of a node has a problem that would stop the rotation later. Fix the field named in the message. Nothing was changed.',
   ClocksDisagree:

@@ -100,7 +100,7 @@ export const ROTATION_DESCRIPTIONS = {
 /** Reasons that concern the join secrets and leaks, with their advice. */
 export const ROTATION_REASONS = {
   SourceRefused:
-    'The bundle to rotate to cannot be used, and no node was changed. Fix what the message names. If an operation exists, abort it and start again.',
+    'The bundle to rotate to cannot be used, and no node was changed. Fix what the message names. An operation that names a Secret starts once that Secret is corrected. Otherwise, abort it and start again.',
   RevokingToken: 'Ichor deletes the Secret of the old bootstrap token. Running kubelets do not use it.',
   JoinSecretUnsupported:
     'This cluster cannot rotate the target now. Do what the message says, or leave the target out with --only.',

@@ -4,9 +4,9 @@ import { BUNDLE_OPTIONS, type Command, OUTPUT_OPTION } from '../command.ts';
 export const clusterImport: Command = {
   path: ['cluster', 'import'],
   summary: 'create a cluster directory from a secrets file or a running cluster',
-  details: `--secrets accepts a secrets bundle, a Terraform or OpenTofu state, a Cluster API Secret or a
-control plane config, plain or encrypted with SOPS or age. Ichor compares it with a control plane.
-Without --secrets, Ichor reads the bundle from a control plane, which requires the os:admin role.
+  details: `--secrets accepts a secrets bundle, an export, a Terraform or OpenTofu state, a Cluster API Secret
+or a control plane config, plain or encrypted with SOPS or age. Ichor compares it with the cluster.
+Without --secrets, Ichor reads the bundle from the control planes, which requires the os:admin role.
 In the middle of a rotation it reads every node, and prints the command that leads to a clean state.
 
 A talhelper or topf directory needs no import: pass it to any command with --dir.`,

@@ -19,7 +19,8 @@ uncordons a node that was being rebooted. Ichor waits five minutes for an unreac
 If that node may already issue certificates from a new CA, Ichor waits until it is
 reachable or removed from the cluster.
 You cannot abort past the point of no return. That is Issuing for keys, the Kubernetes CA
-and the etcd CA, and Dropping for the other CAs.`,
+and the etcd CA, and Dropping for the other CAs. Join secrets are never rolled back: once
+they have begun to change, an abort finishes replacing them.`,
   argument: {
     name: '[NAME]',
     summary: 'the operation (default: the one in progress; for delete, otherwise the newest)',
