@@ -16,12 +16,23 @@ function setUp(api: 'kubernetes' | 'talos', since = 0) {
     ...{ apis: [api], since, clock: { now: () => NOW } },
     session: { talos: (_, work) => work(node.source as never) },
   });
-  const read = (signal = new AbortController().signal) =>
-    reader.read([{ name: 'cp1', address: '192.0.2.2', role: 'controlplane' }], signal);
+  const read = (signal = new AbortController().signal, reuseMs = 0) =>
+    reader.read([{ name: 'cp1', address: '192.0.2.2', role: 'controlplane' }], signal, reuseMs);
   return { node, read };
 }
 
 describe('the audit log reader', () => {
+  it('reuses a recent read on request, but not one that failed', async () => {
+    const { node, read } = setUp('kubernetes');
+    expect((await read(undefined, 1_000)).coverage[0].problem).toContain('no such file');
+    node.audit.set(CURRENT, anAuditLine());
+
+    const first = await read(undefined, 1_000);
+
+    expect(await read(undefined, 1_000)).toEqual(first);
+    expect(node.asked).toEqual([CURRENT, CURRENT]);
+  });
+
   it('includes rotated files, counts each request once, and leaves out cluster components', async () => {
     const { node, read } = setUp('kubernetes');
     const received = anAuditLine({ stage: 'RequestReceived' });

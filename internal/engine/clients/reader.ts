@@ -20,9 +20,10 @@ type Node = Pick<ListedMachine, 'name' | 'address' | 'otherAddresses' | 'role'>;
 export interface ActivityReader {
   /**
    * Reads the new log entries of these nodes. Never rejects: if a log fails or `signal` cuts it short, the result's
-   * `coverage` reports that. Do not call it concurrently.
+   * `coverage` reports that. Do not call it concurrently. An audit log that was read to its end within
+   * `auditReuseMs` is not transferred again.
    */
-  read(nodes: readonly Node[], signal: AbortSignal): Promise<Activity>;
+  read(nodes: readonly Node[], signal: AbortSignal, auditReuseMs?: number): Promise<Activity>;
 }
 
 export interface ReaderOptions extends LedgerOptions {
@@ -40,6 +41,7 @@ export function createActivityReader(options: ReaderOptions): ActivityReader {
   const since = Math.min(options.since, options.readSince ?? options.since);
   const ledger = new Ledger(options);
   const logs = new Map<string, NodeLog>();
+  const completedAt = new Map<NodeLog, number>();
 
   function logOf(node: Node, api: ClientApi): NodeLog {
     const key = `${api} ${node.name}`;
@@ -50,6 +52,7 @@ export function createActivityReader(options: ReaderOptions): ActivityReader {
 
   async function readOne(node: Node, log: NodeLog, signal: AbortSignal): Promise<string | undefined> {
     const done = new AbortController();
+    completedAt.delete(log);
     try {
       signal.throwIfAborted();
       const now = clock.now();
@@ -59,6 +62,7 @@ export function createActivityReader(options: ReaderOptions): ActivityReader {
       });
       // Race against `signal`, because it does not cancel the session's search for a route to the node.
       await Promise.race([reading, aborted(signal, done.signal)]);
+      completedAt.set(log, now);
       return undefined;
     } catch (error) {
       if (signal.aborted) return 'reading was stopped before the end';
@@ -69,7 +73,7 @@ export function createActivityReader(options: ReaderOptions): ActivityReader {
   }
 
   return {
-    async read(nodes, stop) {
+    async read(nodes, stop, auditReuseMs = 0) {
       const signal = AbortSignal.any([stop]);
       setMaxListeners(0, signal);
       ledger.isImpostor = usedElsewhere(nodes);
@@ -80,7 +84,9 @@ export function createActivityReader(options: ReaderOptions): ActivityReader {
       const coverage = await Promise.all(
         wanted.map(async ({ node, api }) => {
           const log = logOf(node, api);
-          const problem = await inTurn(() => readOne(node, log, signal));
+          const ageMs = Math.abs(clock.now() - (completedAt.get(log) ?? Number.NEGATIVE_INFINITY));
+          const isRecent = api === 'kubernetes' && ageMs < auditReuseMs;
+          const problem = isRecent ? undefined : await inTurn(() => readOne(node, log, signal));
           return { node: node.name, ...log.coverage(), problem };
         }),
       );

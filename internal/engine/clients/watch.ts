@@ -21,7 +21,7 @@ import { type ActivityReader, createActivityReader } from './reader.ts';
 export const LOOKBACK_MS = 3_600_000;
 
 /** The pause between two reads. Each transfers the current audit file again, compressed. */
-const PAUSE_MS = { usual: 60_000, waitingAtMost: 30_000, waitingAtLeast: 2_000 };
+const PAUSE_MS = { usual: 60_000, auditAfterLeak: 180_000, waitingAtMost: 30_000, waitingAtLeast: 2_000 };
 
 /** After a slow read, the pause is `factor` times the read's duration, unless a recent list of clients is needed. */
 const SLOW_READ = { factor: 30, atMostMs: 600_000 };
@@ -60,7 +60,8 @@ export class ClientWatch {
     const { operation } = observed.observation;
     const run = this.#runOf(input, operation);
     if (run === undefined) return observed;
-    if (input.ports.clock.monotonic() - run.readAt >= pauseMs(operation, run)) void read(run, input, observed);
+    if (input.ports.clock.monotonic() - run.readAt >= pauseMs(operation, run))
+      void read(run, input, observed, auditReuseMs(operation));
     return withClients(observed, run);
   }
 
@@ -127,6 +128,7 @@ function read(
   run: Run,
   { ports, identities, memory, session }: Input,
   { state, observation }: Observed,
+  reuseMs = 0,
 ): Promise<void> {
   // An unreadable log blocks the wait for clients, so only the nodes that take part in the rotation are read.
   const machines = memory.machines.filter((each) => participationOf(observation.operation, each) === 'member');
@@ -135,7 +137,7 @@ function read(
     run.session.network.nodes = session.network.nodes;
     run.session.network.givenEndpoints = session.network.givenEndpoints;
     run.session.use(await identities.talos(state, isAtLeast(observation.operation.status.stage, 'Issuing')));
-    run.activity = await run.reader.read(machines, run.stop.signal);
+    run.activity = await run.reader.read(machines, run.stop.signal, reuseMs);
     for (const machine of machines) run.session.forget(machine);
   };
   run.reading ??= work()
@@ -155,6 +157,15 @@ function pauseMs({ spec, status }: TalosOperation, { tookMs }: Run): number {
   if (!spec.waitForClientsSeconds || isAtLeast(status.stage, 'Dropping') || USERS_TURN.has(status.reason))
     return PAUSE_MS.usual;
   return Math.min(Math.max(spec.waitForClientsSeconds * 250, PAUSE_MS.waitingAtLeast), PAUSE_MS.waitingAtMost);
+}
+
+/**
+ * After a leak, apid's logs are read every minute because they are short and a reboot erases them. The audit logs are
+ * large and stay on disk, so they are read less often until a decision depends on them.
+ */
+function auditReuseMs({ spec, status }: TalosOperation): number {
+  const isAwaited = spec.waitForClientsSeconds || status.stage === 'AwaitingCredentials';
+  return spec.rotation?.compromised && !isAwaited ? PAUSE_MS.auditAfterLeak : 0;
 }
 
 function withClients(observed: Observed, { activity }: Run): Observed {

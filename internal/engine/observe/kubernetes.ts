@@ -48,6 +48,8 @@ export interface KubernetesInput {
   readonly rootCa: TargetMaterial | undefined;
   /** The old and the new Talos CA. */
   readonly talosCas: readonly Certificate[];
+  /** During a wait, the previous reading. */
+  readonly earlier?: KubernetesObservation | undefined;
 }
 
 /**
@@ -57,6 +59,9 @@ export async function observeKubernetes(input: KubernetesInput): Promise<Kuberne
   const { needs, rootCa } = input;
   const read = <T>(wanted: boolean, work: (client: KubeClient) => Promise<T>) =>
     wanted ? viaAny(input, work) : undefined;
+  // The control plane pods are the largest reply, so only a wait for them reads them again.
+  const awaitsPods = input.operation.status.reason === 'ControlPlanePodNotReady';
+  const earlierPods = awaitsPods ? undefined : input.earlier?.unreadyControlPlanePods;
   const [
     authentication,
     roots,
@@ -72,7 +77,7 @@ export async function observeKubernetes(input: KubernetesInput): Promise<Kuberne
     observePods(input),
     read(needs.talosAccess, (client) => readAccess(client, input)),
     read(needs.draining !== undefined, (client) => readDraining(client, needs.draining ?? '', input)),
-    read(needs.controlPlanePods, (client) => readUnready(client, input.machines)),
+    earlierPods ?? read(needs.controlPlanePods, (client) => readUnready(client, input.machines)),
     read(needs.controllerManager, (client) => readControllerManager(client, input.machines)),
     read(input.awaitsServingCertificate === true, readServingRequests),
   ]);

@@ -150,6 +150,7 @@ export async function observe(input: ObserveInput, scope?: Scope): Promise<Obser
     aheadMs: Math.max(0, ports.clock.now() - memory.time.now(operation)),
     now: memory.time.now(operation),
     workloads: memory.workloads,
+    earlier: earlier?.kubernetes,
     awaitsServingCertificate: machines.some(({ talos }) => talos.known && talos.value.lacksServingCertificate),
     rootCa: store.material?.kubernetes,
     talosCas: changesOf(state)
