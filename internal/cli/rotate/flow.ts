@@ -155,10 +155,10 @@ async function startOrResume(
   const { store } = cluster;
   const { clock } = context.environment;
   const begun = resumed
-    ? { operation: await resume(invocation, starting, resumed), plan: undefined }
+    ? { operation: await resume(invocation, starting, resumed), plan: undefined, estimate: undefined }
     : await start(invocation, starting);
   if (begun === undefined) return 'declined';
-  const run = (name: string): Promise<RunOutcome> => runRotation(context, name);
+  const run = (name: string): Promise<RunOutcome> => runRotation({ ...context, estimate: begun.estimate }, name);
   if (cluster.kind === 'controller')
     return conclude(invocation, { ...starting, plan: begun.plan }, await run(begun.operation.metadata.name));
   const response = request.command === 'rotate' ? await openResponse(store) : undefined;
@@ -245,7 +245,9 @@ async function showPlan(
 async function start(
   invocation: Invocation,
   { cluster, view, request }: Starting,
-): Promise<{ readonly operation: TalosOperation; readonly plan: unknown } | undefined> {
+): Promise<
+  { readonly operation: TalosOperation; readonly plan: unknown; readonly estimate: RunContext['estimate'] } | undefined
+> {
   const { environment, output } = invocation;
   const { store, files } = cluster;
   await checkLiveName(expectedName(cluster, invocation), view);
@@ -281,7 +283,8 @@ async function start(
     'ichor.maesh.dev/requested-by': await requester(invocation, cluster),
   });
   output.say(`operation ${created.metadata.name} (uid ${created.metadata.uid})`);
-  return { operation: created, plan: json };
+  // An operation that runs first changes what the plan has found.
+  return { operation: created, plan: json, estimate: isAlone ? plan.estimate : undefined };
 }
 
 /** Resumes the operation in progress. Its targets cannot change. */

@@ -38,6 +38,7 @@ import { type RotationRequest, settingsOf, specOf } from '../request.ts';
 import { planWorkloads } from '../workloads/plan.ts';
 import { backupNote } from './backup-note.ts';
 import { drainWarnings } from './drain-warnings.ts';
+import { type Estimate, estimateFor, withEstimate } from './estimate.ts';
 import { expiryWarnings } from './expiry-warnings.ts';
 import { SLOW_BOOT_WARNING } from './hardware-warnings.ts';
 import { dependentsOf, type PodsToRestart } from './in-cluster.ts';
@@ -67,6 +68,7 @@ export interface RotationPlan {
       }
     | undefined;
   readonly observation: Observation;
+  readonly estimate?: Estimate;
   /** After a leak, the operation that ends before this one starts. */
   readonly ahead?: TalosOperation | undefined;
   /** The bundle to rotate to. It holds secrets. */
@@ -118,6 +120,7 @@ async function planFrom(facts: Facts, request: RotationRequest, observation: Obs
   async function trial(found: Blocker | undefined): Promise<Blocker | undefined> {
     if (keys && (!found || keys.plan.refusal))
       storage = await storageFindings(facts, keys.context, keys.plan, search.visit);
+    facts.onActivity?.({ doing: 'rehearsing the start' });
     return (
       storage?.problem ??
       found ??
@@ -126,6 +129,8 @@ async function planFrom(facts: Facts, request: RotationRequest, observation: Obs
   }
   const move = { kind: 'rotate', operation, source, observation, trial } as const;
   const refusal = await admit(move, facts);
+  const estimate = await estimateFor(facts, plan, observation, storage);
+  facts.onActivity?.({ doing: 'checking the workloads and the endpoints' });
 
   const [dependents, routes, copies] = await Promise.all([
     dependentsOf(view, observation, plan.targets),
@@ -171,8 +176,9 @@ async function planFrom(facts: Facts, request: RotationRequest, observation: Obs
   const problem = storage?.problem;
   return {
     spec: planned,
+    estimate,
     value: {
-      ...plan,
+      ...withEstimate(plan, estimate),
       ...(plan.keys && problem && { keys: { ...plan.keys, refusal: problem } }),
       notes: ranked(found),
       refused,

@@ -169,7 +169,7 @@ function noStaleUse({ shared, status, nodes }: KeyContext, holders: readonly Tok
 
 function waitMore(leftMs: number, why: string): Decision {
   const message = `waiting ${Math.ceil(leftMs / 1_000)} s ${why}`;
-  return waitFor({ reason: 'AwaitingTokens', message }, Math.min(leftMs, BLOCKED_RECHECK_MS));
+  return { ...waitFor({ reason: 'AwaitingTokens', message }, Math.min(leftMs, BLOCKED_RECHECK_MS)), leftMs };
 }
 
 function unreadyText({ unready }: TokenHolder): string {
