@@ -8,7 +8,8 @@ export const KEY_REASONS = {
     'Every API server must run the same Kubernetes version, 1.34 or later. Run or finish talosctl upgrade-k8s, then start again.',
   KeyConflict:
     'The encryption configs cannot be combined safely, or the requested key cannot be used. Fix what the message names. Never rename a key: its name is part of every object that it encrypted.',
-  KmsPluginMissing: 'Start the KMS plugin on every control plane, on the host network. No node was changed.',
+  KmsPluginMissing:
+    'Run the KMS plugin as a static pod on the host network of every control plane, with an abstract socket such as unix:///@kms. A socket file needs a mount in cluster.apiServer.extraVolumes, which a KubeAPIServerConfig document cannot have. No node was changed.',
   MembershipChanged:
     'The control planes must keep one Talos and Kubernetes version during a key rotation. Finish the upgrade on every control plane, or upgrade the one that has joined.',
   KeysStored: 'The new keys are stored. No node uses them yet.',

@@ -32,6 +32,14 @@ export const StorageStatusFields = {
       time: Timestamp,
       /** The operation's generation when etcd and its objects were checked. */
       generation: z.int(),
+      /** The KMS provider in use, the number of objects to rewrite, and how many of them each of its key IDs held. */
+      kms: z
+        .strictObject({
+          name: z.string(),
+          objects: z.int(),
+          keys: z.array(z.strictObject({ id: z.string(), objects: z.int() })),
+        })
+        .optional(),
       problem: z
         .strictObject({
           reason: z.enum(['StorageUnsupported', 'ObjectUnreadable', 'EtcdSpaceLow']),

@@ -66,7 +66,7 @@ describeReal(
     });
 
     it('does not switch to a KMS plugin that is down, and lets the user delete the operation', async () => {
-      const running = start('cluster rotate-key --yes --verbose --kms absent=unix:///absent.sock');
+      const running = start('cluster rotate-key --yes --verbose --kms absent=unix:///var/log/audit/kube/absent.sock');
       await vi.waitFor(() => expect(running.output()).toContain('kms-provider'), PATIENCE);
       running.kill9();
       await running.ended;

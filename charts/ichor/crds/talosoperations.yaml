@@ -1331,6 +1331,29 @@ spec:
                           format: date-time
                         generation:
                           type: integer
+                        kms:
+                          type: object
+                          required:
+                            - name
+                            - objects
+                            - keys
+                          properties:
+                            name:
+                              type: string
+                            objects:
+                              type: integer
+                            keys:
+                              type: array
+                              items:
+                                type: object
+                                required:
+                                  - id
+                                  - objects
+                                properties:
+                                  id:
+                                    type: string
+                                  objects:
+                                    type: integer
                         problem:
                           type: object
                           required:

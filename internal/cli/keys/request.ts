@@ -5,7 +5,7 @@ import { flag, list, type OptionValues, text } from '../command.ts';
 /** For each field of the key rotation spec: its flag, the values that it accepts, and the key that it applies to. */
 const FLAGS: Readonly<Record<string, readonly [flag: string, expected: string, target?: KeyTarget]>> = {
   provider: ['--provider', 'secretbox, aescbc, aesgcm or kms', 'etcd-encryption'],
-  kms: ['--kms', 'NAME=unix:///PATH', 'etcd-encryption'],
+  kms: ['--kms', 'NAME=unix:///@SOCKET or NAME=unix:///PATH, with three slashes', 'etcd-encryption'],
   resources: [
     '--resources',
     'at most 64 lower-case plural names, such as configmaps, widgets.example.com, *.apps or *.*',

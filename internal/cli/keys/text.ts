@@ -3,6 +3,7 @@ import { cipherLabel } from '../../../pkg/machineconfig/index.ts';
 import { shortFingerprint } from '../../../pkg/pki/index.ts';
 import { workloadsLeft } from '../../rotation/keys/broken-workloads.ts';
 import { PRUNED_KEYS_CHECK } from '../../rotation/keys/key-files.ts';
+import { kmsUnchanged } from '../../rotation/keys/kms.ts';
 import { PURGE_CHECK } from '../../rotation/keys/purged.ts';
 import { CHANGED_OBJECTS_CHECK } from '../../rotation/keys/rewritten.ts';
 
@@ -36,7 +37,9 @@ function identityText(key: KeyIdentity): string {
 export function keyWarnings({ evidence }: KeyRotationStatus): string[] {
   const pruned = evidence?.find(({ check }) => check === PRUNED_KEYS_CHECK);
   const changed = evidence?.find(({ check }) => check === CHANGED_OBJECTS_CHECK);
+  const unchanged = kmsUnchanged({ evidence });
   return [
+    unchanged && `Warning: ${unchanged}.`,
     changed && `Warning: admission changed objects during the rewrite. ${changed.message}`,
     ...workloadsLeft({ evidence }).map(
       (left) => `Warning: ${left}. Their pods get 401 until they are replaced or their token is renewed.`,

@@ -13,7 +13,7 @@ import { isLeader } from '../../rotation/context.ts';
 import { ciphersOf } from '../../rotation/keys/adopt.ts';
 import { compactionSecondsOf } from '../../rotation/keys/cleanup.ts';
 import type { KeyContext } from '../../rotation/keys/context.ts';
-import { keyedResources } from '../../rotation/keys/resources.ts';
+import { keyedResources, writerFor } from '../../rotation/keys/resources.ts';
 import { causesOf } from '../../rotation/keys/rewritten.ts';
 import { compactionMinutes, forecastRoom, membersOf } from '../../rotation/keys/room.ts';
 import { finalLayout, keysLost, layoutAt, POSITIONS, type Route } from '../../rotation/keys/route.ts';
@@ -22,6 +22,7 @@ import { isServing } from '../../rotation/restart.ts';
 import type { EffectResult } from '../track.ts';
 import { type KeyActor, nowOf, routeOf, viaAnyServer } from './actor.ts';
 import { type EtcdDialer, openEtcd } from './etcd-port.ts';
+import { countKmsObjects, hasNothingToMove, unchangedText } from './kms-objects.ts';
 import { failedOf } from './rewrite.ts';
 import { countOf, describeUnreadable, isReadWith, namesOf, prefixOf, scan } from './scan.ts';
 import { secretsOf } from './storage.ts';
@@ -89,9 +90,13 @@ export async function inspectStorage(inspector: Inspector, route: Route, probe?:
     objectBytes: load.bytes,
     rewrites: route.length === POSITIONS.length ? 2 : 1,
   });
+  const kms = countKmsObjects(census, layoutAt(route, 'Before'), resources);
+  const writer = writerFor(finalLayout(route), 'secrets');
   return {
+    ...(kms && { kms }),
     ...(refusal !== undefined && { problem: { reason: 'EtcdSpaceLow', message: refusal } }),
     warnings: [
+      ...(hasNothingToMove(kms, writer, context) ? [`Nothing will be re-encrypted: ${unchangedText(writer)}.`] : []),
       ...unmatchedResources(context, resources),
       ...unservedObjects(census, route, directories),
       ...rehearsalWarnings(rehearsal),
@@ -189,11 +194,11 @@ export async function checkStorage(actor: KeyActor): Promise<EffectResult> {
   const { planned, clock } = actor.ports;
   const isFresh =
     planned?.measured !== undefined && generation === 1 && clock.now() - planned.measured.at < PLAN_VALID_MS;
-  const { problem, warnings } = isFresh ? planned : await inspectStorage(actor, routeOf(actor), probe);
+  const { problem, warnings, kms } = isFresh ? planned : await inspectStorage(actor, routeOf(actor), probe);
   return {
     found:
       problem?.message ??
       ['Every object in etcd is readable, and there is room to rewrite them.', ...warnings].join(' '),
-    patch: { storageCheck: { time: nowOf(actor), generation, ...(problem && { problem }) } },
+    patch: { storageCheck: { time: nowOf(actor), generation, ...(kms && { kms }), ...(problem && { problem }) } },
   };
 }

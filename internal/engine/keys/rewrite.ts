@@ -2,12 +2,13 @@ import type { KeyRotationStatus, KeyStep } from '../../../api/v1alpha1/index.ts'
 import { migrateSlice, type RewriteProgress, rewriteSlice } from '../../../pkg/kube/index.ts';
 import { mostSerious } from '../../../pkg/kube/rewrite-progress.ts';
 import type { StatusPatch } from '../../rotation/decision.ts';
-import { keyedResources } from '../../rotation/keys/resources.ts';
+import { keyedResources, writerFor } from '../../rotation/keys/resources.ts';
 import { CHANGED_OBJECTS_CHECK, causesOf } from '../../rotation/keys/rewritten.ts';
 import { membersOf, sliceBytes } from '../../rotation/keys/room.ts';
 import { layoutAt } from '../../rotation/keys/route.ts';
 import type { EffectResult } from '../track.ts';
 import { type KeyActor, nowOf, passed, routeOf, viaAnyServer } from './actor.ts';
+import { hasNothingToMove } from './kms-objects.ts';
 
 type Rewrite = NonNullable<KeyRotationStatus['rewrite']>;
 
@@ -28,6 +29,15 @@ export async function rewriteObjects(actor: KeyActor, step: KeyStep): Promise<Ef
   const { clock } = actor.ports;
   const current = status.rewrite?.finishedAt === undefined ? status.rewrite : undefined;
   const round = current?.round ?? (status.rewrite?.round ?? 0) + 1;
+  const kms = status.storageCheck?.kms;
+  if (
+    kms &&
+    round === 1 &&
+    hasNothingToMove(kms, writerFor(layoutAt(routeOf(actor), step), 'secrets'), actor.context)
+  ) {
+    const rewrite = { step, round, total: kms.objects, done: 0, failed: [], finishedAt: nowOf(actor) };
+    return { found: "every object already has the KMS plugin's key ID", patch: { rewrite } };
+  }
   const options = {
     resources: keyedResources(layoutAt(routeOf(actor), step)),
     progress: current && progressOf(current),

@@ -2,11 +2,13 @@ import type { KeyStep } from '../../../api/v1alpha1/index.ts';
 import { type Census, type CensusGroup, directoriesOf, isUnder } from '../../../pkg/etcd/index.ts';
 import { resolveResources } from '../../../pkg/kube/index.ts';
 import { type Cipher, cipherLabel, type EncryptionLayout } from '../../../pkg/machineconfig/index.ts';
+import { KMS_UNCHANGED_CHECK } from '../../rotation/keys/kms.ts';
 import { ciphersFor, keyedResources, writerFor } from '../../rotation/keys/resources.ts';
 import { keysLost, layoutAt, POSITIONS } from '../../rotation/keys/route.ts';
 import type { EffectResult } from '../track.ts';
 import { type KeyActor, nowOf, passed, routeOf, viaAnyServer } from './actor.ts';
 import { type TestSecrets, testSecretsOf } from './fixture.ts';
+import { objectsToMove, unchangedText } from './kms-objects.ts';
 import { type LastScan, rememberScan, standingScan } from './last-scan.ts';
 import { onOwnServer } from './own-server.ts';
 import { countOf, describeUnreadable, isReadWith, namesOf, prefixOf, type Scan, scan } from './scan.ts';
@@ -88,7 +90,7 @@ export async function verifyStorage(actor: KeyActor, step: KeyStep): Promise<Eff
     `etcd holds ${objectsIn(census.groups)}${lost.length > 0 ? ` and 0 under ${lost.join(', ')}` : ''}`,
     `${servers} write with ${cipherLabel(writer)}`,
     fixture,
-    ...(rewrite !== undefined && rewrite.done < rewrite.total
+    ...(rewrite !== undefined && rewrite.failed.length > 0 && rewrite.done < rewrite.total
       ? [`${rewrite.total - rewrite.done} objects that refused the rewrite were already under that key`]
       : []),
   ];
@@ -102,13 +104,19 @@ function verified(
   findings: readonly string[],
   kmsKeyID: string | undefined,
 ): EffectResult {
-  const { rewrite } = actor.context.status;
-  return passed(actor, `Stored objects after ${step}`, findings.join('; '), {
+  const { rewrite, storageCheck } = actor.context.status;
+  const writer = writerFor(layoutAt(routeOf(actor), step), 'secrets');
+  const moved = objectsToMove(storageCheck?.kms, writer, kmsKeyID);
+  const { patch, ...result } = passed(actor, `Stored objects after ${step}`, findings.join('; '), {
     storageVerifiedAt: nowOf(actor),
     kmsKeyID,
-    ...(rewrite && { rewrite: { ...rewrite, done: rewrite.total, failed: [] } }),
+    ...(rewrite && { rewrite: { ...rewrite, done: Math.min(moved ?? rewrite.total, rewrite.total), failed: [] } }),
     ...{ cleanup: undefined, purgedAt: undefined, unreadable: undefined },
   });
+  const evidence = (patch?.evidence ?? []).filter(({ check }) => check !== KMS_UNCHANGED_CHECK);
+  const message = `no object was re-encrypted: ${unchangedText(writer)}`;
+  if (moved === 0) evidence.push({ check: KMS_UNCHANGED_CHECK, time: nowOf(actor), message });
+  return { ...result, patch: { ...patch, evidence } };
 }
 
 interface Probed {

@@ -1,4 +1,5 @@
 import { TARGETS, type Target } from '../../../api/v1alpha1/index.ts';
+import { kmsUnchanged } from '../../rotation/keys/kms.ts';
 import { PURGE_CHECK, scanCheck, tokensCheck } from '../../rotation/keys/purged.ts';
 import type { Evidence } from '../../store/evidence.ts';
 
@@ -44,6 +45,8 @@ const KEY_CHECKS: Readonly<Partial<Record<Target, readonly (readonly [check: str
 export function secretRows(evidence: Pick<Evidence, 'replaced' | 'probes' | 'checks'>): SecretRow[] {
   return TARGETS.map((target) => {
     const change = evidence.replaced.find((each) => each.target === target);
+    const answer = target === 'etcd-encryption' ? kmsUnchanged({ evidence: evidence.checks }) : undefined;
+    if (answer !== undefined) return { ...NOTHING_TRIED, target, result: 'not rotated', answer };
     // Report an unchanged fingerprint as `rewritten`. A KMS provider keeps its fingerprint whichever key it uses.
     if (change !== undefined && change.old === change.new)
       return { ...NOTHING_TRIED, ...checked(evidence, target), target, result: 'rewritten', how: '' };

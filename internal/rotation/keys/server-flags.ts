@@ -14,13 +14,20 @@ export interface ServerFlags {
   readonly compactionSeconds: number;
   /** etcd's `--quota-backend-bytes`, as configured. A running etcd keeps the value that it started with. */
   readonly etcdQuotaBytes: number;
+  /** The paths in the API server's pod that come from the host. */
+  readonly mounts: readonly string[];
 }
 
+const TALOS_MOUNTS = [
+  '/system/secrets/kubernetes/kube-apiserver',
+  '/system/config/kubernetes/kube-apiserver',
+  '/var/log/audit/kube',
+];
 const DEFAULT_QUOTA_BYTES = 2 * 1024 ** 3;
 const UNIT_SECONDS: Readonly<Record<string, number>> = { h: 3_600, m: 60, s: 1, ms: 1e-3 };
 
 /** Applies a config's `extraArgs` to the defaults of Talos, Kubernetes and etcd. */
-export function serverFlagsOf({ apiServer, etcd }: ExtraArgs): ServerFlags {
+export function serverFlagsOf({ apiServer, etcd, apiServerMounts = [] }: ExtraArgs): ServerFlags {
   const last = (name: string): string | undefined => apiServer.get(name)?.at(-1);
   const overrides = (apiServer.get('etcd-servers-overrides') ?? []).flatMap((value) => value.split(','));
   return {
@@ -30,6 +37,7 @@ export function serverFlagsOf({ apiServer, etcd }: ExtraArgs): ServerFlags {
     storedElsewhere: overrides.map(overriddenResource),
     compactionSeconds: secondsOf(last('etcd-compaction-interval') ?? '5m'),
     etcdQuotaBytes: quotaOf(etcd.get('quota-backend-bytes')?.at(-1)),
+    mounts: [...TALOS_MOUNTS, ...apiServerMounts],
   };
 }
 

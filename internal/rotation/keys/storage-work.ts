@@ -3,6 +3,7 @@ import { KEY_STEPS, type KeyRotationStatus, type KeyStep } from '../../../api/v1
 /** What would stop or delay the rewrites of a rotation. */
 export interface StorageFindings {
   readonly problem?: NonNullable<KeyRotationStatus['storageCheck']>['problem'];
+  readonly kms?: NonNullable<KeyRotationStatus['storageCheck']>['kms'];
   readonly warnings: readonly string[];
   readonly measured?: StorageMeasure;
 }

@@ -10,7 +10,7 @@ import { alone, type RecordState, type Track } from '../track.ts';
 import { workloadsLeft } from './broken-workloads.ts';
 import { type KeyContext, type KeyRule, keysOf, perform } from './context.ts';
 import { clusterHealthy, everyNodeRead, noForeignKeys } from './gates.ts';
-import { kmsPluginRuns } from './kms.ts';
+import { kmsPluginRuns, kmsUnchanged } from './kms.ts';
 import { isAt } from './position.ts';
 import { preflight, routeExists } from './preflight.ts';
 import { writerFor } from './resources.ts';
@@ -35,7 +35,11 @@ export const keyTrack: Track = {
   conclude: asStep((keys) => removeFixture(keys, 'ReplacingBundle')),
   outcome(context) {
     const { status } = keysOf(context);
-    return [`rotated ${status.targets.join(' and ')}`, ...workloadsLeft(status)].join('; ');
+    const unchanged = kmsUnchanged(status);
+    const rotated = status.targets.filter((target) => target !== 'etcd-encryption' || unchanged === undefined);
+    return [rotated.length > 0 && `rotated ${rotated.join(' and ')}`, unchanged, ...workloadsLeft(status)]
+      .filter(Boolean)
+      .join('; ');
   },
   abort: asStep((keys) => revert(keys) ?? removeFixture(keys, 'Abandoning')),
 };

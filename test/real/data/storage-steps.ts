@@ -10,7 +10,7 @@ import { DEFAULT_FLAGS } from '../../../internal/rotation/keys/server-flags.ts';
 import { keyContextOf } from '../../../internal/rotation/tracks.ts';
 import { createSystemClock } from '../../../pkg/clock/index.ts';
 import { connectEtcd } from '../../../pkg/etcd/index.ts';
-import type { KubeClient } from '../../../pkg/kube/index.ts';
+import { type KubeClient, readServerMetrics } from '../../../pkg/kube/index.ts';
 import { type EncryptionLayout, layoutValues } from '../../../pkg/machineconfig/index.ts';
 import { issueLeaf } from '../../../pkg/pki/index.ts';
 import { anObservation } from '../../builders/rotation.ts';
@@ -36,6 +36,7 @@ export async function startStorageSteps(route: Route, quotaBytes: number) {
   let layout = layoutAt(route, 'Before');
   let server = await serverWith(plane, layoutValues(layout));
   const state = {
+    route,
     spec: {} as KeyRotationSpec,
     generation: 1,
     status: { targets: ['etcd-encryption'], applied: [], inFlight: [], history: [] } as KeyRotationStatus,
@@ -60,6 +61,8 @@ export async function startStorageSteps(route: Route, quotaBytes: number) {
     const { dbSize: bytes, dbSizeInUse: inUseBytes } = await etcdStatus(plane);
     const { operation, ...base } = anObservation({ controlPlanes: 1, workers: 0 });
     const keys = { layout, flags: DEFAULT_FLAGS, database: { known: true, value: { bytes, inUseBytes, quotaBytes } } };
+    const usesKms = layout[0]?.ciphers[0]?.provider === 'kms';
+    const metrics = usesKms ? { known: true, value: await readServerMetrics(server.client) } : { known: false };
     const observation = {
       ...{ ...base, now: clock.now(), watchedSince, bundleSigner: '' },
       operation: {
@@ -69,11 +72,11 @@ export async function startStorageSteps(route: Route, quotaBytes: number) {
       },
       machines: base.machines.map((machine) => ({
         ...machine,
-        keys: { known: true, value: { server: { known: false }, ...keys } },
+        keys: { known: true, value: { server: metrics, ...keys } },
       })),
       record: {
         known: true,
-        value: { targets: state.status.targets, encryption: { route, origins: [], superseded: [] } },
+        value: { targets: state.status.targets, encryption: { route: state.route, origins: [], superseded: [] } },
       },
     };
     return {
@@ -96,7 +99,7 @@ export async function startStorageSteps(route: Route, quotaBytes: number) {
     client: (): KubeClient => server.client,
     /** Gives the API server the encryption config for one step of the rotation. */
     async moveTo(position: Position & KeyStep): Promise<void> {
-      await restartWith(layoutAt(route, position));
+      await restartWith(layoutAt(state.route, position));
       state.status = patched(state.status, { step: position, rewrite: undefined, storageVerifiedAt: undefined });
     },
     /** Runs the actions that `rule`, one part of the key rotation logic, chooses until it is done or blocked. */

@@ -161,7 +161,7 @@ describe('a key rotation', () => {
   });
 
   it('moves to a KMS provider', async () => {
-    const result = await rotate(keyRotation('1+0', { kms: { name: 'vault', endpoint: 'unix:///run/kms.sock' } }));
+    const result = await rotate(keyRotation('1+0', { kms: { name: 'vault', endpoint: 'unix:///@vault' } }));
     expect(new Set(storedSecrets(result.world).map(({ key }) => key.provider))).toEqual(new Set(['kms']));
   });
 

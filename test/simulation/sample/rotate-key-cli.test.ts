@@ -105,7 +105,7 @@ describe('ichor cluster rotate-key', () => {
 
   it('advises, after a move away from KMS, updating the config patch and keeping the KMS key for old snapshots', async () => {
     const { ichor } = await aCluster(1);
-    exited(await ichor('cluster rotate-key --yes --kms vault=unix:///run/kms.sock'));
+    exited(await ichor('cluster rotate-key --yes --kms vault=unix:///@vault'));
     expect(exited(await ichor('cluster rotate-key --dry-run'))).not.toContain('while it restarts');
 
     const back = exited(await ichor('cluster rotate-key --yes --provider secretbox'));
@@ -114,10 +114,31 @@ describe('ichor cluster rotate-key', () => {
     expect(back).toContain('Older snapshots need the previous KMS key');
   });
 
+  it('does not report a rotation if the KMS has kept its key ID', async () => {
+    const { ichor } = await aCluster(1);
+    exited(await ichor('cluster rotate-key --yes --kms vault=unix:///@vault'));
+
+    const summary = exited(await ichor('cluster rotate-key --yes')).split('stage Done')[1];
+
+    expect(summary).toContain('Warning: no object was re-encrypted');
+    expect(summary).toMatch(/Rewritten:? +0 of/);
+    expect(summary).not.toContain('objects rewritten');
+  });
+
+  it("refuses a KMS socket outside the mounts of the API server's pod", async () => {
+    const { ichor } = await aCluster(1);
+
+    const { blocked } = JSON.parse(
+      (await ichor('cluster rotate-key --dry-run -o json --kms a=unix:///run/a.sock')).stdout,
+    );
+
+    expect(blocked.message).toContain('cp1 cannot see unix:///run/a.sock');
+  });
+
   it('changes its target from a named key to a KMS during Accepting', async () => {
     const { ichor } = await aCluster(1);
     exited(await ichor('cluster rotate-key --yes --await-approval --key-name mine'), 'handoff');
-    expect(exited(await ichor('cluster rotate-key --approve --kms vault=unix:///run/kms.sock'))).toContain('kms:vault');
+    expect(exited(await ichor('cluster rotate-key --approve --kms vault=unix:///@vault'))).toContain('kms:vault');
   });
 
   it('warns that --settle can leave pods with rejected tokens', async () => {
