@@ -27,7 +27,8 @@ export async function recordLeak(cluster: Cluster, response: TalosOperation, sou
   const planes = await view.controlPlanes().catch(() => []);
   // A newly imported store learns only from the cluster's copy that this response continues an earlier one.
   const copy = await view.session.anyKube(planes, readClusterCopy).catch(() => undefined);
-  const known = mergeLeaks(await readLeaks(store), copy ?? []);
+  const own = await readLeaks(store);
+  const known = mergeLeaks(own, copy ?? []);
   const { bundle, previous = bundle, lost, underWay, records } = await readKnowledge(store);
   // An import in the middle of a leak response has recorded that leak, and holds some of the new secrets.
   if (lost?.compromised || (known.length > 0 && mayBeRepeat(response, previous, source))) return false;
@@ -39,7 +40,7 @@ export async function recordLeak(cluster: Cluster, response: TalosOperation, sou
   const entries = entriesFor(held, cluster, name).filter((entry) => leakedAmong([entry], clean).length === 0);
   // If the response has started meanwhile, it has listed the secrets itself, and those read here may be its new ones.
   if (((await store.readOperation(name))?.status.stage ?? 'Pending') !== 'Pending') return false;
-  await addLeaks(store, entries);
+  await addLeaks(store, [...own, ...entries]);
   // A refused response leaves nothing that git tracks, so only the cluster's copy can warn another checkout.
   if (store.directory !== undefined && copy !== undefined)
     await view.session

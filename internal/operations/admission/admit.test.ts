@@ -13,7 +13,7 @@ import { PLAIN_REPAIR, toRotate } from './steps.ts';
 const mint = await createMint(1);
 
 const [yes, STALE, BUSY, LOST] = ['admitted', 'BundleMismatch', 'ForeignOperation', 'RecordLost'];
-const [DONE, LATE, EARLY] = ['Completed', 'PastPointOfNoReturn', 'AwaitingCredentials'];
+const [DONE, LATE, EARLY, UNFIT] = ['Completed', 'PastPointOfNoReturn', 'AwaitingCredentials', 'RepairRefused'];
 
 /** The last two stores are in the middle of a rotation, past its point of no return. */
 // biome-ignore format: a table
@@ -22,7 +22,7 @@ const VERDICTS = {
   rotate:            [yes,     yes,     STALE,        yes,               BUSY,              BUSY],
   'leak response':   [yes,     yes,     STALE,        yes,               yes,               LOST],
   repair:            [yes,     yes,     STALE,        yes,               BUSY,              BUSY],
-  'replace-expired': [yes,     yes,     STALE,        yes,               yes,               LOST],
+  'replace-expired': [yes,     yes,     UNFIT,        yes,               yes,               LOST],
   resume:            [DONE,    DONE,    DONE,         DONE,              yes,               LOST],
   abort:             [yes,     yes,     yes,          yes,               LATE,              LATE],
   backup:            [yes,     yes,     STALE,        yes,               yes,               STALE],

@@ -26,7 +26,7 @@ import { forControlPlanes } from './foreign-nodes.ts';
 import type { AdvisedStep, Refusal, Repair, ReplaceExpired } from './move.ts';
 import { unknownNode, wrongExclusionIn } from './options.ts';
 import { byHand, orByHand, repairWithout, stepsOf, toEnd, toRepair, toRotate } from './steps.ts';
-import { expiredCa, storeNotCurrent, strandedRecordRefusal } from './store.ts';
+import { expiredCa, missingRecordRefusal, storeNotCurrent, strandedRecordRefusal } from './store.ts';
 
 /** Why a repair must not start or resume. */
 export async function repairRefusal(move: Repair, facts: Facts): Promise<Refusal | undefined> {
@@ -85,7 +85,8 @@ async function otherWork(
     // The store keeps only one previous bundle. Refuse if the rotation has stored one, because it still needs it.
     const importing =
       'Import the cluster into a new directory, and replace the expired CA there. Keep this store for its backups.';
-    return (await store.readState()).previous && { ...refusal, first: [byHand(importing)] };
+    const hasPrevious = (await store.readState()).previous && ({ ...refusal, first: [byHand(importing)] } as const);
+    return hasPrevious ?? missingRecordRefusal(facts);
   }
   if (underWay === undefined) {
     const stranded = await strandedRecordRefusal(facts);
