@@ -262,7 +262,7 @@ describeReal(
     });
 
     it('makes fewer restarts than the plan of the policy rolling', () => {
-      const planned = JSON.parse(rollingPlan).workloads.filter(({ verdict }) => verdict === 'restart').length;
+      const planned = JSON.parse(rollingPlan).plan.workloads.filter(({ verdict }) => verdict === 'restart').length;
       process.stderr.write(
         `Restarts: ${restarts().length} with needed (${restarts().join(', ')}); ${2 * planned} with rolling, whose plan has ${planned} workloads, once for the CA and once for the key\n`,
       );
@@ -291,7 +291,7 @@ describeReal(
         )
         .map(({ stage, message }) => `${stage} ${/Deployment\/(\w+)/.exec(message)?.[1]}`);
 
-      expect(printed).toMatch(/down for a moment at each restart: (\S+, )*\S+crowded, \S+single/);
+      expect(printed).toMatch(/down for a moment at each restart, one at a time: (\S+, )*\S+crowded, \S+single/);
       expect(evictions.sort()).toEqual(
         ['Accepting', 'Rewriting'].flatMap((stage) => ['crowded', 'crowded', 'single'].map((app) => `${stage} ${app}`)),
       );

@@ -9,9 +9,10 @@ import {
   tokenLifetimes,
   unreadySince,
 } from '../../../pkg/kube/index.ts';
+import { tokenPaths } from '../../../pkg/kube/tokens.ts';
 import { isTokenOf, type ServiceAccountKey } from '../../../pkg/pki/index.ts';
 import { CLOCKS_APART_MS } from '../../rotation/gates/clocks-agree.ts';
-import type { OldTokens, TokenHolder } from '../../rotation/keys/observation.ts';
+import type { OldTokens, TokenFile, TokenHolder } from '../../rotation/keys/observation.ts';
 import type { PodToEvict } from '../../rotation/workloads/model.ts';
 import { lastStopped } from '../workloads/last-stopped.ts';
 import type { RestartRequests } from '../workloads/requests.ts';
@@ -46,6 +47,7 @@ export async function readOldTokens(
       createdUntil: parseTime(signingSince) ?? Number.POSITIVE_INFINITY,
       startedAt: Date.parse(metadata.creationTimestamp),
       excluded: spec.excludeNodes,
+      withFiles: spec.restartWorkloads === 'Needed' && convergedAt !== undefined,
     }),
     listTokenSecrets(client),
   ]);
@@ -86,15 +88,17 @@ interface HolderQuery {
   readonly startedAt: number;
   /** Nodes whose pods nothing waits for. */
   readonly excluded: readonly string[] | undefined;
+  readonly withFiles: boolean;
 }
 
 async function listHolders(
   client: KubeClient,
-  { createdUntil, startedAt, excluded }: HolderQuery,
+  { createdUntil, startedAt, excluded, withFiles }: HolderQuery,
 ): Promise<(Entry & { group: PodGroup })[]> {
   const lifetimes = new Map<string, number[]>();
   const unreadyTimes = new Map<string, number>();
   const failedPods = new Map<string, PodToEvict>();
+  const files = new Map<string, TokenFile[]>();
   const ichorPods = new Set<string>();
   const owners = await groupPodOwners(client, {}, (pod) => {
     const { namespace, name, uid, creationTimestamp, labels } = pod.metadata;
@@ -102,6 +106,7 @@ async function listHolders(
     if (excluded?.includes(pod.spec.nodeName ?? '')) return false;
     const own = (parseTime(creationTimestamp) ?? 0) <= createdUntil ? tokenLifetimes(pod) : [];
     lifetimes.set(`${namespace}/${name}`, own);
+    if (withFiles) files.set(`${namespace}/${name}`, tokenFilesOf(pod));
     const since = unreadySince(pod);
     if (since !== undefined && since <= startedAt) unreadyTimes.set(`${namespace}/${name}`, since);
     else if (since !== undefined && !mayBeStarting(pod, createdUntil))
@@ -115,12 +120,18 @@ async function listHolders(
     const holder: TokenHolder = {
       ...workload,
       lifetimes: [...new Set(each.pods.flatMap((pod) => lifetimes.get(`${each.namespace}/${pod}`) ?? []))],
+      ...(withFiles && { files: each.pods.flatMap((pod) => files.get(`${each.namespace}/${pod}`) ?? []) }),
       ...(times.length > 0 && { unready: { pods: times.length, since: Math.max(...times) } }),
       ...(failed.length > 0 && { failed }),
       ...(each.pods.some((pod) => ichorPods.has(`${each.namespace}/${pod}`)) && { isIchor: true }),
     };
     return { namespace, workload: holder, group: each };
   });
+}
+
+function tokenFilesOf(pod: PodObject): TokenFile[] {
+  const node = pod.spec.nodeName;
+  return node ? tokenPaths(pod).map((path) => ({ node, path, isPending: pod.status?.phase === 'Pending' })) : [];
 }
 
 /**

@@ -15,6 +15,7 @@ import { surveyOf } from '../workloads/survey.ts';
 import { nodesWithoutPlugin } from './kms-socket.ts';
 import { hasOnlyAescbc } from './material.ts';
 import { type NodeCache, observeNodeKeys } from './observe-node.ts';
+import { withRenewal } from './observe-renewal.ts';
 import { readOldTokens } from './observe-tokens.ts';
 import { KEY_TOOLS } from './tools.ts';
 
@@ -47,7 +48,7 @@ export async function observeKeys(input: ObserveInput, base: Observed): Promise<
         ? currentKeyMaterial(await readCurrentEncryption(store, bundle))
         : readSuppliedKey(store, source.document),
     ));
-  const tokens =
+  const listed =
     withTokenKeys && needsTokens(operation)
       ? await viaAny({ session, ask: machines }, (client) =>
           readOldTokens(client, withValidExclusions(operation, machines), bundle.serviceAccount, {
@@ -62,6 +63,7 @@ export async function observeKeys(input: ObserveInput, base: Observed): Promise<
           }),
         )
       : undefined;
+  const tokens = await withRenewal(input, listed, record);
   const spec = operation.spec.keyRotation ?? {};
   const isRetargeted =
     stage === 'Accepting' && record.known && record.value?.encryption?.request !== routeRequest(spec);

@@ -29,11 +29,11 @@ export async function observeReboot(input: ObserveInput, observed: Observed): Pr
 async function readReboot(input: ObserveInput, { operation, machines, now }: Observation): Promise<RebootObservation> {
   const { caRotation: status } = operation.status;
   const node = status.etcdDraining ?? machines.find((machine) => rebootsNext(status, machine))?.name;
-  if (node === undefined || status.etcdRebooting !== undefined) return {};
+  if ((node ?? status.takenDown) === undefined || status.etcdRebooting !== undefined) return {};
   const ask = machines.filter(({ apiServer }) => apiServer?.known && apiServer.value.ready);
   const servers = { session: input.session, ask };
   const [storage, workloads] = await Promise.all([
-    status.etcdDraining === undefined ? viaAny(servers, readStorageHealth) : undefined,
+    node !== undefined && status.etcdDraining === undefined ? viaAny(servers, readStorageHealth) : undefined,
     operation.spec.drain === 'Never'
       ? undefined
       : viaAny(servers, (client) => readRebootWorkloads(client, node, status, cacheOf(input))),
@@ -45,16 +45,21 @@ async function readReboot(input: ObserveInput, { operation, machines, now }: Obs
   return { storage, workloads, earlierFaults: earlier?.storageFaults };
 }
 
-/** Reads the pods of a node, and the workloads that the latest drain took down. */
+/** Reads the pods of a node, and the workloads that the latest drain or restart took down. */
 export async function readRebootWorkloads(
   client: KubeClient,
-  node: string,
-  { takenDown = [], drainCutoff }: Pick<CaRotationStatus, 'takenDown' | 'drainCutoff'>,
+  node: string | undefined,
+  {
+    takenDown = [],
+    drainCutoff,
+    stoppedWorkload,
+  }: Pick<CaRotationStatus, 'stoppedWorkload' | 'takenDown' | 'drainCutoff'>,
   cache?: ComebackCache,
 ): Promise<RebootWorkloads> {
+  const owners = new Set([...takenDown, stoppedWorkload].flatMap((each) => each?.owner ?? []));
   const [pods, ...outages] = await Promise.all([
-    readPodsAtStake(client, [node], cache),
-    ...takenDown.map(async ({ owner }) => {
+    node === undefined ? [] : readPodsAtStake(client, [node], cache),
+    ...[...owners].map(async (owner) => {
       const outage = await readOutage(client, parseOwner(owner));
       return outage && { owner, ...outage };
     }),

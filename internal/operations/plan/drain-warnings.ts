@@ -1,4 +1,4 @@
-import type { OperationSpec } from '../../../api/v1alpha1/index.ts';
+import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { readPodsAtStake } from '../../../pkg/kube/drain-workloads.ts';
 import { type DrainRisks, readDrainRisks } from '../../../pkg/kube/index.ts';
 import { readStorageHealth } from '../../../pkg/kube/storage-health.ts';
@@ -35,7 +35,7 @@ export async function drainWarnings(
   const faults = systems.flatMap((system) => system.faults.map(({ text }) => text));
   return [
     ...(pods.known
-      ? lossWarnings(operation.spec, pods.value)
+      ? lossWarnings(operation, pods.value)
       : [`Ichor could not check that drained pods can come back: ${pods.message}`]),
     storage?.known === false && `The health of Ceph and Longhorn could not be read: ${storage.message}`,
     faults.length > 0 && `Storage is already unhealthy, and reboots do not wait for this: ${someNames(faults, 3)}.`,
@@ -43,10 +43,10 @@ export async function drainWarnings(
   ];
 }
 
-function lossWarnings(spec: OperationSpec, pods: readonly DrainedPod[]): Draft[] {
+function lossWarnings(operation: TalosOperation, pods: readonly DrainedPod[]): Draft[] {
   const { stopped, awaited } = Object.groupBy(
     pods.filter(({ cannotReturn }) => cannotReturn !== undefined),
-    ({ owner }) => (spec.drain === 'Never' || isExpendable(spec, owner) ? 'stopped' : 'awaited'),
+    ({ owner }) => (operation.spec.drain === 'Never' || isExpendable(operation, owner) ? 'stopped' : 'awaited'),
   );
   return [
     stopped !== undefined && `A reboot stops these workloads, and they may not come back: ${lostText(stopped)}.`,

@@ -66,7 +66,8 @@ export function planKeys(context: KeyContext): KeyPlan {
   const steps = KEY_STEPS.filter((step) => positionsOf({ encryption }).includes(step));
   const controlPlanes = observation.machines.map(({ name }) => name);
   const restarts = steps.filter((step) => changesConfig(context, encryption, step)).length * controlPlanes.length;
-  const holders = observation.tokens?.known && spec.oldTokens !== 'Invalidate' ? observation.tokens.value.holders : [];
+  const awaitsRenewal = spec.oldTokens !== 'Invalidate' && observation.operation.spec.restartWorkloads !== 'Needed';
+  const holders = observation.tokens?.known && awaitsRenewal ? observation.tokens.value.holders : [];
   const overlapMs = changesSigner(targets) ? (spec.tokenOverlapSeconds ?? 0) * 1_000 : 0;
   return {
     targets,

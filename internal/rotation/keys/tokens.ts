@@ -15,6 +15,7 @@ import {
 } from './broken-workloads.ts';
 import type { KeyContext } from './context.ts';
 import type { TokenHolder } from './observation.ts';
+import { cachedForMs, recordRenewal, renewTokens } from './token-renewal.ts';
 
 /** The lifetime of an automatically mounted token. The API server extends it to a year, and counts later uses as stale. */
 const EXTENDED_TOKEN_SECONDS = 3_607;
@@ -66,7 +67,7 @@ export function overlapOver({ record, spec, shared, status }: KeyContext): Decis
 
 /** Keeps the old service-account key until nothing in the cluster should need it. */
 export function oldTokensGone(context: KeyContext): Decision | undefined {
-  const { observation, shared, spec, status, record } = context;
+  const { observation, shared, spec, record } = context;
   if (record?.serviceAccount === undefined) return undefined;
   const { tokens } = observation;
   if (!tokens?.known)
@@ -74,15 +75,16 @@ export function oldTokensGone(context: KeyContext): Decision | undefined {
       reason: 'KubernetesUnknown',
       message: `cannot list tokens: ${tokens?.message ?? 'not read'}`,
     });
-  const { holders: all, secrets } = tokens.value;
+  const { holders: all, secrets, nodes = [] } = tokens.value;
   const skipped = unreadyWorkloads(context, all).filter((holder) => hasBrokenPods(context, holder));
   const holders = all.filter((holder) => !skipped.includes(holder));
-  const left = renewalMs(holders, shared.settings) - settledSince(shared, status.convergedAt);
   const { decision, held } = restartHolders(context, all);
   const restarting =
     replaceFailedPods(context, all) ??
     nameSkipped(context, skipped) ??
+    renewTokens(context, nodes) ??
     decision ??
+    recordRenewal(context, nodes) ??
     nameNotRestarted(context, notRestarted(context, holders, held));
   if (restarting !== undefined || spec.oldTokens === 'Invalidate') return restarting;
   const network = networkRestarted(context, held);
@@ -91,6 +93,17 @@ export function oldTokensGone(context: KeyContext): Decision | undefined {
     const message = `token Secrets that the old key signed: ${someNames(secrets)}`;
     return blockedBy({ reason: 'OldTokensInUse', message });
   }
+  return mountedTokensGone(context, holders);
+}
+
+/** Waits for the pods that may use their tokens. Those whose renewal was verified need only reread the file. */
+function mountedTokensGone(context: KeyContext, all: readonly TokenHolder[]): Decision | undefined {
+  const { observation, shared, status } = context;
+  const users = all.filter((each) => verdictOf(observation.operation.spec, each).verdict !== 'unaffected');
+  const cachedMs = users.some(({ isRenewed }) => isRenewed) ? cachedForMs(context) : 0;
+  if (cachedMs > 0) return waitMore(cachedMs, 'for running clients to reread their renewed tokens');
+  const holders = users.filter(({ isRenewed }) => !isRenewed);
+  const left = renewalMs(holders, shared.settings) - settledSince(shared, status.convergedAt);
   if (left > 0) return waitMore(left, `for the kubelets to renew the tokens of ${ownersOf(holders)}`);
   return watchesStaleUse(holders, shared.settings) ? noStaleUse(context, holders) : undefined;
 }

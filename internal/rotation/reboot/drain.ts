@@ -2,8 +2,8 @@ import type { Remedies } from '../../../api/v1alpha1/index.ts';
 import { type Context, elapsedSince, timestamp } from '../context.ts';
 import { act, BLOCKED_RECHECK_MS, type Blocker, blockedBy, type Decision, waitFor } from '../decision.ts';
 import { unreadable } from '../hold.ts';
-import { isLeakResponse } from '../queue.ts';
 import { fix } from '../remedies/remedy.ts';
+import { isUrgent } from '../workloads/restart.ts';
 import type { DrainedPod, RebootWorkloads } from './model.ts';
 import { isExpendable, isLostForGood, notBack, skipping, wouldBeLost } from './workloads.ts';
 
@@ -31,7 +31,7 @@ export function drain(context: Context, name: string): Decision | undefined {
   if (reboot?.workloads?.known === false) return unreadable(context, `workloads of ${name}`, reboot.workloads);
   const workloads = reboot?.workloads?.value ?? NO_WORKLOADS;
   const pods = workloads.pods.filter((each) => draining.value.some(({ pod }) => pod === each.pod));
-  const lost = pods.filter((each) => isLostForGood(each) && !isExpendable(operation.spec, each.owner));
+  const lost = pods.filter((each) => isLostForGood(each) && !isExpendable(operation, each.owner));
   if (lost.length > 0) return blockedBy(wouldBeLost(context, name, lost));
 
   const staying = pods.filter((each) => stopsWithNode(context, each)).map(({ pod }) => pod);
@@ -40,10 +40,10 @@ export function drain(context: Context, name: string): Decision | undefined {
   const { takenDown = [] } = context.status;
   const queue = pods.filter(
     ({ pod, owner, isLast }) =>
-      isLast && !isLeakResponse(operation) && !staying.includes(pod) && !takenDown.some((each) => each.owner === owner),
+      isLast && !isUrgent(operation) && !staying.includes(pod) && !takenDown.some((each) => each.owner === owner),
   );
   const awaited = queue.length > 0 ? awaitedOf(context, workloads) : [];
-  if (awaited.length > 0) return (isLate(context) ? blockedBy : waitFor)(notBack(context, name, awaited));
+  if (awaited.length > 0) return (isLate(context) ? blockedBy : waitFor)(notBack(context, awaited));
   const [next, ...later] = queue;
   const spare = [...staying, ...later.map(({ pod }) => pod)];
   return evict(context, name, { remaining, next, spare, remedies: remediesFor(context, pods) });
@@ -61,16 +61,15 @@ function isLate(context: Context): boolean {
 /** Whether the node reboots with this pod on it. A storage daemon never stays, because its budget protects data. */
 function stopsWithNode(context: Context, pod: DrainedPod): boolean {
   const { operation } = context.observation;
-  if (pod.servesVolumes || !isExpendable(operation.spec, pod.owner)) return false;
-  if (isLeakResponse(operation) && isLate(context)) return true;
+  if (pod.servesVolumes || !isExpendable(operation, pod.owner)) return false;
+  if (isUrgent(operation) && isLate(context)) return true;
   return pod.budget === 'impossible' || (isLostForGood(pod) && pod.budget !== 'operated');
 }
 
 /** The workloads that must come back before the next is taken down. */
 function awaitedOf(context: Context, { down, awaitsNode }: RebootWorkloads): RebootWorkloads['down'] {
-  const { spec } = context.observation.operation;
   return down.filter(({ owner, state }) => {
-    if (state === 'unplaced' || isExpendable(spec, owner)) return false;
+    if (state === 'unplaced' || isExpendable(context.observation.operation, owner)) return false;
     const at = context.status.takenDown?.find((each) => each.owner === owner)?.at;
     return state === 'broken' || !awaitsNode || elapsedSince(context, at) < DEPENDENT_MS;
   });

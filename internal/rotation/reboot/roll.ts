@@ -22,6 +22,7 @@ import { clearance } from './clearance.ts';
 import { drain } from './drain.ts';
 import { drainsNodes } from './drain-policy.ts';
 import { evacuate, readmit } from './evacuation.ts';
+import { workloadsSurvive } from './workloads.ts';
 
 /** Clears what the status records about the preparation of a reboot. */
 export const NOT_DRAINING: StatusPatch = {
@@ -70,7 +71,7 @@ export function rollOf(context: Context, among: readonly MachineObservation[]): 
     waiting.find((machine) => !isLeader(machine) && !holdsVirtualIp(machine)) ??
     waiting.find((machine) => !isLeader(machine)) ??
     waiting[0];
-  if (next === undefined) return undefined;
+  if (next === undefined) return workloadsSurvive(context);
   const change = bootChangeFor(context, next);
   const gated = change?.isDown ? withoutCutOff(context) : context;
   const blocker = change?.blocker ?? firstOf(BEFORE_REBOOT, { ...gated, rebooted: next.name });

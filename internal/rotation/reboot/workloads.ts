@@ -1,33 +1,38 @@
-import type { OperationSpec, Remedy } from '../../../api/v1alpha1/index.ts';
+import type { Remedy, TalosOperation } from '../../../api/v1alpha1/index.ts';
 import type { Context } from '../context.ts';
 import { type Blocker, blockedBy, type Decision, RECHECK_MS, updateStatus } from '../decision.ts';
 import { unreadable, waitAtMost } from '../hold.ts';
 import { someNames } from '../names.ts';
-import { isLeakResponse } from '../queue.ts';
 import { fix, resumeWith } from '../remedies/remedy.ts';
+import { isUrgent } from '../workloads/restart.ts';
+import { namesWorkload } from '../workloads/verdict.ts';
 import type { DrainedPod, RebootWorkloads } from './model.ts';
 
 /** Whether a node reboots even if that leaves this workload down: after a leak, or if the owner has named it. */
-export function isExpendable(spec: OperationSpec, owner: string): boolean {
-  const names = [owner, owner.replace(/\/.*\//, '/')];
-  return isLeakResponse({ spec }) || names.some((name) => spec.skipWorkloads?.includes(name));
+export function isExpendable(operation: TalosOperation, owner: string): boolean {
+  return isUrgent(operation) || operation.spec.skipWorkloads?.some((entry) => namesWorkload(entry, owner)) === true;
 }
 
-/** Delays a drain until the workloads of the last one are back, and while it would lose a workload. */
-export function workloadsSurvive(context: Context, node: string): Decision | undefined {
+/**
+ * Waits until the workloads that Ichor took down are back, and while the reboot of `node` would lose one. After the
+ * last reboot of a stage there is no such node.
+ */
+export function workloadsSurvive(context: Context, node?: string): Decision | undefined {
   const { observation, settings, status } = context;
-  const { spec } = observation.operation;
+  const { operation } = observation;
   const reading = observation.reboot?.workloads;
-  if (reading === undefined || isLeakResponse({ spec })) return undefined;
-  if (!reading.known) return unreadable(context, `workloads of ${node}`, reading);
+  if (reading === undefined || isUrgent(operation)) return undefined;
+  if (node === undefined && status.takenDown === undefined) return undefined;
+  if (!reading.known) return unreadable(context, 'the workloads that reboots stop', reading);
   const pace = { limitMs: settings.drainDeadlineMs, recheckAfterMs: RECHECK_MS };
-  const down = reading.value.down.filter(({ owner }) => !isExpendable(spec, owner));
-  if (down.length > 0) return waitAtMost(context, notBack(context, node, down), pace);
-  const lost = reading.value.pods.filter(({ owner, cannotReturn }) => cannotReturn && !isExpendable(spec, owner));
-  if (lost.some(isLostForGood)) return blockedBy(wouldBeLost(context, node, lost));
-  if (lost.length > 0) return waitAtMost(context, wouldBeLost(context, node, lost), pace);
-  if (status.takenDown === undefined) return undefined;
-  return updateStatus('RollingControlPlanes', `${node}: no workload delays its reboot`, { takenDown: undefined });
+  const down = reading.value.down.filter(({ owner }) => !isExpendable(operation, owner));
+  if (down.length > 0) return waitAtMost(context, notBack(context, down), pace);
+  if (status.takenDown !== undefined)
+    return updateStatus('RollingControlPlanes', 'no drained workload is left to wait for', { takenDown: undefined });
+  const lost = reading.value.pods.filter(({ owner, cannotReturn }) => cannotReturn && !isExpendable(operation, owner));
+  if (node === undefined || lost.length === 0) return undefined;
+  const blocker = wouldBeLost(context, node, lost);
+  return lost.some(isLostForGood) ? blockedBy(blocker) : waitAtMost(context, blocker, pace);
 }
 
 /** A webhook that is down may return by itself. No other cause does. */
@@ -53,11 +58,11 @@ export function wouldBeLost(context: Context, node: string, pods: readonly Drain
 }
 
 /** The wait for workloads that a drain took down. */
-export function notBack(context: Context, node: string, down: RebootWorkloads['down']): Blocker {
+export function notBack(context: Context, down: RebootWorkloads['down']): Blocker {
   const names = someNames(down.map(({ owner, text }) => `${owner} (${text})`));
   return {
     reason: 'DrainingControlPlane',
-    message: `${node}: waiting for drained workloads to come back before another is stopped: ${names}`,
+    message: `waiting for stopped workloads to come back: ${names}`,
     remedies: [
       fix('Fix the cause that the message names. It may affect other workloads too.'),
       skipping(context, 'Continue while these workloads are down.', down),

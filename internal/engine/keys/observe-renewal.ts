@@ -1,0 +1,81 @@
+import { isTokenOf, Secret, type ServiceAccountKey } from '../../../pkg/pki/index.ts';
+import { isTalosError, type TalosMachine } from '../../../pkg/talos/index.ts';
+import type { OldTokens, TokenFile, TokenNode } from '../../rotation/keys/observation.ts';
+import type { Reading } from '../../rotation/observation.ts';
+import { isRestartedBy } from '../../rotation/workloads/model.ts';
+import type { readKeyRecord } from '../../store/key-record.ts';
+import type { Memory, ObserveInput } from '../observe/observe.ts';
+import { readingOf } from '../unknown.ts';
+
+const FILES_AT_ONCE = 8;
+const MAX_TOKEN_BYTES = 65_536;
+
+/** The files that hold a token of the new key. They stay so while every API server signs with it. */
+const caches = new WeakMap<Memory, { readonly convergedAt: string; readonly renewed: Set<string> }>();
+
+/** Under the policy `Needed`, reads from the nodes which key signed the tokens of the pods that keep running. */
+export async function withRenewal(
+  { memory, session, operation }: ObserveInput,
+  listed: Reading<OldTokens> | undefined,
+  record: Reading<Awaited<ReturnType<typeof readKeyRecord>>>,
+): Promise<Reading<OldTokens> | undefined> {
+  const { convergedAt } = operation.status.keyRotation ?? {};
+  const key = record.known ? record.value?.keys['service-account'] : undefined;
+  if (operation.spec.restartWorkloads !== 'Needed' || !convergedAt || !key || !listed?.known) return listed;
+  const tokens = listed.value;
+  const cache = caches.get(memory);
+  const renewed = cache?.convergedAt === convergedAt ? cache.renewed : new Set<string>();
+  caches.set(memory, { convergedAt, renewed });
+
+  const running = tokens.holders.filter((each) => !isRestartedBy('Needed', each) || each.heldBy !== undefined);
+  // Reading stops at a node's first old token, so the pods that may use theirs come first.
+  const ordered = running.toSorted((a, b) => Number(a.usesApi === false) - Number(b.usesApi === false));
+  const byNode = Map.groupBy(
+    ordered.flatMap(({ files = [] }) => files),
+    ({ node }) => node,
+  );
+  const nodes = await Promise.all(
+    [...byNode].map(async ([name, files]): Promise<TokenNode> => {
+      const left = files.filter(({ path }) => !renewed.has(path));
+      if (left.length === 0) return { name, state: 'renewed' };
+      const machine = memory.machines.find((each) => each.name === name);
+      const read =
+        machine && (await readingOf(() => session.talos(machine, (client) => readNode(client, left, key, renewed))));
+      return { name, state: read?.known ? read.value : 'unknown' };
+    }),
+  );
+  const holders = tokens.holders.map((each) =>
+    running.includes(each) && each.files?.every(({ path }) => renewed.has(path)) ? { ...each, isRenewed: true } : each,
+  );
+  return { known: true, value: { ...tokens, holders, nodes: nodes.sort((a, b) => a.name.localeCompare(b.name)) } };
+}
+
+async function readNode(
+  client: TalosMachine,
+  files: readonly TokenFile[],
+  key: ServiceAccountKey,
+  renewed: Set<string>,
+): Promise<TokenNode['state']> {
+  for (let start = 0; start < files.length; start += FILES_AT_ONCE) {
+    const batch = files.slice(start, start + FILES_AT_ONCE);
+    await Promise.all(batch.map(async (file) => (await isRenewed(client, file, key)) && renewed.add(file.path)));
+    if (batch.every(({ path }) => renewed.has(path))) continue;
+    return (await client.services()).some(({ id, healthy }) => id === 'kubelet' && healthy) ? 'old' : 'no-kubelet';
+  }
+  return 'renewed';
+}
+
+async function isRenewed(
+  client: TalosMachine,
+  { path, isPending }: TokenFile,
+  key: ServiceAccountKey,
+): Promise<boolean> {
+  try {
+    const token = await client.readFile(path, { maxBytes: MAX_TOKEN_BYTES });
+    return isTokenOf(Secret.of('bearer-token', token.toString()), key);
+  } catch (error) {
+    if (!isTalosError(error, 'not-found')) throw error;
+    // A pod that has no token yet can only get a new one.
+    return isPending;
+  }
+}
