@@ -16,7 +16,7 @@ spec:
   certificateAuthorities:
     targets: [talos, kubernetes, etcd, kubernetes-aggregator]
     maxAge: 365d
-  restartWorkloads: Rolling
+  restartWorkloads: Needed
   rollout:
     canary: staging
     soak: 24h

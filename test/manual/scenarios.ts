@@ -33,7 +33,7 @@ async function importLab(terminal: Terminal, controlPlanes = 3): Promise<void> {
 
 async function readme(terminal: Terminal): Promise<Outputs> {
   await importLab(terminal);
-  await terminal.run('ichor cluster rotate --dir prod --all --restart-workloads --yes', { ...SETTLE, exit: 5 });
+  await terminal.run('ichor cluster rotate --dir prod --all --restart-policy needed --yes', { ...SETTLE, exit: 5 });
   return {};
 }
 
@@ -41,7 +41,7 @@ async function firstRotation(terminal: Terminal): Promise<Outputs> {
   await importLab(terminal);
   const status = await terminal.follow('ichor cluster status --dir prod');
   await terminal.follow('ichor etcd backup now --dir prod');
-  const rotate = 'ichor cluster rotate --dir prod --all --restart-workloads';
+  const rotate = 'ichor cluster rotate --dir prod --all --restart-policy needed';
   const plan = await terminal.follow(`${rotate} --dry-run`);
   // Switch to a lab with one control plane, which prints the same hand-off and summary much sooner.
   await terminal.run('ichor lab down my-lab && rm -r prod');

@@ -82,7 +82,7 @@ const PROCEDURES = {
   dragonfly: {
     matches: ({ group }) => group === 'dragonflydb.io',
     command: (namespace, name) =>
-      `kubectl -n ${namespace} patch dragonfly ${name} --type merge -p "{spec: {annotations: {restarted-at: '$(date +%s)'}}}"`,
+      `kubectl -n ${namespace} patch dragonfly ${name} --type merge -p "spec: {annotations: {restarted-at: '$(date +%s)'}}"`,
     note: 'a single replica without snapshots loses its data',
   },
   vault: {
