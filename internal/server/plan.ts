@@ -128,7 +128,7 @@ export function planResponse(
       minReboots: reboots.atLeast,
       maxReboots: reboots.atMost,
       rebootsWorkers: value.rebootsWorkers,
-      durationSeconds: seconds(value.aboutMs + (spec.restartWorkloads === 'Rolling' ? 0 : (keys?.tokenWaitMs ?? 0))),
+      durationSeconds: seconds(value.aboutMs + (keys?.tokenWaitMs ?? 0)),
       downtimeSeconds: isAlone ? outages.reduce((sum, each) => sum + each.times * each.secondsEach, 0) : 0,
       outages,
       workloads: judged(spec, workloads),

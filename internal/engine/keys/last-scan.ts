@@ -1,7 +1,10 @@
 import type { CensusGroup } from '../../../pkg/etcd/index.ts';
+import { keyedResources } from '../../rotation/keys/resources.ts';
+import { finalLayout } from '../../rotation/keys/route.ts';
 import type { Session } from '../session.ts';
-import { type KeyActor, nowOf, viaAnyServer } from './actor.ts';
+import { type KeyActor, nowOf, routeOf, viaAnyServer } from './actor.ts';
 import type { TestSecrets } from './fixture.ts';
+import { listNames } from './unready.ts';
 
 /**
  * The scan of etcd that found every object under the new key's final name. It also serves the removal of the temporary
@@ -34,7 +37,8 @@ export function rememberScan(actor: KeyActor, scan: LastScan): void {
 
 /**
  * The scan of the previous step, if a new one would show the same: it is recent, nobody has paused or edited the
- * operation, and etcd has not been restored. Before the removal, no API server may have restarted either.
+ * operation, and etcd has not been restored. Before the removal, no API server may have restarted either. After it, an
+ * API server, which has only the final keys by then, must be able to decrypt every object.
  */
 export async function standingScan(actor: KeyActor, moment: keyof typeof VALID_MS): Promise<LastScan | undefined> {
   const { session, context } = actor;
@@ -47,7 +51,10 @@ export async function standingScan(actor: KeyActor, moment: keyof typeof VALID_M
     (moment === 'after' || scan.servers === serversOf(actor));
   if (!isRecent) return undefined;
   const { secrets, name, version } = scan.marker;
-  const found = await viaAnyServer(actor, (client) => secrets.version(client, name)).catch(() => undefined);
+  const found = await viaAnyServer(actor, async (client) => {
+    if (moment === 'after') await listNames(client, keyedResources(finalLayout(routeOf(actor))));
+    return secrets.version(client, name);
+  }).catch(() => undefined);
   if (found === undefined || found !== version) return undefined;
   if (moment === 'before') scans.set(session, scan);
   return scan;

@@ -28,7 +28,7 @@ export async function canUnreadyDecrypt({ session, context }: Scanner): Promise<
 }
 
 /** Makes the API server decrypt every object, without sending their content. */
-async function listNames(client: KubeClient, patterns: readonly string[]): Promise<void> {
+export async function listNames(client: KubeClient, patterns: readonly string[]): Promise<void> {
   for (const resource of await resolveResources(client, patterns)) {
     const request = { path: resourcePath(resource), metadataOnly: true, doing: `list ${resource.name}` };
     await listSome(client, request, () => undefined);

@@ -3,6 +3,7 @@ import { cipherLabel, type EncryptionLayout, layoutDigest } from '../../../pkg/m
 import type { Blocker } from '../decision.ts';
 import type { Note } from '../notes.ts';
 import { stageSummary } from '../summaries.ts';
+import { verdictOf } from '../workloads/verdict.ts';
 import type { KeyContext } from './context.ts';
 import type { EncryptionPlan } from './observation.ts';
 import { keyNotes } from './plan-notes.ts';
@@ -47,7 +48,7 @@ export interface KeyPlan {
   readonly aboutMs: number;
   /** About how much the scans of etcd and the rewrites will transfer. */
   readonly transferBytes?: number;
-  /** How long old tokens delay the rotation if no workload is restarted. */
+  /** How long old tokens delay the rotation, given the workloads that it restarts. */
   readonly tokenWaitMs: number;
   readonly notes: readonly Note[];
   readonly notRotated: readonly string[];
@@ -68,6 +69,9 @@ export function planKeys(context: KeyContext): KeyPlan {
   const restarts = steps.filter((step) => changesConfig(context, encryption, step)).length * controlPlanes.length;
   const awaitsRenewal = spec.oldTokens !== 'Invalidate' && observation.operation.spec.restartWorkloads !== 'Needed';
   const holders = observation.tokens?.known && awaitsRenewal ? observation.tokens.value.holders : [];
+  const staying = holders.filter(
+    (each) => each.heldBy !== undefined || verdictOf(observation.operation.spec, each).verdict !== 'restart',
+  );
   const overlapMs = changesSigner(targets) ? (spec.tokenOverlapSeconds ?? 0) * 1_000 : 0;
   return {
     targets,
@@ -81,7 +85,7 @@ export function planKeys(context: KeyContext): KeyPlan {
     ...(swapsSigner(context) && { swapsSigner: true }),
     apiServerRestarts: restarts,
     aboutMs: restarts * RESTART_MS,
-    tokenWaitMs: overlapMs + Math.max(overlapMs, tokenWaitMs(holders, shared.settings)),
+    tokenWaitMs: overlapMs + Math.max(overlapMs, tokenWaitMs(staying, shared.settings)),
     notes: keyNotes(context, encryption),
     notRotated: NOT_ROTATED,
     pointOfNoReturn: { stage: 'Issuing' },

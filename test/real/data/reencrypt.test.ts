@@ -3,10 +3,13 @@ import { join } from 'node:path';
 import { expect, it, vi } from 'vitest';
 import { reencryptUnreadable } from '../../../internal/engine/keys/reencrypt.ts';
 import { describeUnreadable, scan } from '../../../internal/engine/keys/scan.ts';
+import { listNames } from '../../../internal/engine/keys/unready.ts';
+import { isUnreadable } from '../../../pkg/kube/rewrite-object.ts';
 import { layoutValues } from '../../../pkg/machineconfig/index.ts';
 import { createEncryptionKey } from '../../../pkg/pki/index.ts';
+import { freePort } from '../../integration/kube/control-plane.ts';
 import { describeReal } from '../../support/real.ts';
-import { DATA_TOOLS, post, serverWith } from './encrypted-plane.ts';
+import { DATA_TOOLS, encryptionFlag, post, serverWith } from './encrypted-plane.ts';
 import { startStorageSteps } from './storage-steps.ts';
 
 const PROVIDERS = ['secretbox', 'aescbc', 'aesgcm'] as const;
@@ -35,11 +38,14 @@ describeReal('objects written under retired keys', { tools: DATA_TOOLS }, () => 
         written.push(await post(reverted.client, path, { metadata: { name: 'late', labels: { a: 'b' } } }));
     }
     for (const path of paths) await expect(read(path)).rejects.toMatchObject({ status: 500 });
+    await expect(listNames(steps.client(), ['secrets'])).rejects.toThrow();
     const actor = await steps.actor();
     expect(describeUnreadable(await scan(actor))?.match(/a retired key \S+ [^;]*\/late/g)).toHaveLength(3);
     // An API server that starts now stays unready until the unreadable objects are re-encrypted.
     let isReady = false;
-    const restarted = serverWith(steps.plane, layoutValues(current)).then(() => {
+    const port = await freePort();
+    const flag = await encryptionFlag(steps.plane.directory, layoutValues(current));
+    const restarted = steps.plane.addApiServer([flag], port).then(() => {
       isReady = true;
     });
     const log = () => readFile(join(steps.plane.directory, 'logs', '3-kube-apiserver.log'), 'utf8');
@@ -48,6 +54,12 @@ describeReal('objects written under retired keys', { tools: DATA_TOOLS }, () => 
       interval: 500,
     });
     expect(isReady).toBe(false);
+    // It says why when asked for a list, so no scan is needed to tell it from one that is slow.
+    const unready = steps.plane.client({ server: `https://127.0.0.1:${port}` });
+    await vi.waitFor(() => expect(listNames(unready, ['secrets'])).rejects.toSatisfy(isUnreadable), {
+      timeout: 60_000,
+      interval: 500,
+    });
 
     const results = await reencryptUnreadable(actor, false);
 
