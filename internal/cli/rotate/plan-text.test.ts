@@ -17,7 +17,10 @@ function section(text: string, title: string): string[] {
 function planFor(options: Parameters<typeof anObservation>[0], verbose = true, more = {}): string {
   const observation = anObservation({ stage: 'Pending', ...options });
   const value = { ...planOf(observation, DEFAULT_SETTINGS, {}), lastBackupAt: null };
-  return planText({ value, observation, spec: observation.operation.spec, podsToRestart: [], ...more }, { verbose });
+  return planText(
+    { value, observation, spec: observation.operation.spec, podsToRestart: [], workloads: [], ...more },
+    { verbose },
+  );
 }
 
 describe('the text of a rotation plan', () => {

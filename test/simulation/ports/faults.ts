@@ -58,8 +58,6 @@ export interface Call<T> {
   readonly name: string;
   /** Added to the name in a `PinnedFault`. */
   readonly detail?: string | undefined;
-  /** Whether the call is a dry run. That changes nothing, so it is allowed without the store's lock. */
-  readonly isDryRun?: boolean;
   readonly deadlineMs: number;
   /** Performs the call, and throws any error that the server returns. */
   readonly perform: () => T;
@@ -272,7 +270,7 @@ export function createFaultPlan(
       if (process.isDead) return never();
       if (process.isSuperseded) {
         if (call.fenced !== undefined) throw call.fenced();
-        if (!call.isDryRun && isTrespass(call.name, world.clock.monotonic() - (supersededAt.get(process) ?? 0)))
+        if (isTrespass(call.name, world.clock.monotonic() - (supersededAt.get(process) ?? 0)))
           trespasses.push(call.name);
       }
       calls.push(call.name);
