@@ -124,9 +124,10 @@ export function createSimKube({ world, process, faults, options }: SimKubeOption
       if (request.path.endsWith('/selfsubjectreviews')) return reviewAdmin(request) as Promise<T>;
       // A dry run stores nothing, so it is not among the calls that can be lost or land late.
       if (request.method !== 'GET' && request.query?.dryRun !== 'All') return write<T>(request);
-      if (!asked.has(request.method + request.path)) {
-        asked.add(request.method + request.path);
-        faults.log.requests.add(`${request.method} ${request.path}`);
+      const name = `${request.method} ${request.path}${request.method === 'GET' ? '' : ' (dry run)'}`;
+      if (!asked.has(name)) {
+        asked.add(name);
+        faults.log.requests.add(name);
       }
       // As in the Talos client, the answer is computed synchronously and only then wrapped in a promise.
       try {

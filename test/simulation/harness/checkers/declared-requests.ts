@@ -17,6 +17,9 @@ const DECLARED: readonly RegExp[] = [
   /^POST \/api\/v1\/namespaces\/kube-system\/configmaps$/,
   /^GET \/apis\/apps\/v1\/(replicasets|deployments|daemonsets|statefulsets)$/,
   /^(GET|PATCH) \/apis\/apps\/v1\/namespaces\/[^/]+\/(deployments|daemonsets|statefulsets)\/[^/]+$/,
+  /^POST \/api\/v1\/namespaces\/[^/]+\/pods(\/[^/]+\/eviction)? \(dry run\)$/,
+  /^GET \/apis\/apps\/v1\/namespaces\/[^/]+\/replicasets\/[^/]+$/,
+  /^GET \/apis\/rbac\.authorization\.k8s\.io\/v1\/(cluster)?rolebindings$/,
   /^GET \/apis\/certificates\.k8s\.io\/v1\/certificatesigningrequests$/,
   /^GET \/apis\/talos\.dev\/v1alpha1\/serviceaccounts$/,
   /^GET \/apis\/policy\/v1\/namespaces\/[^/]+\/poddisruptionbudgets$/,
@@ -28,7 +31,8 @@ const DECLARED: readonly RegExp[] = [
 
 /**
  * Checks invariant S22: Ichor reads and writes nothing outside the declared set. In particular it uses no Secret of the
- * cluster, except one that a talos.dev ServiceAccount names, and these runs have none.
+ * cluster, except one that a talos.dev ServiceAccount names and the metadata of one that a pod needs. These runs have
+ * neither.
  */
 export function declaredRequests(): Checker {
   let seen = 0;
