@@ -11,7 +11,7 @@ import { type BundleReplacements, caOf, joinRecordStanding } from '../../pkg/bun
 import { isKubeError } from '../../pkg/kube/index.ts';
 import { joinFingerprints } from '../../pkg/pki/index.ts';
 import { changesIn } from '../rotation/history/changes.ts';
-import { replacementOf } from '../rotation/history/order.ts';
+import { replacementOf, rotatedAt } from '../rotation/history/order.ts';
 import { blocksNothing, inQueueOrder, isStoppedBeforeStart, isUnderWay } from '../rotation/queue.ts';
 import { type HistoryStore, readChanges, readValues } from './changes.ts';
 import { JOIN_RECORD_DOCUMENT, KEY_RECORD_DOCUMENT } from './documents.ts';
@@ -88,12 +88,13 @@ function neededBy(operation: TalosOperation | undefined): string[] {
   return operation && !['Pending', 'Done'].includes(operation.status.stage) ? recordsFor(operation) : [];
 }
 
-/** Whether the bundle has a secret that is neither the operation's old nor its new one, nor older than both. */
+/** Whether another rotation gave the bundle a secret that is newer than those of this operation. */
 async function hasMovedOn(store: HistoryStore, { bundle }: ClusterState, operation: TalosOperation): Promise<boolean> {
   const [values, history] = [await readValues(store, bundle), await readChanges(store)];
   return changesIn(operation).some(({ target, from, to }) => {
     const value = values[target];
-    return from && value && value !== from && value !== to && !replacementOf(history, target, value);
+    if (!value || value === from || value === to) return false;
+    return rotatedAt(history, target, value) && !replacementOf(history, target, value);
   });
 }
 

@@ -75,10 +75,11 @@ export async function missingRecordRefusal({ store }: Facts): Promise<Refusal | 
   if (underWay === undefined || missing.length === 0) return undefined;
   const { name } = underWay.metadata;
   const message = `operation ${name} is in stage ${underWay.status.stage}, but this store lacks its new secrets (${missing.join(', ')})`;
+  const orRemove = store.directory ? ` If a later rotation has completed, delete operations/${name}.yaml.` : '';
   const step =
     isLeftover && store.directory !== undefined
       ? { advice: run('A later rotation has replaced that operation, so remove it.', ['operation', 'abort', name]) }
-      : byHand(`Continue where the rotation was started, if that is elsewhere. ${REASONS.RecordLost}`);
+      : byHand(`Continue where the rotation was started, if that is elsewhere. ${REASONS.RecordLost}${orRemove}`);
   return { reason: 'RecordLost', message, first: [step] };
 }
 

@@ -67,6 +67,8 @@ describeReal("the controller's health reporting", { tools: MANAGEMENT_TOOLS, pro
     );
 
     await lab.operations.delete('leak');
+    // Withdraw the false alarm, because the leak outlives its response.
+    await lab.store.removeDocument('leaked-secrets.yaml');
     await lab.untilCondition('Healthy', 'Healthy');
     lab.lab.break('power-loss', 'cp1');
     await lab.untilCondition('Ready', 'Unreachable');
