@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { powerOff } from '../../../internal/simulator/index.ts';
 import { aCluster, exited } from './cli-cluster.ts';
 
 it('guides a rehearsal on a terminal from the hand-off to the summary', async () => {
@@ -11,4 +12,14 @@ it('guides a rehearsal on a terminal from the hand-off to the summary', async ()
 
   const summary = exited(await ichor('cluster rotate --settle 2s'));
   expect(lastScreen(summary)).toMatch(/rotated: .*--merge.*extension API server/s);
+});
+
+it('advises checking the route, and no reboot, if no node answers', async () => {
+  const { ichor, world } = await aCluster(1);
+  powerOff(world, world.find('cp1'), undefined);
+
+  const { next } = JSON.parse((await ichor('cluster status -o json')).stdout);
+
+  expect(next.description).toContain('port 50000');
+  expect(next.description).not.toContain('reboot');
 });
