@@ -38,7 +38,7 @@ describe('the last screen at 80 by 24, on a full cluster', () => {
       ...planFor(observation, DEFAULT_SETTINGS, {}),
       compromised,
       lastBackupAt: null,
-      notes: notes('risk', ...warnings),
+      notes: notes('risk', { text: 'For every cluster.', isGeneral: true }, ...warnings),
     };
 
     const text = planText(
@@ -75,7 +75,15 @@ describe('the last screen at 80 by 24, on a full cluster', () => {
     const { operation } = anObservation({ stage: 'Done' });
 
     const text = summaryScreen(
-      { operation, verdict: 'rotated: r1', results: [], warnings, steps, reportCommand: 'ichor operation report' },
+      {
+        operation,
+        verdict: 'rotated: r1',
+        results: [],
+        warnings,
+        steps,
+        cautions: many('Caution', 3),
+        reportCommand: 'ichor operation report',
+      },
       screen,
     );
 

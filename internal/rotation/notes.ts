@@ -17,16 +17,19 @@ export interface Note {
   readonly text: string;
   /** What to do about it on the command line. */
   readonly hint?: string;
+  /** Set on a warning that most plans have. On a full screen, the others go first. */
+  readonly isGeneral?: true;
 }
 
-/** A text, a text with its hint, or nothing if the note does not apply. */
-export type Draft = string | readonly [text: string, hint: string] | false | undefined;
+/** A text, a text with its hint, a note without its rank, or nothing if the note does not apply. */
+export type Draft = string | readonly [text: string, hint: string] | Omit<Note, 'rank'> | false | undefined;
 
 /** Turns these texts into plan notes of one rank, skipping the empty ones. */
 export function notes(rank: Rank, ...drafts: readonly Draft[]): Note[] {
   return drafts.flatMap((draft) => {
     if (!draft) return [];
-    return typeof draft === 'string' ? { rank, text: draft } : { rank, text: draft[0], hint: draft[1] };
+    if (typeof draft === 'string') return { rank, text: draft };
+    return 'text' in draft ? { rank, ...draft } : { rank, text: draft[0], hint: draft[1] };
   });
 }
 

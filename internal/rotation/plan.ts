@@ -135,7 +135,10 @@ function commonNotes({ observation, setAside = [], settings, targets: cas }: Con
         store.material !== undefined &&
         `rotation.yaml holds an unfinished rotation of ${cas.map(({ name }) => name).join(', ')}. Ichor resumes it with the same CAs and generates no new ones.`,
       ...idleOptionWarnings({ ...spec, restartWorkloads }, effects),
-      'Do not apply saved machine configs, add nodes from them or upgrade until the rotation is complete.',
+      {
+        text: 'Do not apply saved machine configs, add nodes from them or upgrade until the rotation is complete.',
+        isGeneral: true,
+      },
     ),
     ...notes(
       'background',

@@ -40,8 +40,7 @@ export function planText(plan: RotationPlan, extras: PlanExtras): string {
   const texts = (...ranks: Rank[]): string[] => value.notes.filter(({ rank }) => ranks.includes(rank)).map(noteText);
   const what = value.targets.length === TARGETS.length ? 'all nine secrets' : value.targets.join(', ');
   const head = `Plan: rotate ${what}${value.compromised ? ' after a leak' : ''}`;
-  const warningTexts = [...texts('risk', 'check'), ...staleLines];
-  const warnings = section('Warnings:', warningTexts);
+  const warnings = section('Warnings:', [...texts('risk', 'check'), ...staleLines]);
   if (plan.blocked !== undefined) return [head, ...warnings].join('\n');
   const { access } = observation;
   const listsAccess = access !== undefined && (verbose || access.items.length + access.unread.length > 0);
@@ -55,7 +54,7 @@ export function planText(plan: RotationPlan, extras: PlanExtras): string {
   ];
   const closing = screen && [
     '',
-    ...closingLines(plan, { head, backup, warnings: [...warningTexts, ...tableWarnings(plan, extras)] }, screen),
+    ...closingLines(plan, { head, backup, warnings: screenWarnings(plan, extras) }, screen),
   ];
   if (closing && !verbose) return [MORE, ...changes, ...effects, '', abortLine(value), ...closing].join('\n');
   return [
@@ -110,12 +109,16 @@ function closingLines(
   );
 }
 
-/** Points to the tables of a plan, which are too long for its last screen. */
-function tableWarnings({ observation }: RotationPlan, { clients }: PlanExtras): string[] {
+/** The warnings, those about this cluster first. Tables are too long for the last screen, so it only counts their rows. */
+function screenWarnings({ observation, value }: RotationPlan, { clients, staleLines = [] }: PlanExtras): string[] {
+  const warnings = value.notes.filter(({ rank }) => rank === 'risk' || rank === 'check');
   const [cutOff, kept] = [clients?.clients.length ?? 0, observation.access?.items.length ?? 0];
   return [
+    ...warnings.filter(({ isGeneral }) => !isGeneral).map(noteText),
     ...(cutOff > 0 ? [`Clients that need new credentials: ${cutOff}, listed above.`] : []),
-    ...(kept > 0 ? [`Ways in that the rotation does not remove: ${kept}, listed above.`] : []),
+    ...(kept > 0 ? [`Access that the rotation does not remove: ${kept} found, listed above.`] : []),
+    ...staleLines,
+    ...warnings.filter(({ isGeneral }) => isGeneral).map(noteText),
   ];
 }
 

@@ -14,6 +14,8 @@ export interface SummaryParts {
   readonly results: readonly string[];
   readonly warnings: readonly string[];
   readonly steps: readonly string[];
+  /** What applies after every such rotation. It gets the room that is left. */
+  readonly cautions: readonly string[];
   readonly reportCommand: string;
 }
 
@@ -39,6 +41,7 @@ export function summaryScreen(parts: SummaryParts, screen: Screen): string {
         { title: 'Check', items: warnings, clips: true, weight: 1.5 },
         { title: 'Only you can change', items: evidence?.leftToUser ?? [], clips: true },
         { title: 'Next steps', items: steps, weight: 4 },
+        { title: 'Good to know', items: parts.cautions, weight: 0.01 },
         `Full evidence: ${reportCommand}`,
       ],
       screen,

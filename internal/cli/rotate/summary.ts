@@ -96,8 +96,8 @@ export async function summaryOf(
           ...pairSteps,
           ...steps(({ isGeneral }) => !isGeneral),
           ...lines,
-          ...steps(({ isGeneral }) => isGeneral === true),
         ],
+        cautions: steps(({ isGeneral }) => isGeneral === true),
       },
       screen,
     );

@@ -4,7 +4,7 @@ import { secretsInBundle } from '../../engine/leaks/held.ts';
 import { leakedAmong } from '../../rotation/leaks.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
 import { isLeakResponse } from '../../rotation/queue.ts';
-import { run } from '../../rotation/remedies/remedy.ts';
+import { runAbort } from '../../rotation/remedies/remedy.ts';
 import { contextOf } from '../../rotation/tracks.ts';
 import { readKnowledge, recordsFor, type StoredRecord } from '../../store/knowledge.ts';
 import { readLeaks } from '../../store/leaked-secrets.ts';
@@ -78,7 +78,7 @@ export async function missingRecordRefusal({ store }: Facts): Promise<Refusal | 
   const orRemove = store.directory ? ` If a later rotation has completed, delete operations/${name}.yaml.` : '';
   const step =
     isLeftover && store.directory !== undefined
-      ? { advice: run('A later rotation has replaced that operation, so remove it.', ['operation', 'abort', name]) }
+      ? { advice: runAbort('A later rotation has replaced that operation, so remove it.', name) }
       : byHand(`Continue where the rotation was started, if that is elsewhere. ${REASONS.RecordLost}${orRemove}`);
   return { reason: 'RecordLost', message, first: [step] };
 }

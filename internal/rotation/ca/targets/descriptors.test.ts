@@ -117,7 +117,7 @@ describe('the Talos version check', () => {
   ] as const)('refuses the target %s on Talos %s', (target, version, reason, message) => {
     const context = contextOf(anObservation({ stage: 'Pending', targets: [target], talos: { version } }));
 
-    expect(versionsSupported(context)).toEqual({ reason, message });
+    expect(versionsSupported(context)).toEqual({ reason, message, subject: { node: 'cp1' } });
   });
 
   it.each(CA_TARGETS)('accepts the target %s on Talos 1.14.1', (target) => {
