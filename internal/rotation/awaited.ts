@@ -16,6 +16,7 @@ export interface Awaited {
 /** The waits that no node's Talos API can end, except that of a node in a reboot. */
 const FOR_KUBERNETES: ReadonlySet<Reason> = new Set<Reason>([
   'AwaitingClients',
+  'AwaitingStorage',
   'CompactingEtcd',
   'ControlPlanePodNotReady',
   'DrainingControlPlane',

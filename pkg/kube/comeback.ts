@@ -145,10 +145,11 @@ async function admissionRefusal(
     });
     return undefined;
   } catch (error) {
+    if (isKubeError(error) && error.status === 405) return undefined;
     if (!isKubeError(error, 'forbidden', 'invalid', 'webhook')) throw error;
     // A webhook that injects a container a second time can make the copy of a running pod invalid.
     const isArtifact = !isTemplate && error.causes.some(({ field }) => field !== '');
-    if (error.status === 405 || isArtifact || fitsInFreedQuota(error.found)) return undefined;
+    if (isArtifact || fitsInFreedQuota(error.found)) return undefined;
     const kind = error.kind === 'webhook' ? 'webhook' : 'admission';
     return { kind, text: `a new pod would be refused: ${refusalText(error)}` };
   }

@@ -6,7 +6,7 @@ import { isKubeError } from './errors.ts';
 import type { PodObject } from './objects.ts';
 import { groupPodOwners, type StalePods } from './owners.ts';
 import { troubleOf } from './pod-trouble.ts';
-import { isFinished, podsOnNode } from './pods.ts';
+import { podsOnNode } from './pods.ts';
 import { podsOfWorkload, readWorkload, type WorkloadName } from './workloads.ts';
 
 /** A pod that a drain evicts, and what that means for its workload. */
@@ -34,7 +34,7 @@ export async function readPodsAtStake(
 ): Promise<PodAtStake[]> {
   const all = (await Promise.all(nodes.map((node) => podsOnNode(client, node)))).flat();
   const evicted = new Set(planDrain(all).evict.map(({ uid }) => uid));
-  const pods = all.filter((pod) => evicted.has(pod.metadata.uid) && !isFinished(pod));
+  const pods = all.filter((pod) => evicted.has(pod.metadata.uid));
   if (pods.length === 0) return [];
   const budgets = await listBudgets(client);
 
