@@ -13,6 +13,9 @@ import { type CallContext, only, refuseError } from './context.ts';
 /** A snapshot may take as long as the link needs, but every call has a deadline. */
 const LONGEST_SNAPSHOT_MS = 86_400_000;
 
+/** Talos sends a snapshot in messages of 1 KiB. They are joined, because every reader has a cost for each chunk. */
+const CHUNK_BYTES = 64 * 1024;
+
 /** The text form in which Talos and etcdctl print a member ID. */
 function memberId(id: bigint): EtcdMemberId {
   return id.toString(16).padStart(16, '0') as EtcdMemberId;
@@ -99,6 +102,8 @@ export function createEtcdCalls({ invoker, deadlines }: CallContext): TalosEtcd 
       const silentMs = options?.deadlineMs ?? deadlines.streamMs;
       const timer = setTimeout(() => stalled.abort(), silentMs);
       const signal = AbortSignal.any([stalled.signal, ...(options?.signal ? [options.signal] : [])]);
+      const parts: Uint8Array[] = [];
+      let size = 0;
       try {
         for await (const chunk of invoker.stream(MachineServiceService.etcdSnapshot, request, kind, {
           ...options,
@@ -106,8 +111,13 @@ export function createEtcdCalls({ invoker, deadlines }: CallContext): TalosEtcd 
         })) {
           timer.refresh();
           refuseError(invoker, kind, chunk);
-          yield chunk.bytes;
+          parts.push(chunk.bytes);
+          size += chunk.bytes.length;
+          if (size < CHUNK_BYTES) continue;
+          size = 0;
+          yield Buffer.concat(parts.splice(0));
         }
+        if (size > 0) yield Buffer.concat(parts);
       } catch (error) {
         if (!stalled.signal.aborted) throw error;
         throw invoker.failure(kind, new TransportFailure('timeout', 'unknown', `no answer within ${silentMs} ms`));

@@ -20,7 +20,9 @@ const OPTIONS: ChannelOptions = {
   'grpc.keepalive_time_ms': 10_000,
   'grpc.keepalive_timeout_ms': 5_000,
   'grpc.primary_user_agent': 'ichor',
-  'grpc-node.flow_control_window': 1024 * 1024,
+  // Node.js renews the window when half of it is used, so this fills 100 Mbit/s at 80 ms. With more, a ping could wait
+  // behind a snapshot in a slow proxy for longer than its timeout.
+  'grpc-node.flow_control_window': 2 * 1024 * 1024,
 };
 
 /**
