@@ -298,7 +298,9 @@ async function resume(
   const { stage } = operation.status;
   const { clock, interrupted: signal } = environment;
   const commandText = remedyCommands(invocation, cluster);
-  await checkAdmitted({ kind: 'resume', operation, request }, { store: cluster.store, view, clock, commandText });
+  await announcing(environment, 'reading the nodes', () =>
+    checkAdmitted({ kind: 'resume', operation, request }, { store: cluster.store, view, clock, commandText }),
+  );
   // Retry the name check, because a control plane may be rebooting for this rotation.
   const onWaiting = (error: Error): void =>
     output.say(`waiting for a control plane to confirm the cluster name: ${error.message}`);
@@ -347,9 +349,11 @@ async function conclude(
     await output.result({ end, ...followUp.value }, '');
     return 'abandoned';
   }
-  await renewCredentials(invocation, cluster, view);
+  await announcing(environment, 'updating the local credentials', () => renewCredentials(invocation, cluster, view));
   if (text(options, 'to') !== undefined && (await wasInterim(cluster.store, operation))) return 'interim';
-  const summary = await summaryOf(invocation, cluster, { command: request.command, operation, observation });
+  const summary = await announcing(environment, 'checking the result', () =>
+    summaryOf(invocation, cluster, { command: request.command, operation, observation }),
+  );
   await output.result({ end, operation, plan, ...summary.value }, summary.text);
   return 'ok';
 }
