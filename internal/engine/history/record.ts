@@ -37,7 +37,7 @@ export async function recordAbort(actor: Recorder): Promise<void> {
   // rotation. The rollback has left it on those nodes.
   const changes = changesIn(operation);
   const planes = changes.some(({ target }) => target === 'service-account') ? readyPlanes(machines) : [];
-  const kept = (await Promise.all(planes.map((plane) => secretsOnNode(actor.session, plane)))).flat();
+  const kept = (await Promise.all(planes.map((plane) => secretsOnNode(actor.session, plane).catch(() => [])))).flat();
   const own = changes.filter(({ target, to }) =>
     isCaTarget(target)
       ? observed.state.record?.acceptedBy?.[target] === undefined

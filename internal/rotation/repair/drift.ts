@@ -2,6 +2,7 @@ import { CA_TARGETS, type CaTarget, JOIN_TARGETS, type Target } from '../../../a
 import { CUTS_OFF, HELD_CAS } from '../ca/targets/repair.ts';
 import { isKnown, type KnownMachine } from '../context.ts';
 import { JOIN_DESCRIPTORS } from '../join/targets.ts';
+import { SIGNER } from '../keys/targets.ts';
 import type { HeldSecret } from '../leaks.ts';
 import { type Drift, repairOf, type Seen } from './model.ts';
 
@@ -57,7 +58,7 @@ export function describeRevoked(seen: Seen): Drift[] {
       ...revokedOn(seen, node).map(({ target, fingerprint, isInUse }) =>
         drift(target, `${isInUse ? 'uses' : 'still accepts'} the ${revoked.get(fingerprint)} CA`, fingerprint),
       ),
-      ...(oldSigners?.get(node.name) ?? []).map((key) => drift('service-account', 'still accepts the old key', key)),
+      ...(oldSigners?.get(node.name) ?? []).map((key) => drift(SIGNER, 'still accepts the old key', key)),
     ];
   });
 }
