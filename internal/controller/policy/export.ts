@@ -63,12 +63,13 @@ export async function exportIfStale(
   const receipts = receiptsOf(keys.files).sort().join();
   const content = hash('sha256', [receipts, ...recipients].join());
   if (present?.metadata.annotations?.[CONTENT_ANNOTATION] !== content || maker !== policy.metadata.name) {
-    // A job copies this Secret over the last good export, so wait until the nodes have been compared with these keys.
-    if (cluster.status?.bundleFingerprint !== fingerprint) return;
-    const doubt = (await whyRegisteredOutdated(store)) ?? (await whyUnconfirmed(store));
-    if (doubt) throw new Error(`Secret ${path} is not written, because the bundle may be outdated: ${doubt}`);
     const { bytes, inventory } = await backUpRegistered({ store }, { path, recipients }, keys);
-    await keepBeside(context, policy, store, { present, inventory });
+    // A job copies this Secret over the last good export. Unless the new one is known to succeed that, wait until the
+    // nodes have been compared with these keys.
+    const isSuccessor = await losesNothing(store, present, inventory);
+    if (!isSuccessor && cluster.status?.bundleFingerprint !== fingerprint) return;
+    await checkCurrent(store, path, isSuccessor);
+    if (!isSuccessor) await keepBeside(context, policy, store, present);
     const labels = { ...labelsFor(name, 'export'), [POLICY_LABEL]: policy.metadata.name };
     const fields = {
       metadata: { labels, annotations: { [CONTENT_ANNOTATION]: content, [EXPORT_RECEIPTS_ANNOTATION]: receipts } },
@@ -99,33 +100,41 @@ function checkAbandoned(
     throw new Error(`Secret ${path} is the export of the policy ${maker}. Set spec.export in only one policy`);
 }
 
-async function whyUnconfirmed(store: KubernetesStore): Promise<string | undefined> {
-  const isRead = (await store.listMachines()).some(
-    ({ status }) =>
-      status?.role === 'controlplane' && status.conditions.every(({ reason }) => reason !== 'Unreachable'),
-  );
-  return isRead ? undefined : 'no control plane could be read';
+async function checkCurrent(store: KubernetesStore, path: string, isSuccessor: boolean): Promise<void> {
+  const isConfirmed =
+    isSuccessor ||
+    (await store.listMachines()).some(
+      ({ status }) =>
+        status?.role === 'controlplane' && status.conditions.every(({ reason }) => reason !== 'Unreachable'),
+    );
+  const doubt = (await whyRegisteredOutdated(store)) ?? (!isConfirmed && 'no control plane could be read');
+  if (doubt) throw new Error(`Secret ${path} is not written, because the bundle may be outdated: ${doubt}`);
 }
 
-/** Copies the present export to another Secret, unless its keys are known to survive. The controller cannot open it. */
+/** Whether there is an export, and all its keys are known to survive the one with this inventory. */
+async function losesNothing(
+  store: KubernetesStore,
+  present: SecretObject | undefined,
+  inventory: Inventory,
+): Promise<boolean> {
+  const held = labelledInventory(Buffer.from(present?.data?.[EXPORT_KEY] ?? '', 'base64'));
+  if (held === undefined) return false;
+  const { live, keys } = lossOf(held, [inventory, { keys: await store.exportedKeys() }], await historyForExport(store));
+  return live.length + keys.length === 0;
+}
+
+/** Copies the present export to another Secret. The controller cannot open it, so it cannot merge it. */
 async function keepBeside(
   { client, events }: PolicyContext,
   policy: RotationPolicy,
   store: KubernetesStore,
-  { present, inventory }: { readonly present: SecretObject | undefined; readonly inventory: Inventory },
+  present: SecretObject | undefined,
 ): Promise<void> {
   const sealed = present?.data?.[EXPORT_KEY];
   if (present === undefined || !sealed) return;
   const bytes = Buffer.from(sealed, 'base64');
-  const held = labelledInventory(bytes);
-  const { live, keys } = lossOf(
-    held ?? {},
-    [inventory, { keys: await store.exportedKeys() }],
-    await historyForExport(store),
-  );
-  if (held !== undefined && live.length + keys.length === 0) return;
   const secrets = objectsOf<SecretObject>(client, SECRET, store.namespace);
-  const copy = `${present.metadata.name}.${keptSuffix(bytes, held)}`;
+  const copy = `${present.metadata.name}.${keptSuffix(bytes, labelledInventory(bytes))}`;
   if ((await secrets.get(copy)) !== undefined) return;
   await secrets.create(copy, { metadata: { labels: labelsFor(store.name, 'export') }, data: { [EXPORT_KEY]: sealed } });
   const note = `the earlier export may have keys that the new one lacks, and is now the Secret ${copy}`;
