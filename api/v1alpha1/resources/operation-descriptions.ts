@@ -26,7 +26,7 @@ export const OPERATION_DESCRIPTIONS: Readonly<Record<string, string>> = {
     'After the last rewrite, compact and defragment etcd, and verify that no old key opens anything in a new snapshot.',
   'spec.keyRotation.kms.timeoutSeconds': 'How long an API server waits for the plugin.',
   'spec.keyRotation.keepRetiredKeys':
-    'How many retired keys the store keeps for restoring backups. Older ones are pruned. Defaults to all.',
+    'How many retired keys the store keeps for restoring backups. Older ones are pruned once they have been exported. Defaults to all.',
   'spec.keyRotation.tokenOverlapSeconds':
     'The least time to publish the new service-account key before it signs, and to accept the old one afterwards.',
   'spec.keyRotation.oldTokens':

@@ -171,7 +171,7 @@ spec:
                       minimum: 0
                       maximum: 32
                     keepRetiredKeys:
-                      description: How many retired keys the store keeps for restoring backups. Older ones are pruned. Defaults to all.
+                      description: How many retired keys the store keeps for restoring backups. Older ones are pruned once they have been exported. Defaults to all.
                       type: integer
                       minimum: 1
                       maximum: 32
