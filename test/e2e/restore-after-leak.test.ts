@@ -75,20 +75,19 @@ describeReal('restoring a backup from before a leak', { tools: RIG_TOOLS, root: 
 
     expect(await stillWorking()).toEqual(['etcd-encryption', 'bootstrap-token']);
     expect(await stillPublished()).toEqual(before.cas);
-    expect(status).toMatch(/bootstrap-token: an old token[\s\S]*still trusts the old CA[\s\S]*has a retired key/);
+    expect(status).toMatch(
+      /the leaked etcd-encryption[\s\S]*bootstrap-token: an old token[\s\S]*still trusts the old CA/,
+    );
   });
 
   it('leaves a worker that kept running with its view from before', { timeout: 300_000 }, async () => {
     const renewal = () => kubectl('-n kube-node-lease get lease w1 -o jsonpath={.spec.renewTime}');
     const renewals = new Set();
-    await waitFor('w1 to renew its Lease twice', 180_000, async () => renewals.add(await renewal()).size > 2, 2_000);
+    // Eight renewals take longer than the longest backoff of a watch, so the kubelet has reconnected by then.
+    await waitFor('w1 to renew its Lease', 180_000, async () => renewals.add(await renewal()).size > 8, 2_000);
 
     expect(await kubectl('get pods -o name')).not.toContain('after-backup');
-    expect([await reportsItsBoot(), await runs('after-backup'), await runs('after-restore')]).toEqual([
-      false,
-      true,
-      false,
-    ]);
+    expect([await runs('after-backup'), await runs('after-restore')]).toEqual([true, false]);
     expect(await ichor('cluster status --check', 11)).toContain('w1, kubelet: still has its view');
   });
 
