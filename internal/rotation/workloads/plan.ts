@@ -55,7 +55,7 @@ export function idleOptionWarnings(
       !(changesRootCa || changesSigner) &&
       `The restart policy ${restartWorkloads.toLowerCase()} has no effect: only the Kubernetes CA and the service-account key need restarts.`,
     skipWorkloads.length > 0 &&
-      !(changesRootCa || changesSigner) &&
+      !(changesRootCa || changesSigner || reboots) &&
       '--skip-workload has no effect, because no workload is restarted.',
     rootCaBundle === 'Skip' &&
       !changesRootCa &&
