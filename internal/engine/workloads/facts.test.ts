@@ -1,0 +1,129 @@
+import { describe, expect, it } from 'vitest';
+import { SKIP_RESTART_ANNOTATION } from '../../../api/v1alpha1/index.ts';
+import { KubeError, mayPredate } from '../../../pkg/kube/index.ts';
+import { traitsOf } from '../../../pkg/kube/pod-traits.ts';
+import { aMeta, aPod } from '../../../test/builders/kube-objects.ts';
+import { anOperation, NOW } from '../../../test/builders/rotation.ts';
+import { stepClause, stepOf } from '../../rotation/workloads/steps.ts';
+import { verdictOf } from '../../rotation/workloads/verdict.ts';
+import { Survey } from './survey.ts';
+
+const ACCOUNT = 'system:serviceaccount:default:default';
+const ROLE = { subjects: [{ kind: 'ServiceAccount', name: 'default', namespace: 'default' }] };
+const ON_DELETE = { kind: 'StatefulSet', spec: { updateStrategy: { type: 'OnDelete' } } };
+const SKIP = { annotations: { [SKIP_RESTART_ANNOTATION]: 'true' } };
+const host = (path) => ({ volumes: [{ hostPath: { path } }] });
+const ownedBy = (group, kind) => ({
+  ownerReferences: [{ apiVersion: `${group}/v1`, kind, name: 'app', controller: true }],
+});
+const podOf = (group, kind) => ({ kind: 'Other', name: `${kind}/app`, pod: ownedBy(group, kind) });
+
+/** Surveys one workload. `caller` is a pod of its service account in the audit log, and null `subjects` are unreadable. */
+async function judge(options, restartWorkloads = 'Needed') {
+  const { kind = 'Deployment', name = 'app', volumes = [], pod = {}, subjects = [], caller, system } = options;
+  const object = {
+    metadata: { ...aMeta(name), namespace: 'default', ...options.metadata },
+    spec: { template: {}, ...options.spec },
+  };
+  async function request({ path }) {
+    if (!path.endsWith('bindings')) return { items: [object] };
+    if (subjects === null) throw new KubeError({ kind: 'forbidden' });
+    return { items: [{ metadata: {}, subjects }] };
+  }
+  const event = {
+    kind: 'Event',
+    requestReceivedTimestamp: new Date(NOW).toISOString(),
+    user: caller && { username: ACCOUNT, extra: { 'authentication.kubernetes.io/pod-name': [caller] } },
+  };
+  const logs = { file: () => [Buffer.from(`${JSON.stringify(event)}\n`)], files: async () => [] };
+  const survey = new Survey({ talos: (_node, work) => work({ logs, readFile: async () => undefined }) });
+  const traits = [traitsOf({ metadata: pod, spec: { volumes } })];
+  const group = { owner: kind, namespace: 'default', name, pods: [], traits, system, restartable: /^[DS]/.test(kind) };
+  const operation = anOperation({ restartWorkloads });
+  operation.spec.skipWorkloads = options.skip;
+  const query = { operation, now: NOW, planes: [{ name: 'cp1', address: '10.0.0.1' }] };
+  const facts = (await survey.read({ request }, query, [group]))(group);
+  const { verdict, isAwaited } = verdictOf(operation.spec, facts);
+  return { verdict: isAwaited ? 'awaited' : verdict, step: stepClause(stepOf(facts)) };
+}
+
+describe('the verdict on a workload', () => {
+  it.each([
+    ['no role', {}, 'unaffected', 'restart'],
+    [
+      'the roles of every account',
+      { subjects: [{ kind: 'Group', name: 'system:serviceaccounts' }] },
+      'unaffected',
+      'restart',
+    ],
+    ['a role', ROLE, 'restart', 'restart'],
+    ['a role as a user', { subjects: [{ kind: 'User', name: ACCOUNT }] }, 'restart', 'restart'],
+    [
+      'a role of its namespace',
+      { subjects: [{ kind: 'Group', name: 'system:serviceaccounts:default' }] },
+      'restart',
+      'restart',
+    ],
+    ['unreadable roles', { subjects: null }, 'restart', 'restart'],
+    ['a request by an earlier pod', { caller: 'app-5d9c7-x2x4z' }, 'restart', 'restart'],
+    ['a request by a neighbour', { caller: 'app-api-5d9c7-x2x4z' }, 'unaffected', 'restart'],
+    [
+      'another audience',
+      { volumes: [{ projected: { sources: [{ serviceAccountToken: { audience: 'sts' } }] } }] },
+      'restart',
+      'restart',
+    ],
+    ['OnDelete', ON_DELETE, 'unaffected', 'awaited'],
+    ['OnDelete and a role', { ...ON_DELETE, ...ROLE }, 'yours', 'awaited'],
+    ['OnDelete, as networking', { ...ON_DELETE, system: 'network' }, 'awaited', 'awaited'],
+    ['an operator', { ...ROLE, metadata: ownedBy('example.com', 'App') }, 'yours', 'restart'],
+    ['a disk', { ...ROLE, ...host('/dev/sdb') }, 'yours', 'yours'],
+    ['a graphics card', { ...ROLE, ...host('/dev/dri') }, 'restart', 'restart'],
+    [
+      '/dev and an operator, as networking',
+      { ...host('/dev'), metadata: ownedBy('example.com', 'Cni'), system: 'network' },
+      'restart',
+      'restart',
+    ],
+    ['a skip', { ...ON_DELETE, ...ROLE, skip: ['default/statefulset/app'] }, 'yours', 'yours'],
+    ['a skip of another kind', { ...ROLE, skip: ['default/DaemonSet/app'] }, 'restart', 'restart'],
+    ['the annotation', { ...ROLE, metadata: SKIP }, 'yours', 'yours'],
+    ['the annotation on a pod', { ...ROLE, pod: SKIP }, 'yours', 'yours'],
+  ])('with %s, under Needed and Rolling', async (_what, options, needed, rolling) => {
+    expect([(await judge(options)).verdict, (await judge(options, 'Rolling')).verdict]).toEqual([needed, rolling]);
+  });
+});
+
+it.each([
+  ['Rook', { metadata: ownedBy('ceph.rook.io', 'CephCluster') }, /^restart one Ceph daemon at a time/],
+  ['Longhorn', podOf('longhorn.io', 'InstanceManager'), /one node at a time: drain/],
+  ['a CSI plugin', { kind: 'DaemonSet', ...host('/var/lib/kubelet/plugins_registry/') }, /drain it, delete the plugin/],
+  ['CloudNativePG', podOf('postgresql.cnpg.io', 'Cluster'), /^run kubectl cnpg restart app -n default$/],
+  [
+    'Strimzi',
+    podOf('core.strimzi.io', 'StrimziPodSet'),
+    /annotate strimzipodset app strimzi.io\/manual-rolling-update/,
+  ],
+  [
+    'Argo Rollouts',
+    { kind: 'ReplicaSet', name: 'my-app-5d9', pod: { labels: { 'rollouts-pod-template-hash': '5d9' } } },
+    /restart my-app -n/,
+  ],
+  ['Dragonfly', { ...ON_DELETE, metadata: ownedBy('dragonflydb.io', 'Dragonfly') }, /patch dragonfly app/],
+  ['Vault', { ...ON_DELETE, pod: { labels: { 'app.kubernetes.io/name': 'vault' } } }, /^delete .* standbys first/],
+  ['a paused Deployment', { spec: { paused: true } }, /^leave its pods running/],
+])('advises the step that works for %s', async (_what, options, step) => {
+  expect((await judge(options)).step).toMatch(step);
+});
+
+it('counts a pod from just after the change as new only if it is newer than every pod that was listed as old', () => {
+  const startedAt = new Date(NOW + 5_000).toISOString();
+  const status = { containerStatuses: [{ state: { running: { startedAt } } }] };
+  const pod = aPod('db-0', { metadata: { creationTimestamp: startedAt }, status });
+
+  expect([undefined, NOW + 5_000, NOW - 60_000].map((newest) => mayPredate(pod, NOW, 120_000, newest))).toEqual([
+    true,
+    true,
+    false,
+  ]);
+});
