@@ -1,9 +1,14 @@
 import { expect, it } from 'vitest';
 import { powerOff } from '../../../internal/simulator/index.ts';
-import { aCluster, exited } from './cli-cluster.ts';
+import { aCluster, exited, mint } from './cli-cluster.ts';
+import { learningMint } from './learning-mint.ts';
 
 it('guides a rehearsal on a terminal from the hand-off to the summary', async () => {
-  const { ichor } = await aCluster(1, {}, { isTerminal: true, size: { columns: 80, rows: 24 } });
+  const { ichor, world } = await aCluster(
+    1,
+    { mint: learningMint(mint, () => world.clock) },
+    { isTerminal: true, size: { columns: 80, rows: 24 } },
+  );
   const lastScreen = (text) => text.split('\n').slice(-24).join('\n');
 
   const started = exited(await ichor('cluster rotate --only talos,kubernetes-aggregator --yes --settle 2s'), 'handoff');
