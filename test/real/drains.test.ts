@@ -1,0 +1,97 @@
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { readRebootWorkloads } from '../../internal/engine/observe/reboot.ts';
+import { drainRound, type KubeClient, listPods } from '../../pkg/kube/index.ts';
+import { readStorageHealth } from '../../pkg/kube/storage-health.ts';
+import { CONTROL_PLANE_TOOLS, type ControlPlane, startControlPlane } from '../integration/kube/control-plane.ts';
+import { describeReal } from '../support/real.ts';
+import { APPLICATIONS, cephOperator, ENFORCE } from '../talos/applications.ts';
+
+const PATIENT = { timeout: 180_000, interval: 500 };
+const NODES = ['cp1', 'cp2', 'cp3', 'w1'];
+const READY = { phase: 'Running', conditions: [{ type: 'Ready', status: 'True' }] };
+
+describeReal('what Ichor reads before a reboot, on a real control plane', { tools: CONTROL_PLANE_TOOLS }, () => {
+  let plane: ControlPlane;
+  let client: KubeClient;
+  let heartbeats: NodeJS.Timeout;
+
+  const create = (path, body) =>
+    client.request({ method: 'POST', path, body, contentType: 'application/json', doing: path });
+  const patch = (path, body) =>
+    client.request({ method: 'PATCH', path, body, contentType: 'application/merge-patch+json', doing: path });
+
+  /** Plays scheduler and kubelet for the next pod of a workload. */
+  async function place(namespace: string, name: string, node: string | undefined, status: object = READY) {
+    const pending = async () =>
+      (await listPods(client, { namespace, labelSelector: `name=${name}` })).find(({ spec }) => !spec.nodeName);
+    await expect.poll(pending, PATIENT).toBeDefined();
+    const pod = (await pending()).metadata.name;
+    const path = `/api/v1/namespaces/${namespace}/pods/${pod}`;
+    if (node) await create(`${path}/binding`, { metadata: { name: pod }, target: { name: node } });
+    await patch(`${path}/status`, { status });
+  }
+
+  beforeAll(async () => {
+    plane = await startControlPlane({ controllerManager: true });
+    client = plane.client();
+    expect(await readStorageHealth(client)).toEqual([]);
+    for (const name of NODES) await create('/api/v1/nodes', { metadata: { name } });
+    // Without heartbeats, the controller manager would mark the pods as not ready.
+    heartbeats = setInterval(() => {
+      const status = { conditions: [{ type: 'Ready', status: 'True', lastHeartbeatTime: new Date().toISOString() }] };
+      void Promise.allSettled(NODES.map((name) => patch(`/api/v1/nodes/${name}/status`, { status })));
+    }, 10_000);
+    for (const body of APPLICATIONS) {
+      const { apiVersion, kind, metadata } = body;
+      const scope = metadata.namespace ? `/namespaces/${metadata.namespace}` : '';
+      await create(`/${apiVersion === 'v1' ? 'api' : 'apis'}/${apiVersion}${scope}/${kind.toLowerCase()}s`, body);
+    }
+  });
+  afterAll(() => {
+    clearInterval(heartbeats);
+    return plane[Symbol.asyncDispose]();
+  });
+
+  it('finds the pod that could not come back, and follows an evicted workload until it is ready', async () => {
+    await place('refused', 'legacy', 'w1');
+    await place('quiet', 'app-9', 'w1');
+    await patch('/api/v1/namespaces/refused', { metadata: { labels: { [ENFORCE]: 'restricted' } } });
+    const owner = 'quiet/Deployment/app-9';
+    const read = () => readRebootWorkloads(client, 'w1', { takenDown: [{ owner }], drainCutoff: '2000-01-01' });
+    await expect.poll(read, PATIENT).toMatchObject({
+      down: [],
+      pods: [
+        { owner, isLast: true, cannotReturn: undefined },
+        { isLast: true, cannotReturn: { kind: 'admission', text: expect.stringContaining('PodSecurity') } },
+      ],
+    });
+
+    const evicted = await drainRound(client, 'w1', { spare: [(await read()).pods[1].pod] });
+    expect(evicted).toMatchObject([{ namespace: 'quiet' }]);
+    expect(await read()).toMatchObject({ down: [{ owner, state: 'starting' }], awaitsNode: false });
+    const unschedulable = { conditions: [{ type: 'PodScheduled', status: 'False' }] };
+    await place('quiet', 'cache', undefined, unschedulable);
+    expect((await read()).awaitsNode).toBe(true);
+    await place('quiet', 'app-9', undefined, unschedulable);
+    expect((await read()).down).toMatchObject([{ state: 'unplaced' }]);
+    await place('quiet', 'app-9', 'cp3');
+    expect((await read()).down).toEqual([]);
+  });
+
+  it('reads a CephCluster through the loss and return of an OSD', async () => {
+    const log = { isHealthy: false, stops: 0, mostOut: 0 };
+    const rook = cephOperator(log, { recoveryMs: 0, reportMs: 0 });
+    const faults = async () => {
+      await rook(client);
+      return (await readStorageHealth(client))[0].faults.map(({ name, count }) => `${name} ${count}`);
+    };
+    for (const id of [0, 1, 2]) await place('rook-ceph', `rook-ceph-osd-${id}`, `cp${id + 1}`);
+    await expect.poll(faults, PATIENT).toEqual([]);
+
+    await drainRound(client, 'cp1');
+    expect(await faults()).toEqual(['rook-ceph/OSD_DOWN 1', 'rook-ceph/PG_DEGRADED 33']);
+    await place('rook-ceph', 'rook-ceph-osd-0', 'cp1');
+    expect(await faults()).toEqual([]);
+    expect(log).toEqual({ isHealthy: true, stops: 1, mostOut: 1 });
+  });
+});
