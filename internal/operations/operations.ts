@@ -100,7 +100,9 @@ export async function changeSpec(store: ClusterStore, name: string, asked: SpecC
 }
 
 /** A name for a new operation: sorts by time, `rotate-ca-20261105-120000`. */
-export function operationName(now: number, prefix: string = 'rotate-ca'): string {
+export function operationName(now: number, kind: string = 'rotate-ca', talosCluster?: string): string {
+  // Prefix the cluster name, because clusters share a namespace. Truncate it to keep the name within 63 characters.
+  const prefix = talosCluster === undefined ? kind : `${talosCluster.slice(0, 36)}-${kind}`;
   const digits = new Date(now).toISOString().replaceAll(/[-:]/g, '');
   return `${prefix}-${digits.slice(0, 8)}-${digits.slice(9, 15)}`;
 }

@@ -160,9 +160,11 @@ function lifecycle(shared: Shared) {
       const call = await gate.admit(request, context, RIGHTS.CreateOperation);
       using live = connect(shared, call, context);
       const asked = await requestWithSource(call, requestOf(request, settleMs), request, live.clock);
-      // Prefix the cluster name, as clusters share a namespace. Truncate it to keep the name within 63 characters.
-      const prefix = request.namespace === '' ? '' : `${request.cluster.slice(0, 36)}-`;
-      const name = operationName(live.clock.now(), prefix + asked.command);
+      const name = operationName(
+        live.clock.now(),
+        asked.command,
+        request.namespace === '' ? undefined : request.cluster,
+      );
       await declareRequest(live, asked, name);
       const plan = await planRotation(live, asked);
       checkReviewed(plan.value, request);

@@ -10,9 +10,9 @@ import { requester } from '../requester.ts';
 export async function repairRun(invocation: Invocation, cluster: OpenedTarget): Promise<RepairRun> {
   const { clock, interrupted } = invocation.environment;
   const printStep = createStepPrinter(invocation.output, clock, remedyCommands(invocation, cluster));
-  const prefix = cluster.kind === 'controller' ? `${cluster.store.name.slice(0, 36)}-` : '';
+  const talosCluster = cluster.kind === 'controller' ? cluster.store.name : undefined;
   return {
-    nameOf: (kind) => operationName(clock.now(), `${prefix}${kind}`),
+    nameOf: (kind) => operationName(clock.now(), kind, talosCluster),
     annotations: { [REQUESTED_BY_ANNOTATION]: await requester(invocation, cluster) },
     signal: interrupted,
     show: ({ operation, observation }) =>

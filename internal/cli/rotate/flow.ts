@@ -4,7 +4,7 @@ import { checkLeakOptions } from '../../operations/admission/options.ts';
 import { secondLeakAdvice } from '../../operations/admission/rotation.ts';
 import { checkAdmitted } from '../../operations/admission/ways-out.ts';
 import { previewClients } from '../../operations/clients/preview.ts';
-import { checkLiveName } from '../../operations/cluster-name.ts';
+import { ClusterNameError, checkLiveName } from '../../operations/cluster-name.ts';
 import { type ClusterView, createClusterView } from '../../operations/cluster-view.ts';
 import { checkCredentialFiles } from '../../operations/handoff/check-files.ts';
 import { type FinishOptions, finishCredentials, settleLeftovers } from '../../operations/handoff/finish.ts';
@@ -37,7 +37,7 @@ import { type SourceReader, sourceReader } from '../source/read.ts';
 import { requestWithSource } from '../source/request.ts';
 import { afterAbort } from './after-abort.ts';
 import { checkRunOptions } from './check-options.ts';
-import { clearTheWay, declare, declareAndThrow, newOperationName, type Starting } from './declare.ts';
+import { clearTheWay, declare, declareAndThrow, newOperationName, type Starting, widensLeak } from './declare.ts';
 import { dryRunText } from './dry-run-text.ts';
 import { replaceExpired } from './expired.ts';
 import { afterInterim, wasInterim } from './interim.ts';
@@ -250,12 +250,14 @@ async function start(
 > {
   const { environment, output } = invocation;
   const { store, files } = cluster;
-  await checkLiveName(expectedName(cluster, invocation), view);
+  const starting = { cluster, view, request };
+  await checkLiveName(expectedName(cluster, invocation), view).catch((error: unknown) =>
+    error instanceof ClusterNameError ? Promise.reject(error) : declareAndThrow(invocation, starting, error),
+  );
   const now = environment.clock.now();
   const isAlone = (await operationUnderWay(store)) === undefined;
   const settled = isAlone ? await settleLeftovers(cluster, now) : undefined;
   if (settled !== undefined) output.say(`note: ${settled}`);
-  const starting = { cluster, view, request };
   const name = newOperationName(starting, now);
   checkNewRequest(request);
   // Without --yes, only a prompt that the user declines keeps a leak from being recorded.
@@ -300,6 +302,10 @@ async function resume(
   const commandText = remedyCommands(invocation, cluster);
   await announcing(environment, 'reading the nodes', () =>
     checkAdmitted({ kind: 'resume', operation, request }, { store: cluster.store, view, clock, commandText }),
+  ).catch((error: unknown) =>
+    widensLeak(request, operation)
+      ? declareAndThrow(invocation, { cluster, view, request }, error)
+      : Promise.reject(error),
   );
   // Retry the name check, because a control plane may be rebooting for this rotation.
   const onWaiting = (error: Error): void =>

@@ -1,16 +1,18 @@
 import { readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { JOIN_TARGETS } from '../../../api/v1alpha1/index.ts';
+import { JOIN_TARGETS, TARGETS } from '../../../api/v1alpha1/index.ts';
 import { powerOff } from '../../../internal/simulator/index.ts';
 import { openEmbeddedStore } from '../../../internal/store/index.ts';
 import { readLeaks } from '../../../internal/store/leaked-secrets.ts';
 import { readRetiredKeys } from '../../../internal/store/retired-keys.ts';
+import { parseTalosconfig } from '../../../pkg/talos/index.ts';
 import { aCaCluster } from './ca-cluster.ts';
 import { CHECK, exited, failedChecksOf } from './cli-cluster.ts';
 
 // This builder loads the engine, so it comes after the mocks of ca-cluster.ts.
 const { pull } = await import('../../builders/store-copies.ts');
+const { specOf } = await import('../../../internal/operations/request.ts');
 
 const rotate = (only) => `cluster rotate --only ${only} --yes --settle 1s`;
 const RESPONSE = `cluster rotate --only ${JOIN_TARGETS.join()} --compromised`;
@@ -24,6 +26,33 @@ describe('a leak that is declared in a directory', () => {
 
     for (const directory of [cluster.path, pull(cluster.path)])
       expect(failedChecksOf(await cluster.run(`${CHECK} --dir ${directory}`)).exposed).toEqual(JOIN_TARGETS);
+  });
+
+  it('is recorded while the cluster is down, unless NAME is that of another', async () => {
+    const cluster = await aCaCluster(1);
+    const store = await openEmbeddedStore({ directory: cluster.path });
+    const { context } = parseTalosconfig(await store.readTalosconfig(), 'talosconfig');
+    powerOff(cluster.world, cluster.world.find('cp1'));
+
+    exited(await cluster.run(`${RESPONSE} --yes another`), 'unreachable');
+    expect(await readLeaks(store)).toEqual([]);
+    exited(await cluster.run(`${RESPONSE} --yes ${context}`), 'unreachable');
+    expect(await readLeaks(store)).toHaveLength(JOIN_TARGETS.length);
+  });
+
+  it('is recorded while the response to a smaller leak is unfinished', async () => {
+    const cluster = await aCaCluster(1);
+    const store = await openEmbeddedStore({ directory: cluster.path });
+    const spec = specOf({ command: 'rotate', targets: JOIN_TARGETS, rotation: { compromised: true } });
+    await store.acquireLock({ purpose: 'a test' });
+    await store.createOperation({ name: 'worker', spec, annotations: {}, finalizers: [] });
+    await store.releaseLock();
+
+    exited(await cluster.run('cluster rotate --all --compromised --yes'), 'refused');
+    exited(await cluster.run(`${RESPONSE} --yes`));
+
+    const rest = TARGETS.filter((target) => !JOIN_TARGETS.includes(target));
+    expect(failedChecksOf(await cluster.run(CHECK)).exposed).toEqual(rest);
   });
 
   it('is not recorded by a dry run or a declined prompt', async () => {
