@@ -130,7 +130,8 @@ async function admissionRefusal(
   isTemplate: boolean,
 ): Promise<NoComeback | undefined> {
   const metadata = {
-    generateName: `${name}-`,
+    // A refusal may quote the name. With a random one, the status that records the refusal would never settle.
+    name: `${name.slice(0, 57).replace(/\W+$/, '')}-trial`,
     labels: { ...labels, ...template.metadata?.labels },
     annotations: template.metadata?.annotations,
     ownerReferences,
@@ -145,7 +146,7 @@ async function admissionRefusal(
     });
     return undefined;
   } catch (error) {
-    if (isKubeError(error) && error.status === 405) return undefined;
+    if (isKubeError(error) && (error.status === 405 || error.kind === 'already-exists')) return undefined;
     if (!isKubeError(error, 'forbidden', 'invalid', 'webhook')) throw error;
     // A webhook that injects a container a second time can make the copy of a running pod invalid.
     const isArtifact = !isTemplate && error.causes.some(({ field }) => field !== '');
@@ -157,7 +158,7 @@ async function admissionRefusal(
 
 const MAX_REFUSAL_LENGTH = 160;
 
-/** The API server's reason for a refusal, in one short line and without the object's name, which may be random. */
+/** The API server's reason for a refusal, in one short line and without the object's name. */
 export function refusalText({ found }: KubeError): string {
   const text = found.replace(/^status \d+[^:]*: (\S+ "[^"]*" is \w+: )?/, '').replaceAll(/[\s\p{C}]+/gu, ' ');
   return text.length > MAX_REFUSAL_LENGTH ? `${text.slice(0, MAX_REFUSAL_LENGTH)}...` : text;

@@ -120,5 +120,8 @@ async function findingsOf(subject: Subject, budgets: readonly CoveringBudget[]):
   if (heldBy !== undefined) return { heldBy };
   if (restart !== undefined) return { heldBy: `its last rollout is unfinished: ${restart.message}` };
   const checked = await checkStep(subject, evict, budgets);
-  return { ...checked, ...(checked.heldBy === undefined && evict?.why && { evictedBecause: evict.why }) };
+  if (checked.heldBy !== undefined || !evict?.why) return checked;
+  // The first eviction may be that of a Pending pod, but the only ready one has its turn too.
+  const hasOneReady = subject.object.status?.availableReplicas === 1;
+  return { ...checked, ...(hasOneReady && { goesDown: true }), evictedBecause: evict.why };
 }
