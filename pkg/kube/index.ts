@@ -98,7 +98,7 @@ export {
   type StalePods,
   type StaleQuery,
 } from './owners.ts';
-export { createPlacement, type Placement, stopsAllPods } from './placement.ts';
+export { createPlacement, type Placement, startsNewPodFirst, stopsAllPods } from './placement.ts';
 export type { PodTrouble } from './pod-trouble.ts';
 export { controllerOf, latestPodCreation, listPods, podsOnNode, unreadySince } from './pods.ts';
 export { type RewriteOptions, rewriteSlice } from './rewrite.ts';
@@ -117,7 +117,7 @@ export { selects } from './selectors.ts';
 export { readServerMetrics, type ServerMetrics } from './server-metrics.ts';
 export { type MigrateOptions, migrateSlice, storageMigrationApi } from './storage-migration.ts';
 export { coversResource, resolveResources, type StoredResource } from './stored-resources.ts';
-export { SYSTEM_ROLES, type SystemRole } from './system-role.ts';
+export { SYSTEM_ROLES, type SystemRole, systemRoleOf } from './system-role.ts';
 export { listTalosAccess, readTalosAccess, type TalosAccess, type TalosAccessSecret } from './talos-access.ts';
 export { parseTime, toMicroTime, toTime } from './times.ts';
 export { restoreTokenFiles } from './token-files.ts';

@@ -52,7 +52,8 @@ export function stopsAllPods(kind: WorkloadName['kind'], workload: WorkloadObjec
   return wanted > 0 && mostUnavailable(workload) >= wanted;
 }
 
-function startsNewPodFirst(kind: WorkloadName['kind'], workload: WorkloadObject): boolean {
+/** Whether a rollout keeps each old pod until its successor is ready. */
+export function startsNewPodFirst(kind: WorkloadName['kind'], workload: WorkloadObject): boolean {
   if (kind === 'Deployment') return mostUnavailable(workload) === 0;
   return kind === 'DaemonSet' && Number.parseInt(String(workload.spec.updateStrategy?.rollingUpdate?.maxSurge), 10) > 0;
 }

@@ -6,7 +6,9 @@ import {
   listWorkloadPods,
   refusalText,
   restartWorkload,
+  startsNewPodFirst,
   stopsAllPods,
+  systemRoleOf,
   type WorkloadName,
   type WorkloadObject,
   wantedPods,
@@ -23,15 +25,18 @@ export function heldByBudget(budgets: readonly CoveringBudget[]): string | undef
 }
 
 /**
- * The budgets that a rollout must respect. A single replica that stays until its successor is ready disrupts nothing, so
- * a budget that only asks for that does not hold it. An operator's budget may mean more, and always counts.
+ * The budgets that a rollout must respect. One that starts each new pod first disrupts nothing, so a budget that asks for
+ * every pod holds neither a single replica nor a system workload. An operator's budget may mean more, and always counts.
  */
 export function budgetsOfRollout(
   { kind }: WorkloadName,
   object: WorkloadObject,
   budgets: readonly CoveringBudget[],
 ): readonly CoveringBudget[] {
-  const surges = kind === 'Deployment' && wantedPods(kind, object) === 1 && !stopsAllPods(kind, object);
+  const labels = object.spec.template.metadata?.labels ?? {};
+  const isSystem = systemRoleOf({ metadata: { ...object.metadata, labels }, spec: {} }) !== undefined;
+  const surges =
+    kind === 'Deployment' && startsNewPodFirst(kind, object) && (isSystem || wantedPods(kind, object) === 1);
   return surges && controllerOf(object) === undefined ? budgets.filter(({ strict }) => strict !== 'plain') : budgets;
 }
 

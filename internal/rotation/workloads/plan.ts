@@ -77,7 +77,7 @@ export function restartNotes(spec: Spec, changesRootCa: boolean, workloads: read
   const managed = selected.flatMap(({ owner, managedBy }) => (managedBy ? `${owner} (${managedBy})` : []));
   const evicted = selected.flatMap(({ owner, evictedBecause: why }) => (why ? `${owner} (${why})` : []));
   const down = selected.filter(({ goesDown }) => goesDown).map(({ owner }) => owner);
-  const covered = workloads.filter((each) => isCoveredBy(policy, each));
+  const covered = workloads.filter((each) => isCoveredBy(policy, each) && !verdictOf(spec, each).isAwaited);
   const skipped = workloads.filter((each) => each.restartable && !isCoveredBy(policy, each)).map(({ owner }) => owner);
   const blocks = !spec.rotation?.compromised || held.some(({ system }) => system !== undefined);
   const outcome = changesRootCa

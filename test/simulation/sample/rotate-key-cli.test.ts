@@ -78,14 +78,14 @@ describe('ichor cluster rotate-key', () => {
     expect(plan).toMatch(
       /tokens that a workload requests itself.*workloads restart.*kube-proxy, kube-system\/Deployment\/coredns\./s,
     );
-    expect(plan).toMatch(/cannot be restarted now.*coredns \(PodDisruptionBudget coredns: it needs 2 healthy pods/);
     expect(plan).toContain('kube-system/DaemonSet/kube-proxy: can be restarted');
-    expect(plan).toContain('kube-system/Deployment/coredns: restart-workload: PodDisruptionBudget coredns');
+    expect(plan).toContain('kube-system/Deployment/coredns: can be restarted');
     expect(plan).not.toContain('default/Deployment/web');
     expect(exited(await ichor('cluster rotate-key --restart-workloads --dry-run'))).toContain('rolling has no effect');
 
     const cas = exited(await ichor('cluster rotate-ca --restart-workloads --drain never --dry-run'));
     expect(cas).toMatch(/cannot be restarted now.*blocks.*default\/Deployment\/web \(PodDisruptionBudget web/);
+    expect(cas).toContain('default/Deployment/web: restart-workload: PodDisruptionBudget web');
     expect(cas).toContain('--drain has no effect');
   });
 
