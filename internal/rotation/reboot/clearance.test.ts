@@ -116,8 +116,8 @@ describe('workloads before a reboot', () => {
 });
 
 describe('a drain', () => {
-  function draining(seconds, pods, { spec = {}, ...rest } = {}) {
-    const takenDown = [{ owner: owner('z'), at: ago(seconds) }];
+  function draining(seconds, pods, { spec = {}, tried = ['z'], ...rest } = {}) {
+    const takenDown = tried.map((name) => ({ owner: owner(name), at: ago(seconds) }));
     return decided(workloads(pods, rest), {
       spec,
       status: { etcdDraining: 'cp1', drainStartedAt: ago(900), drainTriedAt: ago(10), takenDown },
@@ -141,6 +141,18 @@ describe('a drain', () => {
     ['unplaced', 1, true, 'act'],
   ])('with a workload %s for %d s (a pod awaits the node: %s) decides: %s', (state, seconds, awaitsNode, kind) => {
     expect(draining(seconds, [pod('a')], { down: down(state), awaitsNode }).kind).toBe(kind);
+  });
+
+  it('retries the pods that a budget has held in turn, and never beside another outage', () => {
+    const pods = [pod('a'), pod('b')];
+
+    expect(draining(10, pods, { tried: ['a'] }).effect.spare).toEqual(['apps/a']);
+    expect(draining(10, pods, { tried: ['a', 'b'] })).toMatchObject({
+      effect: { spare: ['apps/b'] },
+      mark: { takenDown: [{ owner: owner('b') }, { owner: owner('a'), at: ago(10) }] },
+    });
+    expect(draining(10, pods, { tried: ['a', 'b', 'z'], down: down('starting') }).kind).toBe('wait');
+    expect(draining(301, pods, { tried: ['a', 'b'] }).kind).toBe('blocked');
   });
 
   it('never evicts a pod that cannot come back', () => {

@@ -38,10 +38,11 @@ export function drain(context: Context, name: string): Decision | undefined {
   const remaining = draining.value.filter(({ pod }) => !staying.includes(pod));
   if (remaining.length === 0) return undefined;
   const { takenDown = [] } = context.status;
-  const queue = pods.filter(
-    ({ pod, owner, isLast }) =>
-      isLast && !isUrgent(operation) && !staying.includes(pod) && !takenDown.some((each) => each.owner === owner),
-  );
+  // Pods that a budget has held take turns after the others, so that no round can stop two workloads.
+  const turnOf = ({ owner }: DrainedPod): number => takenDown.findIndex((each) => each.owner === owner);
+  const queue = pods
+    .filter(({ pod, isLast }) => isLast && !isUrgent(operation) && !staying.includes(pod))
+    .sort((a, b) => turnOf(a) - turnOf(b));
   const awaited = queue.length > 0 ? awaitedOf(context, workloads) : [];
   if (awaited.length > 0) return (isLate(context) ? blockedBy : waitFor)(notBack(context, awaited));
   const [next, ...later] = queue;
@@ -50,8 +51,8 @@ export function drain(context: Context, name: string): Decision | undefined {
 }
 
 function sinceProgress(context: Context): number {
-  const { drainStartedAt, takenDown } = context.status;
-  return Math.min(elapsedSince(context, drainStartedAt), elapsedSince(context, takenDown?.at(-1)?.at));
+  const { drainStartedAt, takenDown = [] } = context.status;
+  return Math.min(elapsedSince(context, drainStartedAt), ...takenDown.map(({ at }) => elapsedSince(context, at)));
 }
 
 function isLate(context: Context): boolean {
@@ -101,20 +102,24 @@ interface Round {
 
 function evict(context: Context, name: string, { remaining, next, spare, remedies }: Round): Decision {
   const named = remaining.find(({ pod, heldBy }) => (next ? pod === next.pod : heldBy !== undefined)) ?? remaining[0];
-  const isOverdue = next === undefined && isLate(context);
+  const { takenDown = [] } = context.status;
+  const tried = takenDown.find(({ owner }) => owner === next?.owner);
+  const isRepeat = next === undefined || tried !== undefined;
+  const isOverdue = isRepeat && isLate(context);
   const pods = remaining.length === 1 ? '1 pod' : `${remaining.length} pods`;
   const message = `${name}: ${pods} to evict, including ${named?.pod}${named?.heldBy === undefined ? '' : `, held by ${named.heldBy}`}${isOverdue ? '; expected it to be empty by now' : ''}`;
   const blocker: Blocker = { reason: 'DrainingControlPlane', message, ...(remedies && { remedies }) };
   // Retry the evictions at intervals, because a disruption budget that refuses one now may allow it later.
   const pauseMs = isOverdue ? BLOCKED_RECHECK_MS : DRAIN_RETRY_MS;
-  if (next === undefined && elapsedSince(context, context.status.drainTriedAt) < pauseMs)
+  if (isRepeat && elapsedSince(context, context.status.drainTriedAt) < pauseMs)
     return isOverdue ? blockedBy(blocker) : waitFor(blocker);
   // Limit the drain to the pods that exist at its first attempt. The cutoff is one second after the newest was created,
   // because creation times have only whole seconds.
   const newest = Math.max(...remaining.map(({ createdAt = 0 }) => createdAt));
-  const { drainCutoff = new Date(newest + 1_000).toISOString(), takenDown = [] } = context.status;
+  const { drainCutoff = new Date(newest + 1_000).toISOString() } = context.status;
   const at = timestamp(context);
-  const mark = { drainTriedAt: at, drainCutoff, ...(next && { takenDown: [...takenDown, { owner: next.owner, at }] }) };
+  const turns = next && [...takenDown.filter((each) => each !== tried), tried ?? { owner: next.owner, at }];
+  const mark = { drainTriedAt: at, drainCutoff, ...(turns && { takenDown: turns }) };
   const effect = { kind: 'drain', machine: name, ...(spare.length > 0 && { spare }) } as const;
   return act(effect, blocker.reason, message, { mark, ...(isOverdue && { isRetry: true }) });
 }
