@@ -70,7 +70,7 @@ export async function readOldTokens(
       requests,
       excluded: spec.excludeNodes,
       skipped: spec.skipWorkloads,
-      stopped: lastStopped(operation),
+      stopped: lastStopped(operation, requests),
       leavesUnready: true,
     },
     entries,

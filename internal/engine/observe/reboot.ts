@@ -6,6 +6,7 @@ import type { Observation } from '../../rotation/observation.ts';
 import { rebootsNext } from '../../rotation/reboot/clearance.ts';
 import type { RebootObservation, RebootWorkloads } from '../../rotation/reboot/model.ts';
 import { hasLogs } from '../clients/capability.ts';
+import { lastStopped } from '../workloads/last-stopped.ts';
 import { parseOwner } from '../workloads/owner.ts';
 import { viaAny } from './kubernetes.ts';
 import type { Memory, Observed, ObserveInput } from './observe.ts';
@@ -32,11 +33,12 @@ async function readReboot(input: ObserveInput, { operation, machines, now }: Obs
   if ((node ?? status.takenDown) === undefined || status.etcdRebooting !== undefined) return {};
   const ask = machines.filter(({ apiServer }) => apiServer?.known && apiServer.value.ready);
   const servers = { session: input.session, ask };
+  const stoppedWorkload = lastStopped(operation, input.session.restarts) && status.stoppedWorkload;
   const [storage, workloads] = await Promise.all([
     node !== undefined && status.etcdDraining === undefined ? viaAny(servers, readStorageHealth) : undefined,
     operation.spec.drain === 'Never'
       ? undefined
-      : viaAny(servers, (client) => readRebootWorkloads(client, node, status, cacheOf(input))),
+      : viaAny(servers, (client) => readRebootWorkloads(client, node, { ...status, stoppedWorkload }, cacheOf(input))),
   ]);
   const isFirst = storage?.known && storage.value.length > 0 && status.etcdRestartedAt === undefined;
   const earlier = (isFirst ? await input.ports.store.listOperations() : [])

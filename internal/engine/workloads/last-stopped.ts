@@ -4,6 +4,7 @@ import { namesWorkload } from '../../rotation/workloads/verdict.ts';
 import type { EvictionProgress } from './evictions.ts';
 import { declaredBy } from './facts.ts';
 import { parseOwner } from './owner.ts';
+import type { RestartRequests } from './requests.ts';
 import { whyStalled } from './stalls.ts';
 
 // Only one workload is down at a time. Its name is in the status, because once its old pods are gone nothing else would
@@ -18,11 +19,13 @@ export interface Stopped {
 /** After this time, restarts that take nothing down no longer queue behind a workload that is down. */
 const RETURN_MS = 120_000;
 
-/** The workload that the operation stopped last, unless the owner has skipped it since. */
-export function lastStopped({ spec, status }: TalosOperation): Stopped | undefined {
+/** The workload that the operation stopped last, unless the owner has skipped it or this process saw it come back. */
+export function lastStopped({ spec, status }: TalosOperation, requests: RestartRequests): Stopped | undefined {
   const last = status.caRotation.stoppedWorkload;
   if (last === undefined || spec.skipWorkloads?.some((entry) => namesWorkload(entry, last.owner))) return undefined;
-  return { owner: last.owner, at: Date.parse(last.at) };
+  const [at, request] = [Date.parse(last.at), requests.get(last.owner)];
+  const isBack = request?.isFinished && (request.evictedAt ?? request.at) >= at;
+  return isBack ? undefined : { owner: last.owner, at };
 }
 
 /** What keeps the next workload from going down. `isRestarting` covers the moment before the old pod stops. */

@@ -1,7 +1,8 @@
 import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
-import { groupPodOwners, mayPredate, type PodObject, tokenLifetimes } from '../../../pkg/kube/index.ts';
+import { groupPodOwners, mayPredate, type PodGroup, type PodObject, tokenLifetimes } from '../../../pkg/kube/index.ts';
 import { messageOf } from '../../engine/unknown.ts';
 import { ownerText } from '../../engine/workloads/owner.ts';
+import { rootCaFinalAt } from '../../rotation/ca/stages/root-ca-bundle.ts';
 import { workloadsLeft } from '../../rotation/keys/broken-workloads.ts';
 import { isCoveredBy } from '../../rotation/workloads/verdict.ts';
 import type { ClusterContext } from '../cluster-view.ts';
@@ -19,7 +20,8 @@ export async function deadNetworking({ store, view }: Pick<ClusterContext, 'stor
   if (!withCa && !withKey) return [];
   try {
     const found = await view.session.anyKube(await view.controlPlanes(), async (client) => ({
-      'the Kubernetes CA': ca && withCa ? await ownersWithOldCa(client, ca) : [],
+      'the Kubernetes CA':
+        ca && withCa ? (await ownersWithOldCa(client, ca)).filter((each) => isKnownOld(each, ca)) : [],
       'the service-account key': key && withKey ? await groupPodOwners(client, {}, (pod) => hasOldToken(pod, key)) : [],
     }));
     return Object.entries(found).flatMap(([secret, groups]) =>
@@ -30,6 +32,11 @@ export async function deadNetworking({ store, view }: Pick<ClusterContext, 'stor
   } catch (error) {
     return [`cannot check whether networking has restarted since the last rotation: ${messageOf(error)}`];
   }
+}
+
+/** A copy of the store that missed Issuing does not know when pods got the new CA, only that it was after the start. */
+function isKnownOld({ oldestStartAt }: PodGroup, operation: TalosOperation): boolean {
+  return rootCaFinalAt(operation) !== undefined || oldestStartAt < Date.parse(operation.metadata.creationTimestamp);
 }
 
 function mayHaveLeftTokens({ spec, status }: TalosOperation): boolean {
