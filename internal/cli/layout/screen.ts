@@ -77,6 +77,7 @@ function onScreen(part: string | Fitted): string[] {
   const more = lines.length - shown.length;
   const isWhole = lines.every((line, at) => line === shown[at]);
   if (title === undefined) return isWhole ? shown : [...shown, '(The rest is above.)'];
+  if (shown.length === 0) return [`${title}: see above.`];
   const pointer = more > 0 ? ` (${more} more above)` : ' (in full above)';
   return [`${title}${isWhole ? '' : pointer}:`, ...shown];
 }

@@ -89,7 +89,7 @@ export async function summaryOf(
     const text = summaryScreen(
       {
         ...{ operation, evidence, verdict, reportCommand },
-        results: resultLines(secrets, secrets.length > 3),
+        results: screenResults(secrets),
         warnings: [...assessmentLines(invocation, cluster, { findings: assessment.findings }), ...limits],
         steps: [
           ...(assessment.next ? [stepText(assessment.next, remedyCommands(invocation, cluster))] : []),
@@ -145,6 +145,16 @@ function resultLines(secrets: readonly SecretRow[], isBrief: boolean): string[] 
   return [
     ...(counted.length > 0 ? [row(`${counted.length} of ${secrets.length} secrets`, 'refused')] : []),
     ...secrets.filter((each) => !counted.includes(each)).map(({ target, result }) => row(target, result)),
+  ];
+}
+
+/** The result rows for a terminal, where the secrets that were not rotated share one line. */
+function screenResults(secrets: readonly SecretRow[]): string[] {
+  const rotated = secrets.filter(({ result }) => result !== 'not rotated');
+  const others = secrets.filter((each) => !rotated.includes(each)).map(({ target }) => target);
+  return [
+    ...resultLines(rotated, rotated.length > 3),
+    ...(others.length > 0 ? [`  not rotated: ${others.join(', ')}`] : []),
   ];
 }
 
