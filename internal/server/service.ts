@@ -17,6 +17,7 @@ import { findOperation, operationName } from '../operations/operations.ts';
 import { setOperationPaused } from '../operations/pause.ts';
 import { planRotation } from '../operations/plan/plan.ts';
 import { declareRequest } from '../operations/recovery/declaration.ts';
+import { clearLeftovers } from '../operations/recovery/leftovers.ts';
 import { createReport } from '../operations/report/report.ts';
 import { startOperation } from '../operations/start.ts';
 import type { Logger } from '../telemetry/index.ts';
@@ -159,7 +160,9 @@ function lifecycle(shared: Shared) {
     async createOperation(request, context) {
       const call = await gate.admit(request, context, RIGHTS.CreateOperation);
       using live = connect(shared, call, context);
-      const asked = await requestWithSource(call, requestOf(request, settleMs), request, live.clock);
+      const given = requestOf(request, settleMs);
+      for (const line of await clearLeftovers(live.store, given.rotation?.compromised)) shared.log.warn(line);
+      const asked = await requestWithSource(call, given, request, live.clock);
       const name = operationName(
         live.clock.now(),
         asked.command,

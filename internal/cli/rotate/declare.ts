@@ -1,14 +1,16 @@
-import { type TalosOperation, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
-import type { ClusterView } from '../../operations/cluster-view.ts';
-import { operationName } from '../../operations/operations.ts';
+import { TARGETS, type TalosOperation, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
+import { type ClusterView, createClusterView } from '../../operations/cluster-view.ts';
+import { openResponse, operationName, operationUnderWay } from '../../operations/operations.ts';
 import { declareRequest } from '../../operations/recovery/declaration.ts';
 import { clearLeftovers } from '../../operations/recovery/leftovers.ts';
 import type { RotationRequest } from '../../operations/request.ts';
+import { withImpliedTargets } from '../../operations/resume.ts';
 import { leakedTargets } from '../../rotation/leaks.ts';
 import type { ClusterStore } from '../../store/index.ts';
+import { CliError } from '../cli-error.ts';
 import { flag, type Invocation, text } from '../command.ts';
 import { clusterIdentity } from '../confirm.ts';
-import { expectedName, type OpenedTarget } from '../open-target.ts';
+import { expectedName, type OpenedTarget, openTarget } from '../open-target.ts';
 
 /** A rotation that the user has asked for. */
 export interface Starting {
@@ -44,16 +46,35 @@ export async function declare(
 /** Records the leak of a request that failed before the user could confirm it, and throws its error. */
 export async function declareAndThrow(invocation: Invocation, starting: Starting, error: unknown): Promise<never> {
   const { options, environment } = invocation;
-  const { targets, source } = starting.request;
-  const isComplete = targets !== undefined && (text(options, 'to') === undefined || source !== undefined);
-  if (
-    isComplete &&
-    !flag(options, 'dryRun') &&
-    !environment.interrupted.aborted &&
-    (await isLeakHere(invocation, starting))
-  )
-    await declare(invocation, starting, newOperationName(starting, environment.clock.now()));
+  const { cluster, request: asked } = starting;
+  if (!asked.rotation?.compromised || flag(options, 'dryRun') || environment.interrupted.aborted) throw error;
+  // A request that would only resume a response declares nothing new.
+  const response = await openResponse(cluster.store);
+  if (response !== undefined && !widensLeak(asked, response)) throw error;
+  const lacksSource = text(options, 'to') !== undefined && asked.source === undefined;
+  const request = lacksSource
+    ? { ...asked, targets: asked.targets ?? TARGETS, rotation: { ...asked.rotation, to: {} } }
+    : withImpliedTargets(asked, await operationUnderWay(cluster.store), undefined);
+  if (request.targets === undefined || !(await isLeakHere(invocation, starting))) throw error;
+  await declare(invocation, { ...starting, request }, newOperationName(starting, environment.clock.now()));
   throw error;
+}
+
+/** As {@link declareAndThrow}, if another process has locked the directory. The list of leaks needs no lock. */
+export async function declareIfLocked(
+  invocation: Invocation,
+  request: RotationRequest,
+  error: unknown,
+): Promise<never> {
+  if (!request.rotation?.compromised || !(error instanceof CliError && error.exit === 'locked')) throw error;
+  const { environment } = invocation;
+  await using cluster = await openTarget(invocation, { bundle: true });
+  using view = createClusterView({
+    store: cluster.store,
+    connections: await environment.connections(),
+    clock: environment.clock,
+  });
+  return await declareAndThrow(invocation, { cluster, view, request }, error);
 }
 
 /** A recorded leak cannot be taken back, so NAME must match. The stored name decides while the cluster is down. */

@@ -1,13 +1,12 @@
-import { resolve } from 'node:path';
 import { type TalosOperation, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
 import { checkLeakOptions } from '../../operations/admission/options.ts';
 import { secondLeakAdvice } from '../../operations/admission/rotation.ts';
 import { checkAdmitted } from '../../operations/admission/ways-out.ts';
 import { previewClients } from '../../operations/clients/preview.ts';
 import { ClusterNameError, checkLiveName } from '../../operations/cluster-name.ts';
-import { type ClusterView, createClusterView } from '../../operations/cluster-view.ts';
+import { createClusterView } from '../../operations/cluster-view.ts';
 import { checkCredentialFiles } from '../../operations/handoff/check-files.ts';
-import { type FinishOptions, finishCredentials, settleLeftovers } from '../../operations/handoff/finish.ts';
+import { settleLeftovers } from '../../operations/handoff/finish.ts';
 import { refreshTalosconfig } from '../../operations/handoff/refresh.ts';
 import { retryHandoff } from '../../operations/handoff/retry.ts';
 import { changeSpec, openResponse, operationUnderWay, settleAnnotation } from '../../operations/operations.ts';
@@ -21,7 +20,7 @@ import type { RunOutcome } from '../../operations/run.ts';
 import { startOperation } from '../../operations/start.ts';
 import { newExclusionWarning } from '../../rotation/membership/exclusions.ts';
 import { isLeakResponse } from '../../rotation/queue.ts';
-import { createSilentLogger, type Logger } from '../../telemetry/index.ts';
+import { createSilentLogger } from '../../telemetry/index.ts';
 import { CliError } from '../cli-error.ts';
 import { flag, type Invocation, text } from '../command.ts';
 import { clusterHeading, confirm } from '../confirm.ts';
@@ -29,18 +28,24 @@ import type { ExitName } from '../exit-codes.ts';
 import { secondsOf } from '../keys/request.ts';
 import { screenOf } from '../layout/screen.ts';
 import { commandFor, expectedName, type OpenedTarget, openTarget, remedyCommands } from '../open-target.ts';
-import { refuseOwnFile } from '../own-files.ts';
 import { announcing } from '../progress/activity.ts';
-import { type MetricsFile, openMetricsFile } from '../progress/metrics-file.ts';
 import { requester } from '../requester.ts';
 import { type SourceReader, sourceReader } from '../source/read.ts';
 import { requestWithSource } from '../source/request.ts';
-import { afterAbort } from './after-abort.ts';
 import { checkRunOptions } from './check-options.ts';
-import { clearTheWay, declare, declareAndThrow, newOperationName, type Starting, widensLeak } from './declare.ts';
+import { conclude, type Ending, renewCredentials } from './conclude.ts';
+import {
+  clearTheWay,
+  declare,
+  declareAndThrow,
+  declareIfLocked,
+  newOperationName,
+  type Starting,
+  widensLeak,
+} from './declare.ts';
 import { dryRunText } from './dry-run-text.ts';
 import { replaceExpired } from './expired.ts';
-import { afterInterim, wasInterim } from './interim.ts';
+import { afterInterim } from './interim.ts';
 import { notDue } from './not-due.ts';
 import { type Offer, offerBackup, offerRestarts } from './offers.ts';
 import { leaveKeyToPair } from './pair-leak.ts';
@@ -48,13 +53,9 @@ import { dryRunJson, planJson } from './plan-json.ts';
 import { planText } from './plan-text.ts';
 import { checkNewRequest, readRequest } from './request.ts';
 import { type RunContext, runRotation } from './run.ts';
+import { checkNamedFiles, openLog, openMetrics } from './run-files.ts';
 import { checkSealing } from './sealing.ts';
 import { staleCopiesFor } from './stale.ts';
-import { storeCommandFor } from './suggest.ts';
-import { summaryOf } from './summary.ts';
-
-/** The result of one rotation: an exit code, or `interim` if a second one is needed to reach the `--to` bundle. */
-type Ending = ExitName | 'interim';
 
 /** Plans a rotation, asks for confirmation and runs it, or resumes the one in progress. */
 export async function rotate(invocation: Invocation, command: RotateCommand): Promise<ExitName> {
@@ -79,7 +80,7 @@ async function rotateOnce(invocation: Invocation, command: RotateCommand, read: 
   await using cluster = await openTarget(invocation, {
     ...(!isDryRun && { purpose: 'rotating secrets' }),
     bundle: true,
-  });
+  }).catch((error: unknown) => declareIfLocked(invocation, asked, error));
   const { store } = cluster;
   await checkRunOptions(invocation, cluster);
   await checkSealing(store);
@@ -93,12 +94,14 @@ async function rotateOnce(invocation: Invocation, command: RotateCommand, read: 
   // is a rotation of that key that started before the cluster joined the pair.
   const hasKey = resumed !== undefined && targetsOfOperation(resumed).includes('etcd-encryption');
   const own = hasKey ? asked : await withoutSharedKey(store, asked);
+  const refuse = (error: unknown): Promise<never> =>
+    declareAndThrow(invocation, { cluster, view, request: own }, error);
   const replaced = await replaceExpired(invocation, {
     ...{ cluster, view, request: own },
     renew: () => renewCredentials(invocation, cluster, view),
-  }).catch((error: unknown) => declareAndThrow(invocation, { cluster, view, request: own }, error));
+  }).catch(refuse);
   if (replaced !== undefined) return replaced;
-  const sourced = await requestWithSource(invocation, { cluster, read }, own, resumed);
+  const sourced = await requestWithSource(invocation, { cluster, read }, own, resumed).catch(refuse);
   if (sourced === undefined) return 'ok';
   const request = withImpliedTargets(sourced, resumed ?? underWay, (await store.readState()).lost);
   const starting = { cluster, view, request };
@@ -167,29 +170,6 @@ async function startOrResume(
     context.output.say(`${metadata.name} has ended. Starting the rotation after the leak.`);
   });
   return conclude(invocation, { ...starting, plan: begun.plan }, outcome);
-}
-
-/** Refuses a `--log` or `--metrics-file` path that would overwrite one of Ichor's files in the cluster directory. */
-async function checkNamedFiles({ options, environment }: Invocation, directory: string): Promise<void> {
-  for (const name of ['log', 'metricsFile']) {
-    const file = text(options, name);
-    if (file !== undefined) await refuseOwnFile(resolve(environment.workingDirectory, file), directory);
-  }
-}
-
-async function openMetrics({ options, environment, output }: Invocation): Promise<MetricsFile | undefined> {
-  const file = text(options, 'metricsFile');
-  if (file === undefined) return undefined;
-  return openMetricsFile(resolve(environment.workingDirectory, file), (line) => output.say(line));
-}
-
-async function openLog({ openLog: open }: Invocation['environment'], file: string): Promise<Logger> {
-  try {
-    return await open(file);
-  } catch (cause) {
-    const problem = cause instanceof Error ? cause.message : String(cause);
-    throw new CliError('usage', `--log: ${file} cannot be written: ${problem}`, 'Nothing was changed.', cause);
-  }
 }
 
 function underWayError(invocation: Invocation, cluster: OpenedTarget, { metadata, status }: TalosOperation): CliError {
@@ -321,81 +301,4 @@ async function resume(
   if (isLeakResponse(changed)) output.say(secondLeakAdvice(changed));
   if (changed.spec.evacuationHook !== undefined) output.say(`evacuation hook: ${changed.spec.evacuationHook}`);
   return changed;
-}
-
-/** Prints the outcome, and updates the local credentials to match it. */
-async function conclude(
-  invocation: Invocation,
-  { cluster, view, request, plan }: Starting & { readonly plan: unknown },
-  outcome: RunOutcome,
-): Promise<Ending> {
-  const { output, environment, options } = invocation;
-  const { end, operation, observation } = outcome;
-  const { clock } = environment;
-  if (end === 'detached') {
-    output.say(
-      cluster.kind === 'controller'
-        ? `Detached. The controller continues the rotation. To check on it, run: ${storeCommandFor(invocation, cluster, 'operation get')}`
-        : 'Stopped safely. Run the same command to resume.',
-    );
-    await output.result({ end, operation, plan }, '');
-    return 'detached';
-  }
-  if (end === 'stopped') {
-    await output.result({ end, operation, plan }, '');
-    return 'handoff';
-  }
-  if (end === 'gone' || operation === undefined) {
-    const settled = await settleLeftovers(cluster, clock.now());
-    output.say(
-      `The operation was deleted and the rotation was rolled back${settled === undefined ? '' : `; ${settled}`}`,
-    );
-    const followUp = await afterAbort(invocation, cluster, operation);
-    for (const line of followUp.lines) output.say(line);
-    await output.result({ end, ...followUp.value }, '');
-    return 'abandoned';
-  }
-  await announcing(environment, 'updating the local credentials', () => renewCredentials(invocation, cluster, view));
-  if (text(options, 'to') !== undefined && (await wasInterim(cluster.store, operation))) return 'interim';
-  const summary = await announcing(environment, 'checking the result', () =>
-    summaryOf(invocation, cluster, { command: request.command, operation, observation }),
-  );
-  await output.result({ end, operation, plan, ...summary.value }, summary.text);
-  return 'ok';
-}
-
-async function renewCredentials(invocation: Invocation, cluster: OpenedTarget, view: ClusterView): Promise<void> {
-  const { output } = invocation;
-  const { clock, interrupted } = invocation.environment;
-  const { files, store } = cluster;
-  // With the controller, renew only if a local talosconfig exists, so that nobody gets admin keys on disk unasked.
-  if (cluster.kind === 'directory' || (await files.read()).talosconfig !== undefined) {
-    await tidyCredentials({
-      files,
-      store,
-      view,
-      clock,
-      signal: interrupted,
-      makeKubeconfig: false,
-      say: (line) => output.say(line),
-      command: commandFor(invocation, cluster, 'cluster credentials'),
-    });
-  }
-}
-
-/**
- * Updates the local talosconfig and kubeconfig after a rotation. A failure is only a warning: the rotation is complete,
- * and the current credentials work.
- */
-async function tidyCredentials(
-  options: Omit<FinishOptions, 'onWaiting'> & { readonly say: (line: string) => void; readonly command: string },
-): Promise<void> {
-  const { say } = options;
-  try {
-    const onWaiting = (error: Error): void => say(`waiting for the Kubernetes API: ${error.message}`);
-    for (const line of await finishCredentials({ ...options, onWaiting })) say(line);
-  } catch (error) {
-    say(`warning: cannot update the local credentials: ${error instanceof Error ? error.message : String(error)}`);
-    say(`They still work, but also trust the old CA. To update them, run: ${options.command}`);
-  }
 }

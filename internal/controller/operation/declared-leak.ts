@@ -25,25 +25,30 @@ export async function declareOnce(
   resource: OperationResource,
   done: Map<string, string>,
 ): Promise<void> {
-  const { management, clusters, connections, clock, log } = context;
-  const { name, uid } = resource.metadata;
-  if (!isLeakResponse(resource) || done.get(keyOf(resource.metadata)) === uid) return;
-  const [response] = parseUnlessRejected(resource);
-  if (response === undefined || response.status.reason === 'KeySharedWithPair' || !clusters.get(clusterOf(resource)))
-    return;
-  const store = openKubernetesStore(management, { ...clusterOf(resource), registered: () => clusters.list() });
+  const { metadata } = resource;
+  if (!isLeakResponse(resource) || done.get(keyOf(metadata)) === metadata.uid) return;
+  if (context.clusters.get(clusterOf(resource)) === undefined || parseUnlessRejected(resource).length === 0) return;
   try {
-    using view = createClusterView({ store, connections, clock });
-    const isListed = (await readLeaks(store)).some(({ operation }) => operation === name);
-    // A response under a used name may be a replay from git. The status reports it for as long as it exists.
-    if (!isListed && !(await reusedName({ store, view }, resource))) {
-      const resolved = await resolveTargets(store, response, clock);
-      await recordLeak({ store, view, clock }, asStarted(response, resolved), resolved.bundle);
-    }
-    done.set(keyOf(resource.metadata), uid);
+    await declare(context, resource);
+    done.set(keyOf(metadata), metadata.uid);
   } catch (error) {
-    log.warn('cannot record the leak yet', { operation: name, error: messageOf(error) });
+    context.log.warn('cannot record the leak yet', { operation: metadata.name, error: messageOf(error) });
   }
+}
+
+async function declare(
+  { management, clusters, connections, clock }: ControllerContext,
+  resource: OperationResource,
+): Promise<void> {
+  const [response] = parseUnlessRejected(resource);
+  if (response === undefined || response.status.reason === 'KeySharedWithPair') return;
+  const store = openKubernetesStore(management, { ...clusterOf(resource), registered: () => clusters.list() });
+  using view = createClusterView({ store, connections, clock });
+  const isListed = (await readLeaks(store)).some(({ operation }) => operation === resource.metadata.name);
+  // A response under a used name may be a replay from git. The status reports it for as long as it exists.
+  if (isListed || (await reusedName({ store, view }, resource))) return;
+  const resolved = await resolveTargets(store, response, clock);
+  await recordLeak({ store, view, clock }, asStarted(response, resolved), resolved.bundle);
 }
 
 /** Ends a leak response for good if another has started in its place. Returns whether it has ended. */
@@ -61,6 +66,8 @@ export async function endIfOvertaken(context: ControllerContext, resource: Opera
     .flatMap(parseUnlessRejected)
     .find((each) => each.status.stage !== 'Pending' && isOvertakenBy(response, each));
   if (other === undefined) return false;
+  // The other response may replace fewer secrets than this one declared.
+  await declare(context, resource);
   const message = `the leak response ${other.metadata.name} started in its place`;
   await reportObstacle(context, resource, { reason: 'Superseded', phase: 'Pending', message });
   return true;

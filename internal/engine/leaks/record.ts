@@ -2,6 +2,8 @@ import { type TalosOperation, targetsOfOperation } from '../../../api/v1alpha1/i
 import { differingTargets, type SecretsBundle } from '../../../pkg/bundle/index.ts';
 import { leakedAmong, mergeLeaks } from '../../rotation/leaks.ts';
 import { isLeakResponse } from '../../rotation/queue.ts';
+import { DRAFT_UID } from '../../rotation/remedies/remedy.ts';
+import { readChanges } from '../../store/changes.ts';
 import { readKnowledge } from '../../store/knowledge.ts';
 import { addLeaks, readLeaks } from '../../store/leaked-secrets.ts';
 import type { Ports } from '../ports.ts';
@@ -33,7 +35,12 @@ export async function recordLeak(cluster: Cluster, response: TalosOperation, sou
   // An import in the middle of a leak response has recorded that leak, and holds some of the new secrets.
   if (lost?.compromised || (known.length > 0 && mayBeRepeat(response, previous, source))) return false;
 
-  const held = [...(await leakedSecrets(cluster, response, known)), ...leakedAmong(known, secretsInBundle(previous))];
+  const stored = await leakedSecrets(cluster, response, known);
+  const later = await installedSince(store, response);
+  const held = [
+    ...stored.filter(({ fingerprint, certificate = fingerprint }) => !later.includes(certificate)),
+    ...leakedAmong(known, secretsInBundle(previous)),
+  ];
   // The new secrets of a leak response have not leaked, nor have those of a record that this one is about to resume.
   const clean =
     underWay && !isLeakResponse(underWay) ? [] : records.flatMap(({ secrets }) => secretsInReplacements(secrets));
@@ -47,6 +54,23 @@ export async function recordLeak(cluster: Cluster, response: TalosOperation, sou
       .anyKube(planes, (client) => writeClusterCopy(client, mergeLeaks(known, entries)))
       .catch(() => undefined);
   return entries.length > 0;
+}
+
+/**
+ * The secrets that are newer than a stored response's leak, which the controller may record long after the fact: those
+ * of later operations, and of a leak response that was unfinished when this one was created.
+ */
+async function installedSince(store: Cluster['store'], { metadata }: TalosOperation): Promise<string[]> {
+  if (metadata.uid === DRAFT_UID) return [];
+  const responses = (await store.listOperations()).filter(isLeakResponse).map((each) => each.metadata.uid);
+  const isLater = (time: string | undefined): boolean =>
+    time === undefined || Date.parse(time) > Date.parse(metadata.creationTimestamp);
+  return (await readChanges(store, 'without-archive'))
+    .filter(
+      ({ from, to, uid = '', startedAt, completedAt }) =>
+        from !== to && isLater(responses.includes(uid) ? completedAt : startedAt),
+    )
+    .map(({ to }) => to);
 }
 
 /** Whether a response may be rotating to a bundle that an earlier one installed, whose secrets have not leaked. */

@@ -38,6 +38,26 @@ describe('a leak that is declared to the controller', () => {
     expect(findingsOf(cluster)).toEqual([]);
   });
 
+  it('is recorded late without the new secrets of the narrower response that overtook it', async () => {
+    const cluster = await aManagedCluster();
+    const { api, wait } = cluster.management;
+    const before = cluster.held();
+    const creationTimestamp = new Date(cluster.world.clock.now() - 60_000).toISOString();
+    await cluster.rotate('join', rotation);
+    await cluster.until('join', 'Completed');
+    await wait(10_000);
+
+    await cluster.whileStopped(async () => {
+      await cluster.rotate('all', { compromised: true });
+      const backdated = (each) =>
+        each.metadata.name === 'all' ? { ...each, metadata: { ...each.metadata, creationTimestamp } } : each;
+      api.restore('talosoperations', api.all('talosoperations').map(backdated));
+    });
+
+    await cluster.until('all', 'Superseded');
+    expect(new Set(await cluster.leaked())).toEqual(new Set(before));
+  });
+
   it('delays a schedule until its response exists, but not for good', async () => {
     const cluster = await aManagedCluster();
     const { api, store, wait } = cluster.management;

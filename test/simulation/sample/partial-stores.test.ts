@@ -55,6 +55,19 @@ describe('a leak that is declared in a directory', () => {
     expect(failedChecksOf(await cluster.run(CHECK)).exposed).toEqual(rest);
   });
 
+  it.each([
+    ['the directory is locked', ''],
+    ['the --to bundle is missing', ' --to missing.yaml'],
+  ])('is recorded although %s', async (_why, to) => {
+    const cluster = await aCaCluster(1);
+    const store = await openEmbeddedStore({ directory: cluster.path });
+    if (!to) await store.acquireLock({ purpose: 'rotating secrets' });
+
+    exited(await cluster.run(`${RESPONSE} --yes${to}`), to ? 'directory' : 'locked');
+
+    expect((await readLeaks(store)).map(({ target }) => target)).toEqual(JOIN_TARGETS);
+  });
+
   it('is not recorded by a dry run or a declined prompt', async () => {
     const cluster = await aCaCluster(1, {}, { answers: [false] });
     exited(await cluster.run(`${RESPONSE} --dry-run --yes`));
