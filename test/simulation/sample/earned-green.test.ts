@@ -1,7 +1,10 @@
 import { describe, expect, it } from 'vitest';
+import { aCaCluster } from './ca-cluster.ts';
+
+// The modules below load the engine, so they come after the mocks of ca-cluster.ts.
+
 import { readIdleOperations } from '../../../internal/operations/status/idle-operations.ts';
 import { powerOff } from '../../../internal/simulator/index.ts';
-import { aCaCluster } from './ca-cluster.ts';
 import { aCluster, CHECK, exited } from './cli-cluster.ts';
 import { aManagedCluster } from './managed-cluster.ts';
 
