@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { CaTarget } from '../../api/v1alpha1/index.ts';
 import type { MachineOptions, Stands } from '../../test/builders/machine.ts';
-import { ago, anObservation, type ObservationOptions, wasTold } from '../../test/builders/rotation.ts';
+import { ago, anObservation, type ObservationOptions, wasTold, withoutSubject } from '../../test/builders/rotation.ts';
 import { NEW } from '../../test/builders/rotation-material.ts';
 import { isBehind } from './ca/behind.ts';
 import { decide } from './decide.ts';
@@ -336,7 +336,7 @@ describe('the gates of the config rollout', () => {
   ];
 
   it.each(inTheWay)('block the rollout given %s', (_what, options, reason, message) => {
-    expect(decide(atStart('Accepting', options))).toMatchObject({
+    expect(withoutSubject(decide(atStart('Accepting', options)))).toEqual({
       kind: 'blocked',
       reason,
       message,
@@ -348,7 +348,7 @@ describe('the gates of the config rollout', () => {
     const sick = { talos: { etcdService: { running: true, healthy: false } } };
     const except = { ...done('Accepting', 'cp1', 'cp2'), cp3: { stands: 'Accepting', ...sick } as const };
 
-    expect(decide(atStart('Accepting', { except }))).toMatchObject({
+    expect(withoutSubject(decide(atStart('Accepting', { except })))).toEqual({
       kind: 'blocked',
       reason: 'EtcdNotWhole',
       message: 'etcd on cp3 is running but not healthy; expected healthy',

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { CaTarget } from '../../api/v1alpha1/index.ts';
 import type { MachineOptions, Stands } from '../../test/builders/machine.ts';
-import { ago, anObservation, type ObservationOptions, wasTold } from '../../test/builders/rotation.ts';
+import { ago, anObservation, type ObservationOptions, wasTold, withoutSubject } from '../../test/builders/rotation.ts';
 import { material, print } from '../../test/builders/rotation-material.ts';
 import { TARGETS } from './ca/targets/index.ts';
 import { isKnown } from './context.ts';
@@ -201,7 +201,7 @@ describe('when a control plane is verified after a config apply, its kube-apiser
   it('must be a new container if the Kubernetes CA changed', () => {
     const except = { cp1: { instance: 'container-1-of-before' } };
 
-    expect(ask('cp1', { targets: ['kubernetes'], except, status: { applied: [inThisBoot] } })).toMatchObject({
+    expect(withoutSubject(ask('cp1', { targets: ['kubernetes'], except, status: { applied: [inThisBoot] } }))).toEqual({
       reason: 'ProvingMachine',
       message: 'cp1: its kube-apiserver is still container container-1-; expected a new one',
       machines: ['cp1'],
@@ -219,28 +219,28 @@ describe('when a control plane is verified after a config apply, its kube-apiser
       ['container-1-of-before', 'container-2'],
     ]) {
       const except = { cp1: { instance } };
-      expect(ask('cp1', { targets: ['kubernetes'], except, status: { applied: [inThisBoot] } })).toMatchObject(
-        expected,
-      );
+      expect(
+        withoutSubject(ask('cp1', { targets: ['kubernetes'], except, status: { applied: [inThisBoot] } })),
+      ).toEqual(expected);
     }
   });
 
   it('must be running', () => {
     const except = { cp1: { instance: undefined } };
 
-    expect(ask('cp1', { targets: ['kubernetes-aggregator'], except, status: { applied: [inThisBoot] } })).toMatchObject(
-      {
-        reason: 'ProvingMachine',
-        message: 'cp1: its kube-apiserver is not running',
-        machines: ['cp1'],
-      },
-    );
+    expect(
+      withoutSubject(ask('cp1', { targets: ['kubernetes-aggregator'], except, status: { applied: [inThisBoot] } })),
+    ).toEqual({
+      reason: 'ProvingMachine',
+      message: 'cp1: its kube-apiserver is not running',
+      machines: ['cp1'],
+    });
   });
 
   it('must answer /readyz on its own node after the restart', () => {
     const except = { cp1: { apiServer: 'failing: etcd' } };
 
-    expect(ask('cp1', { targets: ['kubernetes'], except, status: { applied: [inThisBoot] } })).toMatchObject({
+    expect(withoutSubject(ask('cp1', { targets: ['kubernetes'], except, status: { applied: [inThisBoot] } }))).toEqual({
       reason: 'ProvingMachine',
       message: 'cp1: its kube-apiserver does not answer /readyz: failing: etcd',
       machines: ['cp1'],
@@ -354,7 +354,7 @@ describe('a node that keeps failing verification', () => {
   });
 
   it('blocks the rotation after three minutes', () => {
-    expect(decide(anObservation({ except, status: { applied: told(180) } }))).toMatchObject({
+    expect(withoutSubject(decide(anObservation({ except, status: { applied: told(180) } })))).toEqual({
       kind: 'blocked',
       reason: 'ProvingMachine',
       message: 'cp2: its kube-apiserver is still container container-0; expected a new one',

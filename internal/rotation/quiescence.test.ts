@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { CaRotationStatus } from '../../api/v1alpha1/index.ts';
 import type { MachineOptions } from '../../test/builders/machine.ts';
-import { ago, anObservation, type ObservationOptions, wasTold } from '../../test/builders/rotation.ts';
+import { ago, anObservation, type ObservationOptions, wasTold, withoutSubject } from '../../test/builders/rotation.ts';
 import { decide } from './decide.ts';
 
 type Call = CaRotationStatus['inFlight'][number];
@@ -57,7 +57,7 @@ describe('after the reply to an apply or reboot call to a node is lost', () => {
   });
 
   it('nothing is sent to any node while the called node is unreachable', () => {
-    expect(decideAfter([lost(600)], { unknown: 'unreachable' })).toMatchObject({
+    expect(withoutSubject(decideAfter([lost(600)], { unknown: 'unreachable' }))).toEqual({
       kind: 'blocked',
       reason: 'MachineUnknown',
       message: 'the reply of cp2 to apply was lost, and it has been unreachable since',

@@ -176,3 +176,8 @@ export function wasTold(
   const controlPlane = machine.startsWith('cp') ? { apiServerInstance: 'container-0' } : {};
   return { machine, stage, bootID: 'boot-0', ...controlPlane, appliedAt: ago(600), ...overrides };
 }
+
+/** A decision or a blocker without its `subject`, which has tests of its own, for an exact comparison of the rest. */
+export function withoutSubject(found: object | undefined): object | undefined {
+  return found && { ...found, subject: undefined };
+}

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { MachineOptions } from '../../../test/builders/machine.ts';
 import { aCluster, memberId } from '../../../test/builders/machine.ts';
-import { anObservation, type ObservationOptions } from '../../../test/builders/rotation.ts';
+import { anObservation, type ObservationOptions, withoutSubject } from '../../../test/builders/rotation.ts';
 import { print } from '../../../test/builders/rotation-material.ts';
 import type { TalosReading } from '../observation.ts';
 import { contextOf } from '../tracks.ts';
@@ -115,7 +115,9 @@ describe('etcdIsWhole, the gate for etcd health,', () => {
   });
 
   it('reports an etcd alarm by name', () => {
-    expect(whole({ except: { cp3: { etcd: { alarms: ['NOSPACE of member 0000000000637033'] } } } })).toMatchObject({
+    expect(
+      withoutSubject(whole({ except: { cp3: { etcd: { alarms: ['NOSPACE of member 0000000000637033'] } } } })),
+    ).toEqual({
       reason: 'EtcdAlarm',
       message: 'etcd on cp3 reports NOSPACE of member 0000000000637033; expected no alarm',
     });

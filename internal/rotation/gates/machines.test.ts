@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { MachineOptions } from '../../../test/builders/machine.ts';
-import { anObservation, type ObservationOptions } from '../../../test/builders/rotation.ts';
+import { anObservation, type ObservationOptions, withoutSubject } from '../../../test/builders/rotation.ts';
 import { contextOf } from '../tracks.ts';
 import { apiServersReady } from './api-servers-ready.ts';
 import { clocksAgree } from './clocks-agree.ts';
@@ -161,7 +161,7 @@ describe('the nodesReady gate', () => {
   });
 
   it.each(unready)('fails for a machine that %s', (_what, w1, message) => {
-    expect(nodesReady(context({ except: { w1 } }))).toMatchObject({ reason: 'NodeNotReady', message });
+    expect(withoutSubject(nodesReady(context({ except: { w1 } })))).toEqual({ reason: 'NodeNotReady', message });
   });
 
   it('fails if the Nodes cannot be read', () => {
@@ -198,7 +198,7 @@ describe("clocksAgree, the gate that compares node clocks with Ichor's clock,", 
     [7_200_000, 'the clock of w1 is 2 hours ahead of that of this host; expected at most 2 minutes'],
     [86_400_000, 'the clock of w1 is 24 hours ahead of that of this host; expected at most 2 minutes'],
   ])('fails if a clock is off by more than two minutes (%i ms)', (ms, message) => {
-    expect(aheadBy(ms)).toMatchObject({ reason: 'ClocksDisagree', message });
+    expect(withoutSubject(aheadBy(ms))).toEqual({ reason: 'ClocksDisagree', message });
   });
 
   it('skips a machine whose Node is missing or unreadable, which other gates report', () => {

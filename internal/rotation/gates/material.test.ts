@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { anObservation, type ObservationOptions } from '../../../test/builders/rotation.ts';
+import { anObservation, type ObservationOptions, withoutSubject } from '../../../test/builders/rotation.ts';
 import { aCertificate, material, print } from '../../../test/builders/rotation-material.ts';
 import { contextOf } from '../tracks.ts';
 import { bundleIsThisClusters } from './bundle-is-this-clusters.ts';
@@ -25,7 +25,7 @@ describe('nothingStaged, the gate against staged machine configs,', () => {
   it('fails if a node has a staged config, which would take effect in the middle of a stage', () => {
     const except = { w1: { talos: { keptDigest: 'staged' } } };
 
-    expect(nothingStaged(context({ stage: 'Pending', except }))).toMatchObject({
+    expect(withoutSubject(nothingStaged(context({ stage: 'Pending', except })))).toEqual({
       reason: 'ForeignConfiguration',
       message: 'w1 has a staged or trial config: its saved config differs from the running one',
     });
@@ -41,7 +41,7 @@ describe('configurationsFit, the gate that checks that Ichor can edit every mach
   it('names the node, line and field of a config that cannot be rotated', () => {
     const except = { w1: { talos: { unfit: 'line 7: machine.acceptedCAs: stands twice' } } } as const;
 
-    expect(configurationsFit(context({ except }))).toMatchObject({
+    expect(withoutSubject(configurationsFit(context({ except })))).toEqual({
       reason: 'ConfigurationRefused',
       message: 'w1: its config cannot be rotated: line 7: machine.acceptedCAs: stands twice',
     });
@@ -58,7 +58,7 @@ describe('bundleIsThisClusters, the gate that compares the nodes with the bundle
       talos: { stage: 'Foreign' as const, why: 'the configuration holds eeee; the bundle holds a01d' },
     };
 
-    expect(bundleIsThisClusters(context({ stage: 'Pending', except: { cp2: { standing } } }))).toMatchObject({
+    expect(withoutSubject(bundleIsThisClusters(context({ stage: 'Pending', except: { cp2: { standing } } })))).toEqual({
       reason: 'BundleMismatch',
       message: 'cp2, talos: the configuration holds eeee; the bundle holds a01d; expected what secrets.yaml holds',
     });
@@ -67,7 +67,7 @@ describe('bundleIsThisClusters, the gate that compares the nodes with the bundle
   it('fails for a node that an earlier rotation left half-way', () => {
     const standing = { kubernetes: { stage: 'Accepting' as const } };
 
-    expect(bundleIsThisClusters(context({ stage: 'Pending', except: { w1: { standing } } }))).toMatchObject({
+    expect(withoutSubject(bundleIsThisClusters(context({ stage: 'Pending', except: { w1: { standing } } })))).toEqual({
       reason: 'BundleMismatch',
       message: 'w1, kubernetes: it is already at stage Accepting; expected what secrets.yaml holds',
     });
@@ -103,7 +103,7 @@ describe('noForeignConfiguration, the gate against config changes made outside I
   };
 
   it('reports a config that was changed outside Ichor', () => {
-    expect(noForeignConfiguration(context({ except: { w1: { standing } } }))).toMatchObject({
+    expect(withoutSubject(noForeignConfiguration(context({ except: { w1: { standing } } })))).toEqual({
       reason: 'ForeignConfiguration',
       message: 'w1, kubernetes: it accepts eeeeeeeeeeeeeeee, which is neither CA',
     });
@@ -179,7 +179,9 @@ describe('versionsSupported, the gate for the Talos version of each node,', () =
   });
 
   it.each(['1.8.3', '0.14.0', 'unknown', 'talos 1.14.1'])('refuses the old or invalid version %s', (version) => {
-    expect(versionsSupported(context({ targets: ['talos'], except: { w1: { talos: { version } } } }))).toMatchObject({
+    expect(
+      withoutSubject(versionsSupported(context({ targets: ['talos'], except: { w1: { talos: { version } } } }))),
+    ).toEqual({
       reason: 'VersionUnsupported',
       message: `w1 runs Talos ${version}; the Talos API CA needs 1.9 or later`,
     });

@@ -1,7 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import type { CaRotationStatus } from '../../../api/v1alpha1/index.ts';
 import type { MachineOptions } from '../../../test/builders/machine.ts';
-import { ago, anObservation, type ObservationOptions, wasTold } from '../../../test/builders/rotation.ts';
+import {
+  ago,
+  anObservation,
+  type ObservationOptions,
+  wasTold,
+  withoutSubject,
+} from '../../../test/builders/rotation.ts';
 import { decide } from '../decide.ts';
 
 const OURS = { cordoned: true, cordonedByUs: true };
@@ -106,7 +112,12 @@ describe('the rotation, while a control plane reboots,', () => {
       'cp2 (10.0.0.2): it waits for its first configuration',
     ],
   ] as const)('does not mistake a node that %s for a rebooting one', (_what, unknown, reason, message) => {
-    expect(decide(asked(200, { unknown }))).toMatchObject({ kind: 'blocked', reason, message, recheckAfterMs: 30_000 });
+    expect(withoutSubject(decide(asked(200, { unknown })))).toEqual({
+      kind: 'blocked',
+      reason,
+      message,
+      recheckAfterMs: 30_000,
+    });
   });
 
   it('keeps waiting for the reboot instead of attending to an outdated, unreachable worker', () => {
@@ -183,7 +194,12 @@ describe('a requested reboot that has not happened', () => {
       'cp2 still reports boot boot-1; there are 2 control planes; expected an odd number',
     ],
   ])('is not retried while %s', (_what, options, reason, message) => {
-    expect(decide(asked(300, {}, options))).toMatchObject({ kind: 'blocked', reason, message, recheckAfterMs: 30_000 });
+    expect(withoutSubject(decide(asked(300, {}, options)))).toEqual({
+      kind: 'blocked',
+      reason,
+      message,
+      recheckAfterMs: 30_000,
+    });
   });
 
   it('is retried even if another node reverted to an earlier stage, because updating that node waits for this reboot', () => {
@@ -337,7 +353,7 @@ describe('a control plane that is back from a reboot that Ichor requested', () =
   ];
 
   it.each(notYet)('makes the rotation wait while %s', (_what, options, message, watch) => {
-    expect(decide(asked(60, { ...ANOTHER, ...options }))).toMatchObject({
+    expect(withoutSubject(decide(asked(60, { ...ANOTHER, ...options })))).toEqual({
       kind: 'wait',
       reason: 'RebootingEtcd',
       message,
@@ -394,7 +410,7 @@ describe('a control plane that is back from a reboot that Ichor requested', () =
   it("leaves the rotation blocked at once if another node's config was changed outside Ichor", () => {
     const standing = { etcd: { stage: 'Foreign' as const, why: 'a third CA' } };
 
-    expect(decide(asked(60, ANOTHER, { except: { cp3: { standing } } }))).toMatchObject({
+    expect(withoutSubject(decide(asked(60, ANOTHER, { except: { cp3: { standing } } })))).toEqual({
       kind: 'blocked',
       reason: 'ForeignConfiguration',
       message: 'cp2 is back; cp3, etcd: a third CA',

@@ -1,7 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import type { CaRotationStatus } from '../../../api/v1alpha1/index.ts';
 import type { MachineOptions } from '../../../test/builders/machine.ts';
-import { ago, anObservation, type ObservationOptions, wasTold } from '../../../test/builders/rotation.ts';
+import {
+  ago,
+  anObservation,
+  type ObservationOptions,
+  wasTold,
+  withoutSubject,
+} from '../../../test/builders/rotation.ts';
 import { NEW, OLD } from '../../../test/builders/rotation-material.ts';
 import { decide } from '../decide.ts';
 
@@ -225,13 +231,18 @@ describe('the gates before a control plane reboots', () => {
   ];
 
   it.each(inTheWay)('block the reboot of an already drained node given %s', (_what, options, reason, message) => {
-    expect(decide(draining(10, options))).toMatchObject({ kind: 'blocked', reason, message, recheckAfterMs: 30_000 });
+    expect(withoutSubject(decide(draining(10, options)))).toEqual({
+      kind: 'blocked',
+      reason,
+      message,
+      recheckAfterMs: 30_000,
+    });
   });
 
   it.each(inTheWay)('keep the node from being cordoned given %s', (_what, options, reason, message) => {
     const { cp1: _ours, ...except } = options.except ?? {};
 
-    expect(decide(toRoll({ ...options, except }))).toMatchObject({
+    expect(withoutSubject(decide(toRoll({ ...options, except })))).toEqual({
       kind: 'blocked',
       reason,
       message,

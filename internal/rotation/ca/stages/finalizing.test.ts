@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { ago, anObservation, type ObservationOptions } from '../../../../test/builders/rotation.ts';
+import { ago, anObservation, type ObservationOptions, withoutSubject } from '../../../../test/builders/rotation.ts';
 import { decide } from '../../decide.ts';
 
 function finalizing(options: ObservationOptions = {}) {
@@ -54,7 +54,7 @@ describe('the Finalizing stage', () => {
       kind: 'wait',
       recheckAfterMs: 1500,
     });
-    expect(decide(finalizing({ refusals, status: { stageStartedAt: ago(180) } }))).toMatchObject({
+    expect(withoutSubject(decide(finalizing({ refusals, status: { stageStartedAt: ago(180) } })))).toEqual({
       ...expected,
       kind: 'blocked',
       recheckAfterMs: 30_000,

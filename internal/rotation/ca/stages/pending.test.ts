@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { ago, anObservation, type ObservationOptions } from '../../../../test/builders/rotation.ts';
+import { ago, anObservation, type ObservationOptions, withoutSubject } from '../../../../test/builders/rotation.ts';
 import { material } from '../../../../test/builders/rotation-material.ts';
 import { decide } from '../../decide.ts';
 
@@ -149,7 +149,7 @@ describe('the Pending stage', () => {
   ];
 
   it.each(refused)('refuses to start the rotation given %s', (_what, options, reason, message) => {
-    expect(decide(anObservation({ stage: 'Pending', ...options }))).toMatchObject({
+    expect(withoutSubject(decide(anObservation({ stage: 'Pending', ...options })))).toEqual({
       kind: 'blocked',
       reason,
       message,
