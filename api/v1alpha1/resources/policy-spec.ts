@@ -75,7 +75,7 @@ const EtcdEncryption = z.object({
     .max(32)
     .default(8)
     .describe(
-      'How many retired keys are stored for restores; it sets `keepRetiredKeys` of each operation. Only a pair keeps old keys on its nodes: this many, counting the current one.',
+      'How many retired keys are stored for restores; it sets `keepRetiredKeys` of each operation. Older ones are pruned only after `bundle-export` has saved them. Only a pair keeps old keys on its nodes: this many, counting the current one.',
     ),
   keySecretRef: KeyReference.optional().describe('Your own key, raw or base64. Changing it starts a rotation.'),
   backupKey: z

@@ -162,7 +162,7 @@ spec:
                         maxLength: 317
                         pattern: ^(\*\.\*?|(\*\.)?[a-z0-9][-a-z0-9]*(\.[a-z0-9][-a-z0-9]*)*)$
                     retainKeys:
-                      description: "How many retired keys are stored for restores; it sets `keepRetiredKeys` of each operation. Only a pair keeps old keys on its nodes: this many, counting the current one."
+                      description: "How many retired keys are stored for restores; it sets `keepRetiredKeys` of each operation. Older ones are pruned only after `bundle-export` has saved them. Only a pair keeps old keys on its nodes: this many, counting the current one."
                       default: 8
                       type: integer
                       minimum: 2

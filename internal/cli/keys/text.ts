@@ -2,7 +2,7 @@ import type { KeyIdentity, KeyRotationStatus } from '../../../api/v1alpha1/index
 import { cipherLabel } from '../../../pkg/machineconfig/index.ts';
 import { shortFingerprint } from '../../../pkg/pki/index.ts';
 import { workloadsLeft } from '../../rotation/keys/broken-workloads.ts';
-import { PRUNED_KEYS_CHECK } from '../../rotation/keys/key-files.ts';
+import { KEPT_KEYS_CHECK, PRUNED_KEYS_CHECK } from '../../rotation/keys/key-files.ts';
 import { kmsUnchanged } from '../../rotation/keys/kms.ts';
 import { PURGE_CHECK } from '../../rotation/keys/purged.ts';
 import { CHANGED_OBJECTS_CHECK } from '../../rotation/keys/rewritten.ts';
@@ -35,6 +35,7 @@ function identityText(key: KeyIdentity): string {
 
 /** What a completed key rotation skipped or discarded. */
 export function keyWarnings({ evidence }: KeyRotationStatus): string[] {
+  const unpruned = evidence?.find(({ check }) => check === KEPT_KEYS_CHECK);
   const pruned = evidence?.find(({ check }) => check === PRUNED_KEYS_CHECK);
   const changed = evidence?.find(({ check }) => check === CHANGED_OBJECTS_CHECK);
   const unchanged = kmsUnchanged({ evidence });
@@ -44,6 +45,7 @@ export function keyWarnings({ evidence }: KeyRotationStatus): string[] {
     ...workloadsLeft({ evidence }).map(
       (left) => `Warning: ${left}. Their pods get 401 until they are replaced or their token is renewed.`,
     ),
+    unpruned && `Warning: ${unpruned.message}.`,
     pruned && `Warning: ${pruned.message}. Snapshots that need them can only be restored with an earlier export.`,
   ].filter((line) => line !== undefined);
 }

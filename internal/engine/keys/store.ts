@@ -10,7 +10,7 @@ import {
 } from '../../../pkg/machineconfig/index.ts';
 import type { ServiceAccountKey } from '../../../pkg/pki/index.ts';
 import { ciphersOf, includesCipher } from '../../rotation/keys/adopt.ts';
-import { PRUNED_KEYS_CHECK } from '../../rotation/keys/key-files.ts';
+import { KEPT_KEYS_CHECK, PRUNED_KEYS_CHECK } from '../../rotation/keys/key-files.ts';
 import { hasRemovedLeakedKeys } from '../../rotation/keys/position.ts';
 import { scanCheck } from '../../rotation/keys/purged.ts';
 import { writerFor } from '../../rotation/keys/resources.ts';
@@ -99,19 +99,26 @@ export async function releaseKeys(actor: KeyActor, position: Position): Promise<
     scannedAt: last?.time ?? nowOf(actor),
     unreadable: undefined,
   });
-  const pruned = position === 'Before' ? undefined : await pruneOldKeys(actor);
-  if (pruned === undefined) return scanned;
-  const others = (scanned.patch?.evidence ?? []).filter(({ check }) => check !== PRUNED_KEYS_CHECK);
-  const evidence = [...others, { check: PRUNED_KEYS_CHECK, time: nowOf(actor), message: pruned }];
-  return { found: `${message}; ${pruned}`, patch: { ...scanned.patch, evidence } };
+  const notes = position === 'Before' ? [] : await pruneOldKeys(actor);
+  if (notes.length === 0) return scanned;
+  const others = (scanned.patch?.evidence ?? []).filter(({ check }) => notes.every((note) => note.check !== check));
+  const evidence = [...others, ...notes.map((note) => ({ ...note, time: nowOf(actor) }))];
+  return { found: [message, ...notes.map((note) => note.message)].join('; '), patch: { ...scanned.patch, evidence } };
 }
 
-/** Discards retired keys if the spec asks for it, and says which. */
-async function pruneOldKeys({ ports, context }: KeyActor): Promise<string | undefined> {
+/** Discards retired keys if the spec asks for it. Says which, and why it kept more than was asked. */
+async function pruneOldKeys({ ports, context }: KeyActor): Promise<{ check: string; message: string }[]> {
   const keep = context.spec.keepRetiredKeys;
-  if (keep === undefined) return undefined;
+  if (keep === undefined) return [];
   const pruned = await pruneRetiredKeys(ports.store, { keep, operation: context.observation.operation.metadata.name });
-  return pruned.length === 0 ? undefined : `pruned the retired keys ${someNames(pruned)}`;
+  const left = new Set((await readRetiredKeys(ports.store)).map(cipherFingerprint)).size;
+  const why = `kept ${left} retired keys, not ${keep}: a key is pruned only once bundle-export has saved it and no listed backup needs it. A policy's export, or one with both --recipient and --force, does not count`;
+  return [
+    ...(pruned.length > 0
+      ? [{ check: PRUNED_KEYS_CHECK, message: `pruned the retired keys ${someNames(pruned)}` }]
+      : []),
+    ...(left > keep ? [{ check: KEPT_KEYS_CHECK, message: why }] : []),
+  ];
 }
 
 /** Saves the old encryption keys as retired keys, because etcd snapshots from before the rotation need them. */

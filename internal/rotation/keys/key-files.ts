@@ -5,6 +5,9 @@ import type { KeyContext } from './context.ts';
 /** The name of the status entry that lists the retired keys that a rotation discarded. */
 export const PRUNED_KEYS_CHECK = 'Pruning of retired keys';
 
+/** The name of the status entry that says why a rotation kept more retired keys than its spec asks for. */
+export const KEPT_KEYS_CHECK = 'Retired keys kept';
+
 /** Warns that older snapshots may lose their key. */
 export function pruningWarning({ spec: { keepRetiredKeys } }: KeyContext): string | false {
   return (

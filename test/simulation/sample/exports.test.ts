@@ -58,7 +58,7 @@ it('a rotation prunes only the retired keys that an export holds, and that expor
   const retired = async (directory: string) => (await readRetiredKeys(await openEmbeddedStore({ directory }))).length;
   exited(await ichor(ROTATE));
   exited(await ichor(`cluster bundle-export --to nightly.age --force --recipient ${OTHER}`));
-  exited(await ichor(`${ROTATE} --keep-retired-keys 1`));
+  expect(exited(await ichor(`${ROTATE} --keep-retired-keys 1`))).toContain('Warning: kept 2 retired keys, not 1');
   expect(await retired(path)).toBe(2);
 
   exited(await ichor('cluster bundle-export --to nightly.yaml --force'));
