@@ -90,18 +90,18 @@ async function assessOnce(ports: ConfigPorts, view: ClusterView): Promise<Assess
   const findings = withCauses([...idle.findings, ...found], compared, { machines, unread: secrets.unread, operations });
   const facts = factsOf({ store, view, clock }, report && (async () => report));
   const next =
-    idleStep(idle, stored, found.length) ||
+    idleStep(idle, stored, compared) ||
     (findings.length > 0 && (await nextStep(facts, { ...stored, kept: { ...stored.kept, excludeNodes } }, compared)));
   const assessment = { findings, ...(next && { next }) };
   return { assessment, stored, compared, observation, secrets, exposure };
 }
 
-function idleStep(
-  { step, isFirst }: IdleOperations,
-  { unstarted }: Stored,
-  otherFindings: number,
-): IdleOperations['step'] {
-  return isFirst || (otherFindings === 0 && !unstarted?.length) ? step : undefined;
+/** The step for an idle operation, unless the cluster has findings besides the leak that this operation declared. */
+function idleStep({ step, isFirst }: IdleOperations, stored: Stored, nodes: Compared): IdleOperations['step'] {
+  const exposed = nodes.exposed.filter(({ operation, isCurrent }) => !isCurrent || operation !== step?.operation);
+  return isFirst || (assess(stored, { ...nodes, exposed }).length === 0 && !stored.unstarted?.length)
+    ? step
+    : undefined;
 }
 
 function unreadiness({ name, node, apiServer }: Observation['machines'][number]): Compared['notReady'] {

@@ -55,7 +55,7 @@ describe('the status of a TalosCluster', () => {
     };
   }
 
-  it('reports Exposed for a refused leak response, and only Blocked once a second leak response has completed', async () => {
+  it('reports Exposed for a refused leak response, until a second leak response has completed', async () => {
     const cluster = await aManagedCluster();
     const response = { targets: ['talos-token'], compromised: true };
     await cluster.rotate('typo', { ...response, to: { secretRef: { name: 'mistyped' } } });
@@ -68,9 +68,7 @@ describe('the status of a TalosCluster', () => {
 
     await cluster.rotate('leak', response);
     await cluster.until('leak', 'Completed');
-    expect(await reported(cluster)).toMatchObject({ healthy: 'False', kinds: ['Blocked'] });
-
-    await cluster.operations.delete('typo');
+    await cluster.until('typo', 'Superseded');
     expect((await reported(cluster)).kinds).toEqual([]);
 
     await cluster.operations.delete('leak');
