@@ -18,6 +18,7 @@ import { ROLLOUT_REASONS, rolloutTo, UNVERIFIED } from './rollout.ts';
 import { finalLayout, routeRequest } from './route.ts';
 import { enterStage, followNodes, STEP_STAGES, settleStep, stepOfNodes } from './steps.ts';
 import { storageChecked, withUnreadableNamed } from './storage-checked.ts';
+import { ENCRYPTION } from './targets.ts';
 import { versionsKept } from './versions.ts';
 
 /** The rotation logic for the etcd encryption key and the service-account key. Its steps are in `steps.ts`. */
@@ -36,7 +37,7 @@ export const keyTrack: Track = {
   outcome(context) {
     const { status } = keysOf(context);
     const unchanged = kmsUnchanged(status);
-    const rotated = status.targets.filter((target) => target !== 'etcd-encryption' || unchanged === undefined);
+    const rotated = status.targets.filter((target) => target !== ENCRYPTION || unchanged === undefined);
     return [rotated.length > 0 && `rotated ${rotated.join(' and ')}`, unchanged, ...workloadsLeft(status)]
       .filter(Boolean)
       .join('; ');
