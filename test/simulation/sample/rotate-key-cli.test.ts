@@ -80,7 +80,9 @@ describe('ichor cluster rotate-key', () => {
     );
     expect(plan).toContain('kube-system/DaemonSet/kube-proxy: can be restarted');
     expect(plan).toContain('kube-system/Deployment/coredns: can be restarted');
-    expect(plan).not.toContain('default/Deployment/web');
+    expect(plan.match(/default\/Deployment\/web.*/g)).toEqual([
+      expect.stringContaining('yours (the restart policy is system)'),
+    ]);
     expect(exited(await ichor('cluster rotate-key --restart-workloads --dry-run'))).toContain('rolling has no effect');
 
     const cas = exited(await ichor('cluster rotate-ca --restart-workloads --drain never --dry-run'));
