@@ -12,7 +12,12 @@ const Items = z.array(z.object({ kind: Kind, name: z.string(), detail: z.string(
 export const CLIENT_EVIDENCE_FIELDS = {
   /** The clients that used an old or unknown credential after the start. */
   oldCredentialUse: z
-    .object({ total: z.int(), clients: ClientsStatus.shape.list, limits: z.array(z.string()).readonly() })
+    .object({
+      total: z.int(),
+      clients: ClientsStatus.shape.list,
+      limits: z.array(z.string()).readonly(),
+      isPartial: z.boolean().optional(),
+    })
     .optional(),
   /** After a leak: how the access list at the end differs from the one at the start. */
   accessChanges: z.object({ added: Items, removed: Items, unchecked: z.array(z.string()).readonly() }).optional(),

@@ -1733,6 +1733,8 @@ spec:
                       type: array
                       items:
                         type: string
+                    problem:
+                      type: string
                 history:
                   description: The last 50 changes of reason or message, oldest first.
                   type: array

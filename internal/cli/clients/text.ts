@@ -4,7 +4,7 @@ import type { ClientList } from '../../operations/clients/list.ts';
 import { type AccessList, itemText } from '../../rotation/access/model.ts';
 import { isWaived } from '../../rotation/clients/model.ts';
 import { printable } from '../../rotation/clients/printable.ts';
-import { AFTER_LEAK_ADVICE, coversRotation } from '../../rotation/clients/report.ts';
+import { AFTER_LEAK_ADVICE } from '../../rotation/clients/report.ts';
 import type { Evidence } from '../../store/evidence.ts';
 import { textTable } from '../text-table.ts';
 
@@ -52,7 +52,7 @@ export function afterLeakLines(evidence: Evidence, verbose: boolean): string[] {
     ...client,
     state: `${client.state}${client.firstSeen >= startedAt ? ', first seen during the rotation' : ''}`,
   }));
-  const caveat = use && coversRotation(use) ? 'logs can miss some' : 'the logs miss part of the rotation';
+  const caveat = use && !use.isPartial ? 'logs can miss some' : 'the logs miss part of the rotation';
   const changed = [
     ...changes.added.map((item) => `added ${itemText(item)}`),
     ...changes.removed.map((item) => `removed ${itemText(item)}`),

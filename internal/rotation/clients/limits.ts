@@ -38,18 +38,22 @@ export function limitsOf({ coverage, overflow }: Pick<Activity, 'coverage' | 'ov
   return [...limits, GENERAL_LIMIT];
 }
 
+/** Why a log could not be read in full, for the first API that has such a log. */
+export function readProblem(coverage: readonly Coverage[]): string | undefined {
+  const first = coverage.find(({ problem }) => problem !== undefined);
+  if (first === undefined) return undefined;
+  const failed = coverage.filter(({ api, problem }) => api === first.api && problem !== undefined);
+  return `The ${LOG_NAMES[first.api]} of ${nodesOf(failed)} could not be read in full, so clients may be missing: ${first.problem}.`;
+}
+
 function limitsOfLog(api: ClientApi, coverage: readonly Coverage[]): string[] {
   const log = `The ${LOG_NAMES[api]}`;
   const limits: string[] = [];
   const read = coverage.filter(({ span }) => span !== undefined);
   const span = commonSpan(read);
   if (span !== undefined) limits.push(`${log} of ${nodesOf(read)} covers ${timeOf(span.from)} to ${timeOf(span.to)}.`);
-  const failed = coverage.filter(({ problem }) => problem !== undefined);
-  if (failed.length > 0) {
-    limits.push(
-      `${log} of ${nodesOf(failed)} could not be read in full, so clients may be missing: ${failed[0]?.problem}.`,
-    );
-  }
+  const problem = readProblem(coverage);
+  if (problem !== undefined) limits.push(problem);
   const filtered = coverage.filter(({ isFiltered }) => isFiltered);
   if (filtered.length > 0) limits.push(`A custom audit policy on ${nodesOf(filtered)} may leave clients out.`);
   const lacking = coverage.filter(({ lacksCredentials }) => lacksCredentials);

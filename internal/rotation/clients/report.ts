@@ -6,13 +6,8 @@ export interface OldCredentialUse {
   readonly total: number;
   readonly clients: ClientStatus[];
   readonly limits: readonly string[];
-}
-
-const PARTIAL_LOGS = 'The logs do not cover the whole rotation.';
-
-/** Whether the logs cover the rotation from its start. */
-export function coversRotation({ limits }: OldCredentialUse): boolean {
-  return !limits.some((limit) => limit.startsWith(PARTIAL_LOGS));
+  /** Set if the logs do not cover the rotation from its start. */
+  readonly isPartial?: boolean | undefined;
 }
 
 /**
@@ -35,7 +30,8 @@ export function oldCredentialUse({
   return {
     total: used.length,
     clients: used.slice(0, MAX_NAMED_CLIENTS),
-    limits: isWhole ? limits : [`${PARTIAL_LOGS}${since}`, ...limits],
+    limits: isWhole ? limits : [`The logs do not cover the whole rotation.${since}`, ...limits],
+    ...(!isWhole && { isPartial: true }),
   };
 }
 

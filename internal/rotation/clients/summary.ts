@@ -2,7 +2,7 @@ import { type ClientStatus, type ClientsStatus, MAX_NAMED_CLIENTS } from '../../
 import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { timelineOf } from './classify.ts';
 import { clientsOf } from './clients.ts';
-import { commonSpan, limitsOf } from './limits.ts';
+import { commonSpan, limitsOf, readProblem } from './limits.ts';
 import { type Activity, isWaived } from './model.ts';
 
 /**
@@ -26,6 +26,7 @@ export function summarize(activity: Activity, operation: TalosOperation): Client
     .sort((a, b) => compare(b.rank, a.rank) || compare(a.client.name, b.client.name))
     .map(({ client }) => client);
   const covered = coveredOf(activity, earlier);
+  const problem = readProblem(activity.coverage);
   return {
     ...(covered && { covered }),
     ...optional('issuingAt', timeline.issuingAt),
@@ -33,6 +34,7 @@ export function summarize(activity: Activity, operation: TalosOperation): Client
     list,
     ...optional('unlistedUseAt', activity.overflow?.lastSeen || undefined),
     limits: limitsOf(activity),
+    ...(problem && { problem }),
   };
 }
 

@@ -52,10 +52,10 @@ describe('awaitClients, which delays a rotation while clients use old credential
   });
 
   it('keeps waiting if the API access logs are missing, too short, out of date or show too many clients', () => {
-    const limits = ['The apid log of w1 could not be read in full.'];
+    const problem = 'The apid log of w1 is unreadable.';
 
     expect(waitBefore('Issuing', undefined)).toContain('reading the logs');
-    expect(waitBefore('Issuing', { total: 0, list: [], limits })).toContain(limits[0]);
+    expect(waitBefore('Issuing', { total: 0, list: [], limits: [problem], problem })).toContain(problem);
     expect(waitBefore('Issuing', aSummary([], { covered: { from: ago(60), to: ago(0) } }))).toContain('540 s');
     expect(waitBefore('Issuing', aSummary([], { covered: { from: ago(9_000), to: ago(301) } }))).toBeDefined();
     expect(
@@ -109,6 +109,14 @@ describe('the summary of API clients in the status of an operation', () => {
     expect(summarize(anActivity([], 79), operation).covered?.from).toBe(ago(79));
   });
 
+  it('names a log that could not be read', () => {
+    const activity = anActivity([], 80);
+    const coverage = activity.coverage.map((each) => ({ ...each, span: undefined, problem: 'timeout' }));
+
+    expect(summarize(activity, anOperation()).problem).toBeUndefined();
+    expect(summarize({ ...activity, coverage }, anOperation()).problem).toMatch(/log of cp1 .*: timeout/);
+  });
+
   it('is limited in length, and drops first the clients that the user chose not to wait for', () => {
     const uses = Array.from({ length: MAX_NAMED_CLIENTS + 1 }, (_, index) => aUse(`u${index}`, index));
     const stored = bounded(summarize(anActivity(uses, 99), anOperation({ spec: { waivedClients: ['u0/a'] } })));
@@ -129,6 +137,7 @@ describe('the summary of API clients in the status of an operation', () => {
       total: 2,
       clients: [{ name: 'stranger' }, { name: NAME }],
       limits: [expect.stringContaining('do not cover the whole rotation')],
+      isPartial: true,
     });
   });
 });

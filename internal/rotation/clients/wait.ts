@@ -57,7 +57,7 @@ function hasCertificate({ credential }: ClientStatus): boolean {
 }
 
 function unread(summary: ClientsStatus | undefined): string {
-  const problem = summary?.limits.find((limit) => limit.includes('could not be read'));
+  const problem = summary?.problem;
   return problem === undefined
     ? 'reading the logs to see which clients have switched'
     : `cannot tell which clients have switched. ${problem}`;
