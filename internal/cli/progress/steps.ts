@@ -2,6 +2,7 @@ import { adviceText, type CommandText, type OperationStatus, rolloutOf } from '.
 import type { Clock } from '../../../pkg/clock/index.ts';
 import { saysTheSame } from '../../engine/index.ts';
 import { briefly, type StepText } from '../../operations/status/briefly.ts';
+import { isBlocked } from '../../rotation/queue.ts';
 import { blockAdvice } from '../block-text.ts';
 import { fitScreen, screenOf } from '../layout/screen.ts';
 import type { Output } from '../output.ts';
@@ -17,7 +18,7 @@ export interface ProgressStep extends StepText, Pick<OperationStatus, 'stage' | 
 export function stepOf(status: OperationStatus): ProgressStep {
   return {
     ...status,
-    isBlocked: status.phase === 'Paused',
+    isBlocked: isBlocked({ status }),
     nodes: rolloutOf(status).applied.map(({ machine }) => machine),
   };
 }

@@ -5,7 +5,7 @@ import {
   statusForResource,
   TALOS_OPERATION,
 } from '../../../api/v1alpha1/resources/index.ts';
-import { blocksNothing, isLeakResponse } from '../../rotation/queue.ts';
+import { blocksNothing, isBlocked, isLeakResponse } from '../../rotation/queue.ts';
 import { readCompletion } from '../../store/cluster-history.ts';
 import { type KubernetesStore, objectsOf, openKubernetesStore, parseOperation } from '../../store/kubernetes/index.ts';
 import type { ControllerContext, Reconciler } from '../context.ts';
@@ -76,8 +76,8 @@ export function pendingReconciler(context: ControllerContext): Reconciler {
     // Do not interrupt a repair for a leak response that has started and is blocked: it may need that repair.
     if (isRepair(ahead.spec) && !isPendingOperation(response)) return undefined;
     const { uid, generation } = response.metadata;
-    const isBlocked = ahead.status.phase === 'Paused';
-    const inputs = [uid, generation, ahead.metadata.uid, operationAbandonable(ahead).abandonable, isBlocked].join();
+    const isHalted = ahead.status.phase === 'Paused';
+    const inputs = [uid, generation, ahead.metadata.uid, operationAbandonable(ahead).abandonable, isHalted].join();
     let check = checks.get(keyOf(response.metadata));
     if (check?.inputs !== inputs || clock.monotonic() >= check.until) {
       const obstacle = await preempt(context, store, response, ahead);
@@ -91,10 +91,10 @@ export function pendingReconciler(context: ControllerContext): Reconciler {
     const wasAdmitted =
       response.status?.reason === 'ForeignOperation' && response.status.observedGeneration === generation;
     if (reason === 'CallFailed' && wasAdmitted) return undefined;
-    if (reason !== 'ForeignOperation' || !isBlocked) return check.obstacle;
+    if (reason !== 'ForeignOperation' || !isHalted) return check.obstacle;
     return {
       ...check.obstacle,
-      message: `${message} It is blocked (${ahead.status.reason}); its status has the remedies.`,
+      message: `${message} It is ${isBlocked(ahead) ? 'blocked' : 'paused'} (${ahead.status.reason}); its status has the remedies.`,
     };
   }
 
