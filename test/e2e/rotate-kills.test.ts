@@ -1,12 +1,14 @@
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { CA_TARGETS } from '../../api/v1alpha1/index.ts';
+import { CA_TARGETS, type TalosOperation } from '../../api/v1alpha1/index.ts';
 import { caOf } from '../../pkg/bundle/index.ts';
 import { describeReal } from '../support/real.ts';
 import { output } from '../support/run.ts';
 import { succeeded } from '../talos/clients.ts';
 import { type TalosCluster, talosCluster } from '../talos/cluster.ts';
-import { startTraffic } from '../talos/traffic.ts';
+import { BUSY_ATTEMPT_MS, startTraffic } from '../talos/traffic.ts';
+import { waitFor } from '../talos/wait.ts';
+import { deployWorkloads } from '../talos/workloads.ts';
 import { operatorDirectory } from './cluster-directory.ts';
 import {
   bundleIn,
@@ -68,10 +70,15 @@ describeReal('a rotation of four CAs on a 3+1 cluster, with the process killed r
     const program = await buildIchor();
     await using cluster = await talosCluster({ controlPlanes: 3, workers: 1, name: 'kills31' });
     for (const { name } of cluster.controlPlanes) await pinPod(cluster, name);
+    const workloads = await deployWorkloads(cluster);
     await using directory = await operatorDirectory(cluster);
     const before = await takeBefore(cluster);
     const kubeconfig = join(directory.path, 'kubeconfig');
-    await using traffic = startTraffic({ servers: cluster.apiServers, credentials: credentialsIn(kubeconfig) });
+    await using traffic = startTraffic({
+      servers: cluster.apiServers,
+      credentials: credentialsIn(kubeconfig),
+      timeoutMs: BUSY_ATTEMPT_MS,
+    });
     const hand = followKubeconfig(kubeconfig, traffic);
     const targets = ['--all', '--previous-bundle', 'remove'];
     const args = ['cluster', 'rotate-ca', '--dir', directory.path, '--yes', '--follow', ...targets];
@@ -86,11 +93,7 @@ describeReal('a rotation of four CAs on a 3+1 cluster, with the process killed r
         certificates.set(name, fingerprint);
       }
     }
-    const last = startIchor(args, { home: directory.path });
-    const code = await last.ended;
-    clearInterval(hand);
-
-    expect(code, last.output().slice(-3_000)).toBe(0);
+    await runToEnd(directory.path, args).finally(() => clearInterval(hand));
     await directory.handBack();
     const after = await bundleIn(directory.path);
     for (const target of CA_TARGETS) {
@@ -112,8 +115,28 @@ describeReal('a rotation of four CAs on a 3+1 cluster, with the process killed r
     await expectHealthy(cluster);
     await expectValidConfigurations(cluster);
     await expectOldRefused(cluster, before, CA_TARGETS);
+    // The default policy restarts neither the aggregated API nor the client. Both work because they reload their CAs.
+    expect(await workloads.pings('reload')).toBe(true);
+    await waitFor(
+      'a request that succeeds',
+      60_000,
+      async () => (await workloads.client('reload')).failuresInARow === 0,
+    );
   }, 5_400_000);
 });
+
+/**
+ * Runs the rotation to its end. On a busy host the last kill may come after the last step. In that case nothing is left
+ * to resume, and running the command again would start a new rotation.
+ */
+async function runToEnd(directory: string, args: readonly string[]): Promise<void> {
+  const asked = startIchor(['operation', 'get', '--dir', directory, '-o', 'json'], { home: directory });
+  expect(await asked.ended, asked.output()).toBe(0);
+  const { metadata, status } = JSON.parse(asked.output()) as TalosOperation;
+  if (status.phase === 'Completed' && metadata.finalizers.length === 0) return;
+  const last = startIchor(args, { home: directory });
+  expect(await last.ended, last.output().slice(-3_000)).toBe(0);
+}
 
 /**
  * Returns the fingerprints in the operation's status. There are none until the operation has read its rotation record.

@@ -8,9 +8,8 @@ import { RIG_TOOLS } from '../talos/parts.ts';
 import { lockThreeControlPlanes } from '../talos/teardown.ts';
 import { workloadsSuite } from '../talos/workloads-suite.ts';
 import { keyRotationSuite } from './key-rotation-suite.ts';
-import { rotateAllSuite } from './rotate-all.ts';
 
-// All suites that need three control planes and a worker share one cluster, because starting it takes longer than some
+// These suites need three control planes and a worker, and share one cluster, because starting it takes longer than some
 // of them. Each suite first checks that the previous one left the cluster healthy.
 describeReal('one cluster of three control planes and a worker', { tools: RIG_TOOLS, root: true, linux: true }, () => {
   let cluster: TalosCluster;
@@ -28,7 +27,6 @@ describeReal('one cluster of three control planes and a worker', { tools: RIG_TO
 
   rigClusterSuite(() => cluster);
   workloadsSuite(() => cluster);
-  rotateAllSuite(() => cluster);
   keyRotationSuite(() => cluster);
   // This suite must run last, because no credentials exist for the CAs that it leaves on the cluster.
   threeControlPlanesConformance(() => cluster);

@@ -15,8 +15,6 @@ export const LONG_FILES: readonly string[] = [
   'test/conformance/talos/lab-one-control-plane.test.ts',
   'test/conformance/talos/legacy-shape.test.ts',
   'test/e2e/rotate-legacy.test.ts',
-  // This also needs three control planes, so it waits for the first file to finish (`lockThreeControlPlanes`).
-  'test/e2e/rotate-etcd-kills.test.ts',
   'test/talos/lifecycle.test.ts',
   'test/integration/talos-client-limits.test.ts',
   // The two longest files of `npm run test:real`.
