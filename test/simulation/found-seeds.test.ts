@@ -4,6 +4,7 @@ import { MEASURED } from '../../internal/simulator/index.ts';
 import { checkersFor, run, type Scenario } from './harness/index.ts';
 import { keyRotation, TOKEN_WAIT } from './key-scenarios.ts';
 import { simulations } from './one-world.ts';
+import { isViewFault } from './ports/index.ts';
 import { rotation } from './rotation-scenarios.ts';
 import { brisk, plain } from './scenarios.ts';
 import { failuresOf } from './verdict.ts';
@@ -414,6 +415,8 @@ describe('regressions from the random fault search', () => {
 
     expect(failuresOf(scenario, result)).toEqual([]);
     expect(result.end).toBe(end);
+    // The verdict lets a fault with a `share` miss every read, as in a random scenario. A pinned one must fire.
+    expect((scenario.happenings ?? []).filter(isViewFault).filter((each) => !result.firedViews.has(each))).toEqual([]);
   });
 
   it.each([

@@ -86,14 +86,6 @@ const KNOWN_LIMITS: readonly KnownLimit[] = [
       awayMs: 120_000,
     },
   },
-  {
-    name: 'a webhook changes an object in its rewrite but not in the dry run',
-    fails: /^O5 .* ObjectChanged/,
-    scenario: {
-      ...ENCRYPTION,
-      happenings: [{ at: 2_000, what: 'kube-view', is: 'mutated', forMs: 240_000, share: 1 }],
-    },
-  },
 ];
 
 describe('a known limit, which is expected to fail a check', () => {

@@ -28,7 +28,8 @@ describe('a leak response that is requested during another operation', () => {
 
     expect((await cluster.until('leak', 'SourceRefused')).message).toContain('leaked');
     expect((await cluster.operations.get('planned')).metadata.deletionTimestamp).toBeUndefined();
-    expect(await cluster.leaked()).toEqual([]);
+    // A refused response still records the leak.
+    expect(await cluster.leaked()).toEqual(expect.arrayContaining(cluster.held()));
     await cluster.operations.delete('planned');
     await cluster.until('planned', undefined);
     expect(await cluster.leaked()).toContain(secretsInBundle(OWN_BUNDLES[1])[0].fingerprint);
