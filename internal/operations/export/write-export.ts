@@ -76,14 +76,19 @@ async function sealLikeBundle(document: BundleDocument, plain: Uint8Array, path:
     : document.seal(plain, path);
 }
 
-/** Adds the keys, leaks and history of an earlier export to a store's documents, if they lack one of its keys. */
+/** Adds the leaks of an earlier export to a store's documents, and its keys and history if they lack one of its keys. */
 async function withKeysOf(earlier: BundleDocument, own: Attachments, bundle: SecretsBundle): Promise<Attachments> {
   const held = { ...(await inventoryOfExport(earlier)), pending: [] };
   const lost = lossOf(held, [await inventoryOf(bundle, documentsIn(new Map(own)))]).keys;
-  if (lost.length === 0) return own;
+  const { documents } = await readExport(earlier);
+  if (lost.length === 0) {
+    const texts = new Map(own);
+    await mergeDocuments(documentsIn(texts), documents, bundle, [LEAKED_SECRETS_DOCUMENT]);
+    return texts;
+  }
   const lasts = (name: string): boolean =>
     isKeyDocument(name) || [LEAKED_SECRETS_DOCUMENT, HISTORY_DOCUMENT].includes(name);
-  const texts = new Map([...(await readExport(earlier)).documents].filter(([name]) => lasts(name)));
+  const texts = new Map([...documents].filter(([name]) => lasts(name)));
   const merged = documentsIn(texts);
   if (!earlier.bundle.clusterSecret.equals(bundle.clusterSecret)) await retireBackupKey(merged, earlier.bundle);
   await mergeDocuments(merged, own, bundle);
