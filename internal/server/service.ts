@@ -16,7 +16,7 @@ import type { HandoffOptions } from '../operations/handoff/handoff.ts';
 import { findOperation, operationName } from '../operations/operations.ts';
 import { setOperationPaused } from '../operations/pause.ts';
 import { planRotation } from '../operations/plan/plan.ts';
-import { declareRequest } from '../operations/recovery/declaration.ts';
+import { declareRequest, withUnreadSource } from '../operations/recovery/declaration.ts';
 import { clearLeftovers } from '../operations/recovery/leftovers.ts';
 import { createReport } from '../operations/report/report.ts';
 import { startOperation } from '../operations/start.ts';
@@ -162,12 +162,16 @@ function lifecycle(shared: Shared) {
       using live = connect(shared, call, context);
       const given = requestOf(request, settleMs);
       for (const line of await clearLeftovers(live.store, given.rotation?.compromised)) shared.log.warn(line);
-      const asked = await requestWithSource(call, given, request, live.clock);
       const name = operationName(
         live.clock.now(),
-        asked.command,
+        given.command,
         request.namespace === '' ? undefined : request.cluster,
       );
+      const asked = await requestWithSource(call, given, request, live.clock).catch(async (error: unknown) => {
+        const isInvalid = error instanceof ConnectError || (error instanceof OperationError && error.exit === 'usage');
+        if (!isInvalid) await declareRequest(live, withUnreadSource(given), name);
+        throw error;
+      });
       await declareRequest(live, asked, name);
       const plan = await planRotation(live, asked);
       checkReviewed(plan.value, request);

@@ -1,7 +1,7 @@
-import { TARGETS, type TalosOperation, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
+import { type TalosOperation, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
 import { type ClusterView, createClusterView } from '../../operations/cluster-view.ts';
 import { openResponse, operationName, operationUnderWay } from '../../operations/operations.ts';
-import { declareRequest } from '../../operations/recovery/declaration.ts';
+import { declareRequest, withUnreadSource } from '../../operations/recovery/declaration.ts';
 import { clearLeftovers } from '../../operations/recovery/leftovers.ts';
 import type { RotationRequest } from '../../operations/request.ts';
 import { withImpliedTargets } from '../../operations/resume.ts';
@@ -53,7 +53,7 @@ export async function declareAndThrow(invocation: Invocation, starting: Starting
   if (response !== undefined && !widensLeak(asked, response)) throw error;
   const lacksSource = text(options, 'to') !== undefined && asked.source === undefined;
   const request = lacksSource
-    ? { ...asked, targets: asked.targets ?? TARGETS, rotation: { ...asked.rotation, to: {} } }
+    ? withUnreadSource(asked)
     : withImpliedTargets(asked, await operationUnderWay(cluster.store), undefined);
   if (request.targets === undefined || !(await isLeakHere(invocation, starting))) throw error;
   await declare(invocation, { ...starting, request }, newOperationName(starting, environment.clock.now()));

@@ -44,7 +44,11 @@ async function declare(
   if (response === undefined || response.status.reason === 'KeySharedWithPair') return;
   const store = openKubernetesStore(management, { ...clusterOf(resource), registered: () => clusters.list() });
   using view = createClusterView({ store, connections, clock });
-  const isListed = (await readLeaks(store)).some(({ operation }) => operation === resource.metadata.name);
+  // Earlier entries under this name may be those of a deleted response to another leak.
+  const { name, creationTimestamp } = response.metadata;
+  const isListed = (await readLeaks(store)).some(
+    ({ operation, listedAt }) => operation === name && Date.parse(listedAt) >= Date.parse(creationTimestamp),
+  );
   // A response under a used name may be a replay from git. The status reports it for as long as it exists.
   if (isListed || (await reusedName({ store, view }, resource))) return;
   const resolved = await resolveTargets(store, response, clock);

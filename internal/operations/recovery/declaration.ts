@@ -1,4 +1,4 @@
-import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { TARGETS, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { isKubeError } from '../../../pkg/kube/index.ts';
 import { secretsInBundle } from '../../engine/leaks/held.ts';
 import { recordLeak } from '../../engine/leaks/record.ts';
@@ -22,6 +22,11 @@ export async function declareRequest(
   return recordLeak(cluster, { ...draft, metadata: { ...draft.metadata, name } }, request.source).catch(
     (error: unknown) => (isKubeError(error, 'forbidden') ? false : Promise.reject(error)),
   );
+}
+
+/** A request as it is declared if the bundle that it rotates to cannot be used. */
+export function withUnreadSource(request: RotationRequest): RotationRequest {
+  return { ...request, targets: request.targets ?? TARGETS, rotation: { ...request.rotation, to: {} } };
 }
 
 /** The annotation through which git carries a leak to every clone of a cluster directory. */

@@ -38,6 +38,42 @@ describe('a leak that is declared to the controller', () => {
     expect(findingsOf(cluster)).toEqual([]);
   });
 
+  it('does not run a superseded response that git creates again', async () => {
+    const cluster = await aManagedCluster();
+    await cluster.operations.create('first', paused);
+    await cluster.until('first', 'PausedByUser');
+    await cluster.rotate('second', rotation);
+    await cluster.until('second', 'Completed');
+    await cluster.operations.delete('first');
+    await cluster.management.wait(10_000);
+
+    await cluster.rotate('first', rotation);
+
+    await cluster.until('first', 'NameReused');
+    expect((await cluster.leaked()).filter((each) => cluster.held().includes(each))).toEqual([]);
+  });
+
+  it('is recorded if a deleted response to a smaller leak had the same name', async () => {
+    const cluster = await aManagedCluster();
+    for (const each of [rotation, { compromised: true }]) {
+      await cluster.operations.create('leak', { spec: { ...paused.spec, rotation: each } });
+      await cluster.until('leak', 'PausedByUser');
+      await cluster.operations.delete('leak');
+      await cluster.management.wait(10_000);
+    }
+
+    expect(new Set(await cluster.leaked())).toEqual(new Set(cluster.held()));
+  });
+
+  it('is recorded by the API although the Secret to rotate to is missing', async () => {
+    const cluster = await aManagedCluster();
+    const request = { targets: JOIN_TARGETS, compromised: true, sourceSecret: 'missing' };
+
+    await expect(cluster.call('createOperation', request)).rejects.toThrow('not found');
+
+    expect(await cluster.leaked()).toHaveLength(JOIN_TARGETS.length);
+  });
+
   it('is recorded late without the new secrets of the narrower response that overtook it', async () => {
     const cluster = await aManagedCluster();
     const { api, wait } = cluster.management;
