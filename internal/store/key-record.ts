@@ -116,5 +116,10 @@ export async function readSuppliedKey(store: DocumentStore, name: string): Promi
 /** The UID of the operation that wrote `keyrotation.yaml` or `joinrotation.yaml`, even if the file is damaged. */
 export async function readRecordOwner(store: Pick<DocumentStore, 'readDocument'>): Promise<string | undefined> {
   const text = (await store.readDocument(KEY_RECORD_DOCUMENT)) ?? (await store.readDocument(JOIN_RECORD_DOCUMENT));
+  return ownerIn(text);
+}
+
+/** The UID of the operation that wrote a rotation record with this text. */
+export function ownerIn(text: string | undefined): string | undefined {
   return text?.match(/^operation: "?([\w-]+)/m)?.[1];
 }

@@ -10,7 +10,7 @@ import {
 import { type BundleReplacements, caOf, joinRecordStanding } from '../../pkg/bundle/index.ts';
 import { isKubeError } from '../../pkg/kube/index.ts';
 import { joinFingerprints } from '../../pkg/pki/index.ts';
-import { changesIn } from '../rotation/history/changes.ts';
+import { changesIn, type History, type Values } from '../rotation/history/changes.ts';
 import { replacementOf, rotatedAt } from '../rotation/history/order.ts';
 import { blocksNothing, inQueueOrder, isStoppedBeforeStart, isUnderWay } from '../rotation/queue.ts';
 import { type HistoryStore, readChanges, readValues } from './changes.ts';
@@ -79,7 +79,8 @@ export async function readKnowledge(store: HistoryStore): Promise<Knowledge> {
   const isBare = underWay !== undefined && missing.length > 0 && records.length === 0;
   return {
     ...{ ...state, underWay, records, missing },
-    isLeftover: isBare && (await hasMovedOn(store, state, underWay)),
+    isLeftover:
+      isBare && hasMovedOn(await readValues(store, state.bundle), await readChanges(store), changesIn(underWay)),
     isUnfinished: (underWay ?? records[0] ?? state.lost) !== undefined,
   };
 }
@@ -88,10 +89,9 @@ function neededBy(operation: TalosOperation | undefined): string[] {
   return operation && !['Pending', 'Done'].includes(operation.status.stage) ? recordsFor(operation) : [];
 }
 
-/** Whether another rotation gave the bundle a secret that is newer than those of this operation. */
-async function hasMovedOn(store: HistoryStore, { bundle }: ClusterState, operation: TalosOperation): Promise<boolean> {
-  const [values, history] = [await readValues(store, bundle), await readChanges(store)];
-  return changesIn(operation).some(({ target, from, to }) => {
+/** Whether another rotation gave the bundle a secret that is newer than those of these changes. */
+export function hasMovedOn(values: Values, history: History, changes: History): boolean {
+  return changes.some(({ target, from, to }) => {
     const value = values[target];
     if (!value || value === from || value === to) return false;
     return rotatedAt(history, target, value) && !replacementOf(history, target, value);

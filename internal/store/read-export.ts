@@ -68,25 +68,30 @@ async function contentOf(document: BundleDocument): Promise<ExportContent> {
 }
 
 function newSecretsIn([name, text]: readonly [string, string], bundle: SecretsBundle): string[] {
-  const ifPending = (standing: object, secrets: readonly (string | undefined)[]): string[] =>
-    Object.values(standing).includes('pending') ? secrets.filter((each) => each !== undefined) : [];
   try {
-    if (name === 'rotation.yaml') {
-      const record = parseRotationRecord(text, name, bundle);
-      const secrets = Object.values(record.targets).map((ca) => ca.certificate.fingerprint);
-      return ifPending(recordStanding(record, bundle), secrets);
-    }
-    if (name === KEY_RECORD_DOCUMENT) {
-      const record = parseKeyRotationRecord(text, name, bundle);
-      const { 'etcd-encryption': key, 'service-account': signer } = record.targets;
-      return ifPending(keyRecordStanding(record, bundle), [key && cipherFingerprint(key), signer?.fingerprint]);
-    }
-    if (name !== JOIN_RECORD_DOCUMENT) return [];
-    const record = parseJoinRotationRecord(text, name, bundle);
-    return ifPending(joinRecordStanding(record, bundle), Object.values(joinFingerprints(record.new)));
+    return unsavedSecretsIn(name, text, bundle);
   } catch (error) {
     // Ignore a rotation record that no longer matches the bundle, which has been rotated since the export.
     if (error instanceof BundleError) return [];
     throw error;
   }
+}
+
+/** The fingerprints of a record's new secrets, unless the bundle has them all. Errors: {@link BundleError}. */
+export function unsavedSecretsIn(name: string, text: string, bundle: SecretsBundle): string[] {
+  const ifPending = (standing: object, secrets: readonly (string | undefined)[]): string[] =>
+    Object.values(standing).includes('pending') ? secrets.filter((each) => each !== undefined) : [];
+  if (name === 'rotation.yaml') {
+    const record = parseRotationRecord(text, name, bundle);
+    const secrets = Object.values(record.targets).map((ca) => ca.certificate.fingerprint);
+    return ifPending(recordStanding(record, bundle), secrets);
+  }
+  if (name === KEY_RECORD_DOCUMENT) {
+    const record = parseKeyRotationRecord(text, name, bundle);
+    const { 'etcd-encryption': key, 'service-account': signer } = record.targets;
+    return ifPending(keyRecordStanding(record, bundle), [key && cipherFingerprint(key), signer?.fingerprint]);
+  }
+  if (name !== JOIN_RECORD_DOCUMENT) return [];
+  const record = parseJoinRotationRecord(text, name, bundle);
+  return ifPending(joinRecordStanding(record, bundle), Object.values(joinFingerprints(record.new)));
 }

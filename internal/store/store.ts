@@ -104,7 +104,7 @@ export interface ClusterStore extends DocumentStore {
   readOperation(name: string): Promise<TalosOperation | undefined>;
   /** The operations that `listOperations` leaves out, because they are invalid or will never run. */
   listRejected?(): Promise<readonly RejectedOperation[]>;
-  /** Renames the damaged files of a directory that no node depends on, and returns their new paths. */
+  /** Renames the damaged and leftover files of a directory that no operation can use, and returns their new paths. */
   setAsideDamaged?(): Promise<readonly string[]>;
   /** The process that a directory's lock names, alive or not. */
   lockOwner?(): Promise<LockOwner | undefined>;

@@ -94,7 +94,7 @@ export function parseJoinRotationRecord(text: string, where: string, bundle: Sec
   throw new BundleError(
     'mismatch',
     placeOf(file, foreign),
-    'the bundle has neither the old nor the new value. Restore the bundle that this rotation started with',
+    'the bundle has neither the old nor the new value. Restore the bundle that this rotation started with. If a later rotation has completed, move the record away instead',
   );
 }
 

@@ -158,7 +158,7 @@ function checkKeyRecord(record: KeyRotationRecord, bundle: SecretsBundle, placeO
       'mismatch',
       placeOf(target),
       `replaces the ${target} key ${replaced} by ${fresh}, but the bundle holds ${held.join(' and ')}: ` +
-        'record and bundle belong to different rotations, or the bundle was exchanged meanwhile. Restore the one that fits',
+        'record and bundle belong to different rotations, or the bundle was exchanged meanwhile. Restore the one that fits. If a later rotation has completed, move the record away instead',
     );
   }
 }

@@ -164,7 +164,7 @@ function foreign(
     'mismatch',
     at,
     `replaces the ${target} CA ${found.replaces} by ${found.fingerprint}, but the bundle holds ${found.held}: ` +
-      'record and bundle belong to different rotations, or the bundle was replaced. Restore the matching file',
+      'record and bundle belong to different rotations, or the bundle was replaced. Restore the matching file. If a later rotation has completed, move the record away instead',
   );
 }
 

@@ -94,7 +94,10 @@ export async function toResumeRecords(
   records: readonly Pick<StoredRecord, 'targets'>[],
 ): Promise<AdvisedStep> {
   const targets = TARGETS.filter((target) => records.some((record) => record.targets.includes(target)));
-  if (targets.length === 0) return byHand('Restore the damaged record from a backup, and resume its rotation.');
+  if (targets.length === 0)
+    return byHand(
+      'Restore the damaged record from a backup, and resume its rotation. If a later rotation has completed, move the record away instead.',
+    );
   const { store } = facts;
   const leaked = leakedAmong(await readLeaks(store), secretsInBundle((await store.readState()).bundle));
   const compromised = leaked.some(({ target }) => targets.includes(target));

@@ -21,7 +21,9 @@ export async function dropOperation(store: ClusterStore, operation: TalosOperati
 /** Moves damaged files out of the way of a leak response or a backup, and returns a warning for each. */
 export async function setAsideDamaged(store: ClusterStore): Promise<string[]> {
   const copies = (await store.setAsideDamaged?.()) ?? [];
-  return copies.map((path) => `warning: moved a damaged file to ${path}. The status reports it until you delete it`);
+  return copies.map(
+    (path) => `warning: moved a damaged or leftover file to ${path}. The status reports it until you delete it`,
+  );
 }
 
 /** Removes what would needlessly stop a rotation, and returns the lines to print. */

@@ -40,7 +40,9 @@ export async function readIdleOperations(
     cluster.store.directory === undefined ? [] : (await cluster.store.listDocuments()).filter(isDamagedCopy);
   const findings = [
     ...refused.map(refusalFinding),
-    ...damaged.map((name): Finding => ({ kind: 'Unreadable', message: `documents/${name} could not be read` })),
+    ...damaged.map(
+      (name): Finding => ({ kind: 'Unreadable', message: `documents/${name} is a damaged or leftover file` }),
+    ),
   ];
   // An abort removes the records before the operation.
   const lost = underWay && !underWay.metadata.deletionTimestamp && (await missingRecordRefusal(factsOf(cluster)));
@@ -49,7 +51,7 @@ export async function readIdleOperations(
     return { findings: [...findings, finding], step: lost.first[0].advice, isFirst: true };
   }
   const salvage =
-    damaged.length > 0 ? fix('Copy what you still need from each damaged file, and then delete it.') : undefined;
+    damaged.length > 0 ? fix('Copy what you still need from each such file, and then delete it.') : undefined;
   // Add a finding only if no process is running the operation. A blocked one already has a more detailed finding.
   if (
     !underWay ||

@@ -1,35 +1,56 @@
 import { basename, dirname, join } from 'node:path';
 import { isMap, parseDocument } from 'yaml';
+import { TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { BundleError, secretFingerprints } from '../../../pkg/bundle/index.ts';
+import { changesIn, type History, mergeChanges } from '../../rotation/history/changes.ts';
+import { isUnderWay } from '../../rotation/queue.ts';
 import { readBackups } from '../backup-catalog.ts';
 import { readBackupKeys } from '../backup-keys.ts';
+import { readHistory } from '../cluster-history.ts';
 import { readConfirmedNodes } from '../confirmed-nodes.ts';
 import { type DocumentStore, isDocumentName } from '../documents.ts';
 import { StoreError } from '../error.ts';
 import { readEvidence } from '../evidence.ts';
+import { isRecordFile, isRotationFile } from '../key-files.ts';
+import { ownerIn } from '../key-record.ts';
+import { hasMovedOn } from '../knowledge.ts';
 import { readLeaks } from '../leaked-secrets.ts';
+import { unsavedSecretsIn } from '../read-export.ts';
 import { readRepairRecord } from '../repair-record.ts';
 import { readRetiredKeys } from '../retired-keys.ts';
 import { readKeptOptions } from '../source-bundle.ts';
 import { createFile, ensureDirectory, removeFile } from './atomic-file.ts';
-import { type BundleFiles, readBundleFile } from './bundle-files.ts';
+import { type BundleFiles, openBeside, readBundleFile } from './bundle-files.ts';
 import { documentPath } from './document-files.ts';
 
-/** See `ClusterStore.setAsideDamaged`. Records and the encryption patch stay, because nodes may use their keys. */
+/** See `ClusterStore.setAsideDamaged`. The encryption patch stays, because nodes use its keys. */
 export async function setAsideDamaged(
   at: BundleFiles,
   documents: DocumentStore,
+  listOperations: () => Promise<readonly TalosOperation[]>,
   keepOutOfGit: (path: string) => Promise<void>,
 ): Promise<string[]> {
   const copies: string[] = [];
-  for (const path of [...(await damagedDocuments(at, documents)), ...(await damagedOperations(at))]) {
-    const copy = documentPath(at.directory, `damaged-${at.uniqueName().slice(0, 8)}-${basename(path)}`);
-    await keepOutOfGit(copy);
-    await ensureDirectory(at.files, dirname(copy));
-    await createFile(at, copy, (await at.files.read(path)) ?? new Uint8Array());
-    await removeFile(at.files, path);
-    copies.push(copy);
+  async function move(paths: readonly string[]): Promise<void> {
+    for (const path of paths) {
+      const name = basename(path, '.yaml').replace('.', '-');
+      const copy = documentPath(at.directory, `damaged-${at.uniqueName().slice(0, 8)}-${name}.yaml`);
+      await keepOutOfGit(copy);
+      await ensureDirectory(at.files, dirname(copy));
+      await createFile(at, copy, (await at.files.read(path)) ?? new Uint8Array());
+      await removeFile(at.files, path);
+      copies.push(copy);
+    }
   }
+  await move([...(await damagedDocuments(at, documents)), ...(await damagedOperations(at))]);
+  await move(await uselessRotationFiles(at, documents, await listOperations()));
   return copies;
+}
+
+/** Whether an error is about the content of a file. One that this user merely cannot decrypt is not damaged. */
+function isDamage(error: unknown): error is StoreError | BundleError {
+  if (error instanceof StoreError) return error.kind === 'malformed';
+  return error instanceof BundleError && (error.kind === 'malformed' || error.kind === 'missing');
 }
 
 async function damagedDocuments(at: BundleFiles, store: DocumentStore): Promise<string[]> {
@@ -39,22 +60,78 @@ async function damagedDocuments(at: BundleFiles, store: DocumentStore): Promise<
     ...[readBackupKeys, readKeptOptions].map((read) => read(store, bundle)),
     ...names.flatMap((name) => /^evidence-(.+)\.yaml$/.exec(name)?.[1] ?? []).map((name) => readEvidence(store, name)),
   ]);
-  // A file that this user cannot decrypt fails with another error, and is left alone.
-  const errors = results.map((result): unknown => result.status === 'rejected' && result.reason);
+  const errors = results.map((result): unknown => result.status === 'rejected' && result.reason).filter(isDamage);
   return names
-    .filter((name) =>
-      errors.some((each) => each instanceof StoreError && each.kind === 'malformed' && each.path === name),
-    )
+    .filter((name) => errors.some(({ path }) => basename(path) === name))
     .map((name) => documentPath(at.directory, name));
 }
 
-/** The operation files that are empty or are not YAML. One that only fails the schema may be a later release's. */
+/**
+ * The operation files that are not YAML or are cut short. One that has every required field and still fails the schema
+ * may be a later release's.
+ */
 async function damagedOperations({ files, directory }: BundleFiles): Promise<string[]> {
   const found: string[] = [];
   for (const name of (await files.list(join(directory, 'operations'))).filter(isDocumentName)) {
     const path = join(directory, 'operations', name);
-    const { errors, contents } = parseDocument(new TextDecoder().decode(await files.read(path)));
-    if (errors.length > 0 || !isMap(contents)) found.push(path);
+    const text = new TextDecoder().decode(await files.read(path));
+    const document = parseDocument(text);
+    const isYaml = document.errors.length === 0 && isMap(document.contents);
+    const issues = isYaml ? TalosOperation.safeParse(document.toJS(), { reportInput: true }).error?.issues : undefined;
+    const isCut = issues?.some(({ input }) => input === undefined || input === null || !text.endsWith('\n'));
+    if (!isYaml || isCut) found.push(path);
   }
   return found;
+}
+
+/** A record or a previous bundle, and how it compares with the bundle. */
+interface RotationFile {
+  readonly path: string;
+  readonly state: 'damaged' | 'mismatched' | 'saved' | 'needed';
+  /** The changes of the operation that wrote it. */
+  readonly changes: History;
+}
+
+/**
+ * The files of a rotation that can no longer continue. Git ignores them, so they outlive a pull that brings the end of
+ * that rotation, or a later one. A leak response that resumed such a record would keep its secrets.
+ */
+async function uselessRotationFiles(
+  at: BundleFiles,
+  documents: DocumentStore,
+  operations: readonly TalosOperation[],
+): Promise<string[]> {
+  const names = (await at.files.list(at.directory)).filter(isRotationFile);
+  if (names.length === 0) return [];
+  const history = mergeChanges((await readHistory(documents)).changes, operations.flatMap(changesIn));
+  const files = await Promise.all(names.map((name) => readRotationFile(at, name, history)));
+  const values = secretFingerprints((await readBundleFile(at)).bundle);
+  const overtaken = files
+    .filter(({ state, changes }) => state === 'mismatched' && hasMovedOn(values, history, changes))
+    .flatMap(({ changes }) => changes);
+  const isIdle = !operations.some(isUnderWay);
+  const isUseless = ({ state, changes }: RotationFile): boolean =>
+    changes.some((each) => overtaken.includes(each)) ||
+    (isIdle && (state === 'damaged' || (state === 'saved' && changes.some(({ outcome }) => outcome === 'completed'))));
+  return files.filter(isUseless).map(({ path }) => path);
+}
+
+async function readRotationFile(at: BundleFiles, name: string, history: History): Promise<RotationFile> {
+  const path = join(at.directory, name);
+  const bytes = (await at.files.read(path)) ?? new Uint8Array();
+  let changes: History = [];
+  try {
+    if (!isRecordFile(name)) {
+      await at.open(bytes, { path, ...at.credentials });
+      return { path, changes, state: 'needed' };
+    }
+    const text = await openBeside(at, bytes, path);
+    changes = history.filter(({ uid }) => uid !== undefined && uid === ownerIn(text));
+    const isSaved = unsavedSecretsIn(name, text, (await readBundleFile(at)).bundle).length === 0;
+    return { path, changes, state: isSaved ? 'saved' : 'needed' };
+  } catch (error) {
+    if (isDamage(error)) return { path, changes, state: 'damaged' };
+    if (!(error instanceof BundleError)) throw error;
+    return { path, changes, state: error.kind === 'mismatch' ? 'mismatched' : 'needed' };
+  }
 }

@@ -288,7 +288,9 @@ class DirectoryStore implements EmbeddedStore {
   }
 
   setAsideDamaged(): Promise<readonly string[]> {
-    return this.#write(() => setAsideDamaged(this.#bundles, this.#documentFiles, this.#keepOutOfGit));
+    return this.#write(() =>
+      setAsideDamaged(this.#bundles, this.#documentFiles, () => this.listOperations(), this.#keepOutOfGit),
+    );
   }
 
   listOperations() {

@@ -1,4 +1,4 @@
-import { readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { JOIN_TARGETS, TARGETS } from '../../../api/v1alpha1/index.ts';
@@ -6,7 +6,9 @@ import { powerOff } from '../../../internal/simulator/index.ts';
 import { openEmbeddedStore } from '../../../internal/store/index.ts';
 import { readLeaks } from '../../../internal/store/leaked-secrets.ts';
 import { readRetiredKeys } from '../../../internal/store/retired-keys.ts';
+import { createEnvelope, secretFingerprints } from '../../../pkg/bundle/index.ts';
 import { parseTalosconfig } from '../../../pkg/talos/index.ts';
+import { bundleFixture } from '../../builders/bundle.ts';
 import { aCaCluster } from './ca-cluster.ts';
 import { CHECK, exited, failedChecksOf } from './cli-cluster.ts';
 
@@ -16,6 +18,12 @@ const { specOf } = await import('../../../internal/operations/request.ts');
 
 const rotate = (only) => `cluster rotate --only ${only} --yes --settle 1s`;
 const RESPONSE = `cluster rotate --only ${JOIN_TARGETS.join()} --compromised`;
+
+/** The content of the files that Ichor has set aside in a directory. */
+const setAsideIn = (directory) =>
+  readdirSync(join(directory, 'documents'))
+    .filter((name) => name.startsWith('damaged-'))
+    .map((name) => readFileSync(join(directory, 'documents', name), 'utf8'));
 
 describe('a leak that is declared in a directory', () => {
   it.each([RESPONSE, `${RESPONSE} --yes`])('is reported, in a clone too, after %s is refused', async (line) => {
@@ -74,6 +82,19 @@ describe('a leak that is declared in a directory', () => {
     exited(await cluster.run(RESPONSE), 'declined');
 
     exited(await cluster.run(CHECK));
+  });
+
+  it('stays in an export that a clone replaces', async () => {
+    const cluster = await aCaCluster(1);
+    const clone = pull(cluster.path);
+    exited(await cluster.run(`${RESPONSE} --yes --to missing.yaml`), 'directory');
+
+    for (const directory of [cluster.path, clone])
+      exited(await cluster.run(`cluster bundle-export --to nightly.yaml --force --dir ${directory}`));
+
+    exited(await cluster.run('cluster import --dir new --talosconfig talosconfig --offline --secrets nightly.yaml'));
+    const imported = await openEmbeddedStore({ directory: join(cluster.path, 'new') });
+    expect((await readLeaks(imported)).map(({ target }) => target)).toEqual(JOIN_TARGETS);
   });
 
   it('reaches a clone with the operation, and outlives it there', async () => {
@@ -136,7 +157,8 @@ it.each([`${RESPONSE} --yes`, 'etcd backup now'])(
       'config-apply',
       'partial-rotation',
     ];
-    const files = [...documents.map((name) => `documents/${name}.yaml`), 'operations/merged.yaml'];
+    const others = ['operations/merged', 'rotation', 'joinrotation', 'secrets.previous-0123456789ab'];
+    const files = [...documents.map((name) => `documents/${name}`), ...others].map((name) => `${name}.yaml`);
     for (const file of files) writeFileSync(join(cluster.path, file), text, { mode: 0o600 });
 
     exited(await cluster.run(line));
@@ -148,3 +170,83 @@ it.each([`${RESPONSE} --yes`, 'etcd backup now'])(
     exited(await cluster.run(CHECK));
   },
 );
+
+it('sets aside the encrypted documents and the operations that are cut short, but not those of a later release', async () => {
+  const cluster = await aCaCluster(1);
+  const identity = String(bundleFixture('identity.txt'));
+  const envelope = createEnvelope({ recipients: [/age1\w+/.exec(identity)[0]] }, { armored: true });
+  writeFileSync(join(cluster.path, 'key.txt'), identity);
+  writeFileSync(join(cluster.path, 'secrets.yaml'), await envelope.seal(Buffer.from(cluster.read('secrets.yaml')), ''));
+  const respond = () => cluster.run(`${RESPONSE} --yes --identity key.txt`);
+  exited(await respond());
+  const operation = `operations/${readdirSync(join(cluster.path, 'operations'))[0]}`;
+  const whole = cluster.read(operation);
+
+  writeFileSync(join(cluster.path, operation), whole.replace('stage: Done', 'stage: Later'));
+  exited(await respond(), 'directory');
+
+  const files = [operation, 'documents/leaked-secrets.yaml', 'documents/retired-backup-keys.yaml'];
+  const halves = files.map((file) => cluster.read(file).slice(0, cluster.read(file).length / 2));
+  for (const [index, file] of files.entries()) writeFileSync(join(cluster.path, file), halves[index]);
+  exited(await respond());
+
+  expect(setAsideIn(cluster.path).sort()).toEqual(halves.sort());
+});
+
+describe.each([
+  ['kubernetes-aggregator', 'rotation.yaml'],
+  ['service-account', 'keyrotation.yaml'],
+  ['talos-token', 'joinrotation.yaml'],
+])('a record of %s that outlives a pull', (target, file) => {
+  /** Stops a rotation, copies the directory, and finishes the rotation in the original. */
+  async function aCheckout() {
+    const cluster = await aCaCluster(1);
+    const hasBegun = () =>
+      existsSync(join(cluster.path, file)) &&
+      readdirSync(join(cluster.path, 'operations')).some((name) =>
+        /^ {2}stage: (?!Pending)/m.test(cluster.read(`operations/${name}`)),
+      );
+    exited(await cluster.run(rotate(target), hasBegun), 'detached');
+    const [mine, record] = [cluster.copy(), cluster.read(file)];
+    exited(await cluster.run(rotate(target)));
+    return { cluster, mine, record };
+  }
+
+  it('is not resumed by a leak response, which would keep its secret', async () => {
+    const { cluster, mine, record } = await aCheckout();
+    pull(cluster.path, mine);
+    const held = async () =>
+      secretFingerprints((await (await openEmbeddedStore({ directory: mine })).readBundle()).bundle)[target];
+    const leaked = await held();
+
+    exited(await cluster.run(`${rotate(target)} --compromised --dir ${mine}`));
+
+    expect(await held()).not.toBe(leaked);
+    expect(setAsideIn(mine)).toEqual([record]);
+  });
+
+  it('stops no leak response after a later rotation', async () => {
+    const { cluster, mine, record } = await aCheckout();
+    exited(await cluster.run(rotate(target)));
+    pull(cluster.path, mine);
+
+    exited(await cluster.run(`${RESPONSE} --yes --dir ${mine}`));
+
+    expect(setAsideIn(mine)).toEqual([record]);
+  });
+});
+
+it('a backup leaves the record that has the only copy of a live secret, although its operation completed', async () => {
+  const cluster = await aCaCluster(1);
+  const before = cluster.read('secrets.yaml');
+  const path = join(cluster.path, 'joinrotation.yaml');
+  exited(await cluster.run(rotate('talos-token'), () => existsSync(path)), 'detached');
+  const record = cluster.read('joinrotation.yaml');
+  exited(await cluster.run(rotate('talos-token')));
+  writeFileSync(join(cluster.path, 'secrets.yaml'), before);
+  writeFileSync(path, record, { mode: 0o600 });
+
+  await cluster.run('etcd backup now');
+
+  expect(cluster.read('joinrotation.yaml')).toBe(record);
+});
