@@ -41,8 +41,8 @@ describe.skipIf(!HAS_PSEUDO_TERMINAL).each([80, 120])('a terminal of %i columns'
     expect(rows.join('\n').match(/\[y\/N].*/g)).toEqual(['[y/N] y', '[y/N] n', '[y/N] y']);
     expect(splitRows).toEqual([]);
     const summary = rows.slice(rows.findIndex((row) => row.startsWith('rotated: ')));
-    expect(summary.length, summary.join('\n')).toBeLessThanOrEqual(30);
-    expect(summary.join('\n')).toMatch(/Only you can change:[\s\S]*Next steps:[\s\S]*report\.html$/);
+    expect(summary.length, summary.join('\n')).toBeLessThanOrEqual(24);
+    expect(summary.join('\n')).toMatch(/Only you can change.*:[\s\S]*Next steps.*:[\s\S]*report\.html$/);
 
     for (const line of ['cluster status', 'operation list']) {
       const table = ichor(line);
