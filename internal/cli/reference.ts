@@ -5,7 +5,7 @@ type Row = readonly [string, string];
 
 /** The text of `docs/reference/cli.md`. */
 export function referenceText(commands: readonly Command[]): string {
-  const index = commands.map(({ path, summary }): Row => [`[${path.join(' ')}](#ichor-${path.join('-')})`, summary]);
+  const index = commands.map(({ path, summary }): Row => [link(path), summary]);
   const exits = Object.values(EXIT_CODES).map(({ code, meaning }): Row => [String(code), meaning]);
   const blocks = [
     '<!-- Generated from internal/cli/commands by `npm run generate`. Do not edit. -->',
@@ -16,28 +16,55 @@ export function referenceText(commands: readonly Command[]): string {
     table(['Option', 'Description'], TARGET_OPTIONS.map(optionRow)),
     '## Exit codes',
     table(['Code', 'Meaning'], exits),
-    ...commands.flatMap(commandBlocks),
+    ...commands.flatMap((command) => commandBlocks(command, commands)),
   ];
   return `${blocks.join('\n\n')}\n`;
 }
 
-function commandBlocks({ path, alias, summary, details, argument, secondArgument, options }: Command): string[] {
+function commandBlocks(command: Command, all: readonly Command[]): string[] {
+  const { path, alias, summary, details, argument, secondArgument } = command;
   const name = `ichor ${path.join(' ')}`;
   const args = [argument, secondArgument].filter((each) => each !== undefined);
-  const selectsCluster = TARGET_OPTIONS.every((option) => options.includes(option));
-  const own = selectsCluster ? options.filter((option) => !TARGET_OPTIONS.includes(option)) : options;
+  const described = Map.groupBy(ownOptions(command), (option) => firstWith(option, all) ?? command);
+  const rows = [...args.map((each) => row(each.name, each)), ...(described.get(command) ?? []).map(optionRow)];
   const usage = [name, ...args.map((each) => each.name), '[options]'].join(' ');
   const introduction = [
     `${summary.replace(/^./, (letter) => letter.toUpperCase())}.`,
     ...(alias === undefined ? [] : [`Alias: \`ichor ${path.with(-1, alias).join(' ')}\`.`]),
-    ...(selectsCluster ? ['Accepts the [cluster options](#cluster-options).'] : []),
+    ...(selectsCluster(command) ? ['Accepts the [cluster options](#cluster-options).'] : []),
   ];
   return [
     `## ${name}`,
     introduction.join(' '),
     ['```text', usage, ...(details === undefined ? [] : ['', details]), '```'].join('\n'),
-    table(['Argument or option', 'Description'], [...args.map((each) => row(each.name, each)), ...own.map(optionRow)]),
+    ...(rows.length === 0 ? [] : [table(['Argument or option', 'Description'], rows)]),
+    ...[...described]
+      .filter(([other]) => other !== command)
+      .map(([other, shared]) => `Options as in ${link(other.path)}: ${shared.map(nameOf).join(', ')}.`),
   ];
+}
+
+function selectsCluster({ options }: Command): boolean {
+  return TARGET_OPTIONS.every((option) => options.includes(option));
+}
+
+/** A command's options, without the cluster options if it takes all of those. */
+function ownOptions(command: Command): readonly OptionSpec[] {
+  return command.options.filter((option) => !selectsCluster(command) || !TARGET_OPTIONS.includes(option));
+}
+
+/** The first command that has this option with the same description. Later ones refer to it. */
+function firstWith(option: OptionSpec, commands: readonly Command[]): Command | undefined {
+  const text = optionRow(option).join();
+  return commands.find((command) => ownOptions(command).some((each) => optionRow(each).join() === text));
+}
+
+function nameOf({ flags }: OptionSpec): string {
+  return `\`${/--[\w-]+/.exec(flags)?.[0] ?? flags}\``;
+}
+
+function link(path: readonly string[]): string {
+  return `[${path.join(' ')}](#ichor-${path.join('-')})`;
 }
 
 function optionRow(option: OptionSpec): Row {
