@@ -1,8 +1,10 @@
 import type { TalosOperation } from '../../api/v1alpha1/index.ts';
+import { areLabAddresses } from '../../pkg/net/lab-network.ts';
 import { generatorSteps } from '../rotation/keys/generator-advice.ts';
 import { HISTORY_REMAINS } from '../rotation/keys/purged.ts';
 import { matchesNeither } from '../rotation/source/plan.ts';
 import type { Evidence } from '../store/evidence.ts';
+import type { ClusterStore } from '../store/index.ts';
 import { copyStep } from './copies/notes.ts';
 import type { SourceOutcome } from './source/outcome.ts';
 import { hasHandoff } from './status/progress.ts';
@@ -22,6 +24,11 @@ const RESTART_EXTENSIONS: FollowUp = {
   text: 'Restart any extension API server that read the aggregator CA only once.',
   isGeneral: true,
 };
+
+/** Whether the cluster is a lab, whose credentials do not belong in the user's own talosconfig and kubeconfig. */
+export async function isLab(store: ClusterStore): Promise<boolean> {
+  return areLabAddresses(await store.endpoints().catch(() => []));
+}
 
 /** What is left to do after any change of the bundle. */
 export function afterBundleChange(source?: SourceOutcome): FollowUp[] {

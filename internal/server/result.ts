@@ -3,7 +3,7 @@ import { isRepair, type TalosOperation } from '../../api/v1alpha1/index.ts';
 import { shellQuote } from '../../pkg/files/index.ts';
 import { type Result, ResultSchema } from '../../proto/generated/ichor/v1/operation_pb.ts';
 import type { FleetCluster } from '../operations/fleet/fleet.ts';
-import { nextSteps } from '../operations/next-steps.ts';
+import { isLab, nextSteps } from '../operations/next-steps.ts';
 import { secretRows } from '../operations/report/secret-rows.ts';
 import { sourceOutcome } from '../operations/source/outcome.ts';
 import { readEvidence } from '../store/evidence.ts';
@@ -22,7 +22,7 @@ export async function resultOf(
   return create(ResultSchema, {
     secrets: secretRows(evidence),
     nextSteps: nextSteps(operation, {
-      merges: files !== undefined,
+      merges: files !== undefined && !(await isLab(store)),
       evidence,
       source: await sourceOutcome(store, operation).catch(() => undefined),
     }).map(({ text, command }) => ({

@@ -1,8 +1,7 @@
 import { type Assessment, stepText, type TalosOperation } from '../../../api/v1alpha1/index.ts';
-import { areLabAddresses } from '../../../pkg/net/lab-network.ts';
 import { shortFingerprint } from '../../../pkg/pki/index.ts';
 import { type Completion, completionOf } from '../../operations/completion.ts';
-import { type FollowUp, nextSteps } from '../../operations/next-steps.ts';
+import { type FollowUp, isLab, nextSteps } from '../../operations/next-steps.ts';
 import { keyLeftToPair } from '../../operations/plan/policy-notes.ts';
 import { type SecretRow, secretRows } from '../../operations/report/secret-rows.ts';
 import type { RotateCommand } from '../../operations/request.ts';
@@ -68,7 +67,8 @@ export async function summaryOf(
   const source = await sourceOutcome(cluster.store, operation);
   const keys = operation.status.keyRotation;
   const leftToPair = keyLeftToPair(await cluster.store.policies?.(), operation);
-  const left = nextSteps(operation, { merges: await mayMerge(cluster), source, evidence });
+  const merges = cluster.kind === 'directory' && !(await isLab(cluster.store));
+  const left = nextSteps(operation, { merges, source, evidence });
   const steps = (isWanted: (step: FollowUp) => boolean): string[] =>
     followUpLines(
       invocation,
@@ -127,11 +127,6 @@ export async function summaryOf(
 
 function verdictLine({ name, uid, tookMs }: Completion, verbose: boolean): string {
   return `rotated: operation ${name}${verbose ? ` (uid ${uid})` : ''}${tookMs === undefined ? '' : `, ${duration(tookMs)}`}`;
-}
-
-/** Whether to advise `--merge`. A lab's credentials do not belong in the user's own talosconfig and kubeconfig. */
-async function mayMerge(cluster: OpenedTarget): Promise<boolean> {
-  return cluster.kind === 'directory' && !areLabAddresses(await cluster.store.endpoints().catch(() => []));
 }
 
 /**

@@ -78,7 +78,7 @@ function tokenNotes(context: KeyContext): Note[] {
       unready.length > 0 &&
         `These workloads have no ready pod. If that lasts, Ichor does not restart them or wait for their tokens: ${someNames(unready, 20)}.`,
       issuer &&
-        `Tokens name the external issuer ${issuer}. The rotation waits after Accepting, so that you can publish the new JWKS there.`,
+        `Tokens name the external issuer ${issuer}. The rotation waits after Accepting${swaps ? '. Verifiers reject new tokens from Issuing until you' : ', so that you can'} publish the new JWKS there.`,
       context.record === undefined &&
         context.nodes.some(({ keys }) =>
           keys.value.serviceAccount?.accepted.some((key) => !ownSigners.includes(key)),

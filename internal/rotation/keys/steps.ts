@@ -18,6 +18,7 @@ import { purged } from './purged.ts';
 import { rewritten } from './rewritten.ts';
 import { ROLLOUT_REASONS, UNVERIFIED } from './rollout.ts';
 import { isRemoval, POSITIONS } from './route.ts';
+import { swapsSigner } from './signer.ts';
 import { changesSigner } from './targets.ts';
 import { oldTokensGone, overlapOver } from './tokens.ts';
 import { memberOf } from './versions.ts';
@@ -147,9 +148,14 @@ function converged({ status, step, record, shared }: KeyContext): Decision | und
  * The external issuer whose published keys the user must update before the new key signs. `undefined` if the spec
  * already says how to wait.
  */
-export function unpublishedIssuer({ spec, targets, nodes }: KeyContext): string | undefined {
-  if (!changesSigner(targets) || spec.awaitApproval !== undefined || spec.tokenOverlapSeconds !== undefined)
-    return undefined;
+export function unpublishedIssuer(context: KeyContext): string | undefined {
+  const { awaitApproval, tokenOverlapSeconds } = context.spec;
+  return awaitApproval === undefined && tokenOverlapSeconds === undefined ? affectedIssuer(context) : undefined;
+}
+
+/** The external issuer whose published keys this rotation changes. */
+export function affectedIssuer({ targets, nodes }: KeyContext): string | undefined {
+  if (!changesSigner(targets)) return undefined;
   return nodes.map(({ keys }) => keys.value.externalIssuer).find((issuer) => issuer !== undefined);
 }
 
@@ -161,9 +167,12 @@ function sameKmsKey(context: KeyContext): Decision | undefined {
 function approved(context: KeyContext): Decision | undefined {
   const issuer = unpublishedIssuer(context);
   if (context.spec.awaitApproval !== true && issuer === undefined) return undefined;
+  const advice = swapsSigner(context)
+    ? "before Talos 1.14, the cluster's /openid/v1/jwks gets the new key only in Issuing. Approve, and publish it there once the API servers have restarted"
+    : "publish the cluster's /openid/v1/jwks there, then approve. Publish it again after the rotation, to remove the old key";
   const message =
     issuer === undefined
       ? 'every API server accepts the new keys; waiting for approval to use them'
-      : `tokens name the external issuer ${issuer}; publish the cluster's /openid/v1/jwks there, then approve. Publish it again after the rotation, to remove the old key`;
+      : `tokens name the external issuer ${issuer}; ${advice}`;
   return waitFor({ reason: 'WaitingApproval', message }, SETTLE_RECHECK_MS);
 }

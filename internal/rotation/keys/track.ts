@@ -16,7 +16,7 @@ import { preflight, routeExists } from './preflight.ts';
 import { writerFor } from './resources.ts';
 import { ROLLOUT_REASONS, rolloutTo, UNVERIFIED } from './rollout.ts';
 import { finalLayout, routeRequest } from './route.ts';
-import { enterStage, followNodes, STEP_STAGES, settleStep, stepOfNodes } from './steps.ts';
+import { affectedIssuer, enterStage, followNodes, STEP_STAGES, settleStep, stepOfNodes } from './steps.ts';
 import { storageChecked, withUnreadableNamed } from './storage-checked.ts';
 import { ENCRYPTION } from './targets.ts';
 import { versionsKept } from './versions.ts';
@@ -35,10 +35,13 @@ export const keyTrack: Track = {
   settle: asStep(settleStep),
   conclude: asStep((keys) => removeFixture(keys, 'ReplacingBundle')),
   outcome(context) {
-    const { status } = keysOf(context);
+    const keys = keysOf(context);
+    const { status } = keys;
+    const issuer = affectedIssuer(keys);
+    const republish = issuer && `publish /openid/v1/jwks again for ${issuer}, whose verifiers still accept the old key`;
     const unchanged = kmsUnchanged(status);
     const rotated = status.targets.filter((target) => target !== ENCRYPTION || unchanged === undefined);
-    return [rotated.length > 0 && `rotated ${rotated.join(' and ')}`, unchanged, ...workloadsLeft(status)]
+    return [rotated.length > 0 && `rotated ${rotated.join(' and ')}`, unchanged, republish, ...workloadsLeft(status)]
       .filter(Boolean)
       .join('; ');
   },

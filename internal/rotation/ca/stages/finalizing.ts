@@ -29,10 +29,13 @@ export function quiet({ observation: { now, watchedSince }, settings, status }: 
 
 /** The part of the completion message about the CAs, including what could not be verified. */
 export function outcome(context: Context): string {
-  const names = context.targets.map((target) => target.name).join(', ');
+  const names = context.targets.map((target) => target.name);
   const { refusals } = context.observation;
   const apid = apidFailures(context.status.apidRestarts);
-  return `${names}: ${outcomeOf(context)}${unverifiedChecks(refusals)}${indirectChecks(refusals)}${apid ? `; ${apid}` : ''}`;
+  const extensions = names.includes('kubernetes-aggregator')
+    ? '; restart any extension API server that read the aggregator CA only once'
+    : '';
+  return `${names.join(', ')}: ${outcomeOf(context)}${unverifiedChecks(refusals)}${indirectChecks(refusals)}${apid ? `; ${apid}` : ''}${extensions}`;
 }
 
 /**
