@@ -46,6 +46,11 @@ describe('completion in bash', () => {
     assert.deepEqual(await offered('cluster', 'bundle-export', '--format', 'h'), []);
   });
 
+  it('offers the values after an equals sign', async () => {
+    assert.deepEqual(await offered('cluster', 'rotate', '--only', '=', 'boot'), ['bootstrap-token']);
+    assert.deepEqual(await offered('operation', 'list', '--output', '='), ['text', 'json', 'yaml']);
+  });
+
   it('completes each item of a comma-separated list', async () => {
     assert.deepEqual(await offered('cluster', 'rotate-ca', '--ca', ''), CA_TARGETS);
     assert.deepEqual(await offered('cluster', 'rotate-ca', '--ca', 'ku'), ['kubernetes', 'kubernetes-aggregator']);

@@ -57,6 +57,8 @@ _ichor_list() {
 _ichor() {
   local current="\${COMP_WORDS[COMP_CWORD]}" previous="\${COMP_WORDS[COMP_CWORD-1]}" words=""
   COMPREPLY=()
+  # bash splits --option=value into three words.
+  if [ "$current" = = ]; then current=""; elif [ "$previous" = = ]; then previous="\${COMP_WORDS[COMP_CWORD-2]}"; fi
   case "\${COMP_WORDS[*]:1} $previous" in
 ${valueCases(commands).join('\n')}
   esac
