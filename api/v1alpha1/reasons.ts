@@ -50,7 +50,8 @@ export const REASONS = {
     'etcd is unhealthy. Fix the member named in the message; Ichor restarts nothing until then. If its disk was restored, reboot it after the config is applied, because etcd loads trusted CAs only at startup.',
   EtcdAlarm: 'etcd raised an alarm. Free up space or fix the member, then run talosctl etcd alarm disarm.',
   EtcdPkiNotLoaded: 'The node has not loaded the etcd certificates for this stage. Check its log with talosctl dmesg.',
-  ApiServerNotReady: 'kube-apiserver is not ready on a control plane. Check its log with talosctl logs -k.',
+  ApiServerNotReady:
+    'kube-apiserver is not ready on a control plane. Find its container with talosctl containers -k, and read its log with talosctl logs -k ID.',
   NodeNotReady:
     'A Node is not Ready. Check it with kubectl describe node. If it is Ready there, compare its clock with the clock of this host.',
   ControlPlaneCordoned:

@@ -51,7 +51,7 @@ describe('the cluster NAME argument', () => {
       exit: 'refused',
       message: '"prod" does not match: this cluster is "seed" according to its control planes',
       advice:
-        'Select the right directory with --dir, or omit NAME if this is the cluster that you meant. Nothing was changed.',
+        'Select the right directory with --dir. If this is the cluster that you meant, use --dir and omit NAME. Nothing was changed.',
     });
   });
 });

@@ -12,7 +12,7 @@ export interface ClusterName {
 export class ClusterNameError extends OperationError {}
 
 const ADVICE =
-  'Select the right directory with --dir, or omit NAME if this is the cluster that you meant. Nothing was changed.';
+  'Select the right directory with --dir. If this is the cluster that you meant, use --dir and omit NAME. Nothing was changed.';
 
 /**
  * Checks that NAME, if given, is one of the cluster's names, so that a command never changes the wrong cluster or

@@ -429,7 +429,7 @@ describe('ichor cluster bundle-export', () => {
     assert.deepEqual([inOther.code, ofOther.code, left], [4, 4, [['prod', 'staging'], ['secrets.yaml']]]);
     assert.equal(
       inOther.stderr,
-      `error: "staging" does not match: this cluster is "prod" according to its directory ${folder.path}/prod\nSelect the right directory with --dir, or omit NAME if this is the cluster that you meant. Nothing was changed.\n`,
+      `error: "staging" does not match: this cluster is "prod" according to its directory ${folder.path}/prod\nSelect the right directory with --dir. If this is the cluster that you meant, use --dir and omit NAME. Nothing was changed.\n`,
     );
     assert.match(
       ofOther.stderr,
