@@ -67,8 +67,7 @@ export async function summaryOf(
   const source = await sourceOutcome(cluster.store, operation);
   const keys = operation.status.keyRotation;
   const leftToPair = keyLeftToPair(await cluster.store.policies?.(), operation);
-  const merges = cluster.kind === 'directory' && !(await isLab(cluster.store));
-  const left = nextSteps(operation, { merges, source, evidence });
+  const left = nextSteps(operation, { merges: await mayMerge(cluster), source, evidence });
   const steps = (isWanted: (step: FollowUp) => boolean): string[] =>
     followUpLines(
       invocation,
@@ -127,6 +126,10 @@ export async function summaryOf(
 
 function verdictLine({ name, uid, tookMs }: Completion, verbose: boolean): string {
   return `rotated: operation ${name}${verbose ? ` (uid ${uid})` : ''}${tookMs === undefined ? '' : `, ${duration(tookMs)}`}`;
+}
+
+async function mayMerge(cluster: OpenedTarget): Promise<boolean> {
+  return cluster.kind === 'directory' && !(await isLab(cluster.store));
 }
 
 /**
