@@ -14,6 +14,8 @@ export interface FollowUp {
   readonly text: string;
   /** The words of the `ichor` command that does it. */
   readonly command?: string;
+  /** Whether that command needs only the store, and no route to the cluster. */
+  readonly needsOnlyStore?: boolean;
   /** Whether the cluster's assessment also reports this step as a finding. */
   readonly isFinding?: boolean;
   /** Whether the step is a caution for every such rotation. On a full screen, the others go first. */
@@ -84,12 +86,12 @@ function republishStep({ spec }: TalosOperation, issuer: string): FollowUp {
 }
 
 function bundleSteps(source: SourceOutcome | undefined): FollowUp[] {
-  const command = 'cluster bundle-export --to FILE';
+  const exporting = { command: 'cluster bundle-export --to FILE', needsOnlyStore: true };
   const regenerate = 'regenerate saved machine configs. An old config would restore the old secrets.';
   if (source === undefined)
     return [
       { text: `Replace every copy of the bundle, and ${regenerate}` },
-      { text: 'Back up the new bundle', command },
+      { text: 'Back up the new bundle', ...exporting },
     ];
   const { name, remaining, onlyInStore } = source;
   return [
@@ -97,7 +99,7 @@ function bundleSteps(source: SourceOutcome | undefined): FollowUp[] {
       ? { text: `The cluster ${matchesNeither(name, remaining)}.`, isFinding: true }
       : { text: `Use ${name} in place of the old bundle, and ${regenerate}` },
     ...(onlyInStore.length > 0
-      ? [{ text: `Only Ichor holds ${onlyInStore.join(', ')}. To back that up`, command }]
+      ? [{ text: `Only Ichor holds ${onlyInStore.join(', ')}. To back that up`, ...exporting }]
       : []),
   ];
 }

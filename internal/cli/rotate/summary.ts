@@ -183,8 +183,8 @@ function limitLines(operation: TalosOperation, { probes }: Evidence, { next }: A
 
 /** Formats the user's next steps, each with the command that does it for this cluster. */
 export function followUpLines(invocation: Invocation, cluster: OpenedTarget, steps: readonly FollowUp[]): string[] {
-  return steps.map(({ text, command: words }) => {
-    const suggest = words?.startsWith('cluster bundle-export') ? storeCommandFor : commandFor;
+  return steps.map(({ text, command: words, needsOnlyStore }) => {
+    const suggest = needsOnlyStore ? storeCommandFor : commandFor;
     return words === undefined ? text : `${text}: ${suggest(invocation, cluster, words)}`;
   });
 }
