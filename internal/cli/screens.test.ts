@@ -3,9 +3,11 @@ import { describe, expect, it } from 'vitest';
 import { aCliEnvironment } from '../../test/builders/cli.ts';
 import { createManualClock } from '../../test/builders/manual-clock.ts';
 import { anObservation } from '../../test/builders/rotation.ts';
+import { copyAnnotations } from '../operations/copies/notes.ts';
 import { DEFAULT_SETTINGS } from '../rotation/context.ts';
 import { notes } from '../rotation/notes.ts';
 import { planFor } from '../rotation/plan.ts';
+import { handOffLines } from './credentials/hand-off-text.ts';
 import { fitScreen } from './layout/screen.ts';
 import { wrap } from './layout/wrap.ts';
 import { createOutput } from './output.ts';
@@ -53,6 +55,34 @@ describe('the last screen at 80 by 24, on a full cluster', () => {
     expect(last).toMatch(nodes);
     for (const warning of warnings) expect(text).toContain(warning);
     for (const { address } of compromised ? value.nodes : []) expect(text).toContain(`${address} `);
+  });
+
+  it.each([1, 3])('says if the whole Kubernetes API goes down (%i control planes)', (controlPlanes) => {
+    const observation = anObservation({ stage: 'Pending', targets: ['etcd'], controlPlanes });
+    const value = { ...planFor(observation, DEFAULT_SETTINGS, {}), lastBackupAt: null };
+
+    const text = planText(
+      { value, observation, spec: observation.operation.spec, podsToRestart: [] },
+      { verbose: false, screen },
+    );
+
+    expect(/^Plan: .*\n.*The Kubernetes API is down for about \d/m.test(text)).toBe(controlPlanes === 1);
+  });
+
+  it('ends a hand-off with its steps, the Secrets that hold old credentials and, after a leak, the risk of waiting', () => {
+    const { environment } = aCliEnvironment({ isTerminal: true, size: { columns: 80, rows: 24 } });
+    const invocation = { output: createOutput(environment, 'text') };
+    const target = { kind: 'directory', files: { path: (name) => `/prod/${name}` } };
+    const { operation } = anObservation({ stage: 'AwaitingCredentials' });
+    const handOff = (names) => {
+      const annotations = copyAnnotations({ names, isComplete: true });
+      const leak = { ...operation, metadata: { annotations }, spec: { rotation: { compromised: true } } };
+      return wrap(handOffLines(invocation, target, leak).join('\n'), 80);
+    };
+
+    expect(lastRows(handOff(['ci/kubeconfig']), 20)).toMatch(/ci\/kubeconfig\.\n.*leaked credentials still work/);
+    const names = Array.from({ length: 20 }, (_, at) => `${'long-'.repeat(12)}/name-${at}`);
+    expect(lastRows(handOff(names), 20)).toMatch(/Before you switch \(1 more above\):\n {2}- Give the new/);
   });
 
   it.each([{}, { NO_COLOR: '1' }])('ends a block with the cause and the best remedy (%o)', (env) => {

@@ -50,13 +50,18 @@ export function planText(plan: RotationPlan, extras: PlanExtras): string {
     ...(listsAccess ? ['', 'Access that the rotation does not remove:', ...indented(accessLines(access))] : []),
     ...section('Who is cut off:', texts('lockout')),
     ...clientLines(extras),
-    ...section('Interruptions:', [rebootLine(value), ...outageLines(value), ...texts('interruption')]),
+    ...section('Interruptions:', [
+      rebootLine(value) + assumedReboots(value),
+      ...outageLines(value),
+      ...texts('interruption'),
+    ]),
   ];
   const closing = screen && [
     '',
     ...closingLines(plan, { head, backup, warnings: screenWarnings(plan, extras) }, screen),
   ];
-  if (closing && !verbose) return [MORE, ...changes, ...effects, '', abortLine(value), ...closing].join('\n');
+  if (closing && !verbose)
+    return [MORE, ...changes, ...transferLines(value), ...effects, '', abortLine(value), ...closing].join('\n');
   return [
     head,
     ...stageLines(value, verbose),
@@ -66,7 +71,7 @@ export function planText(plan: RotationPlan, extras: PlanExtras): string {
     '',
     backup,
     ...effects,
-    timeLine(plan),
+    [timeLine(plan), ...transferLines(value)].join(' '),
     ...(verbose
       ? [
           ...section('Good to know:', [...texts('background'), STALE_ELSEWHERE]),
@@ -100,7 +105,7 @@ function closingLines(
   return fitScreen(
     [
       `${head}. Point of no return: ${stage === 'Accepting' ? 'the start' : stage}.`,
-      `${rebootLine(value)} ${timeLine(plan)} Interruptions are listed above.`,
+      [rebootLine(value), timeLine(plan), ...downtimeLines(plan), 'Interruptions are listed above.'].join(' '),
       backup,
       { title: 'Warnings', items: warnings, clips: true, weight: 1.5 },
       value.compromised ? nodes : { items: nodeLines(value) },
@@ -173,8 +178,18 @@ function clientLines({ clients, verbose, screen }: PlanExtras): string[] {
 function rebootLine({ reboots: { atLeast, atMost }, rebootsWorkers }: Plan): string {
   if (atMost === 0) return 'No node reboots.';
   const count = `${atLeast === atMost ? atMost : `${atLeast} to ${atMost}`} reboot${atMost === 1 ? '' : 's'}`;
-  const expected = atLeast === atMost ? '' : ` The estimates assume ${atLeast}.`;
-  return `${count}, one at a time: ${rebootsWorkers ? 'every node, workers included' : 'control planes only'}.${expected}`;
+  return `${count}, one at a time: ${rebootsWorkers ? 'every node, workers included' : 'control planes only'}.`;
+}
+
+function assumedReboots({ reboots: { atLeast, atMost } }: Plan): string {
+  return atLeast === atMost ? '' : ` The estimates assume ${atLeast}.`;
+}
+
+/** With one control plane, every outage takes the whole API down. */
+function downtimeLines({ value: { outages }, observation }: RotationPlan): string[] {
+  const isAlone = observation.machines.filter(({ role }) => role === 'controlplane').length === 1;
+  const ms = outages.reduce((sum, { times, aboutMsEach }) => sum + times * aboutMsEach, 0);
+  return isAlone && ms > 0 ? [`The Kubernetes API is down for about ${duration(ms)}.`] : [];
 }
 
 function outageLines({ outages }: Plan): string[] {
@@ -193,9 +208,12 @@ function timeLine({ value: { aboutMs, stages, keys, reboots }, spec }: RotationP
       `up to ${duration(keys.tokenWaitMs)} for old tokens${restartsApplications(spec.restartWorkloads) ? '' : ' (--restart-policy needed shortens that)'}`,
   ].filter((each) => typeof each === 'string');
   const total = aboutMs < 120_000 ? duration(aboutMs) : `${Math.round(aboutMs / 60_000)} min`;
+  return `About ${total} in total${extras.length === 0 ? '' : `, plus ${extras.join(' and ')}`}.`;
+}
+
+function transferLines({ keys }: Plan): string[] {
   const { transferBytes = 0 } = keys ?? {};
-  const transfer = transferBytes < 1e6 ? '' : ` Scans and rewrites transfer about ${megabytes(transferBytes)}.`;
-  return `About ${total} in total${extras.length === 0 ? '' : `, plus ${extras.join(' and ')}`}.${transfer}`;
+  return transferBytes < 1e6 ? [] : [`Scans and rewrites transfer about ${megabytes(transferBytes)}.`];
 }
 
 function abortLine({ pointOfNoReturn: { stage, why }, stages, join }: Plan): string {

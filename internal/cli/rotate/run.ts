@@ -61,6 +61,7 @@ function followController(context: RunContext, name: string): Promise<RunOutcome
   const printStep = createStepPrinter(output, clock, remedyCommands(context, cluster));
   let warnAt = clock.monotonic() + PICKUP_MS;
   let isOffered = false;
+  const stopsForApproval = approvalWatcher(context, (line) => output.say(line));
   async function onStatus({ metadata, spec, status }: TalosOperation): Promise<boolean> {
     printStep(stepOf(status));
     if (status.observedGeneration === 0 && clock.monotonic() >= warnAt) {
@@ -69,7 +70,7 @@ function followController(context: RunContext, name: string): Promise<RunOutcome
         'No controller has picked up this operation yet. Check that one is running and watches this namespace.',
       );
     }
-    if (stopsForApproval(context, { metadata, spec, status }, (line) => output.say(line))) return true;
+    if (stopsForApproval({ metadata, spec, status })) return true;
     const isAcknowledged = metadata.annotations[HANDOFF_ANNOTATION] === handoffToken(status.caRotation);
     const isWaiting =
       status.stage === 'AwaitingCredentials' && !isAcknowledged && metadata.deletionTimestamp === undefined;
@@ -95,13 +96,14 @@ async function runHere(context: RunContext, name: string): Promise<RunOutcome> {
   const known = { ...context.estimate, settleMs: context.settings.aggregatorSettleMs, rebootMs };
   const progress = createProgress(output, clock, known, remedyCommands(context, context.cluster), environment.after);
   let isOffered = false;
+  const stopsForApproval = approvalWatcher(context, (line) => progress.say(line));
   const onLeaving = (): void =>
     progress.say('Stopping after this step. Press Ctrl-C again to stop now, which is also safe.');
   interrupted.addEventListener('abort', onLeaving, { once: true });
   async function onLook(reconciled: Reconciled): Promise<boolean> {
     await context.metrics?.write(metricsOf(reconciled));
     progress.look(reconciled);
-    if (stopsForApproval(context, reconciled.operation, (line) => progress.say(line))) return true;
+    if (stopsForApproval(reconciled.operation)) return true;
     const { decision } = reconciled;
     const isWaiting = decision.kind === 'wait' && decision.reason === 'AwaitingCredentials';
     if (!isWaiting || isOffered) return false;
@@ -160,16 +162,23 @@ async function wantsToSwitch(
   );
 }
 
-/** Without `--follow`, a key rotation that waits for approval ends the run, as a hand-off does. */
-function stopsForApproval(
+/**
+ * Returns a function that says once how to approve a key rotation that waits for that. Without `--follow`, the function
+ * then returns `true` to end the run, as a hand-off does.
+ */
+function approvalWatcher(
   context: RunContext,
-  operation: Pick<TalosOperation, 'metadata' | 'spec' | 'status'>,
   say: (line: string) => void,
-): boolean {
-  const { spec, status } = operation;
-  if (context.follow || status.reason !== 'WaitingApproval' || spec.keyRotation?.awaitApproval === false) return false;
-  say(
-    `To start using the new keys, run: ${commandFor(context, context.cluster, `${resumeCommand(operation).replace('ichor ', '')} --approve`)}`,
-  );
-  return true;
+): (operation: Pick<TalosOperation, 'metadata' | 'spec' | 'status'>) => boolean {
+  const { follow, cluster } = context;
+  let isSaid = false;
+  return (operation) => {
+    const { metadata, spec, status } = operation;
+    const isWaiting = status.reason === 'WaitingApproval' && spec.keyRotation?.awaitApproval !== false;
+    if (isSaid || !isWaiting || metadata.deletionTimestamp !== undefined) return false;
+    isSaid = true;
+    const command = commandFor(context, cluster, `${resumeCommand(operation).replace('ichor ', '')} --approve`);
+    say(`To start using the new keys, ${follow ? 'press Ctrl-C and ' : ''}run: ${command}`);
+    return !follow;
+  };
 }

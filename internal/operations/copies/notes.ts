@@ -33,10 +33,15 @@ export function copyAnnotations(copies: SecretCopies | undefined): Record<string
   return { [ANNOTATION]: someNames(copies.names, LISTED) + rest };
 }
 
-/** The closing step for the Secrets that the operation's plan named. */
-export function copyStep({ metadata }: TalosOperation): string | undefined {
+/** The Secrets that the operation's plan named, as a list for a sentence. */
+export function plannedCopies({ metadata }: TalosOperation): string | undefined {
   // Anyone who can edit the operation can set this text, so keep only what a list of names needs.
-  const names = metadata.annotations[ANNOTATION]?.replaceAll(/[^a-z0-9./, -]/g, '');
+  return metadata.annotations[ANNOTATION]?.replaceAll(/[^a-z0-9./, -]/g, '') || undefined;
+}
+
+/** The closing step for those Secrets. */
+export function copyStep(operation: TalosOperation): string | undefined {
+  const names = plannedCopies(operation);
   return names
     ? `Update these Secrets at their source. They held a replaced secret or credential: ${names}.`
     : undefined;

@@ -30,3 +30,14 @@ it('advises checking the route, and no reboot, if no node answers', async () => 
   expect(next.description).toContain('port 50000');
   expect(next.description).not.toContain('reboot');
 });
+
+it('says once how to approve new keys while --follow waits for that', async () => {
+  const { ichor, world } = await aCluster(1);
+  const stop = new AbortController();
+  void world.clock.sleep(180_000).then(() => stop.abort());
+
+  const waited = await ichor('cluster rotate-key --yes --follow --await-approval', undefined, stop.signal);
+
+  expect(exited(waited, 'detached').match(/press Ctrl-C and run: ichor cluster rotate\S* --approve/g)).toHaveLength(1);
+  expect(exited(await ichor('operation abort --yes'))).not.toContain('--approve');
+});
