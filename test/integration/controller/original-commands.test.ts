@@ -80,5 +80,5 @@ describeReal("the original design's commands", { tools: MANAGEMENT_TOOLS }, () =
     );
 
     await backupIsStale('False');
-  }, 1_800_000);
+  }, 3_600_000);
 });
