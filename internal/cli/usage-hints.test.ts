@@ -6,6 +6,7 @@ import { runCli } from './run-cli.ts';
 
 it.each([
   ['rotate --all', 'ichor cluster rotate\n'],
+  ['cluster export', 'ichor cluster bundle-export\n'],
   ['cluster abort', 'ichor operation abort\n'],
   ['cluster rotate --only talos kubernetes etcd', '--only talos,kubernetes,etcd'],
   ['cluster rotate-ca prod --ca=talos, etcd', '--ca talos,etcd'],
@@ -28,4 +29,10 @@ it.each([
   ).toBe(code);
   expect(printed.stderr).toMatch(stderr);
   expect(printed.stderr).not.toContain('omit NAME');
+});
+
+it('suggests commas for a quoted list with spaces', async () => {
+  const { stderr } = await runInProcess(['cluster', 'rotate-ca', '--ca', 'talos kubernetes']);
+
+  expect(stderr).toContain('--ca talos,kubernetes');
 });

@@ -4,8 +4,11 @@ import type { Command } from './command.ts';
 /** For an unknown command: the commands that have one of its words as a verb, such as `cluster rotate` for `rotate`. */
 export function commandHint(argv: readonly string[], commands: readonly Command[]): string | undefined {
   const typed = leadingWords(argv).slice(0, 2);
-  const matches = commands.filter(({ path, alias }) => typed.some((word) => path.includes(word, 1) || word === alias));
-  if (matches.length === 0 || matches.some(({ path }) => path[0] === typed[0])) return undefined;
+  const verbsOf = ({ path, alias }: Command): string[] =>
+    [...path.slice(1), alias ?? []].flat().flatMap((verb) => [verb, ...verb.split('-')]);
+  const matches = commands.filter((command) => typed.some((word) => verbsOf(command).includes(word)));
+  if (matches.length === 0 || matches.some(({ path }) => path[0] === typed[0] && path[1] === typed[1]))
+    return undefined;
   return ['Did you mean:', ...matches.map(({ path }) => `  ichor ${path.join(' ')}`)].join('\n');
 }
 
@@ -22,8 +25,8 @@ export function spacedList(argv: readonly string[], command: Command | undefined
   for (const [at, word] of words.entries()) {
     const option = command?.options.find(({ flags, isList }) => isList && flags.split(/[ ,]+/).includes(word));
     const values = leadingWords(words.slice(at + 1));
-    if (option === undefined || values.length < 2) continue;
-    const items = values.flatMap((value) => value.split(',')).filter((item) => item !== '');
+    if (option === undefined || !/\S +\S/.test(values.join(' '))) continue;
+    const items = values.flatMap((value) => value.split(/[ ,]/)).filter((item) => item !== '');
     return {
       hint: `To give several values, separate them with commas and no spaces: ${word} ${shellQuote(items.join())}`,
       isLikely: items.every((item) => option.listOf?.includes(item)),

@@ -140,6 +140,10 @@ describe('talosconfig', () => {
   });
 });
 
-it('says so if the talosconfig is a kubeconfig', () => {
-  expect(() => parseTalosconfig('kind: Config\nclusters: []\ncontexts: []\n', 'config')).toThrow('is a kubeconfig');
+it.each([
+  ['a kubeconfig', 'kind: Config\nclusters: []\ncontexts: []\n'],
+  ['a secrets bundle', 'cluster: {}\ntrustdinfo: {}\n'],
+  ['a machine config', 'version: v1alpha1\nmachine: {}\n'],
+])('says so if the talosconfig is %s', (what, text) => {
+  expect(() => parseTalosconfig(text, 'config')).toThrow(`is ${what}`);
 });

@@ -36,6 +36,13 @@ export class TalosconfigError extends Error {
   }
 }
 
+/** The files that are mistaken for a talosconfig, each with a field that only it has. */
+const OTHER_FILES = [
+  ['clusters', 'a kubeconfig'],
+  ['trustdinfo', 'a secrets bundle'],
+  ['machine', 'a machine config'],
+] as const;
+
 /**
  * Reads a talosconfig (pkg/machinery/client/config).
  *
@@ -48,8 +55,9 @@ export function parseTalosconfig(text: string, where: string): Talosconfig {
   const raw = mapYamlError(() => plainValue(document), refuse);
   if (!isRecord(raw)) throw new TalosconfigError(where, 'is empty; expected "context" and "contexts"');
   if (isRecord(raw.sops)) throw new TalosconfigError(where, 'is encrypted with SOPS; Ichor needs a plain talosconfig');
-  if (Array.isArray(raw.clusters) && !isRecord(raw.contexts))
-    throw new TalosconfigError(where, 'is a kubeconfig; expected the file that talosctl uses, such as ~/.talos/config');
+  const other = isRecord(raw.contexts) ? undefined : OTHER_FILES.find(([field]) => field in raw)?.[1];
+  if (other !== undefined)
+    throw new TalosconfigError(where, `is ${other}; expected the file that talosctl uses, such as ~/.talos/config`);
   // Read the context name from the source text, as talosctl does, so that 2024 or 1.10 does not become a number.
   const selected = document?.get('context', true);
   const contexts = isRecord(raw.contexts) ? raw.contexts : {};

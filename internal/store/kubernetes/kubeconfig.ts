@@ -45,6 +45,12 @@ export async function loadKubeconfig(source: KubeconfigSource): Promise<LoadedKu
 
   const where = files.join(delimiter) || "the pod's service account";
   const cluster = config.getCurrentCluster();
+  const mistaken = cluster ? undefined : files.find(isTalosconfig);
+  if (mistaken !== undefined)
+    throw new KubeconfigError(
+      mistaken,
+      'is a talosconfig; expected the file that kubectl uses, such as ~/.kube/config',
+    );
   const url = URL.parse(cluster?.server ?? '');
   if (cluster && url?.protocol !== 'https:') throw new KubeconfigError(where, 'the server must be an https:// URL');
   if (cluster) config.clusters = [{ ...cluster, caData: await trustOf(cluster, where) }];
@@ -54,6 +60,11 @@ export async function loadKubeconfig(source: KubeconfigSource): Promise<LoadedKu
     context: config.currentContext,
     namespace: config.getContextObject(config.currentContext)?.namespace?.trim() ?? 'default',
   };
+}
+
+/** Only a talosconfig has `context` at its top level. */
+function isTalosconfig(file: string): boolean {
+  return /^context:/m.test(readFileSync(file, 'utf8'));
 }
 
 function readInto(config: KubeConfig, file: string): KubeConfig {
