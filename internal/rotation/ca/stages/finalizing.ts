@@ -29,13 +29,11 @@ export function quiet({ observation: { now, watchedSince }, settings, status }: 
 
 /** The part of the completion message about the CAs, including what could not be verified. */
 export function outcome(context: Context): string {
-  const names = context.targets.map((target) => target.name);
+  const names = context.targets.map((target) => target.name).join(', ');
   const { refusals } = context.observation;
   const apid = apidFailures(context.status.apidRestarts);
-  const extensions = names.includes('kubernetes-aggregator')
-    ? '; restart any extension API server that read the aggregator CA only once'
-    : '';
-  return `${names.join(', ')}: ${outcomeOf(context)}${unverifiedChecks(refusals)}${indirectChecks(refusals)}${apid ? `; ${apid}` : ''}${extensions}`;
+  const result = `${names}: ${outcomeOf(context)}${unverifiedChecks(refusals)}${indirectChecks(refusals)}`;
+  return [result, apid, ...context.targets.map(({ afterwards }) => afterwards)].filter(Boolean).join('; ');
 }
 
 /**

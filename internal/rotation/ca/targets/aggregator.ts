@@ -25,6 +25,7 @@ export const aggregator: TargetDescriptor = {
     'background',
     'Restart any extension API server that reads extension-apiserver-authentication only at startup.',
   ),
+  afterwards: 'restart any extension API server that read the aggregator CA only once',
   needs: {
     Accepting: ['authentication'],
     AwaitingCredentials: ['authentication'],

@@ -49,6 +49,8 @@ export interface TargetDescriptor {
   readonly published?: 'requestheader' | 'client';
   /** What the plan says about this CA on any cluster. */
   readonly notes: readonly Note[];
+  /** What the owner still has to do after the rotation, in one clause. */
+  readonly afterwards?: string;
   /** What must be read of the cluster in a stage for this target. */
   readonly needs: Readonly<Partial<Record<CaStage, readonly ReadingName[]>>>;
   /** What the node has in place of this stage's certificates, or `undefined` if they are right. */
