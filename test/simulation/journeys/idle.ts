@@ -1,6 +1,8 @@
 import { createHook } from 'node:async_hooks';
 import { webcrypto } from 'node:crypto';
 import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises';
+// Ichor loads this at its first encryption, and virtual time would run on while it loads.
+import 'age-encryption';
 
 /** The running crypto jobs. They are tracked here because Node.js lists only file operations as active resources. */
 const jobs = new Set<unknown>();
@@ -14,7 +16,7 @@ createHook({
   after: (id) => void jobs.delete(id),
 }).enable();
 
-for (const name of ['sign', 'verify', 'digest'] as const) {
+for (const name of ['sign', 'verify', 'digest', 'generateKey', 'importKey', 'exportKey', 'deriveBits'] as const) {
   const original = webcrypto.subtle[name].bind(webcrypto.subtle) as (...args: unknown[]) => Promise<unknown>;
   const counted = (...args: unknown[]): Promise<unknown> => {
     const job = original(...args);
