@@ -1,12 +1,13 @@
 import { movableAddresses } from '../../rotation/virtual-ip.ts';
 import type { ListedMachine } from '../machines.ts';
 import { readHeld } from '../observe/virtual-ip.ts';
+import type { EffectResult } from '../track.ts';
 import type { Actor } from './actor.ts';
 import { timeLeft } from './apply.ts';
 import { withdrawFromService } from './service-endpoints.ts';
 
 /** Restarts a node's kubelet service. Its pods keep running, but before Kubernetes 1.35 are unready until their next probe. */
-export async function restartKubelet(actor: Actor, machine: ListedMachine): Promise<void> {
+export async function restartKubelet(actor: Actor, machine: ListedMachine): Promise<EffectResult> {
   const { session, observed } = actor;
   const talos = observed.observation.machines.find(({ name }) => name === machine.name)?.talos;
   const moving = talos?.known ? movableAddresses(talos.value) : [];
@@ -27,4 +28,7 @@ export async function restartKubelet(actor: Actor, machine: ListedMachine): Prom
   } finally {
     await kept;
   }
+  if (moving.length === 0 || (await kept)) return {};
+  // Such a kube-proxy may still send to this API server, so its stop has to wait like that of any other.
+  return { patch: { virtualIpMovedAt: new Date(actor.time.now(observed.observation.operation)).toISOString() } };
 }

@@ -43,8 +43,8 @@ async function restart({ held = ['vip'], isPinned = false, listed = ALL, flag = 
     deadline: 30_000,
     time: { now: () => now },
   };
-  await restartKubelet(actor, machines[0]);
-  return { ...seen, tookMs: now };
+  const { patch } = await restartKubelet(actor, machines[0]);
+  return { ...seen, tookMs: now, ...patch };
 }
 
 describe('a kubelet restart on a control plane', () => {
@@ -75,6 +75,22 @@ describe('a kubelet restart on a control plane', () => {
 
   it('keeps the node out of the kubernetes Service only until the virtual IP has moved off that node', async () => {
     expect(await restart({ restoredAt: [700, 1_500] })).toEqual({ atRestart: REST, atMove: REST, tookMs: 2_200 });
+  });
+
+  it.each([
+    ['an API server restores the node as the virtual IP moves', { restoredAt: [2_150] }],
+    ['Ichor removes the node again only just before the move', { restoredAt: [2_050] }],
+    ['the removal is denied', { isDenied: true }],
+    ['the endpoint reconciler is disabled', { flag: 'endpoint-reconciler-type: none' }],
+    ['the virtual IP has not moved yet', { movesAfterMs: 60_000 }],
+  ])('makes the stop of its API server wait for kube-proxy to reconnect if %s', async (_name, cluster) => {
+    const { virtualIpMovedAt, tookMs } = await restart(cluster);
+
+    expect(Date.parse(virtualIpMovedAt)).toBe(tookMs);
+  });
+
+  it('delays nothing on a node without the virtual IP', async () => {
+    expect(await restart({ held: [] })).toEqual({ atRestart: ALL, tookMs: 0 });
   });
 
   it('waits at most five seconds for the virtual IP to move off the node', async () => {

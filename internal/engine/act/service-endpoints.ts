@@ -24,8 +24,11 @@ interface EndpointSlice extends KubeObject {
 
 /** An API server that Ichor took out of the `kubernetes` Service. Every API server restores its address within 10 s. */
 export interface Withdrawal {
-  /** Removes the address again whenever it returns, until `isOver` is true or a few seconds pass. Never throws. */
-  keepUntil(isOver: () => Promise<boolean>): Promise<void>;
+  /**
+   * Removes the address again whenever it returns, until `isOver` is true or a few seconds pass. Resolves to whether
+   * the address was certainly out of the Service at the moment that `isOver` became true. Never throws.
+   */
+  keepUntil(isOver: () => Promise<boolean>): Promise<boolean>;
 }
 
 /**
@@ -38,21 +41,28 @@ export async function withdrawFromService(actor: Actor, machine: ListedMachine):
   const others = observed.machines.filter(({ name, role }) => role === 'controlplane' && name !== machine.name);
   if (others.length === 0 || !(await hasReconciler(actor, machine).catch(() => false))) return undefined;
   const addresses = [machine.address, ...(machine.otherAddresses ?? [])];
-  // Resolves to true if the Service must be checked again: after a removal, or after a failure such as a conflict with
-  // an API server's own update.
-  const remove = (): Promise<boolean> =>
-    session.anyKube(others, (client) => removeEndpoint(client, addresses)).catch(() => true);
+  // Resolves to false after a removal, or after a failure such as a conflict with an API server's own update.
+  const wasOut = (): Promise<boolean> =>
+    session.anyKube(others, (client) => removeEndpoint(client, addresses)).catch(() => false);
   const until = clock.monotonic() + DEADLINE_MS;
-  for (let tries = 0; tries < MOST_TRIES && clock.monotonic() < until && (await remove()); tries += 1)
-    await clock.sleep(DELIVERY_MS);
+  let isOut = false;
+  for (let tries = 0; !isOut && tries < MOST_TRIES && clock.monotonic() < until; tries += 1) {
+    isOut = await wasOut();
+    if (!isOut) await clock.sleep(DELIVERY_MS);
+  }
   return {
     async keepUntil(isOver) {
       const end = clock.monotonic() + KEEP_MS;
       do {
         await clock.sleep(KEEP_POLL_MS);
-        if (await isOver().catch(() => true)) return;
-        await remove();
+        const hasEnded = await isOver().catch(() => undefined);
+        if (hasEnded === undefined) return false;
+        // Only Ichor removes the address, so it was out for all the time between two checks that did not find it.
+        const wasOutBefore = isOut;
+        isOut = await wasOut();
+        if (hasEnded) return wasOutBefore && isOut;
       } while (clock.monotonic() < end);
+      return false;
     },
   };
 }
@@ -65,15 +75,16 @@ async function hasReconciler({ session }: Actor, machine: ListedMachine): Promis
 }
 
 /**
- * Removes these addresses from the `kubernetes` EndpointSlice, unless that would leave it empty. Returns whether the
- * slice changed.
+ * Removes these addresses from the `kubernetes` EndpointSlice, unless that would leave it empty. Returns whether they
+ * were absent already.
  */
 async function removeEndpoint(client: KubeClient, addresses: readonly string[]): Promise<boolean> {
   const call = { path: SERVICE_SLICE_PATH, doing: 'update the kubernetes Service', deadlineMs: DEADLINE_MS };
   const { metadata, endpoints } = await client.request<EndpointSlice>({ ...call, method: 'GET' });
   const rest = endpoints?.filter((each) => !each.addresses.some((address) => addresses.includes(address))) ?? [];
-  if (rest.length === 0 || rest.length === endpoints?.length) return false;
+  if (rest.length === 0) return false;
+  if (rest.length === endpoints?.length) return true;
   const body = { metadata: { resourceVersion: metadata.resourceVersion }, endpoints: rest };
   await client.request({ ...call, method: 'PATCH', body, contentType: 'application/merge-patch+json' });
-  return true;
+  return false;
 }
