@@ -8,6 +8,9 @@ import { readTyped, writeTyped } from './typed-document.ts';
 const Kind = z.enum(ACCESS_KINDS);
 const Items = z.array(z.object({ kind: Kind, name: z.string(), detail: z.string() })).readonly();
 
+/** Releases before 0.6.0 stored no `isPartial`, only a limit that begins like this. */
+const PARTIAL_LIMIT = 'The logs do not cover the whole rotation.';
+
 /** The fields of a completed operation's stored results that describe API clients and changes of access. */
 export const CLIENT_EVIDENCE_FIELDS = {
   /** The clients that used an old or unknown credential after the start. */
@@ -18,6 +21,9 @@ export const CLIENT_EVIDENCE_FIELDS = {
       limits: z.array(z.string()).readonly(),
       isPartial: z.boolean().optional(),
     })
+    .overwrite((use) =>
+      use.limits.some((limit) => limit.startsWith(PARTIAL_LIMIT)) ? { ...use, isPartial: true } : use,
+    )
     .optional(),
   /** After a leak: how the access list at the end differs from the one at the start. */
   accessChanges: z.object({ added: Items, removed: Items, unchecked: z.array(z.string()).readonly() }).optional(),
