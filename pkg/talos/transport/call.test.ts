@@ -1,5 +1,13 @@
-import { constants, createSecureServer, type Http2SecureServer, type ServerHttp2Stream } from 'node:http2';
+import {
+  constants,
+  createSecureServer,
+  type Http2SecureServer,
+  type IncomingHttpHeaders,
+  type ServerHttp2Stream,
+} from 'node:http2';
+import { gzipSync } from 'node:zlib';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { Data } from '../../../proto/generated/talos/common.ts';
 import { VersionResponse } from '../../../proto/generated/talos/machine.ts';
 import { aClient, aServerLeaf, aTalosCa } from '../../../test/builders/talos-server.ts';
 import { toPkcs8 } from '../../pki/index.ts';
@@ -11,7 +19,9 @@ afterEach(() => {
 });
 
 /** A client for a raw HTTP/2 server that handles each request with `answer`. */
-async function aMachine(answer: (stream: ServerHttp2Stream) => void): Promise<TalosMachine> {
+async function aMachine(
+  answer: (stream: ServerHttp2Stream, headers: IncomingHttpHeaders) => void,
+): Promise<TalosMachine> {
   const ca = await aTalosCa();
   const leaf = await aServerLeaf(ca);
   const server: Http2SecureServer = createSecureServer({
@@ -20,10 +30,10 @@ async function aMachine(answer: (stream: ServerHttp2Stream) => void): Promise<Ta
     key: toPkcs8(leaf.key).expose(),
     requestCert: true,
   });
-  server.on('stream', (stream) => {
+  server.on('stream', (stream, headers) => {
     stream.on('error', () => {});
     stream.resume();
-    answer(stream);
+    answer(stream, headers);
   });
   server.on('sessionError', () => {});
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
@@ -62,6 +72,34 @@ function reply(stream: ServerHttp2Stream, bytes: readonly Buffer[], trailers: Re
   for (const part of bytes) stream.write(part);
   stream.end();
 }
+
+describe('compression', () => {
+  it('is asked for with resources and logs, and not with snapshots or files', async () => {
+    const asked = {};
+    const machine = await aMachine((stream, headers) => {
+      asked[headers[':path'].replace(/.*\//, '')] = headers['grpc-encoding'];
+      reply(stream, [], { 'grpc-status': '7' });
+    });
+
+    const streams = [machine.logs.service('apid'), machine.logs.file('/a'), machine.etcd.snapshot()];
+    await Promise.allSettled([machine.configuration('active'), ...streams.map((each) => Array.fromAsync(each))]);
+
+    expect(asked).toStrictEqual({ Get: 'gzip', Logs: 'gzip', Copy: undefined, EtcdSnapshot: undefined });
+  });
+
+  it('keeps the messages of a stream whole and in order', async () => {
+    const lines = Array.from({ length: 50 }, (_, index) => `${'x'.repeat((50 - index) * 1_000)}${index}\n`);
+    const machine = await aMachine((stream) => {
+      const messages = lines.map((line) => Data.encode(Data.fromPartial({ bytes: Buffer.from(line) })).finish());
+      const headers = { ':status': 200, 'content-type': 'application/grpc', 'grpc-encoding': 'gzip' };
+      stream.respond(headers, { waitForTrailers: true });
+      stream.on('wantTrailers', () => stream.sendTrailers({ 'grpc-status': '0' }));
+      stream.end(Buffer.concat(messages.map((message) => framed(gzipSync(message), 1))));
+    });
+
+    expect((await Array.fromAsync(machine.logs.service('apid'))).map(String)).toEqual(lines);
+  });
+});
 
 describe('a request that the node reports as unprocessed', () => {
   it('has outcome unknown and is not retried if its stream was refused', async () => {

@@ -1,4 +1,5 @@
 import { connectivityState, Metadata, type ServiceError, status } from '@grpc/grpc-js';
+import { compressionFor } from './compression.ts';
 import type { Connection } from './connection.ts';
 import { errorText, TransportFailure } from './failure.ts';
 import { MAX_MESSAGE_BYTES } from './grpc-channel.ts';
@@ -37,6 +38,7 @@ export async function* exchange<Request, Reply>(
   if (node !== undefined) metadata.set('node', node);
   const call = client.makeServerStreamRequest(method.path, () => body, method.responseDeserialize, request, metadata, {
     deadline: Date.now() + Math.floor(limit.remainingMs()),
+    ...compressionFor(method.path),
   });
   let isOver = false;
   const cancel = (): void => call.cancel();
