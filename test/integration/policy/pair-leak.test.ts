@@ -85,7 +85,7 @@ describeReal(
         expect(await east.ichor('cluster status --check')).toEqual({
           code: 11,
           output: expect.stringContaining(
-            'EXPOSED: the leaked talos, kubernetes, etcd, kubernetes-aggregator, service-account,',
+            'exposed: the leaked talos, kubernetes, etcd, kubernetes-aggregator, service-account,',
           ),
         });
       },
