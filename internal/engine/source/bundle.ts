@@ -1,6 +1,8 @@
 import { sourceName, type TalosOperation, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
 import { differingTargets, type SecretsBundle } from '../../../pkg/bundle/index.ts';
+import { leakedAmong } from '../../rotation/leaks.ts';
 import { hasRefusedSource } from '../../rotation/queue.ts';
+import { readLeaks } from '../../store/leaked-secrets.ts';
 import {
   notePartialRotation,
   readPartialRotation,
@@ -8,6 +10,7 @@ import {
   removeSourceBundles,
 } from '../../store/source-bundle.ts';
 import type { Actor } from '../act/actor.ts';
+import { secretsInBundle } from '../leaks/held.ts';
 import type { EngineStore } from '../ports.ts';
 import { readingOf } from '../unknown.ts';
 import { needsInterim } from './interim.ts';
@@ -41,7 +44,8 @@ export async function releaseSource({ ports: { store }, observed }: Actor): Prom
   const hasStarted = operation.status.stage !== 'Pending';
   // A leak response that never started passes its options on to the next rotation, unless its bundle was refused.
   const isOpen = hasStarted || !hasRefusedSource(operation);
-  if (source?.known && hasStarted && (isDone || hasAnyOf(bundle, source.value, operation)))
+  const isUsable = source?.known && (compromised || !(await hasLeaked(store, bundle, source.value)));
+  if (isUsable && hasStarted && (isDone || hasAnyOf(bundle, source.value, operation)))
     await notePartialRotation(store, bundle, kept, { name: sourceName(to), bundle: source.value, rotated });
   else if (compromised && isOpen && !(await readPartialRotation(store, bundle)))
     await notePartialRotation(store, bundle, kept);
@@ -49,6 +53,12 @@ export async function releaseSource({ ports: { store }, observed }: Actor): Prom
     ({ metadata, status }) => metadata.uid !== operation.metadata.uid && status.phase !== 'Completed',
   );
   await removeSourceBundles(store, others);
+}
+
+/** Whether a secret that is still to be taken from the source has leaked. A rotation to it would be refused. */
+async function hasLeaked(store: EngineStore, bundle: SecretsBundle, source: SecretsBundle): Promise<boolean> {
+  const remaining = differingTargets(bundle, source);
+  return leakedAmong(await readLeaks(store), secretsInBundle(source)).some(({ target }) => remaining.includes(target));
 }
 
 /**
