@@ -80,6 +80,6 @@ describe('the programs that tests build, such as etcd,', () => {
     vi.stubEnv('GOPROXY', 'off');
     vi.stubEnv('GOMODCACHE', join(ready, 'modules'));
 
-    await expect(ensureTools(['bridge'], () => undefined)).rejects.toThrow(/^go (build|mod download) .*GOPROXY=off/s);
+    await expect(ensureTools(['bridge'], () => undefined)).rejects.toThrow(/^go mod download .*GOPROXY=off/s);
   });
 });
