@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { Happening, Scenario } from './harness/index.ts';
+import type { Happening, RunResult, Scenario } from './harness/index.ts';
 import { simulations } from './one-world.ts';
 import { KUBE_VIEWS, TALOS_VIEWS } from './ports/index.ts';
 import { brisk } from './scenarios.ts';
@@ -45,10 +45,6 @@ describe('a webhook that reverts the patches of Ichor', () => {
   it.each([
     ['cordon', brisk('1+1', ['etcd'], { happenings: [{ ...mutated, at: 0 }] })],
     ['uncordon', brisk('1+1', ['etcd'], { happenings: [{ ...mutated, at: 5_000 }] })],
-    [
-      'restart-workload',
-      brisk('1+1', ['kubernetes'], { spec: { restartWorkloads: 'Rolling' }, happenings: [{ ...mutated, at: 0 }] }),
-    ],
   ])(
     'is reported in the audit log, and Ichor retries the reverted action until the patch persists: %s',
     async (effect, scenario) => {
@@ -58,6 +54,27 @@ describe('a webhook that reverts the patches of Ichor', () => {
       expect(result.store.audit.find(({ message }) => message.includes('admission webhook'))?.effect).toBe(effect);
     },
   );
+
+  describe('is found by the dry run of a restart, so that Ichor', () => {
+    const spec = { restartWorkloads: 'Rolling' } as const;
+    const restartsOf = ({ store }: RunResult) => store.audit.filter(({ effect }) => effect === 'restart-workload');
+
+    it('restarts nothing, and names the webhook in the status', async () => {
+      const happenings = [{ ...mutated, at: 0, forMs: 86_400_000 }];
+      const result = await simulate(brisk('1+1', ['kubernetes'], { spec, happenings, expect: 'blocked' }));
+
+      expect(result.operation?.status.message).toContain('admission webhook');
+      expect(restartsOf(result)).toEqual([]);
+    });
+
+    it('restarts the workloads once the webhook is gone', async () => {
+      const scenario = brisk('1+1', ['kubernetes'], { spec, happenings: [{ ...mutated, at: 0 }] });
+      const result = await simulate(scenario);
+
+      expect(failuresOf(scenario, result)).toEqual([]);
+      expect(restartsOf(result)).not.toEqual([]);
+    });
+  });
 });
 
 describe('Ichor treats a failed read as unknown, not as an empty result,', () => {
