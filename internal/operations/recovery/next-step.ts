@@ -1,4 +1,4 @@
-import { adviceFor, intentOf, type NextStep, type TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { adviceFor, intentOf, type NextStep, TARGETS, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { expiredCas, expiryText, outlivedCa } from '../../engine/expired-cas.ts';
 import { RESET_WORKER } from '../../rotation/membership/exclusions.ts';
 import { someNames } from '../../rotation/names.ts';
@@ -59,15 +59,18 @@ async function wanted(facts: Facts, stored: Stored, nodes: Compared): Promise<Ad
     (name) => unconfirmed.includes(name) || (unread.includes(name) && leftOut?.nodes.includes(name)),
   );
   const without = (earlier: readonly string[] = []): string[] => [...new Set([...earlier, ...distrusted])];
+  const leaked = targetsOf(exposed.filter(({ isCurrent }) => isCurrent));
   if (lost !== undefined) {
-    const again = { ...lost, excludeNodes: without(lost.excludeNodes) };
+    // After a leak, an ordinary rotation starts again as the response to it. Its `--to` bundle was in the lost store.
+    const targets = TARGETS.filter((each) => leaked.includes(each) || lost.targets.includes(each));
+    const response = leaked.length > 0 && !lost.compromised && { targets, compromised: true, to: undefined };
+    const again = { ...lost, ...response, excludeNodes: without(lost.excludeNodes) };
     return [{ ...toRotate(facts, '', again), advice: replacingStep(again) }];
   }
   // Have the user approve unconfirmed control planes first: one may be an intruder's, and would get the new secrets.
   const strangers = unconfirmed.filter((name) => nodes.controlPlanes.includes(name));
   if (strangers.length > 0) return [toRepair(DOUBT, { ...PLAIN_REPAIR, approved: strangers })];
   const options = { ...kept, excludeNodes: without(kept?.excludeNodes) };
-  const leaked = targetsOf(exposed.filter(({ isCurrent }) => isCurrent));
   // Whether a node has reverted to a leaked secret. An attacker could then read any new secrets from that node.
   const isStale = exposed.some(
     ({ isCurrent, nodes: names }) => !isCurrent && names.some((name) => !unconfirmed.includes(name)),
