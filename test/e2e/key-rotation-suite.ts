@@ -108,7 +108,8 @@ async function rotateWithKills(home: string): Promise<string> {
   function start(): IchorProcess {
     const ichor = startIchor(args, { home });
     // Print Ichor's progress live, because a blocked rotation never exits and the test would time out silently.
-    ichor.child.stderr?.on('data', (chunk: Buffer) => process.stderr.write(chunk));
+    for (const stream of [ichor.child.stdout, ichor.child.stderr])
+      stream?.on('data', (chunk: Buffer) => process.stderr.write(chunk));
     onTestFinished(() => ichor.kill9());
     return ichor;
   }

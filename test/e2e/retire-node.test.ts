@@ -15,7 +15,8 @@ describeReal('a key rotation during which a control plane is permanently lost', 
     function ichor(line: string): IchorProcess {
       const started = startIchor([...line.split(' '), '--yes', '--dir', directory.path], { home: directory.path });
       // Print Ichor's progress live, because a blocked rotation never exits and the test would time out silently.
-      started.child.stderr?.on('data', (chunk: Buffer) => process.stderr.write(chunk));
+      for (const stream of [started.child.stdout, started.child.stderr])
+        stream?.on('data', (chunk: Buffer) => process.stderr.write(chunk));
       onTestFinished(() => started.kill9());
       return started;
     }
