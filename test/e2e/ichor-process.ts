@@ -10,6 +10,8 @@ import { findKeyBytes, keysIn, writtenIn } from './key-scan.ts';
 /** The `ichor` program as it is shipped, built from the current sources, so that the tests run what users run. */
 const BUILT = await builtIchor();
 
+const SILENCE_MS = 150_000;
+
 /** Where the built `ichor` is, for programs that start it by themselves. */
 export async function buildIchor(): Promise<string> {
   return BUILT;
@@ -50,16 +52,21 @@ export function startIchor(args: readonly string[], options: IchorOptions): Icho
   });
   const atEnd = atExit(() => child.kill('SIGKILL'));
   let text = '';
-  child.stdout.on('data', (chunk: Buffer) => {
-    text += chunk.toString();
-  });
-  child.stderr.on('data', (chunk: Buffer) => {
-    text += chunk.toString();
-  });
+  // A blocked rotation never exits, and the test would time out without a word about the cause.
+  const silence = setTimeout(() => {
+    const lastLines = text.trimEnd().split('\n').slice(-8).join('\n');
+    process.stderr.write(`ichor ${args.join(' ')} has been silent for ${SILENCE_MS / 1_000} s after:\n${lastLines}\n`);
+  }, SILENCE_MS).unref();
+  for (const stream of [child.stdout, child.stderr])
+    stream.on('data', (chunk: Buffer) => {
+      text += chunk.toString();
+      silence.refresh();
+    });
   const ended = new Promise<number>((resolve, reject) => {
     child.on('error', reject);
     child.on('close', (code, signal) => {
       atEnd[Symbol.dispose]();
+      clearTimeout(silence);
       const found = findKeyBytes({ output: text, ...writtenIn(options.home) }, [...before, ...keysIn(options.home)]);
       if (found.length > 0) reject(new Error(`ichor ${args.join(' ')}: ${found.join('; ')}`));
       else resolve(code ?? (signal === 'SIGKILL' ? 137 : 143));
