@@ -56,6 +56,8 @@ async function bootstrapped(record: ClusterRecord, reached: (what: string) => vo
   await waitFor('the Kubernetes API', 600_000, () => apiLives(record), 500);
   reached('Kubernetes API live');
   await clusterHealthy(record);
+  // A new Node can be Ready before its kubelet has created a Lease, and Ichor does not start without one.
+  await waitFor("every kubelet's Lease", 120_000, () => hasAllLeases(record), 500);
   reached('healthy');
 }
 
@@ -107,4 +109,9 @@ async function nodesReady(record: ClusterRecord): Promise<boolean> {
   const nodes = succeeded('kubectl get nodes', await runKubectl(record, ['get', 'nodes', '--no-headers']));
   const ready = nodes.split('\n').filter((line) => / Ready /.test(line)).length;
   return ready === record.controlPlanes + record.workers;
+}
+
+async function hasAllLeases(record: ClusterRecord): Promise<boolean> {
+  const result = await runKubectl(record, ['get', 'leases', '--namespace', 'kube-node-lease', '-o', 'name']);
+  return succeeded('kubectl get leases', result).split('\n').filter(Boolean).length === machineNames(record).length;
 }
