@@ -5,7 +5,8 @@ import manifest from '../../package.json' with { type: 'json' };
 import { ROOT } from '../architecture/sources.ts';
 import { folderOf } from '../support/folder.ts';
 import { describeReal } from '../support/real.ts';
-import { output, run } from '../support/run.ts';
+import { output } from '../support/run.ts';
+import { acceptsTcp } from '../support/tcp.ts';
 import { succeeded } from '../talos/clients.ts';
 import { talosCluster } from '../talos/cluster.ts';
 import { KUBE_PROXY_PATCH, masqueradePods } from '../talos/kube-proxy.ts';
@@ -45,17 +46,13 @@ describeReal('the release artefacts', { tools: RIG_TOOLS, programs: ['helm'], ro
 
   /** Applies the leak guide's patch, which admits this host from its usual address only. */
   async function applyLeakFirewall(cluster) {
-    const network = cluster.machines[0].address.replace(/\d+$/, '');
+    const host = cluster.machines[0].address;
+    const network = host.replace(/\d+$/, '');
     const example = await readFile(join(ROOT, 'docs/examples/leak-firewall.yaml'), 'utf8');
     const patch = join(work, 'leak-firewall.yaml');
     await writeFile(patch, example.replace('192.0.2.0/24', `${network}8/29`).replace('198.51.100.7', `${network}1`));
     await output('ip', ['addr', 'add', `${network}200/24`, 'dev', `ichor${network.split('.')[2]}`]);
-    const strangerConnects = async (port) => {
-      const url = `https://${cluster.machines[0].address}:${port}`;
-      const args = ['--noproxy', '*', '--connect-timeout', '3', '--interface', `${network}200`, url];
-      // curl exits with code 7 or 28 if it could not connect.
-      return ![7, 28].includes((await run('curl', args)).code);
-    };
+    const strangerConnects = (port) => acceptsTcp({ host, port, localAddress: `${network}200` });
     const ports = [2379, 2380, 2383, 6443, 10_250, 50_000, 50_001];
     expect(await Promise.all(ports.map(strangerConnects))).not.toContain(false);
 

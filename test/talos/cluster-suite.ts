@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
-import { connect } from 'node:net';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { acceptsTcp } from '../support/tcp.ts';
 import { succeeded } from './clients.ts';
 import type { TalosCluster } from './cluster.ts';
 import { BUSY_ATTEMPT_MS, kubeconfigCredentials, startTraffic } from './traffic.ts';
@@ -42,17 +42,7 @@ export function rigClusterSuite(given: () => TalosCluster): void {
         await cluster.kubectl(['get', 'node', name, '-o', 'jsonpath={.status.nodeInfo.bootID}']),
       );
     /** Whether a node's Talos API accepts a connection within three seconds. */
-    const answers = (name: string) =>
-      new Promise<boolean>((resolve) => {
-        const socket = connect({ host: cluster.machine(name).address, port: 50_000, timeout: 3_000 });
-        const end = (answer: boolean) => {
-          socket.destroy();
-          resolve(answer);
-        };
-        socket.once('connect', () => end(true));
-        socket.once('timeout', () => end(false));
-        socket.once('error', () => end(false));
-      });
+    const answers = (name: string) => acceptsTcp({ host: cluster.machine(name).address, port: 50_000 });
     const livez = async (name: string) => {
       const server = `https://${cluster.machine(name).address}:6443`;
       const result = await cluster.kubectl(['--server', server, '--request-timeout=3s', 'get', '--raw', '/livez']);

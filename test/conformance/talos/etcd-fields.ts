@@ -1,7 +1,7 @@
-import { connect } from 'node:net';
 import { describe, expect, it } from 'vitest';
 import { Secret } from '../../../pkg/pki/index.ts';
 import type { TalosMachine } from '../../../pkg/talos/index.ts';
+import { acceptsTcp } from '../../support/tcp.ts';
 import { editDocuments } from './documents.ts';
 import { seeRow } from './rows.ts';
 import { change, PATIENT, until } from './subject.ts';
@@ -61,14 +61,5 @@ export function etcdFieldsAfterReboot(subject: () => Subject): void {
 
 /** Whether this port of the node accepts TCP connections. */
 function listens(machine: TalosMachine, port: number): Promise<boolean> {
-  return new Promise((resolve) => {
-    const socket = connect({ host: machine.address, port, timeout: 5_000 });
-    const end = (answer: boolean) => {
-      socket.destroy();
-      resolve(answer);
-    };
-    socket.once('connect', () => end(true));
-    socket.once('error', () => end(false));
-    socket.once('timeout', () => end(false));
-  });
+  return acceptsTcp({ host: machine.address, port, timeout: 5_000 });
 }
