@@ -162,10 +162,13 @@ describeReal('a rotation of four CAs on a 3+1 cluster with injected faults', NEE
     const w1 = cluster.machine('w1');
     const text = await asAdministrator(talosconfig(), w1, putStrangersCa);
 
-    await rotation.reason('ForeignConfiguration', 'w1, talos: machine.ca holds the CA');
+    try {
+      await rotation.reason('ForeignConfiguration', 'w1, talos: machine.ca holds the CA');
 
-    expect(rotation.touched()).toHaveLength(touched);
-    await asAdministrator(talosconfig(), w1, (client) => applyText(client, text));
+      expect(rotation.touched()).toHaveLength(touched);
+    } finally {
+      await asAdministrator(talosconfig(), w1, (client) => applyText(client, text));
+    }
     await rotation.moment({ effect: 'apply-config', phase: 'after', outcome: 'ok', stage: 'Issuing', machine: 'w1' });
   });
 

@@ -45,7 +45,7 @@ export function startRotation(directory: string, program: string): RunningRotati
 
   async function explain(): Promise<Explained> {
     const asked = ['operation', 'explain', '--dir', directory, '--stored', '-o', 'json'];
-    const result = await run(process.execPath, [program, ...asked], { env: { HOME: directory }, timeoutMs: 20_000 });
+    const result = await run(process.execPath, [program, ...asked], { env: { HOME: directory } });
     if (result.code !== 0) throw new Error(`ichor operation explain: ${tail(result.stderr)}`);
     return JSON.parse(result.stdout) as Explained;
   }
