@@ -43,7 +43,9 @@ export function NodeGrid({ operation }: { operation: Operation }): ReactNode {
       <Paged key={filter} items={shown} size={PAGE_SIZE} label="nodes">
         {(page) =>
           page.length === 0 ? (
-            <p className="padded muted">No nodes found.</p>
+            <p className="padded muted">
+              {nodes.length === 0 ? 'Nodes appear once a control plane responds.' : 'No nodes found.'}
+            </p>
           ) : (
             <table className="grid">
               <thead>
