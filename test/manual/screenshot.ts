@@ -41,6 +41,8 @@ export async function takeScreenshot(directory: string): Promise<{ png: Uint8Arr
   await tab.press('Resume');
   await page.getByText('No process is running this operation').waitFor({ state: 'detached' });
   await page.getByRole('button', { name: 'Download talosconfig' }).waitFor();
+  // The server reads the nodes in the background, so their table can appear last.
+  await page.getByRole('rowheader', { name: 'cp1' }).waitFor();
   await page.setViewportSize({ width: 1360, height: 840 });
   await page.mouse.move(0, 0);
   const labels = masked((await page.locator(LABELS).allTextContents()).join('\n'));
