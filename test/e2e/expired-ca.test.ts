@@ -57,7 +57,7 @@ describeReal('a cluster with an expired CA', { tools: RIG_TOOLS, root: true, lin
   async function followAdvice(target: CaTarget): Promise<void> {
     const refusal = await terminal.run('cluster rotate --all --yes', EXIT_CODES.refused.code);
     expect(refusal).toContain(`the ${target} CA expired at`);
-    const ichor = terminal.start(`${/^ +ichor (.*)$/m.exec(refusal)[1]} --yes`);
+    const ichor = terminal.start(`${/Run: ichor (.*)$/m.exec(refusal)[1]} --yes`);
     const asked = () => /talosctl (reboot .*) --nodes/.exec(ichor.output())?.[1];
     await waitFor('the end, or a request', 900_000, () => ichor.child.exitCode !== null || asked() !== undefined);
     if (asked()) succeeded('talosctl reboot', await cluster.talosctl(asked().split(' ')));
