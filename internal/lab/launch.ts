@@ -12,8 +12,8 @@ export interface Launched {
   readonly cleaned: boolean;
 }
 
-/** How long a lab may take to be ready. */
-const READY_MS = 60_000;
+/** Ends only a start that hangs. A start of a few seconds can take over a minute on an overloaded host. */
+const READY_MS = 300_000;
 
 /**
  * Starts a lab in a detached process, and resolves when it is ready. If the process exits first, its standard error
