@@ -50,7 +50,7 @@ export function lastRebootUndone(context: Context): Decision | undefined {
   const wait = workloadsReturned(context);
   if (wait !== undefined || !reboot?.workloads?.known) return isUrgent(operation) ? undefined : wait;
   const mark = recorded(context, { down: reboot.workloads.value.down });
-  return updateStatus('RollingControlPlanes', 'no stopped workload is left to wait for', mark);
+  return updateStatus('RollingControlPlanes', 'checked the workloads after the last reboot', mark);
 }
 
 /** Records how ready a node's workloads are, with the step that begins to stop them. */
