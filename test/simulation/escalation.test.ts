@@ -1,7 +1,8 @@
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { secretsInConfig } from '../../internal/engine/leaks/held.ts';
+import * as operations from '../../internal/operations/operations.ts';
 import { powerOff } from '../../internal/simulator/index.ts';
 import { bundleText } from '../builders/own-bundle.ts';
 import { aCaCluster } from './sample/ca-cluster.ts';
@@ -52,6 +53,20 @@ describe('ichor cluster rotate --compromised during an ordinary rotation', () =>
     expect((run.stdout + run.stderr).replaceAll(/\s+/g, ' ')).toContain(said);
     expect(exited(await cluster.run('operation get -o json'))).toBe(before);
     expect(existsSync(join(cluster.path, 'documents/leaked-secrets.yaml'))).toBe(exit === 'refused');
+  });
+
+  it('records a leak that is declared in the same second as the rotation, and so under the same name', async () => {
+    const naming = vi.spyOn(operations, 'operationName').mockReturnValue('rotate-20261105-120000');
+    onTestFinished(() => naming.mockRestore());
+    const cluster = await aCaCluster(1);
+    exited(await cluster.run('cluster rotate --only talos --yes --settle 1s'), 'handoff');
+
+    const run = await cluster.run('cluster rotate --compromised --all --exclude-node w9 --yes');
+
+    exited(run, 'refused');
+    expect(run.stdout).toContain('Recorded the leak of all nine secrets');
+    for (const fingerprint of heldBy(cluster))
+      expect(cluster.read('documents/leaked-secrets.yaml')).toContain(fingerprint);
   });
 
   it('can abort the ordinary rotation while a worker is off, if that worker is excluded', async () => {

@@ -76,7 +76,9 @@ export async function recordLeak(
   ].filter((each) => !isAmong(clean, each));
   const entries = entriesFor(held, cluster, name);
   // If the response has started meanwhile, it has listed the secrets itself, and those read here may be its new ones.
-  if (((await store.readOperation(name))?.status.stage ?? 'Pending') !== 'Pending') return undefined;
+  // An ordinary rotation from the same second has the same name.
+  const named = await store.readOperation(name);
+  if (named !== undefined && isLeakResponse(named) && named.status.stage !== 'Pending') return undefined;
   await addLeaks(store, [...own, ...entries]);
   // A refused response leaves nothing that git tracks, so only the cluster's copy can warn another checkout.
   if (store.directory !== undefined && copy !== undefined)
