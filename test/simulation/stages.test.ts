@@ -31,8 +31,12 @@ describe('a rotation of four CAs', () => {
     const order = (stage) =>
       audit.filter((entry) => entry.stage === stage && isApply(entry)).map(({ machine }) => machine);
     const usual = ['cp1', 'cp2', 'cp3', 'w1', 'w2'];
+    // In Dropping the kube-controller-manager leader goes last, and the simulator elects it at random.
+    const leader = order('Dropping')[4];
+    const others = ['cp1', 'cp2', 'cp3'].filter((name) => name !== leader);
 
-    expect(IN_PROGRESS.map(order)).toEqual([usual, usual, ['w1', 'w2', ...usual]]);
+    expect(others).toHaveLength(2);
+    expect(IN_PROGRESS.map(order)).toEqual([usual, usual, ['w1', 'w2', ...others, leader, 'w1', 'w2']]);
   });
 
   describe.each(IN_PROGRESS)('in %s', (stage) => {
