@@ -145,7 +145,13 @@ function adoptionBlocker(observation: Observation): Blocker | undefined {
 }
 
 /** The reasons for which Ichor does not suggest leaving out the blocked targets, because the user can fix the cause. */
-const NO_LIMITS: readonly Reason[] = ['BundleMismatch', 'MachineUnknown', 'NodeNotApproved', 'SourceRefused'];
+const NO_LIMITS: readonly Reason[] = [
+  'BundleMismatch',
+  'InvalidExclusion',
+  'MachineUnknown',
+  'NodeNotApproved',
+  'SourceRefused',
+];
 
 function limitsOf(blocker: Blocker, observation: Observation, { settings }: Facts): RefusedTarget[] {
   if (NO_LIMITS.includes(blocker.reason)) return [];

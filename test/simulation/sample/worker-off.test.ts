@@ -152,3 +152,14 @@ it('the plan, summary, status and report of a leak response all name an excluded
   expect(exited(await ichor('cluster status'))).toMatch(steps);
   expect(exited(await ichor('operation report'))).toMatch(steps);
 });
+
+it.each(['', ' --compromised'])('asks to correct a mistyped worker, not to rotate fewer secrets%s', async (leak) => {
+  const { ichor } = await aCluster(1, { workers: 1 });
+
+  const result = await ichor(`cluster rotate --only etcd-encryption,talos-token --exclude-node w01 --yes${leak}`);
+
+  exited(result, 'refused');
+  const said = result.stderr.replaceAll(/\s+/g, ' ');
+  expect(said).toMatch(/cannot exclude w01.*as kubectl get nodes shows them/);
+  expect(said).not.toContain('other secrets');
+});
