@@ -69,6 +69,25 @@ describe('ichor cluster rotate --compromised during an ordinary rotation', () =>
       expect(cluster.read('documents/leaked-secrets.yaml')).toContain(fingerprint);
   });
 
+  it('keeps the leak of a response whose name is taken, and responds when the command is repeated', async () => {
+    const naming = vi.spyOn(operations, 'operationName').mockReturnValue('rotate-20261105-120000');
+    onTestFinished(() => naming.mockRestore());
+    const cluster = await aCaCluster(1);
+    exited(await cluster.run('cluster rotate --only talos --yes --settle 1s'), 'handoff');
+    const leaked = heldBy(cluster);
+
+    const first = await cluster.run(`cluster rotate --compromised ${UNATTENDED}`);
+
+    expect(first.code).not.toBe(0);
+    expect(first.stderr.replaceAll(/\s+/g, ' ')).toContain('already exists');
+    for (const fingerprint of leaked) expect(cluster.read('documents/leaked-secrets.yaml')).toContain(fingerprint);
+
+    naming.mockRestore();
+    exited(await cluster.run(`cluster rotate --compromised ${UNATTENDED}`));
+
+    expect(heldBy(cluster).filter((each) => leaked.includes(each))).toEqual([]);
+  });
+
   it('can abort the ordinary rotation while a worker is off, if that worker is excluded', async () => {
     const cluster = await aCaCluster(1, { workers: 1 });
     await stopAfterApplies(cluster, 'cluster rotate --only talos,talos-token', 1);
