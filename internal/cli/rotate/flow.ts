@@ -48,7 +48,7 @@ import { afterInterim } from './interim.ts';
 import { notDue } from './not-due.ts';
 import { type Offer, offerBackup, offerRestarts } from './offers.ts';
 import { leaveKeyToPair } from './pair-leak.ts';
-import { dryRunJson, planJson } from './plan-json.ts';
+import { blockedJson, dryRunJson, planJson } from './plan-json.ts';
 import { planText } from './plan-text.ts';
 import { checkNewRequest, readRequest } from './request.ts';
 import { type RunContext, runRotation } from './run.ts';
@@ -117,7 +117,7 @@ async function rotateOnce(invocation: Invocation, command: RotateCommand, read: 
     const found = await announcing(environment, 'trying the changes in a dry run', () =>
       dryRun({ store, view, clock }, plan),
     );
-    const value = { plan: json, blocked: plan.blocked ?? null, ...dryRunJson(command, plan, found) };
+    const value = { plan: json, blocked: blockedJson(plan), ...dryRunJson(command, plan, found) };
     await output.result(value, dryRunText(plan, found, output.verbose));
     return 'ok';
   }

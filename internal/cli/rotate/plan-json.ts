@@ -1,3 +1,4 @@
+import { possibleTargets } from '../../operations/admission/rotation.ts';
 import type { DryRun } from '../../operations/plan/dry-run.ts';
 import type { RotationPlan } from '../../operations/plan/plan.ts';
 import type { RotateCommand } from '../../operations/request.ts';
@@ -11,6 +12,16 @@ export function planJson(command: RotateCommand, { value, podsToRestart, spec, w
   const keys = value.keys && { ...value.keys, notes: undefined, warnings: notes.map(noteText) };
   const released = { rotate: { ...value, ca, keys }, 'rotate-ca': ca, 'rotate-key': keys }[command];
   return { ...released, warnings: notes.map(noteText), notes, lastBackupAt, workloads: judged(spec, workloads) };
+}
+
+/** Why a plan is blocked, as JSON. The released format lists the possible targets for an invalid exclusion too. */
+export function blockedJson({ blocked, observation, value: { refused } }: RotationPlan): object | null {
+  if (blocked === undefined) return null;
+  const isExclusion = refused.some(
+    ({ reason, message }) => reason === 'InvalidExclusion' && message === blocked.message,
+  );
+  const possible = isExclusion ? possibleTargets(observation.operation, refused) : [];
+  return possible.length > 0 ? { ...blocked, possible } : blocked;
 }
 
 /** The result of a dry run as JSON. Each rotate command keeps its own released format. */

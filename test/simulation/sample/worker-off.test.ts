@@ -155,9 +155,12 @@ it('the plan, summary, status and report of a leak response all name an excluded
 
 it.each(['', ' --compromised'])('asks to correct a mistyped worker, not to rotate fewer secrets%s', async (leak) => {
   const { ichor } = await aCluster(1, { workers: 1 });
+  const command = `cluster rotate --only etcd-encryption,talos-token --exclude-node w01${leak}`;
 
-  const result = await ichor(`cluster rotate --only etcd-encryption,talos-token --exclude-node w01 --yes${leak}`);
+  const { blocked } = JSON.parse(exited(await ichor(`${command} --dry-run -o json`)));
+  const result = await ichor(`${command} --yes`);
 
+  expect(blocked.possible).toEqual(['etcd-encryption']);
   exited(result, 'refused');
   const said = result.stderr.replaceAll(/\s+/g, ' ');
   expect(said).toMatch(/cannot exclude w01.*as kubectl get nodes shows them/);
