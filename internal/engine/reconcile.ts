@@ -5,6 +5,7 @@ import { decide } from '../rotation/decide.ts';
 import type { Render } from './act/actor.ts';
 import { newCa } from './act/store.ts';
 import { ClientWatch } from './clients/watch.ts';
+import { recordChanges } from './history/record.ts';
 import { createIdentities, type IssueLeaf } from './identities.ts';
 import { createMemory } from './observe/observe.ts';
 import type { ConfigReader } from './observe/standing.ts';
@@ -84,6 +85,8 @@ async function reconcile(shell: Shell, name: string, isRepeat: boolean = false):
   const { observation } = observed;
   const decision = decide(observation, shell.settings);
   shell.waiting = waitingAfter(decision, observed);
+  // A stage may begin with a long wait, as the hand-off does.
+  if (decision.kind === 'wait') await recordChanges({ ...shell, observed }, shell.memory);
   if (decision.kind !== 'act') return rest(shell, operation, { decision, observation });
   const { effect } = decision;
   const final =

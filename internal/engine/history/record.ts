@@ -13,7 +13,7 @@ type Recorder = Pick<Actor, 'ports' | 'session' | 'observed'>;
 const recorded = new WeakMap<Memory, string>();
 
 /**
- * Adds an operation's changes of secrets to the history before its next action. They are derived from the stored
+ * Adds an operation's changes of secrets to the history before it acts or waits. They are derived from the stored
  * status, so an abort just before the point of no return finds no secret recorded as replaced. A repair has no such
  * changes, but still publishes the history to the cluster, because etcd may have been restored.
  */

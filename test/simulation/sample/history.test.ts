@@ -1,6 +1,7 @@
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { parse } from 'yaml';
 import { answer, storeConfiguration } from '../../../internal/simulator/index.ts';
 import { aCaCluster, anEmptyFolder } from './ca-cluster.ts';
 import { CHECK, exited } from './cli-cluster.ts';
@@ -56,6 +57,26 @@ async function expectNoWrite({ ichor, plane }, directory) {
   for (const command of ['config apply --yes', ROTATE]) exited(await ichor(`${command} --dir ${directory}`), 'refused');
   expect(plane.config).toBe(config);
 }
+
+describe('at the hand-off', () => {
+  it('both copies of the history list a join secret as replaced, and a CA as begun', async () => {
+    const { ichor, read, world } = await aCaCluster(1);
+
+    exited(await ichor('cluster rotate --only talos,talos-token --yes'), 'handoff');
+
+    const { body } = answer(world, world.planes()[0], {
+      method: 'GET',
+      path: `${CONFIG_MAPS}/ichor-history`,
+      query: {},
+    });
+    const published = JSON.parse(body.data['changes.json']);
+    expect(published).toMatchObject([
+      { target: 'talos', outcome: 'begun' },
+      { target: 'talos-token', outcome: 'replaced' },
+    ]);
+    expect(parse(read('documents/cluster-history.yaml')).changes).toEqual(published);
+  });
+});
 
 describe('after a rotation', () => {
   it('a bundle reverted by git is reported as outdated, even without operations or in-cluster history', async () => {
