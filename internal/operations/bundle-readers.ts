@@ -8,7 +8,7 @@ import { messageOf } from '../../pkg/errors/index.ts';
 import { readLimited, shellQuote } from '../../pkg/files/index.ts';
 import { YAML_LIMITS } from '../../pkg/yaml/index.ts';
 import { printable } from '../rotation/clients/printable.ts';
-import { type Draft, type Note, notes } from '../rotation/notes.ts';
+import { type Note, notes } from '../rotation/notes.ts';
 import type { ClusterStore } from '../store/index.ts';
 
 /** A file with the keys that it names. */
@@ -18,54 +18,68 @@ interface KeyList {
   readonly problem?: string;
 }
 
+type BundleStore = Pick<ClusterStore, 'directory' | 'readBundle'>;
+
+/** Who can open the new secrets. */
+export interface Readers {
+  readonly found: readonly Note[];
+  /** How to lock a key out, if one of them may be unsafe. */
+  readonly step?: string;
+}
+
+/** The readers as notes of a plan. The step follows the first warning, so that a full screen has both. */
+export async function readerNotes(store: BundleStore, spec: Pick<OperationSpec, 'rotation'>): Promise<Note[]> {
+  const { found, step } = await readReaders(store, spec);
+  return found.toSpliced(1, 0, ...notes('risk', step));
+}
+
 /**
  * Says who can open the new secrets in a directory, and warns if that may be someone who should not.
  *
  * @param reseal after the rotation, the command that takes a change of recipients to Ichor's own files
  */
-export async function readerNotes(
-  store: Pick<ClusterStore, 'directory' | 'readBundle'>,
+export async function readReaders(
+  store: BundleStore,
   { rotation }: Pick<OperationSpec, 'rotation'>,
   reseal?: string,
-): Promise<Note[]> {
+): Promise<Readers> {
   const { directory } = store;
-  if (directory === undefined) return [];
+  if (directory === undefined) return { found: [] };
   const document = await store.readBundle();
   const { readers = [], encryption } = document;
   const isLeak = rotation?.compromised === true;
-  if (encryption === undefined) return existsSync(join(directory, 'secrets.encrypted.yaml')) ? talmNotes(isLeak) : [];
+  if (encryption === undefined)
+    return { found: existsSync(join(directory, 'secrets.encrypted.yaml')) ? talmNotes(isLeak) : [] };
 
   const name = relative(directory, document.path);
   const [config, source] = [await configOf(document), await sourceOf(rotation?.to?.path)];
-  const lists = [config, source].filter((each) => each !== undefined);
-  const missing = lists.flatMap((list) => lacks(list, readers));
-  const opens = `${name} opens with ${shown(readers)}.`;
-  const unread = notes('check', config?.problem);
-  if (!isLeak && missing.length === 0) return [...notes('lockout', opens), ...unread];
-
-  const lead = missing.length > 0 ? [...missing, opens] : [`The new secrets in ${name} open with ${shown(readers)}.`];
+  const unlisted = lacks(config, readers);
+  const missing = [...unlisted, ...lacks(source, readers)];
   const others = source?.keys.filter((key) => !readers.includes(key) && key !== UNNAMED_READER) ?? [];
-  return [
+  const found = [
     ...notes(
       'risk',
-      lead.join(' '),
-      removalStep(document, reseal),
+      ...missing,
+      isLeak && `The new secrets in ${name} open with ${shown(readers)}.`,
       isLeak && others.length > 0 && `${source?.name} holds the new secrets, and also opens with ${shown(others)}.`,
     ),
-    ...unread,
+    ...notes('lockout', !isLeak && `${name} opens with ${shown(readers)}.`),
+    ...notes('check', config?.problem),
   ];
+  return isLeak || missing.length > 0 ? { found, step: removalStep(document, unlisted.length > 0, reseal) } : { found };
 }
 
-/** A note of its own, and short, because a full screen shows only two rows of each. */
-function removalStep({ path, encryption }: BundleDocument, reseal: string | undefined): Draft {
-  const when = reseal === undefined ? 'First' : 'Before you commit,';
+/** In a plan it is short, because a full screen shows only two rows of each note. */
+function removalStep({ path, encryption }: BundleDocument, isUnlisted: boolean, reseal: string | undefined): string {
+  const when = reseal === undefined ? 'first' : 'before you commit or export';
   if (encryption === 'age') {
-    const text = `${when} encrypt the bundle again without any leaked or former key.`;
-    return reseal === undefined ? text : [text, `Then run: ${reseal}`];
+    const text = `If a key is unsafe, encrypt the bundle again without it ${when}.`;
+    return reseal === undefined ? text : `${text} Then run: ${reseal}`;
   }
   const file = shellQuote(basename(path));
   const commands = [`sops updatekeys ${file}`, `sops rotate -i ${file}`, reseal ?? []].flat().join(' && ');
-  return `${when} drop any leaked or former key from .sops.yaml. Beside the bundle, run: ${commands}`;
+  const action = isUnlisted ? 'Remove unlisted keys' : 'If a key is unsafe, drop it from .sops.yaml';
+  return `${action} ${when}. Beside the bundle, run: ${commands}`;
 }
 
 function talmNotes(isLeak: boolean): Note[] {
@@ -77,8 +91,9 @@ function talmNotes(isLeak: boolean): Note[] {
 }
 
 /** Says which of the bundle's readers another file lacks. Where age does not name them, only their number tells. */
-function lacks({ name, keys }: KeyList, readers: readonly string[]): string[] {
-  if (keys.length === 0) return [];
+function lacks(list: KeyList | undefined, readers: readonly string[]): string[] {
+  if (!list?.keys.length) return [];
+  const { name, keys } = list;
   if ([...keys, ...readers].includes(UNNAMED_READER))
     return keys.length < readers.length ? [`More keys can open the new secrets than ${name}.`] : [];
   const missing = readers.filter((key) => !keys.includes(key));

@@ -73,7 +73,7 @@ export async function runConfigApply(invocation: Invocation): Promise<ExitName> 
 }
 
 /**
- * The closing message of a run that changed nothing. If there was nothing to repair, it also lists the findings that a
+ * The closing message of a run that changed no node. If there was nothing to repair, it also lists the findings that a
  * repair does not fix.
  */
 async function unchangedText(
@@ -83,7 +83,12 @@ async function unchangedText(
 ): Promise<string> {
   if (blocked !== undefined) return `Blocked: ${blocked.message}\n${blocked.advice}`;
   const assessment = next === undefined ? await closingAssessment(invocation, cluster) : { findings: [] };
-  return ['Nothing was changed.', ...assessmentLines(invocation, cluster, assessment)].join('\n');
+  // Taking the lock encrypts the directory's other files for the bundle's recipients.
+  const mayReseal = !flag(invocation.options, 'dryRun') && (await cluster.store.readBundle()).encrypted;
+  return [
+    mayReseal ? 'No node was changed.' : 'Nothing was changed.',
+    ...assessmentLines(invocation, cluster, assessment),
+  ].join('\n');
 }
 
 /**

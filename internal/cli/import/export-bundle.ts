@@ -33,6 +33,7 @@ import { credentialsOf, type OpenCluster } from '../open-cluster.ts';
 import { type OpenedTarget, openTarget } from '../open-target.ts';
 import { printLine, withNotesOn } from '../output.ts';
 import { refuseOwnFile } from '../own-files.ts';
+import { readerAdvice } from '../readers.ts';
 
 const FORMATS: Readonly<Record<string, ExportFormat>> = {
   talosctl: 'talosctl',
@@ -63,7 +64,8 @@ export async function runExport(invocation: Invocation): Promise<ExitName> {
     earlier: earlier?.document,
   };
   const { bundle, ...checked } = format === 'original' ? { warnings: [] } : await checkedForTool(invocation, cluster);
-  const warnings = [...(outdated ? [outdatedWarning(outdated)] : []), ...checked.warnings];
+  const readers = await readerWarnings(invocation, cluster, format);
+  const warnings = [...(outdated ? [outdatedWarning(outdated)] : []), ...checked.warnings, ...readers];
   // Check for missing keys before the export, because saving it may allow their Secrets to be deleted.
   const missing = format === 'original' ? await missingKeyNotes(cluster.store, cluster.kind === 'deleted') : [];
   const backup = format === 'original' ? await backUp(cluster, how) : undefined;
@@ -98,6 +100,17 @@ export async function runExport(invocation: Invocation): Promise<ExitName> {
     ].join('\n'),
   );
   return 'ok';
+}
+
+/** Warns if an export that keeps the bundle's encryption opens with a key that the owner has meant to remove. */
+async function readerWarnings(
+  invocation: Invocation,
+  cluster: OpenedTarget | DeletedCluster,
+  format: ExportFormat,
+): Promise<string[]> {
+  if (cluster.kind !== 'directory' || format !== 'original' || list(invocation.options, 'recipient')) return [];
+  const { warnings, steps } = await readerAdvice(invocation, cluster);
+  return steps.map((step) => `${warnings.join(' ')} That includes this export, so replace it afterwards. ${step}`);
 }
 
 /**

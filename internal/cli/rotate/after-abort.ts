@@ -3,6 +3,7 @@ import { keptByAbort } from '../../operations/delete.ts';
 import { afterBundleChange } from '../../rotation/owner-steps/afterwards.ts';
 import type { Invocation } from '../command.ts';
 import type { OpenedTarget } from '../open-target.ts';
+import { readerAdvice, warningsField } from '../readers.ts';
 import { assessmentLines, closingAssessment } from '../status/findings.ts';
 import { section } from './plan-text.ts';
 import { staleCopiesFor } from './stale.ts';
@@ -25,11 +26,13 @@ export async function afterAbort(
   const replaced = operation === undefined ? [] : await keptByAbort(cluster.store, operation);
   if (replaced.length === 0) return { value: assessment, lines: closing };
   const { staleCopies, lines } = await staleCopiesFor('summary', invocation, cluster);
+  const { warnings, steps } = await readerAdvice(invocation, cluster, operation?.spec);
   return {
-    value: { ...assessment, replaced, staleCopies },
+    value: { ...assessment, replaced, staleCopies, ...warningsField(...warnings, ...steps) },
     lines: [
       `Join secrets are never rolled back, so the bundle now has the new ${replaced.join(', ')}.`,
-      ...section('Next steps:', followUpLines(invocation, cluster, afterBundleChange())),
+      ...warnings,
+      ...section('Next steps:', [...steps, ...followUpLines(invocation, cluster, afterBundleChange())]),
       ...lines,
       ...closing,
     ],

@@ -1,15 +1,11 @@
 import { existsSync } from 'node:fs';
 import { join, relative } from 'node:path';
-import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { shellQuote, trackedByGit, visibleToGit } from '../../../pkg/files/index.ts';
-import { readerNotes } from '../../operations/bundle-readers.ts';
-import { earlierResponseWarning } from '../../operations/recovery/declaration.ts';
 import { COPIES_ELSEWHERE, type Rotation, staleAnnotations, staleCopiesOf } from '../../operations/stale-copies.ts';
-import { noteText } from '../../rotation/notes.ts';
 import { documentPath } from '../../store/directory/document-files.ts';
 import { bundleNames, ENCRYPTION_PATCH_DOCUMENT } from '../../store/index.ts';
 import type { OpenCluster } from '../open-cluster.ts';
-import { commandFor, type OpenedTarget, type Suggesting } from '../open-target.ts';
+import type { OpenedTarget, Suggesting } from '../open-target.ts';
 import { storeCommandFor } from './suggest.ts';
 
 /**
@@ -64,16 +60,6 @@ export async function staleCopiesFor(
   ];
   const lines = { plan: found('Will be stale'), summary, brief: found('Now stale') }[part];
   return { staleCopies, lines, annotations: staleAnnotations(local) };
-}
-
-/** What a summary must say about the new secrets before it advises sharing them. */
-export async function custodyWarnings(
-  invocation: Suggesting,
-  target: OpenedTarget,
-  operation: TalosOperation,
-): Promise<string[]> {
-  const found = await readerNotes(target.store, operation.spec, commandFor(invocation, target, 'config apply'));
-  return [...found.filter(({ rank }) => rank === 'risk').map(noteText), ...earlierResponseWarning(operation)];
 }
 
 /** Names a copy after its label. If all the files are in the cluster directory, it prints that path only once. */

@@ -1,6 +1,7 @@
 import type { Assessment, TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { shortFingerprint } from '../../../pkg/pki/index.ts';
 import { type Completion, completionOf } from '../../operations/completion.ts';
+import { earlierResponseWarning } from '../../operations/recovery/declaration.ts';
 import { type SecretRow, secretRows } from '../../operations/report/secret-rows.ts';
 import type { RotateCommand } from '../../operations/request.ts';
 import { apidFailures } from '../../rotation/ca/stages/apid-restarted.ts';
@@ -18,10 +19,11 @@ import { keyFacts, keyWarnings } from '../keys/text.ts';
 import { screenOf } from '../layout/screen.ts';
 import { commandFor, type OpenedTarget } from '../open-target.ts';
 import { duration } from '../progress/render.ts';
+import { readerAdvice, warningsField } from '../readers.ts';
 import { assessmentLines, closingAssessment, failureLines, nextLines } from '../status/findings.ts';
 import { outcomeLines } from '../workloads-text.ts';
 import { section } from './plan-text.ts';
-import { custodyWarnings, staleCopiesFor } from './stale.ts';
+import { staleCopiesFor } from './stale.ts';
 import { followUpLines } from './suggest.ts';
 import { summaryScreen } from './summary-screen.ts';
 
@@ -79,16 +81,16 @@ export async function summaryOf(
       left.filter((step) => !(step.isFinding || step.workloads || step.topic === 'leak') && isWanted(step)),
     );
   const reportCommand = `${commandFor(invocation, cluster, 'operation report --format html')} > report.html`;
+  const readers = await readerAdvice(invocation, cluster, operation.spec);
+  const custody = [...readers.warnings, ...earlierResponseWarning(operation)];
   const value = {
     ...{ ...completion, ...assessment, secrets, leftToUser, staleCopies, source },
+    ...warningsField(...custody, ...readers.steps),
     ...(accessChanges && { oldCredentialUse, accessChanges }),
     ...(command === 'rotate-key' && { notRotated: NOT_ROTATED }),
   };
   const verdict = verdictLine(completion, verbose);
-  const limits = [
-    ...(await custodyWarnings(invocation, cluster, operation)),
-    ...(evidence ? limitLines(operation, evidence, assessment) : [message]),
-  ];
+  const limits = evidence ? limitLines(operation, evidence, assessment) : [message];
   const access = lost ? [lost.step] : steps(({ restoresAccess }) => restoresAccess === true);
   const workloads = outcomeLines(outcomes, staleWorkloadsOf(operation));
   const failures = failureLines(invocation, assessment).map((line) => `Warning: ${line}`);
@@ -101,8 +103,8 @@ export async function summaryOf(
       {
         ...{ operation, evidence, verdict, access, failures, workloads, reportCommand },
         results: screenResults(secrets),
-        warnings: [...findings, ...limits],
-        steps: [...next, ...steps((step) => !(step.isGeneral || step.restoresAccess)), ...lines],
+        warnings: [...findings, ...custody, ...limits],
+        steps: [...readers.steps, ...next, ...steps((step) => !(step.isGeneral || step.restoresAccess)), ...lines],
         cautions: steps(({ isGeneral }) => isGeneral === true),
       },
       screen,
@@ -115,6 +117,8 @@ export async function summaryOf(
       verdict,
       ...resultLines(secrets, isBrief),
       ...access,
+      ...custody,
+      ...readers.steps,
       ...limits,
       ...(isBrief ? [] : detailLines(operation, completion, evidence, verbose)),
       ...failures,

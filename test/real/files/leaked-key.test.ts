@@ -74,7 +74,7 @@ describeReal('the key of an administrator who has left', { programs: ['sops', 'g
     expect(summary.slice(0, summary.indexOf('Commit and push'))).toContain(warning);
     const [, sops, ichor] = /Beside the bundle, run: (sops .*) && ichor (.*)/.exec(summary);
     await sh(`cd prod; echo y | ${sops}`);
-    exited(await run(ichor));
+    expect(exited(await run(ichor))).toContain('No node was changed.');
     expect(await sh(`grep -rl ${departed.recipient} prod || true`)).toBe('');
     expect(secretsIn(await sh('sops decrypt prod/archive/*'))).toHaveLength(9);
   });
@@ -87,6 +87,45 @@ describeReal('the key of an administrator who has left', { programs: ['sops', 'g
     const screen = stdout.split('\n').slice(-24).join('\n');
     expect(screen).toContain(short(departed));
     expect(screen).toContain('sops updatekeys secrets.sops.yaml && sops rotate -i secrets.sops.yaml\n');
+  });
+
+  it.each([
+    ['listed', [owner, departed]],
+    ['unlisted', [owner]],
+  ])("is removed by the first step on a summary's last screen, when it is %s", async (_, users) => {
+    const { run, allow } = await aRepository({ isTerminal: true, size: { columns: 80, rows: 24 } });
+    allow(...users);
+
+    const said = exited(await run('cluster rotate --dir prod --all --compromised --yes --follow'));
+
+    const screen = said.split('\n').slice(-24).join('\n');
+    expect(screen).toContain(short(departed));
+    expect(screen.split('Next steps')[1].split('\n  - ')[1]).toMatch(/sops updatekeys .* config\s+apply/s);
+  });
+
+  it('is named by an abort that keeps new join secrets, before the advice to export or push', async () => {
+    const { run, allow } = await aRepository();
+    allow(owner);
+    exited(await run('cluster rotate --dir prod --only talos,talos-token --yes'), 'handoff');
+
+    const said = exited(await run('operation abort --dir prod --yes'));
+
+    expect(said).toMatch(
+      new RegExp(`${short(departed)} can open.*sops updatekeys.*bundle-export.*Commit and push`, 's'),
+    );
+  });
+
+  it('is named in JSON, and by an export that it can open', async () => {
+    const { run, allow } = await aRepository();
+    const warningsOf = async (line) => JSON.parse(exited(await run(`${line} -o json`))).warnings?.join(' ');
+    const exporting = 'cluster bundle-export --dir prod';
+    expect(await warningsOf(exporting)).toBeUndefined();
+
+    allow(owner);
+
+    for (const line of [`${TOKEN} --yes`, exporting])
+      expect(await warningsOf(line)).toMatch(new RegExp(`^${short(departed)} can open.*sops updatekeys`));
+    expect(await warningsOf(`${exporting} --recipient ${owner.recipient}`)).toBeUndefined();
   });
 
   it('is only listed, unless the --to file lacks it', async () => {
