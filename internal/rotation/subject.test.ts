@@ -14,3 +14,12 @@ it.each([
 
   expect(subjectFor({ ...decide(observation), message: 'cp1' }, observation).node).toBe(node);
 });
+
+it('has the connection error that a message quotes', () => {
+  const healthy = anObservation({ stage: 'Accepting', stands: 'Before' });
+  const apiServer = { known: false, why: 'unreachable', message: 'connect ECONNREFUSED' };
+  const machines = healthy.machines.map((each) => (each.name === 'cp3' ? { ...each, apiServer } : each));
+  const observation = { ...healthy, machines };
+
+  expect(subjectFor(decide(observation), observation)).toMatchObject({ node: 'cp3', error: 'connect ECONNREFUSED' });
+});

@@ -53,6 +53,9 @@ export function fieldsOf(value: unknown, path = ''): string[] {
 export const missingFrom = (now: string[], before: string[]) =>
   [...new Set(before)].filter((item) => !now.includes(item));
 
+/** A run has this field only if a poll happens to meet a restarting server. `rotation/subject.test.ts` covers it. */
+const BY_CHANCE = '.history[].subject.error: string';
+
 /** Runs the commands of a release and of all earlier ones with both programs, and compares the answers. */
 export function sameAnswers(commit: (typeof RELEASES)[number], released: () => string): void {
   it.concurrent(`gives the same exit codes and JSON fields as release ${commit}, in the CLI and the API`, async () => {
@@ -74,6 +77,7 @@ export function sameAnswers(commit: (typeof RELEASES)[number], released: () => s
       apiAnswers(released(), { directory: theirs.directory, commit }),
       apiAnswers(CURRENT, { directory: ours.directory, commit }),
     ]);
-    expect([...differences, ...missingFrom(fieldsOf(now), fieldsOf(before))]).toEqual([]);
+    differences.push(...missingFrom(fieldsOf(now), fieldsOf(before)));
+    expect(differences.filter((each) => !each.endsWith(BY_CHANCE))).toEqual([]);
   }, 900_000);
 }
