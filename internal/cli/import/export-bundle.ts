@@ -33,7 +33,7 @@ import { credentialsOf, type OpenCluster } from '../open-cluster.ts';
 import { type OpenedTarget, openTarget } from '../open-target.ts';
 import { printLine, withNotesOn } from '../output.ts';
 import { refuseOwnFile } from '../own-files.ts';
-import { readerAdvice } from '../readers.ts';
+import { readerAdvice, warningsField } from '../readers.ts';
 
 const FORMATS: Readonly<Record<string, ExportFormat>> = {
   talosctl: 'talosctl',
@@ -82,7 +82,6 @@ export async function runExport(invocation: Invocation): Promise<ExitName> {
   await writeExport(path, exported);
   const notes = [...missing, ...kept, ...((await backup?.recordSaved(lastingKeys(invocation, exported))) ?? [])];
   for (const note of notes) output.say(`note: ${note}`);
-  const all = [...warnings, ...notes];
   await output.result(
     {
       path,
@@ -90,7 +89,7 @@ export async function runExport(invocation: Invocation): Promise<ExitName> {
       fingerprint,
       certificates,
       ...(steps.length > 0 && { steps }),
-      ...(all.length > 0 && { warnings: all }),
+      ...warningsField(...warnings, ...notes),
     },
     [
       `Exported to ${path} (${encrypted ? 'encrypted' : 'NOT encrypted: it holds private keys'})`,
