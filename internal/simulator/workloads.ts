@@ -85,6 +85,14 @@ export interface HeldEviction {
   readonly wanted: number;
 }
 
+/**
+ * Whether a budget lets a running pod be evicted. An unready pod needs no spare replica, but only if the budget is met
+ * and demands at least one pod. So `maxUnavailable: 1` holds the only replica while it is unready.
+ */
+export function budgetAllows({ healthy, wanted }: Omit<HeldEviction, 'held'>, isReady: boolean): boolean {
+  return healthy > wanted || (!isReady && healthy === wanted && wanted > 0);
+}
+
 const DAY_MS = 86_400_000;
 
 /** How long a new pod takes to become ready, before `timing.pace` scales it. */
@@ -257,9 +265,10 @@ export function createWorkloads(): Workloads {
     },
     held(world, pod) {
       const deployment = workloads.deployments.find((each) => each.name === pod.app);
-      if (deployment?.minAvailable === undefined || workloads.allowed(world, deployment) >= 1) return undefined;
-      const healthy = workloads.healthy(world, deployment);
-      return { held: deployment.budget.name, healthy, wanted: deployment.minAvailable };
+      if (deployment?.minAvailable === undefined || pod.leaving || pod.node === undefined) return undefined;
+      const [healthy, wanted] = [workloads.healthy(world, deployment), deployment.minAvailable];
+      if (budgetAllows({ healthy, wanted }, workloads.isHealthy(world, pod))) return undefined;
+      return { held: deployment.budget.name, healthy, wanted };
     },
     evict(world, pod) {
       if (!pod.leaving) leave(world, pod);

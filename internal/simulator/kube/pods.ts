@@ -8,7 +8,7 @@ import { fieldOf, listOf, textOf } from './fields.ts';
 import { type ApiReply, type ApiRequest, failure } from './request.ts';
 import { conflict, type Resource, type Subresource } from './resource.ts';
 import { frozen, once, sharedByAll } from './shared.ts';
-import { isDryRun, saysDryRun } from './verbs.ts';
+import { isDryRun } from './verbs.ts';
 
 const IMAGES: Readonly<Record<string, string>> = {
   'kube-apiserver': 'registry.k8s.io/kube-apiserver:v1.36.3',
@@ -229,7 +229,6 @@ const simulated = (world: World, { metadata }: KubeObject): SimPod | undefined =
 
 interface EvictionOptions {
   readonly preconditions?: { readonly uid?: string };
-  readonly dryRun?: unknown;
 }
 
 function evict(world: World, object: KubeObject, request: ApiRequest): ApiReply {
@@ -241,7 +240,7 @@ function evict(world: World, object: KubeObject, request: ApiRequest): ApiReply 
   const pod = simulated(world, object);
   const refused = pod === undefined ? undefined : workloads.held(world, pod);
   if (refused === undefined) {
-    if (pod !== undefined && !isDryRun(request) && !saysDryRun(deleteOptions)) workloads.evict(world, pod);
+    if (pod !== undefined && !isDryRun(request)) workloads.evict(world, pod);
     return { status: 201, body: { kind: 'Status', apiVersion: 'v1', metadata: {}, status: 'Success', code: 201 } };
   }
   const { held, healthy, wanted } = refused;

@@ -1,6 +1,6 @@
 import { type KubeObject, toTime } from '../../../pkg/kube/index.ts';
 import type { World } from '../world.ts';
-import { isFields } from './fields.ts';
+import { fieldOf, isFields } from './fields.ts';
 import { wrongLabels } from './labels.ts';
 import { type ApiReply, type ApiRequest, failure } from './request.ts';
 import { apiVersionOf, conflict, invalid, notFound, qualifiedName, type Resource } from './resource.ts';
@@ -150,13 +150,10 @@ function unmet(
   return undefined;
 }
 
-/** Whether a request is a dry run, by its query parameter or by the DeleteOptions in its body. */
+/** Whether a request is a dry run, by its query parameter or by the DeleteOptions of a deletion or an eviction. */
 export function isDryRun({ method, query, body }: ApiRequest): boolean {
-  return String(query.dryRun ?? '') === 'All' || (method === 'DELETE' && isFields(body) && saysDryRun(body));
-}
-
-/** Whether these DeleteOptions, of a deletion or of an eviction, ask for a dry run. */
-export function saysDryRun({ dryRun }: { readonly dryRun?: unknown }): boolean {
+  if (String(query.dryRun ?? '') === 'All') return true;
+  const dryRun = isFields(body) && (method === 'DELETE' ? body.dryRun : fieldOf(body, 'deleteOptions.dryRun'));
   return Array.isArray(dryRun) && dryRun.includes('All');
 }
 

@@ -1,6 +1,7 @@
 import { isIP } from 'node:net';
 import { bootstrapUser } from '../../../internal/simulator/bootstrap-tokens.ts';
 import { hasExpired } from '../../../internal/simulator/expiry.ts';
+import { isDryRun } from '../../../internal/simulator/kube/verbs.ts';
 import { type ApiReply, answer, failure } from '../../../internal/simulator/kube-api.ts';
 import type { SimMachine } from '../../../internal/simulator/machine.ts';
 import type { Mint } from '../../../internal/simulator/mint.ts';
@@ -32,6 +33,11 @@ export const LOAD_BALANCER = '10.5.0.251';
 
 /** The default deadline of a request, as in `pkg/kube`. */
 export const KUBE_DEADLINE_MS = 30_000;
+
+/** Whether a request stores nothing, as a dry run does. It is then not among the calls that can be lost or land late. */
+export function isRead({ method, path, query = {}, body }: KubeRequest): boolean {
+  return method === 'GET' || isDryRun({ method, path, query, body });
+}
 
 /** A client of the API server on one simulated control plane. */
 export function createSimKube({ world, process, faults, options, serve = answer }: SimKubeOptions): KubeClient {
@@ -124,8 +130,7 @@ export function createSimKube({ world, process, faults, options, serve = answer 
       if (options.credentials.kind === 'token')
         return reviewSelf(request, options.credentials.token.expose()) as Promise<T>;
       if (request.path.endsWith('/selfsubjectreviews')) return reviewAdmin(request) as Promise<T>;
-      // A dry run stores nothing, so it is not among the calls that can be lost or land late.
-      if (request.method !== 'GET' && request.query?.dryRun !== 'All') return write<T>(request);
+      if (!isRead(request)) return write<T>(request);
       const name = `${request.method} ${request.path}${request.method === 'GET' ? '' : ' (dry run)'}`;
       if (!asked.has(name)) {
         asked.add(name);

@@ -3,7 +3,7 @@ import { reachesEtcd } from '../../../../internal/simulator/index.ts';
 import { PODS } from '../../../../internal/simulator/kube/pods.ts';
 import { resourceAt } from '../../../../internal/simulator/kube/registry.ts';
 import { apiVersionOf, conflict, type Resource } from '../../../../internal/simulator/kube/resource.ts';
-import { isDryRun, saysDryRun } from '../../../../internal/simulator/kube/verbs.ts';
+import { isDryRun } from '../../../../internal/simulator/kube/verbs.ts';
 import { plainView } from '../../../../internal/simulator/kube/view.ts';
 import {
   type ApiReply,
@@ -99,7 +99,7 @@ function podResource(site: Site): Resource {
         ...eviction,
         serve(world, object, request) {
           const pod = find(object);
-          if (!isDryRun(request) && !saysDryRun(Object(request.body).deleteOptions ?? {})) removeIfFailed(site, object);
+          if (!isDryRun(request)) removeIfFailed(site, object);
           return pod === undefined ? eviction.serve(world, object, request) : evict(site, pod, request);
         },
       },
@@ -122,6 +122,6 @@ function evict(site: Site, pod: Pod, request: ApiRequest): ApiReply {
       causes: [{ reason: 'DisruptionBudget', message }],
     });
   }
-  if (!isDryRun(request) && !saysDryRun(deleteOptions)) deletePod(site, pod, 'eviction');
+  if (!isDryRun(request)) deletePod(site, pod, 'eviction');
   return { status: 201, body: { kind: 'Status', status: 'Success', code: 201 } };
 }

@@ -1,6 +1,6 @@
 import { withoutStack } from '../../../../internal/simulator/without-stack.ts';
 import { type KubeClient, KubeError, type KubeErrorKind, type KubeRequest } from '../../../../pkg/kube/index.ts';
-import { KUBE_DEADLINE_MS } from '../kube-client.ts';
+import { isRead, KUBE_DEADLINE_MS } from '../kube-client.ts';
 import { delay, slowly, type Viewer } from './delay.ts';
 import type { ViewFault } from './view-faults.ts';
 
@@ -37,7 +37,6 @@ const RETRY_AFTER_MS = 8_000;
 /** The prefix that makes a resource version opaque instead of numeric. */
 const OPAQUE = 'v-';
 
-const isRead = ({ method }: KubeRequest): boolean => method === 'GET';
 const isList = ({ query }: KubeRequest): boolean => query?.limit !== undefined;
 const isWrite = (request: KubeRequest): boolean => !isRead(request);
 
