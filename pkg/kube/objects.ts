@@ -163,6 +163,9 @@ interface ContainerStatus {
     readonly waiting?: { readonly reason?: string };
     readonly terminated?: { readonly exitCode?: number };
   };
+  readonly lastState?: {
+    readonly terminated?: { readonly startedAt?: string | null; readonly finishedAt?: string | null };
+  };
 }
 
 interface Strategy {

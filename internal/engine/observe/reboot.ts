@@ -38,7 +38,7 @@ async function readReboot(input: ObserveInput, { operation, machines, now }: Obs
   const ask = machines.filter(({ apiServer }) => apiServer?.known && apiServer.value.ready);
   const servers = { session: input.session, ask };
   const stoppedWorkload = lastStopped(operation, input.session.restarts) && status.stoppedWorkload;
-  const options = { spec: operation.spec, cache: cacheOf(input), isOnlyNode: machines.length === 1 };
+  const options = { spec: operation.spec, now, cache: cacheOf(input), isOnlyNode: machines.length === 1 };
   const [storage, workloads] = await Promise.all([
     node !== undefined && status.etcdDraining === undefined
       ? viaAny(servers, (client) => readStorageReports(client, operation, input.ports.store))
@@ -57,7 +57,7 @@ export async function readRebootWorkloads(
   client: KubeClient,
   node: string | undefined,
   { takenDown = [], readyBefore = [], drainStartedAt, drainCutoff, stoppedWorkload }: Partial<CaRotationStatus>,
-  { spec, ...options }: StakeOptions & { readonly spec?: OperationSpec } = {},
+  { spec, now, ...options }: StakeOptions & { readonly spec?: OperationSpec; readonly now?: number } = {},
 ): Promise<RebootWorkloads> {
   const isDraining = drainStartedAt !== undefined;
   const emptied = [...takenDown, stoppedWorkload].flatMap((each) => (each ? { owner: each.owner, ready: 1 } : []));
@@ -65,11 +65,11 @@ export async function readRebootWorkloads(
   const membersIn = createMemberReader(client);
   const [pods, readiness, down] = await Promise.all([
     node === undefined || spec?.drain === 'Never' ? [] : readPodsAtStake(client, [node], { ...options, membersIn }),
-    node === undefined || isDraining ? undefined : readReadiness(client, node, membersIn),
-    readOutages(client, [...stopped.values()], { excluded: spec?.excludeNodes, membersIn }),
+    node === undefined || isDraining ? undefined : readReadiness(client, node, membersIn, now),
+    readOutages(client, [...stopped.values()], { excluded: spec?.excludeNodes, membersIn, now }),
   ]);
   const moving = readyBefore.filter(({ owner }) => isDraining && pods.some((each) => each.owner === owner));
-  const short = await readOutages(client, moving, { excluded: spec?.excludeNodes, membersIn });
+  const short = await readOutages(client, moving, { excluded: spec?.excludeNodes, membersIn, now });
   const isAsked = drainCutoff !== undefined && down.some(({ state }) => state === 'starting');
   return {
     pods,

@@ -12,6 +12,8 @@ import {
   type StalePods,
   SYSTEM_ROLES,
 } from '../../../pkg/kube/index.ts';
+import { isReady, isServing } from '../../../pkg/kube/workloads/pod-trouble.ts';
+import { podsOfWorkload } from '../../../pkg/kube/workloads/workloads.ts';
 import { isRestartedBy, type StaleWorkload, sharesBudget } from '../../rotation/workloads/model.ts';
 import { isSkippedBy } from '../../rotation/workloads/names.ts';
 import type { Subject } from './evictions.ts';
@@ -199,7 +201,7 @@ async function withChecks(
       return { ...budgets, restart: { message: heldBy, since: request.replacedAt } };
   }
   if (progress !== 'replaced') {
-    const ready = subject.object.status?.availableReplicas ?? subject.object.status?.numberAvailable;
+    const ready = await readyPods(subject);
     return {
       ...progress,
       ...budgets,
@@ -209,6 +211,13 @@ async function withChecks(
   }
   if (request !== undefined) request.isFinished = true;
   return progress;
+}
+
+/** How many of a workload's available pods are ready, and not only between two crashes. */
+async function readyPods({ client, name, object, now }: Subject): Promise<number> {
+  const available = object.status?.availableReplicas ?? object.status?.numberAvailable ?? 0;
+  const unstable = await podsOfWorkload(client, name, object, (pod) => isServing(pod) && !isReady(pod, now));
+  return Math.max(0, available - unstable.filter(Boolean).length);
 }
 
 /** A group of stale pods whose rollout has not been read. */

@@ -23,7 +23,7 @@ function pod({ age = 10, unreadyFor = 0, restartCount = 0, state = { running: { 
 }
 
 async function judge(record, pods, { replicas = 2, endedAgo = 600, owners = [owner], bindings = [BINDING] } = {}) {
-  const queue = { metadata: { name: 'queue' }, spec: { replicas, template: {} } };
+  const queue = { metadata: { name: 'queue' }, spec: { replicas, selector: {}, template: {} } };
   const lists = {
     pods: pods.map((each, index) => aPod(`queue-${index}`, each)),
     clusterrolebindings: bindings,
@@ -48,7 +48,11 @@ async function judge(record, pods, { replicas = 2, endedAgo = 600, owners = [own
 const [LEFT, DRAINED] = [{ action: 'Left' }, { action: 'Drained', readyBefore: 2 }];
 const CUT_OFF = { ...LEFT, outcome: 'CutOff', isFailing: true };
 const [READY, STARTING, OLD] = [pod(), pod({ unreadyFor: 10 }), pod({ age: 9_000 })];
-const crashing = (unreadyFor) => pod({ age: 9_000, unreadyFor, state: { waiting: { reason: 'CrashLoopBackOff' } } });
+const UPDATED = { ...LEFT, outcome: 'Unknown', readyBefore: 1 };
+const EXITING = { ...OLD, metadata: { ...OLD.metadata, deletionTimestamp: ago(-20) } };
+const UNSTABLE = pod({ age: 9_000, restartCount: 900, state: { running: { startedAt: ago(3) } } });
+const crashing = (unreadyFor, restartCount) =>
+  pod({ age: 9_000, unreadyFor, restartCount, state: { waiting: { reason: 'CrashLoopBackOff' } } });
 
 it.each([
   ['was drained, and is back', DRAINED, [READY, READY], 'Working'],
@@ -73,6 +77,13 @@ it.each([
   ['was cut off, and has a leader in mid-repair', { ...CUT_OFF, readyBefore: 1 }, [READY, STARTING], 'pending'],
   ['was cut off, and is back', { ...CUT_OFF, readyBefore: 2 }, [READY, READY], 'Working'],
   ['was cut off, and is scaled to zero', CUT_OFF, [], undefined, { replicas: 0 }],
+  ['was unknown, and its new pod is starting', UPDATED, [STARTING], 'pending'],
+  ['was unknown, and its old pod is exiting', UPDATED, [EXITING], 'pending'],
+  ['was unknown, and its new pod never starts', UPDATED, [pod({ age: 130, unreadyFor: 130 })], 'Down'],
+  ['was unknown, and is updated much later', UPDATED, [STARTING], 'Unknown', { endedAgo: 7_000 }],
+  ['was left, and has crashed for days', LEFT, [crashing(20, 900)], 'Unknown'],
+  ['was left, and is between two of its many crashes', LEFT, [UNSTABLE], 'Unknown'],
+  ['was drained, and is between two crashes', DRAINED, [READY, UNSTABLE], 'Unknown'],
   ['is ready between two crashes', { ...LEFT, outcome: 'Down', isUnready: true }, [pod({ restartCount: 5 })], 'Down'],
 ])('a workload that %s', async (...[, record, pods, expected, options]) => {
   const [{ outcome, isPending, isFailing = false } = {}] = await judge(record, pods, options);

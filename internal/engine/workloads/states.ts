@@ -3,6 +3,7 @@ import {
   controllerOf,
   groupPodOwners,
   type KubeClient,
+  listWorkloadPods,
   mayPredate,
   type PodGroup,
   type PodObject,
@@ -13,7 +14,7 @@ import {
 import { productTraits } from '../../../pkg/kube/products/table.ts';
 import { restartableOwner } from '../../../pkg/kube/workloads/owner-name.ts';
 import type { PodTraits } from '../../../pkg/kube/workloads/pod-traits.ts';
-import { troubleOf } from '../../../pkg/kube/workloads/pod-trouble.ts';
+import { isServing, troubleAt } from '../../../pkg/kube/workloads/pod-trouble.ts';
 import { mountsRootCa } from '../../../pkg/kube/workloads/pods.ts';
 import { signsOf } from '../../../pkg/kube/workloads/signs.ts';
 import { rootCaFinalAt } from '../../rotation/ca/stages/root-ca-bundle.ts';
@@ -26,6 +27,7 @@ import { type PodSecret, switchOf } from '../../rotation/workloads/switches.ts';
 import { isUnaffected, verdictOf, type WorkloadFacts } from '../../rotation/workloads/verdict.ts';
 import { Callers } from './callers.ts';
 import { declaredBy } from './facts.ts';
+import { stuckPods } from './stalls.ts';
 import { Survey } from './survey.ts';
 
 /** A completed operation, and the moment at which its workloads are read. */
@@ -39,6 +41,7 @@ export interface StateQuery {
 
 interface Pod extends PodHealth {
   readonly traits: PodTraits;
+  readonly restartedAt: number | undefined;
   readonly secrets: readonly PodSecret[];
   readonly isKeptRunning: boolean;
 }
@@ -66,12 +69,12 @@ export async function readWorkloadStates(client: KubeClient, query: StateQuery):
     // Version 0.7.0 kept no count for a workload that was cut off.
     .map((each) => (hasFailed(each) && restartableOwner(each.owner) ? { readyBefore: 1, ...each } : each))
     .map((record): WorkloadState => ({ record, oldPods: [] }));
-  const states = [...running.flatMap((each) => stateOf(operation, each, callers) ?? []), ...podless];
+  const states = [...running.flatMap((each) => stateOf(query, each, callers) ?? []), ...podless];
   const short = states.flatMap(({ record: { owner, readyBefore: ready = 0, apiVersion, outcome } }) => {
     const isShort = (podsOf.get(owner) ?? []).filter(({ trouble }) => !trouble).length < ready;
     return isShort && outcome !== 'Working' ? { owner, ready, apiVersion } : [];
   });
-  const outages = await readOutages(client, short, { excluded: operation.spec.excludeNodes });
+  const outages = await readOutages(client, short, { excluded: operation.spec.excludeNodes, now: query.now });
   const read = states.map(async (state): Promise<WorkloadState[]> => {
     const { owner } = state.record;
     const pods = podsOf.get(owner);
@@ -82,7 +85,9 @@ export async function readWorkloadStates(client: KubeClient, query: StateQuery):
       outages.find((each) => each.owner === owner),
     );
     if (pods !== undefined) return [{ ...state, shortfall, repairMs: repairMsOf(state.record, pods, query.now) }];
-    return shortfall ? [{ ...state, shortfall, hasSkipAnnotation: await hasSkipAnnotation(client, owner) }] : [];
+    if (shortfall === undefined) return [];
+    const { hasSkipAnnotation, isUpdating } = await readPodless(client, owner, query.now);
+    return [{ ...state, shortfall: { ...shortfall, ...(isUpdating && { startedAt: query.now }) }, hasSkipAnnotation }];
   });
   return (await Promise.all(read)).flat();
 }
@@ -92,12 +97,18 @@ async function readRunning(
   { operation, now, unreadyNodes }: StateQuery,
   records: ReadonlyMap<string, WorkloadRecord>,
 ): Promise<Running[]> {
-  const byUid = new Map<string, Pick<Pod, 'secrets' | 'trouble' | 'isNodeDown' | 'isKeptRunning'>>();
+  const byUid = new Map<
+    string,
+    Pick<Pod, 'secrets' | 'trouble' | 'isUnstable' | 'restarts' | 'isNodeDown' | 'isKeptRunning'>
+  >();
   const groups = await groupPodOwners(client, {}, (pod) => {
     const { nodeName = '', restartPolicy = 'Always' } = pod.spec;
+    const trouble = troubleAt(pod, now);
     byUid.set(pod.metadata.uid, {
       secrets: oldSecrets(pod, operation),
-      trouble: troubleOf(pod),
+      trouble,
+      isUnstable: trouble !== undefined && isServing(pod),
+      restarts: Math.max(0, ...(pod.status?.containerStatuses ?? []).map(({ restartCount = 0 }) => restartCount)),
       isNodeDown: unreadyNodes.includes(nodeName),
       isKeptRunning: restartPolicy === 'Always' && controllerOf(pod) !== undefined,
     });
@@ -121,7 +132,8 @@ async function readRunning(
   });
 }
 
-function stateOf(operation: TalosOperation, workload: Running, callers: Callers): WorkloadState | undefined {
+function stateOf(query: StateQuery, workload: Running, callers: Callers): WorkloadState | undefined {
+  const { operation } = query;
   const { group, facts, pods, recorded } = workload;
   const { spec } = operation;
   const isAffected = !isUnaffected(facts) || callers.includes(group) || wasAffected(operation, recorded);
@@ -141,7 +153,7 @@ function stateOf(operation: TalosOperation, workload: Running, callers: Callers)
     procedure: facts.procedure,
     ...(verdict === 'yours' && { leftBecause: reason }),
   };
-  const readyBefore = pods.some(({ isKeptRunning }) => isKeptRunning) && inferredCount(operation, pods);
+  const readyBefore = pods.some(({ isKeptRunning }) => isKeptRunning) && inferredCount(query, pods);
   const apiVersion = group.restartable ? undefined : group.traits[0]?.controller?.apiVersion;
   return {
     record: {
@@ -202,7 +214,16 @@ function copiesCredentials(group: PodGroup): boolean {
   return system === 'network' && writesConfig && !productTraits(signsOf(group)).hasOfflinePlugin;
 }
 
-async function hasSkipAnnotation(client: KubeClient, owner: string): Promise<boolean> {
-  const workload = restartableOwner(owner);
-  return workload !== undefined && declaredBy(await readWorkload(client, workload)).isSkipped;
+/** Reads a workload without a live pod. In a Recreate update, the new pods wait until the old ones have exited. */
+async function readPodless(
+  client: KubeClient,
+  owner: string,
+  now: number,
+): Promise<{ hasSkipAnnotation: boolean; isUpdating: boolean }> {
+  const name = restartableOwner(owner);
+  if (name === undefined) return { hasSkipAnnotation: false, isUpdating: false };
+  const workload = await readWorkload(client, name);
+  const pods = await listWorkloadPods(client, name, workload);
+  const isUpdating = pods.length > stuckPods(pods, now).length;
+  return { hasSkipAnnotation: declaredBy(workload).isSkipped, isUpdating };
 }

@@ -10,6 +10,8 @@ export interface Shortfall {
   readonly isCertain: boolean;
   /** Whether only time may be missing, as for a slow start or after a restart of the kubelet. */
   readonly mayPass?: boolean;
+  /** When the newest of its unready pods was created. */
+  readonly startedAt?: number;
   /** Whether only pods from before the switch are unready, so that the loss of the API may be the cause. */
   readonly isOfOldPods?: boolean;
 }
@@ -100,8 +102,10 @@ function withReadiness(contact: Judgement, { record, shortfall, repairMs }: Work
   const down = { ...unready, outcome: 'Down', isFailing: true } as const;
   if (hasFailed(record) || contact.isFailing) return down;
   const ageMs = moment.now - moment.completedAt;
-  if (shortfall.mayPass && ageMs < RECOVERY_MS) return { ...unready, outcome: 'Unknown', waitMs: RECOVERY_MS - ageMs };
   const isBlamed = ageMs < BLAME_MS || record.outcome === undefined || (record.isPending && record.isUnready);
+  // A pod that is created later, as in a routine update, gets the same time to start.
+  const waitMs = Math.max(moment.completedAt, shortfall.startedAt ?? 0) + RECOVERY_MS - moment.now;
+  if (isBlamed && shortfall.mayPass && waitMs > 0) return { ...unready, outcome: 'Unknown', waitMs };
   return shortfall.isCertain && isBlamed ? down : { ...contact, ...unready, outcome: 'Unknown' };
 }
 

@@ -6,7 +6,10 @@ import { hasFailed, RECOVERY_MS, type Shortfall } from './outcome.ts';
 export interface PodHealth {
   readonly name: string;
   readonly createdAt: number;
-  readonly restartedAt: number | undefined;
+  /** The most restarts of any of its containers. */
+  readonly restarts: number;
+  /** Whether Kubernetes calls it ready, although it may only be between two crashes. */
+  readonly isUnstable: boolean;
   /** Whether it has been running since before a secret was replaced. */
   readonly isOld: boolean;
   readonly isNodeDown: boolean;
@@ -14,41 +17,53 @@ export interface PodHealth {
   readonly trouble: { readonly kind: string; readonly since: number; readonly text: string } | undefined;
 }
 
-/** A pod without a readiness probe is ready between its crashes. It counts once it has run for this long. */
-const STABLE_MS = 60_000;
+interface Assessment {
+  readonly operation: TalosOperation;
+  readonly now: number;
+}
+
+/** The kubelet restarts a crashing container this often, until its back-off has grown to this pause. */
+const BACKOFF = { restarts: 7, pauseMs: 300_000 };
 
 /** How many ready pods a workload had at least, if Ichor stopped none and so has no count. */
-export function inferredCount(operation: TalosOperation, pods: readonly PodHealth[]): number {
+export function inferredCount(assessment: Assessment, pods: readonly PodHealth[]): number {
   const ready = pods.filter(({ trouble }) => trouble === undefined).length;
-  if (ready === 0) return pods.filter((pod) => hasLapsed(operation, pod) && !pod.isNodeDown).length;
+  if (ready === 0) return pods.filter((pod) => hasLapsed(assessment, pod) && !pod.isNodeDown).length;
   return pods.some(({ isOld }) => isOld) ? ready : 0;
 }
 
 /** Why a workload cannot count as working. `outage` is set if it has fewer ready pods than its record. */
 export function shortfallOf(
-  { operation, now }: { readonly operation: TalosOperation; readonly now: number },
+  assessment: Assessment,
   record: WorkloadRecord,
   pods: readonly PodHealth[],
   outage: { readonly state: string; readonly text: string } | undefined,
 ): Shortfall | undefined {
-  const { spec, metadata } = operation;
+  const { spec, metadata } = assessment.operation;
   const unready = pods.filter(({ trouble }) => trouble !== undefined);
   const isOfOldPods = unready.length > 0 && unready.every(({ isOld }) => isOld);
   if (outage !== undefined) {
+    const startedAt = Math.max(...unready.map(({ createdAt }) => createdAt));
     const wasBack = !spec.rotation?.compromised && !isSkippedBy(spec.skipWorkloads, record.owner);
     const mayPass =
       outage.state === 'starting' && (wasBack || unready.some(({ trouble }) => trouble?.kind === 'unready'));
-    return { text: outage.text, isCertain: true, isOfOldPods, mayPass };
+    return {
+      text: outage.text,
+      isCertain: unready.length === 0 || !unready.every(({ isUnstable }) => isUnstable),
+      isOfOldPods,
+      mayPass,
+      startedAt,
+    };
   }
   // An inferred count may be too low. But only one pod may be meant to be ready, so this raises no alarm.
   const suspect = unready.find((pod) =>
     record.readyBefore === undefined
       ? unready.length === pods.length || (pod.trouble?.since ?? 0) >= Date.parse(metadata.creationTimestamp)
-      : record.action === 'Left' && hasLapsed(operation, pod) && !hasFailed(record),
+      : record.action === 'Left' && hasLapsed(assessment, pod) && !hasFailed(record),
   );
-  if (suspect) return { text: `its pod ${suspect.name} ${suspect.trouble?.text}`, isCertain: false, isOfOldPods };
-  const fresh = record.isUnready && pods.find(({ restartedAt = -Infinity }) => now - restartedAt < STABLE_MS);
-  return fresh ? { text: `its pod ${fresh.name} has only just restarted`, isCertain: false, mayPass: true } : undefined;
+  if (suspect === undefined) return undefined;
+  const text = `its pod ${suspect.name} ${suspect.trouble?.text}`;
+  return { text, isCertain: false, isOfOldPods, mayPass: suspect.isUnstable };
 }
 
 /** How much longer a repair may be under way. Its next step can still take the workload down. */
@@ -58,7 +73,11 @@ export function repairMsOf(record: WorkloadRecord, pods: readonly PodHealth[], n
 }
 
 /** Whether a pod has stopped being ready since the operation, or its switch, began. */
-function hasLapsed({ metadata, status }: TalosOperation, { createdAt, trouble }: PodHealth): boolean {
+function hasLapsed({ operation, now }: Assessment, { createdAt, trouble, restarts, isUnstable }: PodHealth): boolean {
+  const { metadata, status } = operation;
+  // Each crash renews the time of the trouble. Only their number shows that the loop is older than the operation.
+  const mostRestarts = BACKOFF.restarts + (now - Date.parse(metadata.creationTimestamp)) / BACKOFF.pauseMs;
+  if (isUnstable || (trouble?.kind === 'failing' && restarts > mostRestarts)) return false;
   return [metadata.creationTimestamp, status.caRotation.workloadCheck?.issuingAt ?? '']
     .map(Date.parse)
     .some((time) => trouble !== undefined && createdAt < time && time <= trouble.since);

@@ -8,9 +8,9 @@ const SET = { apiVersion: 'apps/v1', kind: 'StatefulSet', name: 'db' };
 const CLUSTER = { apiVersion: 'example.com/v1', kind: 'Cluster', name: 'db' };
 
 /** A cluster with a pod on cp1, cp2 and cp3, each ready (R), unready (u) or missing (-). Other objects go by name. */
-function cluster(states: string, owner, objects = {}, spec = {}) {
+function cluster(states: string, owner, objects = {}, spec = {}, containerStatuses = []) {
   const pods = states.split('').flatMap((state, n) => {
-    const status = { conditions: [{ type: 'Ready', status: state === 'R' ? 'True' : 'False' }] };
+    const status = { containerStatuses, conditions: [{ type: 'Ready', status: state === 'R' ? 'True' : 'False' }] };
     return state === '-' ? [] : aPod(`db-${n}`, { owner, spec: { nodeName: `cp${n + 1}`, ...spec }, status });
   });
   async function request({ path }) {
@@ -52,6 +52,24 @@ it.each([
     expect(await readOutages(after, await servingOf(cluster(from, SET)), { excluded })).toHaveLength(count);
   },
 );
+
+it.each([
+  ['has just restarted after a short run', 5, 3, false],
+  ['has not yet outlasted its last run', 100, 90, false],
+  ['has outlasted it by a minute', 70, 3, true],
+  ['has just restarted after a day', 5, 86_400, true],
+])('the baseline and the recovery agree on a container that %s', async (_what, runningFor, ranFor, isReady) => {
+  const now = Date.UTC(2026, 0, 1);
+  const ago = (seconds) => new Date(now - seconds * 1_000).toISOString();
+  const lastState = { terminated: { startedAt: ago(400 + ranFor), finishedAt: ago(400) } };
+  const container = { name: 'main', restartCount: 2, state: { running: { startedAt: ago(runningFor) } }, lastState };
+  const client = cluster('R', SET, { db: { spec: { replicas: 1 } } }, {}, [container]);
+
+  const { serving } = await readReadiness(client, 'cp1', createMemberReader(client), now);
+  const outages = await readOutages(client, [{ owner: 'default/StatefulSet/db', ready: 1 }], { now });
+
+  expect([serving.length, outages.length]).toEqual(isReady ? [1, 0] : [0, 1]);
+});
 
 const plain = { resources: [{ name: 'clusters', kind: 'Cluster', namespaced: true }] };
 const scalable = { resources: [...plain.resources, { name: 'clusters/scale', kind: 'Scale' }] };

@@ -4,7 +4,7 @@ import { type KubeClient, pathOf } from '../transport/client.ts';
 import { isKubeError, unlessMissing } from '../transport/errors.ts';
 import { createMemberReader, isKeptRunning, type MemberReader } from '../workloads/members.ts';
 import { splitOwner } from '../workloads/owner-name.ts';
-import { cannotStart, isServing, troubleOf } from '../workloads/pod-trouble.ts';
+import { cannotStart, isReady, troubleAt, troubleOf } from '../workloads/pod-trouble.ts';
 import { controllerOf, isMirrorPod, podsOnNode } from '../workloads/pods.ts';
 import { readWorkload, wantedPods } from '../workloads/workloads.ts';
 
@@ -27,19 +27,25 @@ export interface NodeReadiness {
   readonly lapses: readonly { readonly pod: string; readonly since: number }[];
 }
 
-/** Reads how ready the workloads of a node are. */
-export async function readReadiness(client: KubeClient, node: string, membersIn: MemberReader): Promise<NodeReadiness> {
+/** Reads how ready the workloads of a node are. Without `now`, a pod between two crashes counts as ready. */
+export async function readReadiness(
+  client: KubeClient,
+  node: string,
+  membersIn: MemberReader,
+  now: number = Infinity,
+): Promise<NodeReadiness> {
+  const isUp = (pod: PodObject): boolean => isReady(pod, now);
   const isHere = ({ spec }: PodObject): boolean => spec.nodeName === node;
   const here = (await podsOnNode(client, node)).filter((pod) => !isMirrorPod(pod));
   const all = await Promise.all([...new Set(here.flatMap(({ metadata }) => metadata.namespace ?? []))].map(membersIn));
   const workloads = all.flat().filter((each) => isKeptRunning(each) && each.pods.some(isHere));
   const serving = workloads.flatMap(({ owner, restartable, pods }) => {
-    const stopped = pods.find((pod) => isHere(pod) && isServing(pod));
+    const stopped = pods.find((pod) => isHere(pod) && isUp(pod));
     if (stopped === undefined) return [];
-    const unready = pods.filter((pod) => !isHere(pod) && !isServing(pod));
+    const unready = pods.filter((pod) => !isHere(pod) && !isUp(pod));
     return {
       owner,
-      ready: pods.filter(isServing).length,
+      ready: pods.filter(isUp).length,
       ...(unready.length > 0 && { unready: unready.map(({ metadata }) => metadata.uid) }),
       ...(!restartable && { apiVersion: controllerOf(stopped)?.apiVersion }),
     };
@@ -71,30 +77,32 @@ export interface OutageOptions {
   /** Nodes whose pods are not expected to be ready. */
   readonly excluded?: readonly string[] | undefined;
   readonly membersIn?: MemberReader;
+  /** The time in ms since the epoch. Without it, a pod between two crashes counts as ready. */
+  readonly now?: number | undefined;
 }
 
 /** The workloads that are less ready than before, unless that is because they were deleted or scaled down. */
 export async function readOutages(
   client: KubeClient,
   workloads: readonly Readiness[],
-  { excluded = [], membersIn = createMemberReader(client) }: OutageOptions = {},
+  { excluded = [], membersIn = createMemberReader(client), now = Infinity }: OutageOptions = {},
 ): Promise<Outage[]> {
   const outages = workloads.map(async (before): Promise<Outage[]> => {
     const { owner, unready = [] } = before;
     const all = (await membersIn(splitOwner(owner).namespace)).find((each) => each.owner === owner)?.pods ?? [];
     const pods = all.filter((pod) => !excluded.includes(pod.spec.nodeName ?? ''));
-    const ready = pods.filter(isServing).length;
+    const ready = pods.filter((pod) => isReady(pod, now)).length;
     if (ready >= before.ready) return [];
     const wanted = Math.min(before.ready, (await readScale(client, before)) - (all.length - pods.length));
     if (ready >= wanted) return [];
     const count = wanted > 1 ? `${ready} of ${wanted} pods are ready, and ` : '';
     const { unplaced = [], placed = [] } = Object.groupBy(
-      pods.filter((each) => !isServing(each) && !unready.includes(each.metadata.uid)),
+      pods.filter((each) => !isReady(each, now) && !unready.includes(each.metadata.uid)),
       (each) => (troubleOf(each)?.kind === 'unschedulable' ? 'unplaced' : 'placed'),
     );
     const [pod] = ready + unplaced.length >= wanted ? unplaced : [...placed, ...unplaced];
     if (pod === undefined) return [{ owner, state: 'starting', text: `${count}it has no new pod` }];
-    const trouble = troubleOf(pod);
+    const trouble = troubleAt(pod, now);
     const state = trouble?.kind === 'unschedulable' ? 'unplaced' : cannotStart(pod) ? 'broken' : 'starting';
     return [{ owner, state, text: `${count}its pod ${pod.metadata.name} ${trouble?.text}` }];
   });

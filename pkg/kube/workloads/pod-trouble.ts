@@ -41,9 +41,40 @@ export function troubleOf(pod: PodObject): PodTrouble | undefined {
   return { kind: 'unready', since, text: reasons.length > 0 ? `is in ${reasons[0]}` : 'is not ready' };
 }
 
-/** Whether a pod is ready, and not terminating. */
+/** Whether Kubernetes counts a pod as ready, as its budgets do. For a workload's health, use `isReady`. */
 export function isServing(pod: PodObject): boolean {
   return troubleOf(pod) === undefined;
+}
+
+/** The kubelet resets a container's back-off once it has run for this long. */
+const BACKOFF_RESET_MS = 600_000;
+
+/** By how much a container must outlast its previous run before its crash loop counts as over. */
+const STABLE_MS = 60_000;
+
+/** Until when a pod may only be between two crashes. Without a readiness probe, Kubernetes calls it ready then. */
+export function unstableUntil({ status }: PodObject): number {
+  const containers = [...(status?.initContainerStatuses ?? []), ...(status?.containerStatuses ?? [])];
+  const ends = containers.flatMap(({ state, lastState, restartCount = 0 }) => {
+    const startedAt = parseTime(state?.running?.startedAt);
+    const last = lastState?.terminated;
+    if (startedAt === undefined || restartCount < (last ? 1 : 5)) return [];
+    const [from, to] = [parseTime(last?.startedAt ?? undefined), parseTime(last?.finishedAt ?? undefined)];
+    const ranMs = from && to ? to - from : 0;
+    return ranMs < BACKOFF_RESET_MS ? startedAt + ranMs + STABLE_MS : [];
+  });
+  return Math.max(...ends);
+}
+
+/** Like `troubleOf`, but a pod that may only be between two crashes at the time `now` is not ready either. */
+export function troubleAt(pod: PodObject, now: number): PodTrouble | undefined {
+  const restarted = { kind: 'failing', since: now, text: 'has only just restarted' } as const;
+  return troubleOf(pod) ?? (now < unstableUntil(pod) ? restarted : undefined);
+}
+
+/** Whether a pod counts as ready, both before Ichor stops a workload and when it checks the recovery. */
+export function isReady(pod: PodObject, now: number): boolean {
+  return troubleAt(pod, now) === undefined;
 }
 
 const START_FAILURES = /Image|^CreateContainer/;
