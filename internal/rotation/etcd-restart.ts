@@ -5,14 +5,14 @@ import { configStageOf } from './observation.ts';
 
 /** Whether this stage's config changes the set of etcd CAs on a node whose Talos may restart etcd for that. */
 export function mayRestartEtcd({ targets, stage }: Context, { talos }: KnownMachine): boolean {
-  if (talos.value.etcdRestart === undefined || !targets.some(({ rolled }) => rolled)) return false;
+  if (talos.value.etcdRestart === undefined || !targets.some(({ readAtStart }) => readAtStart)) return false;
   return trustedAt(talos.value.standing.etcd.stage) !== trustedAt(configStageOf(stage));
 }
 
 /** Whether Talos restarts kube-apiserver on any node when the operation changes the set of etcd CAs. */
 export function etcdCasRestartApiServers({ targets, observation }: Context): boolean {
   return (
-    targets.some(({ rolled }) => rolled) &&
+    targets.some(({ readAtStart }) => readAtStart) &&
     observation.machines.some(({ talos }) => talos.known && talos.value.etcdRestart?.restartsApiServer)
   );
 }

@@ -6,11 +6,12 @@ import {
   targetsOfOperation,
   tracksOf,
 } from '../../api/v1alpha1/index.ts';
-import { type CaPlan, countRestarts, planOf } from './ca/plan.ts';
+import { type CaPlan, planOf } from './ca/plan.ts';
 import { type Durations, durationsOf, outagesOf, type PlanOutage } from './ca/plan-durations.ts';
 import { caNotes } from './ca/plan-warnings.ts';
 import { type Context, controlPlanes } from './context.ts';
 import { endpointNotes } from './endpoint-notes.ts';
+import { costsOf, countOf, timeOf, workLeft } from './estimate.ts';
 import { joinPlan } from './join/plan.ts';
 import { joinTargets } from './join/state.ts';
 import { joinTrack } from './join/track.ts';
@@ -61,9 +62,9 @@ export function planFor(observation: Observation, settings: Context['settings'],
   const keys = tracks.includes('keys') ? planKeys(keysOf(context)) : undefined;
   const join = tracks.includes('join') ? joinPlan(context) : undefined;
   const planes = controlPlanes(context).length;
-  // CAs, keys and join secrets change in the same applies, so take the largest restart count instead of the sum.
+  const work = workLeft({ ...context, stage: 'Pending' }, keys?.apiServerRestarts);
   const joinRestarts = join && joinTrack.restartsApiServer(context) ? planes : 0;
-  const restarts = Math.max(countRestarts(context), joinRestarts, keys?.apiServerRestarts ?? 0);
+  const restarts = countOf(work, 'caRestart') + countOf(work, 'keyRestart');
   const { atLeast = 0, atMost = 0 } = ca?.reboots ?? {};
   const joinReboots = join?.reboots ?? 0;
   const stages = stagesFor(context);
@@ -80,7 +81,7 @@ export function planFor(observation: Observation, settings: Context['settings'],
     reboots: { atLeast: atLeast + joinReboots, atMost: atMost + joinReboots },
     rebootsWorkers: joinReboots > 0 && machines.length > planes,
     outages: outagesOf(context, { restarts, reboots: atLeast || Math.min(joinReboots, planes) }, durationsOf(measured)),
-    aboutMs: (ca?.aboutMs ?? 0) + (restarts - countRestarts(context)) * RESTART_MS + (join?.aboutMs ?? 0) || RESTART_MS,
+    aboutMs: timeOf(work, costsOf(durationsOf(measured))) || RESTART_MS,
     notes: [
       ...commonNotes(context, atMost + joinReboots > 0),
       ...endpointNotes(context, restarts + atMost + joinReboots),

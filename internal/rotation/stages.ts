@@ -10,14 +10,12 @@ import { approveNodes } from './membership/approvals.ts';
 import { merged } from './merged.ts';
 import { pass } from './pass.ts';
 import { roll } from './reboot/roll.ts';
-import { rollUnlessServed } from './reboot/roll-unless-served.ts';
 import { sourceIsUsable } from './source/gate.ts';
 import { type OpenStage, openStages } from './summaries.ts';
 import { askTracks } from './track.ts';
 import { switchNoted } from './workloads/switches.ts';
 
 const ROLLOUT: readonly Step[] = [pass, roll, proved, settled];
-const ISSUING: readonly Step[] = [alongside, pass, rollUnlessServed, proved, settled];
 
 /** The steps of each stage. A stage ends when none of them has anything left to do. */
 const STEPS: Readonly<Record<OpenStage, readonly Step[]>> = {
@@ -25,8 +23,8 @@ const STEPS: Readonly<Record<OpenStage, readonly Step[]>> = {
   Accepting: [alongside, ...ROLLOUT],
   // The checks of Accepting are repeated, because a node may have joined while Ichor waited.
   AwaitingCredentials: [alongside, repaired, acknowledged, ...ROLLOUT],
-  Issuing: ISSUING,
-  Rewriting: ISSUING,
+  Issuing: [alongside, ...ROLLOUT],
+  Rewriting: [alongside, ...ROLLOUT],
   Dropping: [alongside, ...ROLLOUT],
   Finalizing: [saved, finalRollout, concluded, uncordoned],
 };

@@ -1,6 +1,5 @@
 import type { OperationStage, Reason, Target } from '../../api/v1alpha1/index.ts';
 import {
-  anyTarget,
   type Context,
   controlPlanes,
   firstAnswer,
@@ -11,6 +10,7 @@ import {
 } from './context.ts';
 import type { Act, Blocker, ConfigChange, Decision, StatusPatch } from './decision.ts';
 import { etcdCasRestartApiServers } from './etcd-restart.ts';
+import { mayReboot } from './reboot/need.ts';
 
 /** What an apply does to a node. */
 export interface Impact {
@@ -163,7 +163,7 @@ export function bootChangeFor(context: Context, node: KnownMachine): BootChange 
 /** Whether the operation reboots control planes, for the etcd CA or for a change that needs it. */
 export function rebootsControlPlanes(context: Context): boolean {
   const planes = controlPlanes(context).filter(isKnown);
-  return anyTarget(context, (target) => target.rolled) || planes.some((plane) => bootChangeFor(context, plane));
+  return mayReboot(context.targets) || planes.some((plane) => bootChangeFor(context, plane));
 }
 
 /** Whether any of the operation's changes replaces kube-apiserver. */

@@ -114,9 +114,9 @@ export const WRONG_WORLDS: readonly WrongWorld[] = [
     name: 'the engine reboots a control plane after Issuing although it serves the new certificate',
     edits: [
       edit(
-        'internal/rotation/reboot/roll-unless-served.ts',
-        'machines.filter((machine) => !servesNewLeaf(context, machine) || trustsTooLittle(context, machine)),',
-        'machines,',
+        'internal/rotation/reboot/evidence.ts',
+        "if (need !== 'unless-verified') return need === 'certain';",
+        "if (need !== undefined) return need !== 'none';",
       ),
     ],
     shows: /recorded enter-stage in Issuing, replayed cordon cp1 in Issuing/,

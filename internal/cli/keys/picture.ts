@@ -44,7 +44,6 @@ export function keyPictureOf({ operation, observation, decision }: Look): Pictur
     isBlocked: decision.kind === 'blocked',
     restarts,
     work: hasWork ? storageWork({ rewrites, purged }, keyStatusOf(operation)) : undefined,
-    finalRestarts: Math.min(restarts, Math.max(0, last - POSITIONS.indexOf('Remove')) * planes),
   };
 }
 

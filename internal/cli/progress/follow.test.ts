@@ -5,13 +5,16 @@ import { adviceFor, TARGETS } from '../../../api/v1alpha1/index.ts';
 import { aCliEnvironment } from '../../../test/builders/cli.ts';
 import { createManualClock } from '../../../test/builders/manual-clock.ts';
 import { anObservation } from '../../../test/builders/rotation.ts';
+import { DEFAULT_SETTINGS } from '../../rotation/context.ts';
 import type { Decision } from '../../rotation/decision.ts';
+import { planFor } from '../../rotation/plan.ts';
 import { wrap } from '../layout/wrap.ts';
 import { createOutput } from '../output.ts';
 import { createEstimator } from './estimate.ts';
 import { createProgress } from './follow.ts';
 import { type Look, type Picture, pictureOf } from './picture.ts';
 import { duration, renderPicture } from './render.ts';
+import { rotationPictureOf } from './rotation-picture.ts';
 
 function aLook(
   message: string,
@@ -35,9 +38,9 @@ describe('rotation progress printed as plain lines', () => {
 
     assert.equal(
       printed.stdout,
-      `12:00:00 stage Accepting, about 4 min 58 s left
+      `12:00:00 stage Accepting, about 3 min 23 s left
 12:00:00   waiting for kube-apiserver on cp1
-12:00:00 stage Issuing, about 1 min 44 s left
+12:00:00 stage Issuing, about 2 min 9 s left
 12:00:00   blocked, ProvingMachine: cp2 does not answer
 12:00:00     ${adviceFor('ProvingMachine')}
 `,
@@ -180,67 +183,47 @@ describe('renderPicture, which draws the live progress display of a rotation', (
 });
 
 describe('the estimate of the remaining time of a rotation', () => {
-  /** A rotation of the Talos CA on one control plane, with this many stages done. */
-  function onePlane(done: number): Picture {
-    const state = (index: number) => (index < done ? 'done' : 'todo');
-    return {
-      ...pictureOf(aLook('', { controlPlanes: 1, workers: 0, targets: ['talos'] })),
-      rows: [
-        { machine: 'cp1', role: 'controlplane', cells: { Accepting: state(0), Issuing: state(1), Dropping: state(2) } },
-      ],
-    };
-  }
+  const base = rotationPictureOf(aLook('', { controlPlanes: 1, workers: 0, targets: ['talos'] }));
+  const restartsLeft = (caRestart: number): Picture => ({ ...base, left: [{ caRestart, settleMs: 30_000 }] });
 
   it('starts from default durations and then uses measured ones', () => {
     const estimator = createEstimator();
 
-    const before = estimator.look(onePlane(0), 0);
-    const after = estimator.look(onePlane(1), 100_000);
-
-    assert.equal(before, 3 * 23_000 + 30_000);
-    assert.equal(after, 2 * 100_000 + 30_000);
+    assert.equal(estimator.look(restartsLeft(3), 0), 3 * 23_000 + 30_000);
+    assert.equal(estimator.look(restartsLeft(2), 100_000), 2 * 100_000 + 30_000);
   });
 
-  it('starts from the reboot time measured in past rotations and from the configured settle time', () => {
-    const rolled = pictureOf(aLook('', { controlPlanes: 1, workers: 0, targets: ['etcd', 'kubernetes-aggregator'] }));
-    const left = createEstimator().look(rolled, 0) ?? 0;
+  it.each([[['talos']], [['etcd']], [['talos', 'kubernetes', 'etcd', 'kubernetes-aggregator']]])(
+    'starts at the time in the plan for %j, with its settings and the reboot time of past rotations',
+    (targets) => {
+      const look = aLook('', { stage: 'Pending', targets, workers: 7 });
+      const settings = { ...DEFAULT_SETTINGS, aggregatorSettleMs: 500_000 };
 
-    assert.equal(
-      createEstimator({ rebootMs: 105_000, settleMs: 2_000 }).look(rolled, 0),
-      // Each of the two reboots takes 45 s longer, and the 60 s of settle time after the reboot no longer apply.
-      left + 2 * 45_000 - 60_000,
-    );
-  });
-
-  it('includes the API server restarts that rename the new encryption key at the end', () => {
-    const picture = { ...onePlane(3), targets: ['talos', 'etcd-encryption'], finalRestarts: 6 } as const;
-
-    assert.equal(createEstimator().look(picture, 0), 6 * 23_000 + 50_000);
-  });
+      assert.equal(
+        createEstimator({ rebootMs: 105_000 }).look(rotationPictureOf(look, settings), 0),
+        planFor(look.observation, settings, { rebootMs: 105_000 }).aboutMs,
+      );
+    },
+  );
 
   it('adds the time left to wait for kubelets to replace old service account tokens', () => {
-    const picture = { ...onePlane(0), restarts: 9 };
-
-    assert.equal(createEstimator().look(picture, 0), 207_000);
-    assert.equal(createEstimator().look({ ...picture, reason: 'AwaitingTokens', waitMs: 600_000 }, 0), 807_000);
+    assert.equal(createEstimator().look({ ...restartsLeft(0), reason: 'AwaitingTokens', waitMs: 600_000 }, 0), 630_000);
   });
 
   it.each([
     ['AwaitingCredentials', 200_000],
     ['Issuing', 0],
   ])('counts the wait for pods to reread ca.crt until it is over: %s', (stage, addedMs) => {
-    const picture = pictureOf(aLook('', { stage, targets: ['kubernetes'] }));
+    const picture = rotationPictureOf(aLook('', { stage, targets: ['kubernetes'] }));
 
     assert.equal(createEstimator({ rereadMs: 200_000 }).look(picture, 0), createEstimator().look(picture, 0) + addedMs);
   });
 
   it('excludes time spent waiting for the user', () => {
     const estimator = createEstimator();
-    estimator.look({ ...onePlane(0), reason: 'AwaitingCredentials' }, 0);
+    estimator.look({ ...restartsLeft(3), reason: 'AwaitingCredentials' }, 0);
 
-    const after = estimator.look(onePlane(1), 3_600_000);
-
-    assert.equal(after, 2 * 23_000 + 30_000);
+    assert.equal(estimator.look(restartsLeft(2), 3_600_000), 2 * 23_000 + 30_000);
   });
 });
 

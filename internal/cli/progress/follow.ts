@@ -27,7 +27,8 @@ export interface Progress {
   end(): void;
 }
 
-interface Display extends Pick<Progress, 'look' | 'say' | 'end'> {
+interface Display extends Pick<Progress, 'say' | 'end'> {
+  look(look: Look, picture: Picture): void;
   /** Shows what the current action is doing. */
   detail(text: string): void;
 }
@@ -45,6 +46,7 @@ export function createProgress(
   const isLive = output.color && !output.verbose;
   const display = (isLive ? livePicture : plainLines)(output, clock, estimator, commandText);
   const slow = watchActivity(after, isLive ? SLOW_MS : LINE_INTERVAL_MS, (text) => display.detail(text));
+  const show = (look: Look): void => display.look(look, rotationPictureOf(look, known?.settings));
   let begun: Disposable | undefined;
   function endEffect(): void {
     begun?.[Symbol.dispose]();
@@ -53,11 +55,11 @@ export function createProgress(
   return {
     look(look) {
       endEffect();
-      display.look(look);
+      show(look);
     },
     onEffect(look) {
       endEffect();
-      begun = after?.(SLOW_MS, () => display.look(look));
+      begun = after?.(SLOW_MS, () => show(look));
     },
     onActivity(activity) {
       estimator.onActivity(activity, clock.monotonic());
@@ -113,8 +115,7 @@ function livePicture(output: Output, clock: Clock, estimator: Estimator, command
   }
 
   return {
-    look(look) {
-      const picture = rotationPictureOf(look);
+    look(look, picture) {
       const { metadata, status } = look.operation;
       noteStanding(output, { ...status, ...picture, nodes: nodesIn(picture) });
       const remedies = picture.isBlocked
@@ -146,8 +147,7 @@ function livePicture(output: Output, clock: Clock, estimator: Estimator, command
 function plainLines(output: Output, clock: Clock, estimator: Estimator, commandText?: CommandText): Display {
   const printStep = createStepPrinter(output, clock, commandText);
   return {
-    look(look) {
-      const picture = rotationPictureOf(look);
+    look(look, picture) {
       const leftMs = estimator.look(picture, clock.monotonic());
       const { stage, remedies, subject } = look.operation.status;
       printStep({ ...picture, nodes: nodesIn(picture), stage, remedies, subject, leftMs });

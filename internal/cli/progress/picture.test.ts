@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'vitest';
 import { anObservation, wasTold } from '../../../test/builders/rotation.ts';
 import { decide } from '../../rotation/decide.ts';
-import { remaining } from './estimate.ts';
 import { type Look, pictureOf } from './picture.ts';
 
 function look(options: Parameters<typeof anObservation>[0]): Look {
@@ -75,7 +74,7 @@ describe('pictureOf, which builds the data for the live progress display of a ro
     );
   });
 
-  it('takes the targets and the remaining work from the spec before the rotation record exists', () => {
+  it('takes the targets from the spec before the rotation record exists', () => {
     const pending = look({ stage: 'Pending', targets: ['etcd'], status: { targets: [] } });
 
     const picture = pictureOf({
@@ -88,7 +87,6 @@ describe('pictureOf, which builds the data for the live progress display of a ro
       picture.stages.map(({ stage }) => stage),
       ['Accepting', 'Issuing', 'Dropping', 'Finalizing'],
     );
-    assert.deepEqual(remaining(picture), { plane: 9, worker: 0, roll: 6 });
   });
 
   it('has no hand-off stage if the credentials do not change', () => {
@@ -98,27 +96,5 @@ describe('pictureOf, which builds the data for the live progress display of a ro
       stages.map(({ stage, state }) => `${stage} ${state}`),
       ['Accepting done', 'Issuing current', 'Dropping todo', 'Finalizing todo'],
     );
-  });
-});
-
-describe('the count of the remaining steps of a rotation', () => {
-  it('counts the remaining config applies of every stage and the unavoidable reboots', () => {
-    const picture = pictureOf(
-      look({
-        stage: 'Accepting',
-        targets: ['talos', 'etcd'],
-        except: { cp3: { stands: 'Before' }, w1: { stands: 'Before' } },
-        status: { etcdRestarted: ['cp1'] },
-      }),
-    );
-
-    // In Accepting, cp3 and w1 still need the config, and cp2 and cp3 a reboot. Issuing and Dropping need every node.
-    assert.deepEqual(remaining(picture), { plane: 1 + 3 + 3, worker: 1 + 1 + 1, roll: 2 + 0 + 3 });
-  });
-
-  it('includes no config applies for workers if the rotated secrets affect only control planes', () => {
-    const picture = pictureOf(look({ stage: 'Issuing', targets: ['kubernetes-aggregator'] }));
-
-    assert.deepEqual(remaining(picture), { plane: 3, worker: 0, roll: 0 });
   });
 });

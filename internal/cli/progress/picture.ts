@@ -2,8 +2,10 @@ import type { CaTarget, OperationStage, Reason, TalosOperation, Target } from '.
 import { targetsOf } from '../../rotation/ca/needs.ts';
 import { descriptorsOf } from '../../rotation/ca/targets/index.ts';
 import type { Decision } from '../../rotation/decision.ts';
+import type { Work } from '../../rotation/estimate.ts';
 import type { StorageWork } from '../../rotation/keys/storage-work.ts';
 import { CONFIG_STAGES, configStageOf, type MachineObservation, type Observation } from '../../rotation/observation.ts';
+import { rebootNeed } from '../../rotation/reboot/need.ts';
 
 /** The progress of one node in one stage. */
 export type Cell =
@@ -42,13 +44,13 @@ export interface StageMark {
 export interface Picture {
   readonly operation: string;
   readonly targets: readonly Target[];
-  /** The API server restarts that remain, if the operation has no other steps. */
+  /** The API server restarts that the keys still need. */
   readonly restarts?: number;
+  /** The steps and waits that remain. */
+  readonly left?: readonly Work[];
   readonly work?: StorageWork | undefined;
   /** The time left in the wait for old service-account tokens, which can take hours. */
   readonly waitMs?: number | undefined;
-  /** The API server restarts that remain in Finalizing, which has no column. */
-  readonly finalRestarts?: number;
   readonly stages: readonly StageMark[];
   readonly rows: readonly Row[];
   readonly reason: Reason;
@@ -67,7 +69,7 @@ export interface Look {
 /** Builds the live display's data from one reconcile. */
 export function pictureOf({ operation, observation, decision }: Look): Picture {
   const { status } = operation;
-  // In Pending the status has no targets yet, so use the spec's. The time estimate needs them from the start.
+  // In Pending the status has no targets yet, so use the spec's.
   const { targets: frozen } = status.caRotation;
   const targets = frozen.length > 0 ? frozen : targetsOf({ operation, store: observation.store });
   return {
@@ -154,8 +156,8 @@ function standsAt(
     if (found.stage === 'Foreign') return 'foreign';
     if (found.stage !== 'NotConcerned' && CONFIG_STAGES.indexOf(found.stage) < wanted) return 'todo';
   }
-  const isRolled = targets.includes('etcd') && machine.role === 'controlplane';
-  if (isRolled) return etcdRestarted.includes(machine.name) ? 'done' : 'told';
+  if (rebootNeed({ targets }, machine, column) !== 'none')
+    return etcdRestarted.includes(machine.name) ? 'done' : 'told';
   // Nodes get the config and are verified one at a time, so only the most recent one can still be unverified.
   return applied.at(-1)?.machine === machine.name && !AFTER_PASS.has(reason) ? 'told' : 'done';
 }

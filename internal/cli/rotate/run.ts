@@ -88,7 +88,7 @@ async function runHere(context: RunContext, name: string): Promise<RunOutcome> {
     signal: interrupted,
   });
   const { rebootMs } = measuredDurations((await store.readAudit()).entries);
-  const known = { ...context.estimate, settleMs: context.settings.aggregatorSettleMs, rebootMs };
+  const known = { ...context.estimate, settings, rebootMs };
   const progress = createProgress(output, clock, known, remedyCommands(context, context.cluster), environment.after);
   let isOffered = false;
   const stopsForApproval = approvalWatcher(context, (line) => progress.say(line));

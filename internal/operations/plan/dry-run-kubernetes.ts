@@ -16,6 +16,7 @@ import type { ListedMachine } from '../../engine/index.ts';
 import type { CaPlan } from '../../rotation/ca/plan.ts';
 import { authenticationReset } from '../../rotation/ca/stages/authentication-reset.ts';
 import { descriptorsOf } from '../../rotation/ca/targets/index.ts';
+import { mayReboot } from '../../rotation/reboot/need.ts';
 import type { PlannedWorkload } from '../../rotation/workloads/plan.ts';
 import type { ClusterView } from '../cluster-view.ts';
 import { dryRunRestarts } from '../workloads/plan.ts';
@@ -59,7 +60,7 @@ async function checkAll(
 ): Promise<KubeDryRunResult[]> {
   const targets = descriptorsOf(request.targets);
   const results: KubeDryRunResult[] = [];
-  for (const { name, node } of targets.some(({ rolled }) => rolled) && !plan.skipsDrain ? planes : []) {
+  for (const { name, node } of mayReboot(targets) && !plan.skipsDrain ? planes : []) {
     const object = node?.name ?? name;
     results.push({ change: 'cordon', object, found: await answered(() => cordon(client, object)) });
     results.push({ change: 'drain', object, found: await answered(() => drain(client, object)) });

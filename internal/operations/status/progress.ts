@@ -15,6 +15,7 @@ import {
 } from '../../../api/v1alpha1/index.ts';
 import { descriptorsOf } from '../../rotation/ca/targets/index.ts';
 import { isBlocked, isRefused } from '../../rotation/queue.ts';
+import { rebootNeed } from '../../rotation/reboot/need.ts';
 import { openStages } from '../../rotation/summaries.ts';
 import { isUnderWay } from '../operations.ts';
 
@@ -150,7 +151,7 @@ function currentCells({ spec, status }: TalosOperation, nodes: readonly NodeName
     applied.map(({ machine, appliedAt }) => [machine, appliedAt === unverifiedAt ? 'applied' : 'done']),
   );
   for (const { name, role } of nodes) {
-    if (targets.includes('etcd') && role === 'controlplane' && cells.has(name))
+    if (rebootNeed({ targets }, { role }, status.stage) !== 'none' && cells.has(name))
       cells.set(name, etcdRestarted.includes(name) ? 'done' : 'applied');
   }
   if (etcdDraining !== undefined) cells.set(etcdDraining, 'draining');

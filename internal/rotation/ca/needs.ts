@@ -1,5 +1,6 @@
 import { type CaTarget, caTargetsOf, sortCaTargets, tracksOf } from '../../../api/v1alpha1/index.ts';
 import type { Needs, Observation } from '../observation.ts';
+import { mayReboot } from '../reboot/need.ts';
 import type { ReadingName } from './targets/descriptor.ts';
 import { descriptorsOf } from './targets/index.ts';
 
@@ -23,7 +24,7 @@ export function needsOf({ operation, store }: Pick<Observation, 'operation' | 's
   const isAsked = (part: ReadingName) => targets.some(({ needs }) => needs[stage]?.includes(part));
   return {
     etcdServed: isAsked('etcdServed'),
-    rebootRisks: stage !== 'Done' && targets.some((target) => target.rolled),
+    rebootRisks: stage !== 'Done' && mayReboot(targets),
     authentication: isAsked('authentication') || (isRollingBack && targets.some(({ published }) => published)),
     rootCa: isAsked('rootCa'),
     rootCaBundle: isAsked('rootCaBundle'),

@@ -1,4 +1,4 @@
-import { anyTarget, type Context, controlPlanes } from '../context.ts';
+import { type Context, controlPlanes } from '../context.ts';
 
 /** How long the steps of a rotation take, in milliseconds. */
 export interface Durations {
@@ -41,12 +41,6 @@ export function durationsOf(measured: Partial<Durations>): Durations {
   const { rebootMs = DEFAULT_DURATIONS.rebootMs } = measured;
   const apiServerAwayMs = Math.round((rebootMs * DEFAULT_DURATIONS.apiServerAwayMs) / DEFAULT_DURATIONS.rebootMs);
   return { ...DEFAULT_DURATIONS, apiServerAwayMs, ...measured };
-}
-
-/** Milliseconds from applying a config to a control plane until that node is verified. */
-export function tellMs(context: Context, durations: Durations): number {
-  if (!anyTarget(context, (target) => target.restartsApiServer)) return durations.applyMs;
-  return durations.apiServerRestartMs;
 }
 
 /** Which services will be unavailable, how often and for how long. */

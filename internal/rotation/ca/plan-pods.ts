@@ -2,6 +2,7 @@ import type { OperationSpec } from '../../../api/v1alpha1/index.ts';
 import { anyTarget, type Context } from '../context.ts';
 import { type Draft, type Note, notes, type Rank } from '../notes.ts';
 import { drainsNodes } from '../reboot/drain-policy.ts';
+import { mayReboot } from '../reboot/need.ts';
 
 const RESTARTS: Readonly<Record<OperationSpec['restartWorkloads'], readonly [Rank, string]>> = {
   System: [
@@ -41,7 +42,7 @@ export function podNotes(context: Context): Note[] {
     ...(changesRootCa
       ? [...bundleNotes(context), ...notes(...RESTARTS[observation.operation.spec.restartWorkloads])]
       : []),
-    ...notes('check', anyTarget(context, (target) => target.rolled) && !drainsNodes(observation) && WITHOUT_DRAIN),
+    ...notes('check', mayReboot(context.targets) && !drainsNodes(observation) && WITHOUT_DRAIN),
   ];
 }
 

@@ -1,5 +1,6 @@
-import type { CaStage } from '../../../api/v1alpha1/index.ts';
+import { type CaStage, isAtLeast } from '../../../api/v1alpha1/index.ts';
 import type { Context, Settings, Step } from '../context.ts';
+import { plannedStages } from './plan-order.ts';
 import { aggregatorSettled } from './stages/aggregator-settled.ts';
 import { apidRestarted } from './stages/apid-restarted.ts';
 import { authenticationReset } from './stages/authentication-reset.ts';
@@ -31,8 +32,20 @@ const APID_MS = 30_000;
  */
 const PUBLICATION_MS = 20_000;
 
+/** The waits at the end of a stage. One that an earlier stage has is already satisfied, so it counts only once. */
+export function waitsOf(context: Context, name: CaStage): SettleText[] {
+  const settlesOf = (stage: CaStage): Step[] =>
+    context.targets.flatMap((target) => target.settle[stage] ?? []).filter((step) => isPlanned(context, stage, step));
+  const earlier = plannedStages(context)
+    .filter((stage) => !isAtLeast(stage, name))
+    .flatMap(settlesOf);
+  return [...new Set(settlesOf(name))]
+    .filter((step) => !earlier.includes(step))
+    .map((step) => settleText(step, context.settings));
+}
+
 /** Whether the plan lists this end-of-stage step, which it does only if the step has something to wait for. */
-export function isPlanned({ observation }: Context, stage: CaStage, step: Step): boolean {
+function isPlanned({ observation }: Context, stage: CaStage, step: Step): boolean {
   const hasBundle = bundleInUse(observation) !== undefined;
   if (step === rootCaBundled || step === rootCaProjected || step === rootCaBundleRemoved) return hasBundle;
   if (step === rootCaPublished) return !hasBundle;

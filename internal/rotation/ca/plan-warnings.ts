@@ -2,6 +2,7 @@ import type { Fingerprint } from '../../../pkg/pki/index.ts';
 import { anyTarget, type Context, controlPlanes, isKnown } from '../context.ts';
 import { type Note, notes } from '../notes.ts';
 import { drainsNodes } from '../reboot/drain-policy.ts';
+import { mayReboot } from '../reboot/need.ts';
 import { nodeNotes } from './plan-nodes.ts';
 import { podNotes } from './plan-pods.ts';
 import { short, type TargetDescriptor } from './targets/descriptor.ts';
@@ -22,14 +23,14 @@ export function caNotes(context: Context): Note[] {
 
 function idleHook(context: Context): string[] {
   const { evacuationHook } = context.observation.operation.spec;
-  if (evacuationHook === undefined || anyTarget(context, (target) => target.rolled)) return [];
+  if (evacuationHook === undefined || mayReboot(context.targets)) return [];
   return [`The evacuation hook ${evacuationHook} will not run, because no node is rebooted.`];
 }
 
 function singleControlPlane(context: Context): string[] {
   const [machine, ...others] = controlPlanes(context);
   if (machine === undefined || others.length > 0) return [];
-  if (anyTarget(context, (target) => target.rolled)) {
+  if (mayReboot(context.targets)) {
     return [
       `${machine.name} is the only control plane: the Kubernetes API is unavailable while it reboots${drainsNodes(context.observation) ? ', and its drain evicts what runs on it' : ''}.`,
     ];

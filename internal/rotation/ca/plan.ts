@@ -6,27 +6,26 @@ import {
   type Reason,
   rotationAbandonable,
 } from '../../../api/v1alpha1/index.ts';
-import { workerBatchSize } from '../batch-size.ts';
 import {
-  anyTarget,
   type Context,
   controlPlanes,
   DEFAULT_SETTINGS,
   firstOf,
   type Gate,
   type Settings,
-  type Step,
   workers,
 } from '../context.ts';
+import { costsOf, countOf, timeOf, workOf } from '../estimate.ts';
 import { BEFORE_CHANGE, BEFORE_REBOOT, GATE_TEXTS, gatesOfStart, STAGE_PROVED } from '../gates/index.ts';
 import { noteText } from '../notes.ts';
 import type { Observation } from '../observation.ts';
 import { drainsNodes } from '../reboot/drain-policy.ts';
+import { rebootNeedOf } from '../reboot/need.ts';
 import { stageSummary } from '../summaries.ts';
 import { contextOf } from '../tracks.ts';
-import { droppedFirstByWorkers } from './behind.ts';
-import { type Durations, durationsOf, outagesOf, type PlanOutage, tellMs } from './plan-durations.ts';
-import { isPlanned, settleText } from './plan-settles.ts';
+import { type Durations, durationsOf, outagesOf, type PlanOutage } from './plan-durations.ts';
+import { isPass, orderOf, plannedStages } from './plan-order.ts';
+import { waitsOf } from './plan-settles.ts';
 import { caNotes } from './plan-warnings.ts';
 import { bundleInUse } from './stages/root-ca-bundle.ts';
 
@@ -91,23 +90,24 @@ export function planOf(
 ): CaPlan {
   const context = contextOf(observation, settings);
   const durations = durationsOf(measured);
-  const stages = CA_STAGES.filter((name) => concerns(context, name)).map((name) => planStage(context, name, durations));
-  const certain = stages.filter((stage) => !stage.rebootsSkippable);
+  const stages = plannedStages(context).map((name) => planStage(context, name, durations));
+  const work = stages.map(({ name }) => workOf(context, name));
+  const reboots = { atLeast: countOf(work, 'reboot'), atMost: stages.flatMap((stage) => stage.reboots).length };
   const blocker = context.stage === 'Pending' ? firstOf(gatesOfStart(context), context) : undefined;
   return {
     targets: context.targets.map(({ name, title }) => ({ name, title })),
     controlPlanes: controlPlanes(context).map((machine) => machine.name),
     workers: workers(context).map((machine) => machine.name),
     stages,
-    reboots: { atLeast: countReboots(certain), atMost: countReboots(stages) },
-    ...(countReboots(stages) > 0 && !drainsNodes(observation) && { skipsDrain: true }),
+    reboots,
+    ...(reboots.atMost > 0 && !drainsNodes(observation) && { skipsDrain: true }),
     ...(bundleInUse(observation) !== undefined && { publishesRootCaBundle: true }),
-    unavailable: outagesOf(context, { restarts: countRestarts(context), reboots: countReboots(certain) }, durations),
+    unavailable: outagesOf(context, { restarts: countOf(work, 'caRestart'), reboots: reboots.atLeast }, durations),
     warnings: caNotes(context).map(noteText),
     checks: {
       start: gatesOfStart(context).map(textOf),
       change: BEFORE_CHANGE.map(textOf),
-      reboot: anyTarget(context, (target) => target.rolled) ? BEFORE_REBOOT.map(textOf) : [],
+      reboot: reboots.atMost > 0 ? BEFORE_REBOOT.map(textOf) : [],
       stage: STAGE_PROVED.map(textOf),
     },
     pointOfNoReturn: pointOfNoReturn(context),
@@ -116,24 +116,9 @@ export function planOf(
   };
 }
 
-function concerns(context: Context, name: CaStage): name is Exclude<CaStage, 'Done'> {
-  if (name === 'Done') return false;
-  return name !== 'AwaitingCredentials' || anyTarget(context, (target) => target.handOff);
-}
-
 function planStage(context: Context, name: Exclude<CaStage, 'Done'>, durations: Durations): PlanStage {
-  const isPass = name === 'Accepting' || name === 'Issuing' || name === 'Dropping';
-  const { toldFirst, told } = isPass ? orderOf(context, name) : { told: [] };
-  const reboots = isPass && anyTarget(context, (target) => target.rolled) ? controlPlanes(context) : [];
-  const rebootsSkippable = name === 'Issuing';
-  const waits = newSettles(context, name).map((step) => settleText(step, context.settings));
-  const rebooted = rebootsSkippable ? 0 : reboots.length;
-  const aboutMs =
-    controlPlanes(context).length * (isPass ? tellMs(context, durations) : 0) +
-    ((toldFirst?.machines.length ?? 0) + Math.max(0, told.length - controlPlanes(context).length)) *
-      durations.workerMs +
-    rebooted * durations.rebootMs +
-    Math.max(0, waits.reduce((sum, wait) => sum + wait.ms, 0) - overlapMs(context, name, durations));
+  const { toldFirst, told } = orderOf(context, name);
+  const reboots = controlPlanes(context).filter((each) => isPass(name) && rebootNeedOf(context, each, name) !== 'none');
   return {
     name,
     summary: stageSummary(context.observation.operation.spec, name),
@@ -144,20 +129,11 @@ function planStage(context: Context, name: Exclude<CaStage, 'Done'>, durations: 
       ? { last: 'the kube-controller-manager leader' }
       : {}),
     reboots: reboots.map((machine) => machine.name),
-    rebootsSkippable,
+    rebootsSkippable: name === 'Issuing',
     ...(reboots.length === 0 ? {} : aroundReboot(context)),
-    waits: waits.map((wait) => wait.text),
-    ...(name === 'AwaitingCredentials' ? {} : { aboutMs }),
+    waits: waitsOf(context, name).map((wait) => wait.text),
+    ...(name === 'AwaitingCredentials' ? {} : { aboutMs: timeOf([workOf(context, name)], costsOf(durations)) }),
   };
-}
-
-/**
- * How much of a stage's settle time overlaps with reboots, and so adds nothing to the estimate. The settle periods of
- * Accepting and Finalizing start before the control planes reboot, and run meanwhile.
- */
-function overlapMs(context: Context, name: CaStage, { rebootMs }: Durations): number {
-  const overlaps = (name === 'Accepting' || name === 'Finalizing') && anyTarget(context, (target) => target.rolled);
-  return overlaps ? controlPlanes(context).length * rebootMs : 0;
 }
 
 /** The steps around a reboot, in the order in which `roll` and `rebooting` perform them. */
@@ -168,55 +144,6 @@ function aroundReboot({ observation }: Context): Pick<PlanStage, 'aroundReboot'>
     return { aroundReboot: [`${evacuationHook} evacuate NODE`, 'reboot', `${evacuationHook} readmit NODE`] };
   const before = [`${evacuationHook} evacuate NODE`, 'cordon', 'drain', 'reboot'];
   return { aroundReboot: [...before, `${evacuationHook} readmit NODE`, 'uncordon'] };
-}
-
-/**
- * The end-of-stage steps that no earlier stage has. A repeated step is already satisfied, so its time counts only once.
- */
-function newSettles(context: Context, name: CaStage): readonly Step[] {
-  const settlesOf = (stage: CaStage) =>
-    context.targets.flatMap((target) => target.settle[stage] ?? []).filter((step) => isPlanned(context, stage, step));
-  const earlier = new Set(
-    CA_STAGES.slice(0, CA_STAGES.indexOf(name))
-      .filter((stage) => concerns(context, stage))
-      .flatMap(settlesOf),
-  );
-  return [...new Set(settlesOf(name))].filter((step) => !earlier.has(step));
-}
-
-/**
- * The order in which nodes get the config, as in `pass`: control planes one at a time, the canary, then the other
- * workers in batches.
- */
-function orderOf(context: Context, stage: CaStage): Pick<PlanStage, 'toldFirst' | 'told'> {
-  const planes = controlPlanes(context).map((machine) => [machine.name]);
-  const concerned = context.targets.filter((target) => target.concerns === 'all');
-  if (concerned.length === 0) return { told: planes };
-  const early = droppedFirstByWorkers({ stage, targets: concerned });
-  const machines = batchesOf(context);
-  if (early.length === concerned.length) return { told: [...machines, ...planes] };
-  const told = [...planes, ...machines];
-  return early.length === 0 || machines.length === 0
-    ? { told }
-    : { toldFirst: { titles: early.map(({ title }) => title), machines }, told };
-}
-
-function batchesOf(context: Context): string[][] {
-  const [canary, ...others] = workers(context).map((machine) => machine.name);
-  const size = workerBatchSize(context);
-  const batches = Array.from({ length: Math.ceil(others.length / size) }, (_, index) =>
-    others.slice(index * size, (index + 1) * size),
-  );
-  return [...(canary === undefined ? [] : [[canary]]), ...batches];
-}
-
-/** The number of kube-apiserver restarts: one for each control plane in each of Accepting, Issuing and Dropping. */
-export function countRestarts(context: Context): number {
-  return anyTarget(context, (target) => target.restartsApiServer) ? 3 * controlPlanes(context).length : 0;
-}
-
-function countReboots(stages: readonly PlanStage[]): number {
-  return stages.reduce((sum, stage) => sum + stage.reboots.length, 0);
 }
 
 function pointOfNoReturn(context: Context): CaPlan['pointOfNoReturn'] {

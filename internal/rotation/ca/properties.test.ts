@@ -356,7 +356,7 @@ describe('for randomly generated cluster states during a CA rotation', () => {
     always(({ decision, context }) => {
       const effect = effectOf(decision);
       const leaves = effect?.kind === 'enter-stage' && ['Accepting', 'Dropping'].includes(context.stage);
-      if (!leaves || !context.targets.some((target) => target.rolled)) return;
+      if (!leaves || !context.targets.some((target) => target.readAtStart)) return;
       for (const one of controlPlanes(context).filter(isKnown)) {
         const told = context.status.applied.find(
           (entry) => entry.machine === one.name && configStageOf(entry.stage) === configStageOf(context.stage),

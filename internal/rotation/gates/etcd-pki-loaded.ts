@@ -9,7 +9,7 @@ import { foundInstead } from '../proof.ts';
  */
 export function etcdPkiLoaded(context: Context): Blocker | undefined {
   const planes = controlPlanes(context).filter(isKnown);
-  for (const target of context.targets.filter((each) => each.rolled)) {
+  for (const target of context.targets.filter((each) => each.readAtStart)) {
     for (const machine of planes.filter((each) => !isBehind(context, each))) {
       const found = foundInstead(context, machine, target);
       if (found !== undefined)

@@ -1,4 +1,5 @@
-import { anyTarget, type Context, controlPlanes } from '../context.ts';
+import { certainReboots } from '../ca/plan-order.ts';
+import { type Context, controlPlanes } from '../context.ts';
 import { type Note, notes } from '../notes.ts';
 import { drainsNodes } from '../reboot/drain-policy.ts';
 import { delivered } from './delivery.ts';
@@ -10,19 +11,19 @@ import { changesTrustdToken } from './targets.ts';
 export interface JoinPlan {
   /** The number of reboots in addition to those for the etcd CA. */
   readonly reboots: number;
-  readonly aboutMs: number;
+  /** The time for the trial of a new cluster identity. */
+  readonly trialMs: number;
   readonly notes: readonly Note[];
 }
 
-/** Rough times for a drain and a reboot, and for a trial that succeeds. */
-const REBOOT_MS = 60_000;
+/** The rough time for a trial that succeeds. */
 const MESH_MS = 30_000;
 
 export function joinPlan(context: Context): JoinPlan {
   const { observation } = context;
   const [isRebooted, isMeshed] = [delivered(context, 'reboot').length > 0, delivered(context, 'mesh').length > 0];
   const { length: planes } = controlPlanes(context);
-  const shared = anyTarget(context, (target) => target.rolled) ? planes : 0;
+  const shared = certainReboots(context, 'Accepting').length;
   const reboots = isRebooted ? observation.machines.length - shared : 0;
   const drain = drainsNodes(observation)
     ? ' Each is drained first, which deletes emptyDir data and pods without a controller.'
@@ -30,7 +31,7 @@ export function joinPlan(context: Context): JoinPlan {
   const hasOneTrustd = planes === 1 && observation.machines.length > 1 && changesTrustdToken(joinTargets(observation));
   return {
     reboots,
-    aboutMs: reboots * REBOOT_MS + (isMeshed ? MESH_MS : 0),
+    trialMs: isMeshed ? MESH_MS : 0,
     notes: [
       ...notes(
         'risk',

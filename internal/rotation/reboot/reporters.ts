@@ -3,13 +3,14 @@ import { descriptorsOf } from '../ca/targets/index.ts';
 import { someNames } from '../names.ts';
 import type { Draft } from '../notes.ts';
 import { verdictOf, type WorkloadFacts } from '../workloads/verdict.ts';
+import { mayReboot } from './need.ts';
 
 /** Whether reboots wait for the storage after the API servers have switched to a new Kubernetes CA. */
 export function needsStorageReports(operation: TalosOperation): boolean {
   const targets = targetsOfOperation(operation);
   const cas = descriptorsOf(CA_TARGETS.filter((name) => targets.includes(name)));
   const cutsPodsOff = cas.some(({ needs }) => needs.Issuing?.includes('stalePods'));
-  return cutsPodsOff && cas.some(({ rolled }) => rolled) && !operation.spec.ignoreStorage?.includes('all');
+  return cutsPodsOff && mayReboot(cas) && !operation.spec.ignoreStorage?.includes('all');
 }
 
 /** Warns of the reporters that the rotation needs, but will not restart. */

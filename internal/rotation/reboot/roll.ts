@@ -1,6 +1,5 @@
 import { caImpact } from '../ca/behind.ts';
 import {
-  anyTarget,
   type Context,
   controlPlanes,
   firstOf,
@@ -22,6 +21,7 @@ import { clearance } from './clearance.ts';
 import { drain } from './drain.ts';
 import { drainsNodes } from './drain-policy.ts';
 import { evacuate, readmit } from './evacuation.ts';
+import { gatherEvidence, loadsByReboot } from './evidence.ts';
 import { lastRebootUndone, withReadiness } from './readiness.ts';
 import { drainCanEnd } from './stuck-pods.ts';
 
@@ -36,19 +36,16 @@ export const NOT_DRAINING: StatusPatch = {
 
 /**
  * Reboots nodes one at a time: evacuate, cordon, drain, give up leadership, record the reboot in the status, reboot.
- * Control planes need it to load the stage's etcd certificates, because Talos does not restart etcd for them. Any node
+ * Control planes need it to load the stage's etcd certificates, unless `loadsByReboot` spares them. Any node
  * may need it for a secret that Talos loads only at boot, and one reboot serves both.
  */
 export function roll(context: Context): Decision | undefined {
-  return rollOf(context, controlPlanes(context));
+  return gatherEvidence(context) ?? rebootNext(context);
 }
 
-/**
- * Like `roll`, when only some control planes need a reboot for etcd. A drained node that needs none is released first.
- */
-export function rollOf(context: Context, among: readonly MachineObservation[]): Decision | undefined {
-  const isRolled = anyTarget(context, (target) => target.rolled);
-  const machines = isRolled ? among.filter(isKnown) : [];
+/** Takes the next step towards a reboot. A drained node that needs none is released first. */
+function rebootNext(context: Context): Decision | undefined {
+  const machines = context.observation.machines.filter(isKnown).filter((machine) => loadsByReboot(context, machine));
   const unmarked = machines.find((machine) => appliedTo(context, machine) === undefined);
   if (unmarked !== undefined) return markUnmarked(context, unmarked);
   const waiting = context.observation.machines
@@ -64,7 +61,7 @@ export function rollOf(context: Context, among: readonly MachineObservation[]): 
     waiting.find((machine) => machine.name === etcdDraining) ??
     waiting.find((machine) => bootChangeFor(context, machine)?.isDown) ??
     // An etcd that started with outdated CAs refuses some members, so rebooting another node first would lose quorum.
-    waiting.find((machine) => isRolled && machine.role === 'controlplane' && startedTooEarly(context, machine)) ??
+    waiting.find((machine) => machines.includes(machine) && startedTooEarly(context, machine)) ??
     waiting.find((machine) => machine.name === context.status.evacuation?.machine) ??
     // Workers reboot while the remaining control planes still accept their old token.
     waiting.find((machine) => machine.role === 'worker') ??

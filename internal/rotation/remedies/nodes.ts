@@ -1,11 +1,12 @@
 import { adviceFor, isRepair, type Remedy } from '../../../api/v1alpha1/index.ts';
 import { furthestConfig, isBehind, issuingNewCa, isTwoStagesBehind } from '../ca/behind.ts';
-import { anyTarget, type Context, controlPlanes, hasHealthyEtcd, isKnown, type KnownMachine } from '../context.ts';
+import { type Context, controlPlanes, hasHealthyEtcd, isKnown, type KnownMachine } from '../context.ts';
 import type { Blocker } from '../decision.ts';
 import { reportsEarlierBoot } from '../gates/nodes-ready.ts';
 import { changesTrustdToken } from '../join/targets.ts';
 import type { MachineObservation } from '../observation.ts';
 import { awaitsRestart, startedTooEarly, unproved } from '../proof.ts';
+import { mayReboot } from '../reboot/need.ts';
 import {
   exclude,
   forReturned,
@@ -129,7 +130,7 @@ function forTwoStagesBehind(context: Context): Remedy[] {
  */
 function forOldEtcd(context: Context): Remedy[] {
   const planes = controlPlanes(context).filter(isKnown);
-  if (!anyTarget(context, ({ rolled }) => rolled) || planes.every(hasHealthyEtcd)) return [];
+  if (!mayReboot(context.targets) || planes.every(hasHealthyEtcd)) return [];
   return planes
     .filter((machine) => startedTooEarly(context, machine))
     .map(({ name: node }) => ({

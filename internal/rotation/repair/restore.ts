@@ -81,7 +81,8 @@ export function change(context: Context, node: KnownMachine): Change | undefined
     (join.some((target) => JOIN_DESCRIPTORS[target].restartsKubernetes) ||
       descriptorsOf(cas).some((each) => each[property]));
   const restartsForEtcd =
-    descriptorsOf(cas).some(({ rolled }) => rolled) && node.talos.value.etcdRestart?.restartsApiServer === true;
+    descriptorsOf(cas).some(({ readAtStart }) => readAtStart) &&
+    node.talos.value.etcdRestart?.restartsApiServer === true;
   const entry = { machine: node.name, bootID: node.talos.value.bootId, targets };
   const { restored = [] } = context.observation.operation.status.repair ?? {};
   const others = restored.filter((each) => each.machine !== node.name || each.targets.join() !== targets.join());

@@ -82,9 +82,9 @@ export function NodeGrid({ operation }: { operation: Operation }): ReactNode {
           )
         }
       </Paged>
-      {operation.caTargets.includes('etcd') && nodeStages.includes(operation.stage) && (
+      {etcdRestarted.length > 0 && (
         <p className="card-foot">
-          <span className="muted">etcd members rebooted in this stage:</span> {etcdRestarted.join(', ') || 'none'}
+          <span className="muted">etcd members restarted in this stage:</span> {etcdRestarted.join(', ')}
         </p>
       )}
     </Card>

@@ -1,7 +1,8 @@
-import { anyTarget, type Context, controlPlanes, firstOf, isKnown, type Step } from '../../context.ts';
+import { type Context, controlPlanes, firstOf, isKnown, type Step } from '../../context.ts';
 import type { Decision } from '../../decision.ts';
 import { BEFORE_CHANGE } from '../../gates/index.ts';
 import { unproved } from '../../proof.ts';
+import { mayReboot } from '../../reboot/need.ts';
 import { isBehind } from '../behind.ts';
 
 /**
@@ -47,5 +48,5 @@ export function afterControlPlanes(step: Step): Step {
 
 /** Like `afterControlPlanes`, in rotations that have reboots to overlap with. */
 export function duringReboots(step: Step): Step {
-  return afterControlPlanes((context) => (anyTarget(context, (target) => target.rolled) ? step(context) : undefined));
+  return afterControlPlanes((context) => (mayReboot(context.targets) ? step(context) : undefined));
 }

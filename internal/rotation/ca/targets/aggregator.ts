@@ -13,7 +13,7 @@ export const aggregator: TargetDescriptor = {
   handOff: false,
   restartsApiServer: true,
   restartsKubelet: false,
-  rolled: false,
+  readAtStart: false,
   workersDropFirst: false,
   prove: (input) =>
     proveAccepted('the aggregation layer', input.pki.aggregatorAccepted, input) ??

@@ -35,8 +35,8 @@ export interface TargetDescriptor {
   readonly restartsApiServer: boolean;
   /** Whether Talos restarts the kubelet for it. */
   readonly restartsKubelet: boolean;
-  /** Whether a process loads this CA only at startup, so that control planes must reboot after the rollout. */
-  readonly rolled: boolean;
+  /** Whether a process loads this CA only at startup. `rebootNeed` says whether that takes a reboot. */
+  readonly readAtStart: boolean;
   /** Whether workers drop the old CA first, because a control plane without it would refuse them (ADR 0009). */
   readonly workersDropFirst: boolean;
   /** The CAs that a control plane accepts for this target. */

@@ -67,12 +67,12 @@ describe('the descriptor that defines how one CA is rotated and verified', () =>
   });
 
   it.each([
-    ['talos', { restartsApiServer: false, restartsKubelet: false, rolled: false, workersDropFirst: false }],
-    ['kubernetes', { restartsApiServer: true, restartsKubelet: true, rolled: false, workersDropFirst: true }],
-    ['etcd', { restartsApiServer: false, restartsKubelet: false, rolled: true, workersDropFirst: false }],
+    ['talos', { restartsApiServer: false, restartsKubelet: false, readAtStart: false, workersDropFirst: false }],
+    ['kubernetes', { restartsApiServer: true, restartsKubelet: true, readAtStart: false, workersDropFirst: true }],
+    ['etcd', { restartsApiServer: false, restartsKubelet: false, readAtStart: true, workersDropFirst: false }],
     [
       'kubernetes-aggregator',
-      { restartsApiServer: true, restartsKubelet: false, rolled: false, workersDropFirst: false },
+      { restartsApiServer: true, restartsKubelet: false, readAtStart: false, workersDropFirst: false },
     ],
   ] as const)('declares which restarts and reboots a change of the %s CA causes: %j', (target, cost) => {
     expect(TARGETS[target]).toMatchObject(cost);

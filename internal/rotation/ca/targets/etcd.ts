@@ -13,7 +13,7 @@ export const etcd: TargetDescriptor = {
   handOff: false,
   restartsApiServer: false,
   restartsKubelet: false,
-  rolled: true,
+  readAtStart: true,
   workersDropFirst: false,
   prove: (input) => proveTrustFile(input) ?? proveIssuing("etcd's certificate", input.pki.etcdLeafIssuer, input),
   accepted: (pki) => pki.etcdTrusted,

@@ -19,7 +19,7 @@ export const kubernetes: TargetDescriptor = {
   handOff: true,
   restartsApiServer: true,
   restartsKubelet: true,
-  rolled: false,
+  readAtStart: false,
   workersDropFirst: true,
   prove: (input) =>
     (input.role === 'controlplane'

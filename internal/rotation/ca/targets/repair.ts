@@ -11,11 +11,11 @@ export const HELD_CAS: Readonly<Record<CaTarget, (pki: PkiReading) => readonly (
 };
 
 /** Targets whose trusted CAs a process reads only when it starts. */
-export const READ_AT_START: readonly CaTarget[] = CA_TARGETS.filter((name) => TARGETS[name].rolled);
+export const READ_AT_START: readonly CaTarget[] = CA_TARGETS.filter((name) => TARGETS[name].readAtStart);
 
 /** The targets for which using a revoked CA cuts a node off from the rest of the cluster. */
 export const CUTS_OFF: readonly CaTarget[] = CA_TARGETS.filter(
-  (name) => TARGETS[name].rolled || TARGETS[name].restartsKubelet,
+  (name) => TARGETS[name].readAtStart || TARGETS[name].restartsKubelet,
 );
 
 /** Targets that Talos changes without restarting anything. */

@@ -11,7 +11,7 @@ export const talos: TargetDescriptor = {
   handOff: true,
   restartsApiServer: false,
   restartsKubelet: false,
-  rolled: false,
+  readAtStart: false,
   workersDropFirst: false,
   prove: (input) =>
     // Skip apid's accepted CAs on a worker that joined with the final config: it accepts the old CA for as long as
