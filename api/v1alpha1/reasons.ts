@@ -85,7 +85,8 @@ export const REASONS = {
     'The control plane did not come back within twenty minutes. Check its console, or reboot it yourself if it never went down. Ichor changes no other node meanwhile.',
   SettlingAggregator:
     'Ichor is giving extension API servers time to load the new aggregator CA. If the CA is never published, check the kube-apiserver logs.',
-  AwaitingCredentials: 'Switch to the new talosconfig and kubeconfig with ichor cluster credentials --acknowledge.',
+  AwaitingCredentials:
+    'Complete the hand-off to the new talosconfig and kubeconfig with ichor cluster credentials --acknowledge.',
   PublishingRootCA:
     'Some namespaces still have the old kube-root-ca.crt. If this persists, check kube-controller-manager.',
   RenewingTalosAccess:

@@ -6,7 +6,6 @@ import { type Command, flag, type OptionSpec, text } from './command.ts';
 import { COMMANDS, NOUNS } from './commands/index.ts';
 import type { CliEnvironment } from './environment.ts';
 import { type ExitName, exitCode } from './exit-codes.ts';
-import { fitScreen, type Screen, screenOf } from './layout/screen.ts';
 import { reflowFor, wrapFor } from './layout/wrap.ts';
 import { optionGroups } from './option-groups.ts';
 import { createOutput, mayColor, type OutputFormat } from './output.ts';
@@ -61,16 +60,9 @@ function explainWith(error: unknown, spaced: SpacedList | undefined): Explained 
 /** Prints an error and what to do next. */
 function reportError({ exit, message, advice }: Explained, { stderr, env }: CliEnvironment): ExitName {
   const label = mayColor(stderr, env) ? styleText('red', 'error:', { validateStream: false }) : 'error:';
-  const text = wrapFor(stderr, errorText(message, advice, screenOf(stderr)));
+  const text = wrapFor(stderr, [`error: ${message}`, advice ?? []].flat().join('\n'));
   stderr.write(`${text.replace('error:', label)}\n`);
   return exit;
-}
-
-/** On a terminal, the cause and the start of the advice stay on the screen. */
-function errorText(message: string, advice: string | undefined, screen: Screen | undefined): string {
-  const [cause, lines] = [`error: ${message}`, advice?.split('\n') ?? []];
-  if (screen === undefined) return [cause, ...lines].join('\n');
-  return fitScreen([{ items: [cause], clips: true }, { items: lines }], screen).join('\n');
 }
 
 const WHERE_HELP_IS = 'Run ichor --help to list the commands, or ichor COMMAND --help for options.';

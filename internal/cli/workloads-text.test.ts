@@ -23,7 +23,7 @@ it('says once when to check again, and gives no step for a pending verdict', () 
 
   expect(outcomeLines({ counts: { Unknown: 2 }, items }, undefined)).toEqual([
     'Workloads: 2 unknown.',
-    'No verdict yet on a/Deployment/web, db/Cluster/pg: check again after 12:03 UTC.',
+    'No verdict yet on a/web, db/pg: check again after 12:03 UTC.',
   ]);
 });
 

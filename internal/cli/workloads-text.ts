@@ -1,8 +1,7 @@
 import type { WorkloadOutcomes } from '../../api/v1alpha1/index.ts';
-import { someNames } from '../rotation/names.ts';
 import { type OwnerStep, outcomeSteps, staleSteps } from '../rotation/owner-steps/step.ts';
 import { type StaleWorkloads, stepLine } from '../rotation/workloads/listed.ts';
-import { shownName } from '../rotation/workloads/names.ts';
+import { shownName, workloadNames } from '../rotation/workloads/names.ts';
 import { countsText } from '../rotation/workloads/rows.ts';
 
 const CONTEXT = "Use this cluster's kubectl context.";
@@ -23,21 +22,32 @@ export function workloadStepText({ text, workloads: { items, total } = { items: 
   ]);
 }
 
+/** What is known about the workloads, and the owner's step for them. */
+export interface OutcomeText {
+  readonly facts: readonly string[];
+  readonly steps: readonly string[];
+}
+
 /**
  * Counts the workloads by outcome, says when to check again, and gives the steps. Without outcomes, it lists `stale`.
  * A failing workload is only counted, because its finding has its step.
  */
-export function outcomeLines(outcomes: WorkloadOutcomes | undefined, stale: StaleWorkloads | undefined): string[] {
-  if (outcomes === undefined) return staleSteps(stale).map(workloadStepText);
+export function outcomeText(outcomes: WorkloadOutcomes | undefined, stale: StaleWorkloads | undefined): OutcomeText {
+  if (outcomes === undefined) return { facts: [], steps: staleSteps(stale).map(workloadStepText) };
   const { pending = [], settled = [] } = Object.groupBy(
     outcomes.items.filter(({ isFailing }) => !isFailing),
     ({ isPending }) => (isPending ? 'pending' : 'settled'),
   );
-  const [step] = outcomeSteps({ ...outcomes, items: settled }, stale);
-  return [
-    step ? workloadStepText(step) : countsText(outcomes),
-    ...[...Map.groupBy(pending, ({ note }) => note)].map(
-      ([note, rows]) => `No verdict yet on ${someNames(rows.map(({ owner }) => shownName(owner)))}: ${note}.`,
-    ),
-  ];
+  // The step begins with the counts.
+  const steps = outcomeSteps({ ...outcomes, items: settled }, stale).map(workloadStepText);
+  const waits = [...Map.groupBy(pending, ({ note }) => note)].map(
+    ([note, rows]) => `No verdict yet on ${workloadNames(rows.map(({ owner }) => owner))}: ${note}.`,
+  );
+  return { facts: [...(steps.length > 0 ? [] : [countsText(outcomes)]), ...waits], steps };
+}
+
+/** The same as one list. */
+export function outcomeLines(outcomes: WorkloadOutcomes | undefined, stale: StaleWorkloads | undefined): string[] {
+  const { facts, steps } = outcomeText(outcomes, stale);
+  return [...steps, ...facts];
 }

@@ -201,7 +201,7 @@ describe('an operation that is waiting for the user', () => {
     const now = waitingFor('AwaitingCredentials');
 
     expect(await lookAgain(now, { machines: [], before: now })).toMatchObject({
-      message: 'the new talosconfig and kubeconfig are ready; waiting for you to acknowledge them',
+      message: 'the new talosconfig and kubeconfig are ready; waiting for you to complete the hand-off',
       asked: [],
     });
   });

@@ -31,8 +31,10 @@ export interface StaleCopy {
   readonly refresh: string;
   /** The files that `what` names. */
   readonly files?: readonly string[];
-  /** The `bundle-export` that `refresh` refers to. Without `--force`, it overwrites nothing. */
-  readonly export?: { readonly format: string; readonly to: string };
+  /** The `bundle-export` that `refresh` refers to. It writes a new file, so it also works after the next rotation. */
+  readonly export?: { readonly format: string };
+  /** Set if the copy follows by itself once the owner has taken this step after the rotation. */
+  readonly step?: string;
 }
 
 /** A planned rotation, or a stored one. */
@@ -77,8 +79,7 @@ export async function staleCopiesOf(store: EmbeddedStore, rotation?: Rotation): 
     if (!(to && (await holdsSource(path, document.bundle, to)))) files.push(path);
   }
   const has = (name: string): boolean => projects.some((project) => existsSync(join(project, name)));
-  const copies =
-    origin === undefined ? [] : [sourceCopy(origin, directory)].map((copy) => (to ? replacedBy(copy, to) : copy));
+  const copies = origin === undefined ? [] : [sourceCopy(origin)].map((copy) => (to ? replacedBy(copy, to) : copy));
   if (files.length > 0) {
     const refresh = has('talconfig.yaml')
       ? 'In a patch, update only the old value. Then regenerate machine configs with talhelper genconfig, and update any other copy.'
@@ -100,9 +101,11 @@ export async function staleCopiesOf(store: EmbeddedStore, rotation?: Rotation): 
   }
   if (document.encryption === 'sops') {
     const patch = documentPath(directory, ENCRYPTION_PATCH_DOCUMENT);
+    const more = own.includes(patch) ? `, and ${patch}` : '';
     copies.push({
       what: `Other checkouts of ${basename(document.path)}`,
-      refresh: `Commit and push the updated file${own.includes(patch) ? `, and ${patch}` : ''}, if its recipients are right.`,
+      refresh: `Commit and push the updated file${more}, if its recipients are right.`,
+      step: `Commit and push ${basename(document.path)}${more}, if its recipients are right. Until then, only this checkout has the new keys.`,
     });
   }
   return copies;
@@ -136,10 +139,8 @@ function replacedBy({ what }: StaleCopy, to: RotationSource): StaleCopy {
   return { what, refresh: `Apply no config from it. Once the cluster matches ${sourceName(to)}, switch to that.` };
 }
 
-function sourceCopy({ kind, path, resource }: Origin, directory: string): StaleCopy {
-  const exported = (format: string, name = 'export.yaml'): Pick<StaleCopy, 'export'> => ({
-    export: { format, to: join(directory, name) },
-  });
+function sourceCopy({ kind, path, resource }: Origin): StaleCopy {
+  const exported = (format: string): Pick<StaleCopy, 'export'> => ({ export: { format } });
   if (kind === 'terraform') {
     const what = `The Terraform state (${resource ?? path ?? 'machine_secrets'})`;
     const refresh =
@@ -157,7 +158,7 @@ function sourceCopy({ kind, path, resource }: Origin, directory: string): StaleC
   }
   if (path === undefined) {
     const what = 'The password manager or template that the bundle was piped from';
-    return { what, refresh: 'Store the changed fields there:', ...exported('changed-fields', 'export.json') };
+    return { what, refresh: 'Store the changed fields there:', ...exported('changed-fields') };
   }
   const what = `The imported file ${path}`;
   if (kind === 'machine-config') return { what, refresh: 'Regenerate it from the new bundle.' };

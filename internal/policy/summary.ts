@@ -75,7 +75,7 @@ function backupStale({ policy, clusters }: PolicyObservation): ConditionState {
   );
   const source = policy.spec.export
     ? 'from the Secret CLUSTER-export'
-    : 'with ichor cluster bundle-export --to FILE, or set spec.export';
+    : 'with ichor cluster bundle-export, or set spec.export';
   const advice = `Each rotation makes copies of secrets.yaml, such as one in git, stale. Update them ${source}`;
   if (stale.length === 0) return { type, status: 'False', reason: 'BackupCurrent', message: advice };
   const names = stale

@@ -17,11 +17,9 @@ export interface Note {
   readonly text: string;
   /** What to do about it on the command line. */
   readonly hint?: string;
-  /** Set on a warning that most plans have. On a full screen, the others go first. */
+  /** Set on advice that most plans have. The CLI prints it only with `--verbose`. */
   readonly isGeneral?: true;
-  /** Set if it names the workloads that Ichor restarts, or those that the owner does. Both are on the last screen. */
-  readonly restartedBy?: 'ichor' | 'owner';
-  /** Its shorter text on that screen. */
+  /** A shorter text, which the CLI prints without `--verbose`. */
   readonly brief?: string;
 }
 

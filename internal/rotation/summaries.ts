@@ -30,7 +30,7 @@ export function openStages(spec: OperationSpec, cas: readonly CaTarget[]): OpenS
 const SUMMARIES: Readonly<Record<TrackName, Summaries>> = {
   ca: {
     Accepting: 'trust the new CAs',
-    AwaitingCredentials: 'you switch to the new talosconfig and kubeconfig',
+    AwaitingCredentials: 'hand-off: you take the new talosconfig and kubeconfig',
     Issuing: 'issue with the new CAs',
     Dropping: 'stop trusting the old CAs',
   },
@@ -46,7 +46,7 @@ const SUMMARIES: Readonly<Record<TrackName, Summaries>> = {
 
 const COMMON: Summaries = {
   Pending: 'check the cluster, then generate and store the new secrets',
-  Finalizing: 'update the bundle and verify that the old secrets are refused',
+  Finalizing: 'update the bundle, verify the old secrets are refused',
 };
 
 /** What an operation does in one of its stages. */

@@ -94,7 +94,7 @@ export function checkReviewed({ nodes }: Plan, { approvedNodes }: CreateOperatio
 export function staleCopyNotes(copy: StaleCopy): Note[] {
   const { what, refresh, export: file } = copy;
   const text = `${what} will still hold the old keys.`;
-  const draft = file && ([text, `${refresh} ichor cluster bundle-export --format ${file.format} --to FILE`] as const);
+  const draft = file && ([text, `${refresh} ichor cluster bundle-export --format ${file.format}`] as const);
   return notes(copy === COPIES_ELSEWHERE ? 'background' : 'check', draft ?? `${text} ${refresh}`);
 }
 

@@ -84,7 +84,7 @@ describeReal('ichor cluster rotate, on a lab', { loopback: true }, () => {
 
     const plan = await ichor('cluster rotate --all --compromised --dry-run');
 
-    expect(plan).toMatch(/Last etcd backup: none.*6 to 9 reboots.*Dry run: the nodes accept/s);
+    expect(plan).toMatch(/6 to 9 reboots.*Last etcd backup: none.*Dry run: the nodes accept/s);
     expect(plan.trimEnd().split('\n').length, plan).toBeLessThanOrEqual(45);
     expect(/Warnings:\n(.*?)\n\n/s.exec(plan)?.[1].split('\n').length, plan).toBeLessThanOrEqual(5);
 

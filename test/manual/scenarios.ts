@@ -54,7 +54,7 @@ async function firstRotation(terminal: Terminal): Promise<Outputs> {
   return {
     status: excerpt(status, [/^cluster /, BLANK], [/^NODE /, /^talosconfig:/]),
     plan: excerpt(plan, [/^Who is cut off:/, /^--verbose/], [/^Dry run:/]),
-    'hand-off': excerpt(started, [/^New credentials verified/, /./], [/^To switch to them/]),
+    'hand-off': excerpt(started, [/^New credentials verified/, /./], [/^To complete the hand-off/]),
     summary: excerpt(finished, [/^rotated:/, /^\S/], [/^Next steps:/, /Back up etcd/]),
   };
 }

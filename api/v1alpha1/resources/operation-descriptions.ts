@@ -58,7 +58,7 @@ export const OPERATION_DESCRIPTIONS: Readonly<Record<string, string>> = {
   'status.remedies':
     'The ways out while the operation needs you, best first. Each has a `description`. One with `args` names an ichor command, `field` is the field that the command sets, and `patch` is a JSON merge patch that does the same.',
   'status.advice':
-    'While the operation needs you: the reason, the message and the remedies as text, with commands that can be pasted. At the hand-off, also what to do before the switch. After a rotation, the next steps.',
+    'While the operation needs you: the reason, the message and the remedies as text, with commands that can be pasted. At the hand-off, also what to do before you complete it. After a rotation, the next steps.',
   'status.conditions':
     '`Complete` is true once the rotation is verified. Until then either `Stalled` is true, while the operation is refused or blocked, or `Reconciling` is. `DeletionHeld` is true if a delete came too late to abort it. The others track single steps.',
   'status.caRotation': 'Progress of a CA rotation.',

@@ -30,7 +30,7 @@ export const RESOURCE_REASONS = {
   ExpiresSoon: 'A CA expires within 90 days. Rotate it.',
   Expired: 'A CA has expired, and the certificates that it signed are refused.',
   BackupCurrent: 'The bundle is the one that was registered or last exported.',
-  BundleChanged: 'A rotation changed the bundle. Run `ichor cluster bundle-export --to FILE` and replace your backup.',
+  BundleChanged: 'A rotation changed the bundle. Run `ichor cluster bundle-export` and replace your backup.',
   SecretCurrent: 'The bundle Secret, and the initial Secret if there is one, hold the keys that Ichor uses.',
   SecretReverted:
     'The bundle Secret was reverted, edited or deleted, so Ichor works from the recovery Secret. The message says whether to export the bundle and update whatever syncs the Secret.',

@@ -1890,7 +1890,7 @@ spec:
                   type: string
                   format: date-time
                 advice:
-                  description: "While the operation needs you: the reason, the message and the remedies as text, with commands that can be pasted. At the hand-off, also what to do before the switch. After a rotation, the next steps."
+                  description: "While the operation needs you: the reason, the message and the remedies as text, with commands that can be pasted. At the hand-off, also what to do before you complete it. After a rotation, the next steps."
                   type: string
               default:
                 observedGeneration: 0

@@ -24,10 +24,10 @@ export function accessLines({ items, unread }: AccessList): string[] {
 }
 
 /** The lines of a plan that list the clients that will lose API access unless they get new credentials. */
-export function previewLines({ clients, complete, limits }: ClientList, verbose: boolean): string[] {
+export function previewLines({ clients, complete, limits }: ClientList, verbose: boolean, command: string): string[] {
   const none = complete
     ? 'The logs show no client that this rotation cuts off.'
-    : 'The clients that this rotation cuts off are unknown. To read the logs in full, run ichor cluster clients.';
+    : `The clients that this rotation cuts off are unknown. To read the logs in full, run: ${command}`;
   const legend = clients.some(({ state }) => state === 'needs-ca') ? ' (needs-ca: the new Kubernetes CA)' : '';
   const heading = `These clients will be cut off unless they get new credentials${legend}:`;
   return [

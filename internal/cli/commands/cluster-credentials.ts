@@ -6,13 +6,16 @@ export const clusterCredentials: Command = {
   summary: 'get the new talosconfig and kubeconfig during a rotation, or renew the current ones',
   details: `During a rotation, this verifies new credentials and writes them to talosconfig.new and
 kubeconfig.new. With --acknowledge it lists what to do first, asks on a terminal, and
-switches to them. The rotation then continues.
+completes the hand-off. The rotation then continues.
 At other times, it issues credentials that are missing or expire within 30 days.
 It never changes a CA.`,
   argument: { name: '[NAME]', summary: 'the TalosCluster, or the cluster name that the nodes must report' },
   options: [
     ...TARGET_OPTIONS,
-    { flags: '--acknowledge', summary: 'switch to the new credentials and let the rotation continue' },
+    {
+      flags: '--acknowledge',
+      summary: 'complete the hand-off: use the new credentials, and let the rotation continue',
+    },
     { flags: '-y, --yes', summary: 'skip the confirmation prompt of --acknowledge' },
     { flags: '--merge', summary: 'also merge them into ~/.talos/config and ~/.kube/config' },
     {

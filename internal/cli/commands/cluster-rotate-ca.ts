@@ -52,7 +52,7 @@ Examples:
     { flags: '-y, --yes', summary: 'skip the confirmation prompt' },
     {
       flags: '--follow',
-      summary: 'keep running through the hand-off; with --yes, switch to the new credentials automatically',
+      summary: 'keep running through the hand-off; with --yes, complete it automatically',
     },
     {
       flags: '--dry-run',

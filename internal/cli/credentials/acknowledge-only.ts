@@ -29,7 +29,11 @@ export async function acknowledgeOnly(invocation: Invocation, cluster: Registere
   const advice = `An administrator gets them with: ${commandFor(invocation, cluster, 'cluster credentials')}`;
   if (environment.ask === undefined || flag(options, 'merge')) {
     const command = kubectlAcknowledge(cluster.store, metadata.name, status);
-    throw new CliError('refused', problem, `${advice}\nThen acknowledge them with: ${command}\nNothing was changed.`);
+    throw new CliError(
+      'refused',
+      problem,
+      `${advice}\nThen complete the hand-off with: ${command}\nNothing was changed.`,
+    );
   }
   output.say(`Note: ${problem}. ${advice}`);
   const question = 'Has an administrator saved the new credentials? The old ones will stop working.';
@@ -40,7 +44,7 @@ export async function acknowledgeOnly(invocation: Invocation, cluster: Registere
   await acknowledgeHandoff(cluster.store, metadata.name);
   await output.result(
     { directory: cluster.directory, files: [], merged: [] },
-    'acknowledged: the controller continues',
+    'Hand-off complete. The controller continues.',
   );
   return 'ok';
 }

@@ -93,13 +93,13 @@ async function handOver(
     for (const line of tried) say(line);
     return [
       ...steps,
-      `To switch to them and continue, run: ${commandFor(invocation, cluster, 'cluster credentials --acknowledge')}`,
+      `To complete the hand-off, run: ${commandFor(invocation, cluster, 'cluster credentials --acknowledge')}`,
     ].join('\n');
   }
   const ask = flag(options, 'yes') ? undefined : environment.ask;
   if (ask) say(steps.join('\n'));
   if (ask && !(await ask.confirm(`${await clusterHeading(cluster, view)}: ${switchQuestion(waiting)}`))) {
-    say('The hand-off was not acknowledged. Run the same command when you are ready.');
+    say('The hand-off is not complete. Run the same command when you are ready.');
     return undefined;
   }
   const lines = await switchedLines(cluster);
@@ -111,7 +111,7 @@ async function handOver(
     cluster,
     operation.spec.paused ? 'operation resume' : 'cluster rotate',
   );
-  return `acknowledged: ${nextOf(operation, await runnerOf(cluster), selection)}`;
+  return `operation ${operation.metadata.name}: ${nextOf(operation, await runnerOf(cluster), selection)}`;
 }
 
 async function bringUpToDate({ environment, output }: Invocation, { cluster, view }: Opened): Promise<void> {
@@ -145,7 +145,7 @@ async function report(
       throw new CliError(
         'refused',
         `${cluster.directory} does not hold both talosconfig and kubeconfig yet; nothing was merged`,
-        'Switch to the new credentials first with --acknowledge.',
+        'Complete the hand-off first with --acknowledge.',
       );
     }
     const known = await knownCas(cluster.store);

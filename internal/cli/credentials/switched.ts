@@ -4,7 +4,7 @@ import type { OpenedTarget } from '../open-target.ts';
 /** What to tell a user who has switched to the new credentials. */
 export async function switchedLines(target: OpenedTarget): Promise<string[]> {
   const kubeconfig = target.files.path('kubeconfig');
-  const switched = `Switched to the new credentials: ${target.files.path('talosconfig')} and ${kubeconfig}`;
+  const switched = `Hand-off complete. The new credentials are ${target.files.path('talosconfig')} and ${kubeconfig}`;
   if (target.kind === 'directory' || !(await target.isSelfHosted())) return [switched];
   return [
     switched,

@@ -5,12 +5,10 @@ import { findOperation, isUnderWay, type Runner, resumeCommand } from '../../ope
 import { refusedOperation } from '../../operations/status/idle-operations.ts';
 import type { Explanation } from '../../rotation/ca/explain.ts';
 import { readHandOff } from '../../store/owner-steps.ts';
-import { blockAdvice } from '../block-text.ts';
 import { clientLines } from '../clients/text.ts';
 import { flag, type Invocation } from '../command.ts';
 import { handOffLines } from '../credentials/hand-off-text.ts';
 import type { ExitName } from '../exit-codes.ts';
-import { fitScreen, type List, screenOf } from '../layout/screen.ts';
 import { commandFor, mayReadKeys, openTarget, remedyCommands, runnerOf } from '../open-target.ts';
 import { textTable } from '../text-table.ts';
 import { operationFactLines } from './get.ts';
@@ -46,21 +44,13 @@ export async function explainOperation(invocation: Invocation): Promise<ExitName
   const { explanation, source } = await diagnoseOperation(operation, ports && view && { ...ports, view });
   const { uid } = operation.metadata;
   const value = { ...explanation, uid, phase, conditions, clients, runner: holder, ...source };
-  const screen = screenOf(invocation.output.people);
-  const commandText = remedyCommands(invocation, cluster);
-  const { others, best: advice } = screen
-    ? blockAdvice(explanation, commandText)
-    : { others: [], best: adviceText(explanation, commandText) };
+  const advice = adviceText(explanation, remedyCommands(invocation, cluster));
   // Suggest the resume command only for an unfinished operation. Otherwise it would start another rotation.
   const needsResume = holder === null && isUnderWay(operation) && !operation.spec.paused;
   const resume = commandFor(invocation, cluster, resumeCommand(operation).replace('ichor ', ''));
-  const ending = [
+  const text = [
     ...whyText({ ...explanation, advice }, source),
     ...(needsResume ? [`then        No process is running it. To resume it, run: ${resume}`] : []),
-  ];
-  const text = [
-    ...others,
-    ...(screen ? fitScreen(ending, screen) : ending.flatMap((part) => (typeof part === 'string' ? part : part.items))),
   ];
   await invocation.output.result(value, text.join('\n'));
   return 'ok';
@@ -70,15 +60,15 @@ export async function explainOperation(invocation: Invocation): Promise<ExitName
  * The lines with the operation's state, reason and advice. They are printed last, so that the advice is on the screen
  * however long the history is.
  */
-function whyText(explanation: Explanation, source: Diagnosis['source']): (string | List)[] {
+function whyText(explanation: Explanation, source: Diagnosis['source']): string[] {
   const { state, needsSomebody, since, reason, message, advice, effect, next } = explanation;
   return [
     `source      ${source.looked === 'now' ? 'live cluster' : 'stored status'}${source.problem === undefined ? '' : `; cannot read the cluster: ${source.problem}`}`,
     ...(effect === undefined ? [] : [`next step   ${effect}`]),
-    { items: next.map(({ stage, summary }) => `next stage  ${stage}: ${summary}`) },
+    ...next.map(({ stage, summary }) => `next stage  ${stage}: ${summary}`),
     `state       ${state}${needsSomebody ? ', action required' : ''}${since === undefined ? '' : `, since ${since}`}`,
     `reason      ${reason}`,
-    { items: [`message     ${message}`], clips: true, weight: 10 },
+    `message     ${message}`,
     `what to do  ${advice.replaceAll('\n', `\n${' '.repeat(12)}`)}`,
   ];
 }

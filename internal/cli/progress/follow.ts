@@ -1,8 +1,7 @@
-import type { CommandText, Subject } from '../../../api/v1alpha1/index.ts';
+import { adviceText, type CommandText, type Remedy, type Subject } from '../../../api/v1alpha1/index.ts';
 import type { Clock } from '../../../pkg/clock/index.ts';
 import type { OnActivity } from '../../engine/activity.ts';
 import { briefly } from '../../operations/status/briefly.ts';
-import { blockAdvice } from '../block-text.ts';
 import type { CliEnvironment } from '../environment.ts';
 import { wrap } from '../layout/wrap.ts';
 import type { Output } from '../output.ts';
@@ -79,10 +78,8 @@ interface Frame {
   readonly subject: Subject | undefined;
   readonly createdAt: number;
   readonly leftMs: number;
-  /** The best remedy for a blocked operation, or empty. */
-  readonly advice: string;
-  /** The other remedies, which are printed once above the display. */
-  readonly others: readonly string[];
+  /** The remedies of a blocked operation, best first. Absent unless it is blocked. */
+  readonly remedies: readonly Remedy[] | undefined;
 }
 
 const RESUMES = 'While Ichor runs, it resumes by itself once the cause is gone.';
@@ -93,12 +90,24 @@ function livePicture(output: Output, clock: Clock, estimator: Estimator, command
   let frame: Frame | undefined;
   let advisedAbove = '';
 
-  function draw({ picture, subject, createdAt, leftMs, advice, others }: Frame, said: string, detail?: string): void {
+  /** Every remedy if they fit under the display, and otherwise the best one. */
+  function adviceFor({ picture: { reason }, remedies }: Frame, fits: (text: string) => boolean): string {
+    if (remedies === undefined) return '';
+    const textOf = (shown: readonly Remedy[], ...more: string[]): string =>
+      `${wrap([RESUMES, adviceText({ reason, remedies: shown }, commandText), ...more].join('\n'), people.columns)}\n`;
+    const all = textOf(remedies);
+    if (remedies.length < 2 || fits(all)) return all;
+    const explain = commandText?.(['operation', 'explain']) ?? 'ichor operation explain';
+    return textOf(remedies.slice(0, 1), `For the other ways out, run: ${explain}`);
+  }
+
+  function draw(current: Frame, said: string, detail?: string): void {
+    const { picture, subject, createdAt, leftMs } = current;
     const { columns, rows = Number.POSITIVE_INFINITY } = people;
-    const wrapped = advice === '' ? '' : `${wrap(advice, columns)}\n`;
+    const fits = (text: string): boolean => heightOf(text, columns) + SMALLEST_PICTURE <= rows;
+    const advice = adviceFor(current, fits);
     // Advice that is too tall to fit under the live display is printed once above it.
-    const below = heightOf(wrapped, columns) + SMALLEST_PICTURE <= rows ? wrapped : '';
-    const once = others.map((line) => `${wrap(line, columns)}\n`).join('') + (below === '' ? wrapped : '');
+    const [below, once] = fits(advice) ? [advice, ''] : ['', advice];
     const above = once === advisedAbove ? '' : once;
     advisedAbove = once;
     const lines = renderPicture(
@@ -118,16 +127,12 @@ function livePicture(output: Output, clock: Clock, estimator: Estimator, command
     look(look, picture) {
       const { metadata, status } = look.operation;
       noteStanding(output, { ...status, ...picture, nodes: nodesIn(picture) });
-      const remedies = picture.isBlocked
-        ? blockAdvice({ reason: picture.reason, remedies: status.remedies }, commandText)
-        : undefined;
       frame = {
         picture,
         subject: status.subject,
         createdAt: Date.parse(metadata.creationTimestamp),
         leftMs: estimator.look(picture, clock.monotonic()),
-        advice: remedies ? `${RESUMES}\n${remedies.best}` : '',
-        others: remedies?.others ?? [],
+        remedies: picture.isBlocked ? (status.remedies ?? []) : undefined,
       };
       draw(frame, '');
     },

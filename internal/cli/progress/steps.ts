@@ -3,8 +3,6 @@ import type { Clock } from '../../../pkg/clock/index.ts';
 import { saysTheSame } from '../../engine/index.ts';
 import { briefly, type StepText } from '../../operations/status/briefly.ts';
 import { isBlocked } from '../../rotation/queue.ts';
-import { blockAdvice } from '../block-text.ts';
-import { fitScreen, screenOf } from '../layout/screen.ts';
 import type { Output } from '../output.ts';
 import { duration } from './render.ts';
 
@@ -53,15 +51,11 @@ export function createStepPrinter(
     lastLine = line;
     // After a block, print the next step even if it was printed before.
     printed.clear();
-    const screen = screenOf(output.people);
-    if (isBlocked && screen) {
-      const { others, best } = blockAdvice({ reason, remedies }, commandText);
-      output.say([...others, ...fitScreen([{ items: [timed(`  ${line}`)], clips: true }, best], screen)].join('\n'));
-      return;
-    }
     print(`  ${line}`);
     if (!isBlocked) return;
-    for (const advice of adviceText({ reason, remedies }, commandText).split('\n')) print(`    ${advice}`);
+    const advice = adviceText({ reason, remedies }, commandText).split('\n');
+    // A log needs the time on every line. On a terminal, it would take the room of a command.
+    for (const each of advice) output.say(output.people.isTerminal ? each : timed(`    ${each}`));
   }
 
   function printOnce(line: string): void {

@@ -32,8 +32,7 @@ export async function afterAbort(
     lines: [
       `Join secrets are never rolled back, so the bundle now has the new ${replaced.join(', ')}.`,
       ...warnings,
-      ...section('Next steps:', [...steps, ...followUpLines(invocation, cluster, afterBundleChange())]),
-      ...lines,
+      ...section('Next steps:', [...steps, ...lines, ...followUpLines(invocation, cluster, afterBundleChange())]),
       ...closing,
     ],
   };

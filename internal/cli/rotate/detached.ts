@@ -14,7 +14,7 @@ export function detachedText(invocation: Suggesting, cluster: OpenedTarget, outc
   if (operation && (operation.spec.paused || isBlocked(operation)))
     return `Detached. The operation is ${operation.spec.paused ? 'paused' : 'blocked'}. To see what it needs, ${run('operation explain')}`;
   if (operation && needsAcknowledgement(operation))
-    return `Detached. The controller stops at the hand-off. To continue from there, ${run('cluster credentials --acknowledge')}`;
+    return `Detached. The controller stops at the hand-off. To complete it, ${run('cluster credentials --acknowledge')}`;
   if (operation?.spec.keyRotation?.awaitApproval && isBeforeSwitch(operation))
     return `Detached. The controller stops before it uses the new keys. To approve them, ${run('operation resume --approve')}`;
   return `Detached. The controller continues. To check on it, run: ${storeCommandFor(invocation, cluster, 'operation get')}`;

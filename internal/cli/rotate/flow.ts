@@ -25,9 +25,10 @@ import { flag, type Invocation, text } from '../command.ts';
 import { clusterHeading, confirm } from '../confirm.ts';
 import type { ExitName } from '../exit-codes.ts';
 import { secondsOf } from '../keys/request.ts';
-import { screenOf } from '../layout/screen.ts';
+import { wrap } from '../layout/wrap.ts';
 import { commandFor, expectedName, type OpenedTarget, openTarget, remedyCommands } from '../open-target.ts';
 import { announcing } from '../progress/activity.ts';
+import { heightOf } from '../progress/live-area.ts';
 import { requester } from '../requester.ts';
 import { type SourceReader, sourceReader } from '../source/read.ts';
 import { requestWithSource } from '../source/request.ts';
@@ -49,7 +50,7 @@ import { notDue } from './not-due.ts';
 import { type Offer, offerBackup, offerRestarts } from './offers.ts';
 import { leaveKeyToPair } from './pair-leak.ts';
 import { blockedJson, dryRunJson, planJson } from './plan-json.ts';
-import { planText } from './plan-text.ts';
+import { planText, recapText } from './plan-text.ts';
 import { checkNewRequest, readRequest } from './request.ts';
 import { type RunContext, runRotation } from './run.ts';
 import { checkNamedFiles, openLog, openMetrics } from './run-files.ts';
@@ -209,10 +210,13 @@ async function showPlan(
     annotations,
   } = await staleCopiesFor('plan', invocation, cluster, { spec: plan.spec });
   const heading = await clusterHeading(cluster, view);
-  const backupCommand = commandFor(invocation, cluster, 'etcd backup now');
-  const screen = screenOf(output.people, flag(options, 'dryRun') ? 4 : 2);
+  const command = (words: string): string => commandFor(invocation, cluster, words);
+  const shown = `${heading}\n${planText(plan, { verbose: output.verbose, clients, staleLines, command })}`;
   if (plan.ahead) output.say(`Operation ${plan.ahead.metadata.name} is in progress without --compromised.`);
-  output.say(`${heading}\n${planText(plan, { verbose: output.verbose, clients, staleLines, backupCommand, screen })}`);
+  output.say(shown);
+  const { isTerminal, columns, rows = Number.POSITIVE_INFINITY } = output.people;
+  const prompts = isTerminal && !(flag(options, 'yes') || flag(options, 'dryRun') || plan.blocked);
+  if (prompts && heightOf(`${wrap(shown, columns)}\n`, columns) > rows) output.say(`\n${recapText(plan)}`);
   const json = { ...planJson(request.command, plan), clients, access: plan.observation.access, staleCopies };
   return { plan, json, heading, annotations };
 }

@@ -8,7 +8,7 @@ import { judged } from '../../rotation/workloads/plan.ts';
 /** The plan as JSON. Each rotate command keeps its own released format. `warnings` has the text of every note. */
 export function planJson(command: RotateCommand, { value, podsToRestart, spec, workloads }: RotationPlan): object {
   const { lastBackupAt } = value;
-  const notes = value.notes.map(({ restartedBy: _by, brief: _brief, ...released }) => released);
+  const notes = value.notes.map(({ brief: _brief, ...released }) => released);
   const ca = value.ca && { ...value.ca, podsToRestart };
   const keys = value.keys && { ...value.keys, notes: undefined, warnings: notes.map(noteText) };
   const released = { rotate: { ...value, ca, keys }, 'rotate-ca': ca, 'rotate-key': keys }[command];

@@ -45,10 +45,7 @@ describe('the text of a rotation plan', () => {
   it('shows the steps and the checks only with --verbose', () => {
     const text = planFor({ targets: ['talos', 'kubernetes', 'etcd', 'kubernetes-aggregator'] }, false);
 
-    assert.match(
-      text,
-      /Accepting.*Warnings:.*Last etcd backup.*Who is cut off:.*Interruptions:.*in total.*Point of no return/s,
-    );
+    assert.match(text, /Accepting.*in total.*Point of no return.*Interruptions:.*Who is cut off:.*Last etcd backup/s);
     assert.doesNotMatch(text, /Good to know:|Safety checks:|apply the config to|wait until/);
   });
 
@@ -69,7 +66,7 @@ describe('the text of a rotation plan', () => {
     const text = planFor({ targets: ['talos', 'kubernetes'] });
 
     assert.ok(text.includes('No node reboots.\n'), text);
-    assert.ok(text.includes(' in total, plus your switch to the new credentials.\n'), text);
+    assert.ok(text.includes(' in total, plus the hand-off. No node reboots.\n'), text);
   });
 
   it('shows when the evacuation hook runs, and leaves its time out of the estimate', () => {
@@ -133,14 +130,9 @@ describe('the text of a rotation plan', () => {
   });
 
   it('says which stage is the point of no return', () => {
-    assert.deepEqual(
-      planFor({ targets: ['talos'] })
-        .split('\n')
-        .slice(-2),
-      [
-        'Point of no return: Dropping (nodes no longer trust the old CAs).',
-        'Until then, ichor operation abort rolls everything back.',
-      ],
+    assert.match(
+      planFor({ targets: ['talos'] }),
+      /^Point of no return: Dropping \(nodes no longer trust the old CAs\)\. Until then, this rolls back: ichor operation abort$/m,
     );
   });
 });

@@ -192,9 +192,9 @@ describe('ichor cluster rotate-ca', () => {
     assert.deepEqual(offered, ['kubeconfig.new', 'talosconfig.new']);
     assert.equal(early.code, 4);
     assert.match(early.stderr, /^error: the operation rotate-ca-.* --merge would merge the old ones\n/);
-    assert.match(paused.stdout, /^acknowledged: it is paused; resume it with ichor operation resume rotate-ca-/m);
+    assert.match(paused.stdout, /^operation \S+: it is paused; resume it with ichor operation resume rotate-ca-/m);
     assert.equal(taken.code, 0, taken.stderr);
-    assert.match(taken.stdout, /^acknowledged: no process is running it, so run ichor cluster rotate --dir \S+\n$/m);
+    assert.match(taken.stdout, /^operation \S+: no process is running it, so run ichor cluster rotate --dir \S+\n$/m);
     assert.match(taken.stdout, /^Switched to .*\nThe apid log of cp1 could not be read in full/);
     // The hand-off ran twice. The kubeconfig from the first one must not be saved as the pre-rotation kubeconfig.
     assert.deepEqual(kept, { 'kubeconfig.old': 0, 'talosconfig.old': size });
@@ -285,7 +285,7 @@ describe('ichor cluster rotate-ca', () => {
     assert.match(heading ?? '', /^Cluster seed \(https:\S+\)$/);
     assert.deepEqual(stopped.questions, [
       `${heading}: Start the rotation?`,
-      `${heading}: Switch to the new credentials and continue? The old ones will stop working.`,
+      `${heading}: Complete the hand-off? The old credentials will stop working.`,
     ]);
   });
 
@@ -544,7 +544,7 @@ describe('ichor cluster rotate-ca', () => {
     assert.equal(early.code, 4);
     assert.equal(
       early.stderr,
-      'error: no operation is in progress; credentials can only be acknowledged in stage AwaitingCredentials\nAn earlier acknowledgement would be ignored.\nNothing was changed.\n',
+      'error: no operation is in progress; the hand-off can only be completed in stage AwaitingCredentials\nTry again once it has reached that stage.\nNothing was changed.\n',
     );
     assert.deepEqual(await store.listOperations(), []);
   });

@@ -139,7 +139,7 @@ async function handOff(context: RunContext, say: (line: string) => void, name: s
     : [];
   if (!isUnattended) for (const line of outstanding) say(line);
   if (!(await wantsToSwitch(context, name))) {
-    say(`To switch to them and continue, run: ${commandFor(context, cluster, 'cluster credentials --acknowledge')}`);
+    say(`To complete the hand-off, run: ${commandFor(context, cluster, 'cluster credentials --acknowledge')}`);
     return !context.follow;
   }
   const lines = await switchedLines(cluster);

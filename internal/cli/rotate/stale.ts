@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join, relative } from 'node:path';
-import { shellQuote, trackedByGit, visibleToGit } from '../../../pkg/files/index.ts';
+import { trackedByGit, visibleToGit } from '../../../pkg/files/index.ts';
 import { COPIES_ELSEWHERE, type Rotation, staleAnnotations, staleCopiesOf } from '../../operations/stale-copies.ts';
 import { documentPath } from '../../store/directory/document-files.ts';
 import { bundleNames, ENCRYPTION_PATCH_DOCUMENT } from '../../store/index.ts';
@@ -8,15 +8,11 @@ import type { OpenCluster } from '../open-cluster.ts';
 import type { OpenedTarget, Suggesting } from '../open-target.ts';
 import { storeCommandFor } from './suggest.ts';
 
-/**
- * The part of the output that lists outdated copies of the secrets. `brief` is a short summary, with only the copies
- * that Ichor has found.
- */
-type Part = 'plan' | 'summary' | 'brief';
+type Part = 'plan' | 'summary';
 
 interface StaleCopies {
   readonly staleCopies: readonly object[];
-  /** The text to print: a warning for each copy found (`plan`), a section (`summary`), or a step for each (`brief`). */
+  /** A warning for each copy that Ichor has found (`plan`), or a step for each (`summary`). */
   readonly lines: readonly string[];
   /** Annotations that record the stale files on the operation, so that its summary names the same ones as its plan. */
   readonly annotations: Readonly<Record<string, string>>;
@@ -34,31 +30,19 @@ export async function staleCopiesFor(
   const staleCopies = [...local, COPIES_ELSEWHERE].map(({ what, refresh, export: file }) => ({
     what,
     refresh,
-    command:
-      file &&
-      storeCommandFor(invocation, target, `cluster bundle-export --format ${file.format} --to ${shellQuote(file.to)}`),
+    command: file && storeCommandFor(invocation, target, `cluster bundle-export --format ${file.format}`),
   }));
   const warnings = isLocal ? [...(await unusedBundles(target, part)), ...(await gitWarnings(target))] : [];
-  const found = (label: string): string[] => [
+  const label = part === 'plan' ? 'Will be stale' : 'Now stale';
+  const lines = [
     ...warnings,
-    ...staleCopies
-      .slice(0, local.length)
-      .map(
-        ({ what, refresh, command }) =>
-          `${labelled(label, what, target.directory)}. ${refresh}${command ? ` ${command}` : ''}`,
-      ),
+    ...(part === 'plan' ? [] : local.flatMap(({ step }) => step ?? [])),
+    ...local.flatMap(({ what, refresh, step }, at) =>
+      step
+        ? []
+        : [`${labelled(label, what, target.directory)}.`, refresh, staleCopies[at]?.command ?? []].flat().join(' '),
+    ),
   ];
-  const summary = [
-    '',
-    'These copies are now stale. Applying a stale config brings the old CAs and keys back on that node.',
-    ...staleCopies.flatMap(({ what, refresh, command }) => [
-      `  - ${what}`,
-      `    ${refresh}`,
-      ...(command ? [`      ${command}`] : []),
-    ]),
-    ...warnings.map((warning) => `Warning: ${warning}`),
-  ];
-  const lines = { plan: found('Will be stale'), summary, brief: found('Now stale') }[part];
   return { staleCopies, lines, annotations: staleAnnotations(local) };
 }
 

@@ -4,6 +4,7 @@ import { type Completion, completionOf } from '../../operations/completion.ts';
 import { earlierResponseWarning } from '../../operations/recovery/declaration.ts';
 import { type SecretRow, secretRows } from '../../operations/report/secret-rows.ts';
 import type { RotateCommand } from '../../operations/request.ts';
+import { COPIES_ELSEWHERE } from '../../operations/stale-copies.ts';
 import { apidFailures } from '../../rotation/ca/stages/apid-restarted.ts';
 import { NOT_ROTATED } from '../../rotation/keys/plan.ts';
 import { leftOutNote } from '../../rotation/membership/exclusions.ts';
@@ -16,16 +17,14 @@ import { readStepsAfterwards, sourceOutcome } from '../../store/owner-steps.ts';
 import { afterLeakLines } from '../clients/text.ts';
 import type { Invocation } from '../command.ts';
 import { keyFacts, keyWarnings } from '../keys/text.ts';
-import { screenOf } from '../layout/screen.ts';
 import { commandFor, type OpenedTarget } from '../open-target.ts';
 import { duration } from '../progress/render.ts';
 import { readerAdvice, warningsField } from '../readers.ts';
 import { assessmentLines, closingAssessment, failureLines, nextLines } from '../status/findings.ts';
-import { outcomeLines } from '../workloads-text.ts';
+import { outcomeText } from '../workloads-text.ts';
 import { section } from './plan-text.ts';
 import { staleCopiesFor } from './stale.ts';
 import { followUpLines } from './suggest.ts';
-import { summaryScreen } from './summary-screen.ts';
 
 /** A result as data for `-o json` and `-o yaml`, and as text. */
 export interface Shown {
@@ -49,7 +48,7 @@ const RESULTS: Readonly<Record<SecretRow['result'], string>> = {
   'not rotated': 'not rotated',
 };
 
-/** Builds the summary of a completed rotation: the result for each secret, and what the user still has to do. */
+/** Builds the summary of a completed rotation: the result, the warnings, and last what the owner must do, most urgent first. */
 export async function summaryOf(
   invocation: Invocation,
   opened: OpenedTarget,
@@ -64,16 +63,11 @@ export async function summaryOf(
   const secrets = evidence ? secretRows(evidence) : [];
   const { leftToUser = [], oldCredentialUse, accessChanges } = evidence ?? {};
   const { verbose } = invocation.output;
-  const screen = verbose ? undefined : screenOf(invocation.output.people, 1);
-  const isBrief =
-    screen !== undefined || (evidence !== undefined && operation.spec.rotation?.compromised === true && !verbose);
-  const { staleCopies, lines } = await staleCopiesFor(isBrief ? 'brief' : 'summary', invocation, cluster, operation);
+  const { staleCopies, lines: stale } = await staleCopiesFor('summary', invocation, cluster, operation);
   const source = await sourceOutcome(cluster.store, operation);
   const keys = operation.status.keyRotation;
-  const left = (await readStepsAfterwards(cluster.store, operation)).filter(
-    ({ isOptional }) => !(screen && isOptional),
-  );
-  // Findings, workloads and what leaked have sections of their own.
+  const left = (await readStepsAfterwards(cluster.store, operation)).filter(({ isGeneral }) => verbose || !isGeneral);
+  // Findings, workloads and what leaked are printed from the current assessment and the evidence.
   const steps = (isWanted: (step: OwnerStep) => boolean): string[] =>
     followUpLines(
       invocation,
@@ -89,51 +83,36 @@ export async function summaryOf(
     ...(accessChanges && { oldCredentialUse, accessChanges }),
     ...(command === 'rotate-key' && { notRotated: NOT_ROTATED }),
   };
-  const verdict = verdictLine(completion, verbose);
-  const limits = evidence ? limitLines(operation, evidence, assessment) : [message];
-  const access = lost ? [lost.step] : steps(({ restoresAccess }) => restoresAccess === true);
-  const workloads = outcomeLines(outcomes, staleWorkloadsOf(operation));
-  const failures = failureLines(invocation, assessment).map((line) => `Warning: ${line}`);
+  const workloads = outcomeText(outcomes, staleWorkloadsOf(operation));
   const findings = assessmentLines(invocation, cluster, {
     findings: assessment.findings.filter(({ kind }) => kind !== 'WorkloadFailing'),
   });
-  const next = nextLines(invocation, cluster, assessment);
-  if (screen !== undefined) {
-    const text = summaryScreen(
-      {
-        ...{ operation, evidence, verdict, access, failures, workloads, reportCommand },
-        results: screenResults(secrets),
-        warnings: [...findings, ...custody, ...limits],
-        steps: [...readers.steps, ...next, ...steps((step) => !(step.isGeneral || step.restoresAccess)), ...lines],
-        cautions: steps(({ isGeneral }) => isGeneral === true),
-      },
-      screen,
-    );
-    return { value, text };
-  }
-  return {
-    value,
-    text: [
-      verdict,
-      ...resultLines(secrets, isBrief),
-      ...access,
-      ...custody,
+  const text = [
+    verdictLine(completion, verbose),
+    ...resultLines(secrets, verbose),
+    ...(verbose ? detailLines(operation, completion, evidence) : []),
+    ...(evidence ? limitLines(operation, evidence, assessment) : [message]),
+    ...workloads.facts,
+    ...(evidence ? afterLeakLines(evidence, verbose) : []),
+    ...(verbose || accessChanges ? [`Full evidence: ${reportCommand}`] : []),
+    ...section('Only you can change:', leftToUser),
+    ...paragraph([...findings, ...(keys ? keyWarnings(keys) : []), ...custody]),
+    ...section('Next steps:', [
+      ...(lost ? [lost.step] : steps(({ restoresAccess }) => restoresAccess === true)),
+      ...failureLines(invocation, assessment),
+      ...nextLines(invocation, cluster, assessment),
+      ...workloads.steps,
       ...readers.steps,
-      ...limits,
-      ...(isBrief ? [] : detailLines(operation, completion, evidence, verbose)),
-      ...failures,
-      ...workloads,
-      ...(keys ? keyWarnings(keys) : []),
-      ...(evidence && accessChanges ? afterLeakLines(evidence, verbose) : []),
-      ...section('Only you can change:', leftToUser),
-      ...(isBrief ? [] : lines),
-      ...section('Next steps:', [
-        ...steps(({ restoresAccess }) => !restoresAccess),
-        ...(isBrief ? [...lines, `Read the full evidence: ${reportCommand}`] : []),
-      ]),
-      ...(findings.length > 0 ? ['', ...findings, ...next.map((line) => `Next: ${line}`)] : []),
-    ].join('\n'),
-  };
+      ...stale,
+      ...steps(({ restoresAccess }) => !restoresAccess),
+      ...(verbose ? [`Now stale: ${COPIES_ELSEWHERE.what}. ${COPIES_ELSEWHERE.refresh}`] : []),
+    ]),
+  ];
+  return { value, text: text.join('\n') };
+}
+
+function paragraph(lines: readonly string[]): string[] {
+  return lines.length === 0 ? [] : ['', ...lines];
 }
 
 /** Assesses the cluster, which adds outcomes to the operation if it concerned any workload. */
@@ -153,41 +132,30 @@ function verdictLine({ name, uid, tookMs }: Completion, verbose: boolean): strin
   return `rotated: operation ${name}${verbose ? ` (uid ${uid})` : ''}${tookMs === undefined ? '' : `, ${duration(tookMs)}`}`;
 }
 
-/**
- * One result row for each secret. If the cluster refused most of the old secrets, a brief summary merges those into one
- * row with their count.
- */
-function resultLines(secrets: readonly SecretRow[], isBrief: boolean): string[] {
+/** One row for each secret. Unless `verbose`, many refused secrets share a row, as do those that were not rotated. */
+function resultLines(secrets: readonly SecretRow[], verbose: boolean): string[] {
   const row = (name: string, result: SecretRow['result']): string => `  ${name.padEnd(23)}${RESULTS[result]}`;
-  const refused = secrets.filter(({ result }) => result === 'refused');
-  const counted = isBrief && refused.length > secrets.length / 2 ? refused : [];
+  const { refused = [], 'not rotated': kept = [] } = verbose ? {} : Object.groupBy(secrets, ({ result }) => result);
+  const counted = refused.length > secrets.length / 2 ? refused : [];
   return [
     ...(counted.length > 0 ? [row(`${counted.length} of ${secrets.length} secrets`, 'refused')] : []),
-    ...secrets.filter((each) => !counted.includes(each)).map(({ target, result }) => row(target, result)),
+    ...secrets
+      .filter((each) => !counted.includes(each) && !kept.includes(each))
+      .map(({ target, result }) => row(target, result)),
+    ...(kept.length > 0 ? [`  not rotated: ${kept.map(({ target }) => target).join(', ')}`] : []),
   ];
 }
 
-/** The result rows for a terminal, where the secrets that were not rotated share one line. */
-function screenResults(secrets: readonly SecretRow[]): string[] {
-  const rotated = secrets.filter(({ result }) => result !== 'not rotated');
-  const others = secrets.filter((each) => !rotated.includes(each)).map(({ target }) => target);
-  return [
-    ...resultLines(rotated, rotated.length > 3),
-    ...(others.length > 0 ? [`  not rotated: ${others.join(', ')}`] : []),
-  ];
-}
-
-/** The indirect checks, fingerprints and key details. A brief summary omits them, because the report has them. */
+/** The indirect checks, fingerprints and key details, which the report has too. */
 function detailLines(
   { spec, status: { caRotation, keyRotation } }: TalosOperation,
   completion: Completion,
   evidence: Evidence | undefined,
-  verbose: boolean,
 ): string[] {
   const indirect = indirectChecks(evidence?.probes);
   return [
     ...(indirect === undefined ? [] : [indirect]),
-    ...fingerprintLines(completion, verbose),
+    ...fingerprintLines(completion),
     ...(keyRotation ? keyFacts(keyRotation).map(([label, value]) => `  ${label.padEnd(12)}${value}`) : []),
     ...(caRotation.rootCaBundle && !spec.rotation?.compromised
       ? ['A pod that loaded both CAs during the rotation may trust the old one until it next starts.']
@@ -205,8 +173,8 @@ function limitLines(operation: TalosOperation, { probes }: Evidence, { next }: A
   ].filter((line) => typeof line === 'string');
 }
 
-function fingerprintLines({ certificates, machines }: Completion, verbose: boolean): string[] {
-  const trusted = (verbose && certificates.length > 0 ? machines : []).map(({ machine, fingerprints }) => {
+function fingerprintLines({ certificates, machines }: Completion): string[] {
+  const trusted = (certificates.length > 0 ? machines : []).map(({ machine, fingerprints }) => {
     const texts = Object.entries(fingerprints).map(
       ([target, found]) => `${target} ${found.map(shortFingerprint).join(' ')}`,
     );

@@ -16,7 +16,7 @@ import { assessmentLines, failureLines, nextLines, shownFindings } from './findi
 import { conditionTable, nodeTable, secretTable } from './tables.ts';
 import { healthLine } from './verdict.ts';
 
-const EXPORT = 'cluster bundle-export --to FILE';
+const EXPORT = 'cluster bundle-export';
 
 /** `ichor cluster status` */
 export async function showStatus(invocation: Invocation): Promise<ExitName> {

@@ -58,7 +58,7 @@ export function backupVerdict(cluster: ObjectName, missing: readonly string[] | 
 }
 
 export function exportCommand({ namespace, name }: ObjectName): string {
-  return `ichor cluster bundle-export ${name} -n ${namespace} --to FILE`;
+  return `ichor cluster bundle-export ${name} -n ${namespace}`;
 }
 
 /** The cluster's findings and next step. If its bundle or nodes cannot be read at all, that is the only finding. */

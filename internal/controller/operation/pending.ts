@@ -152,7 +152,7 @@ function heldBy(operation: OperationResource): string {
 }
 
 const HELD_STATES: Readonly<Record<string, string>> = {
-  AwaitingCredentials: 'waiting for someone to acknowledge the new credentials',
+  AwaitingCredentials: 'waiting for someone to complete the hand-off',
   WaitingApproval: 'waiting for approval',
   PausedByUser: 'paused',
 };

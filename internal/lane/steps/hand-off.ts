@@ -13,7 +13,7 @@ export const handOff: Step = {
       const rotated = await rotate(context, rotateArgs(['talos', 'kubernetes']));
       checks.that(
         'the hand-off completes without help, even if a connection is refused',
-        rotated.code === 0 && rotated.output.includes('Switched to the new credentials'),
+        rotated.code === 0 && rotated.output.includes('Hand-off complete'),
         rotated.output.includes('waiting for the Kubernetes API: ')
           ? 'it waited for the API server'
           : 'no connection was refused',

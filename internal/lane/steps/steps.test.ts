@@ -303,7 +303,7 @@ describe('the "hand-off" step of `ichor cluster verify`', () => {
         if (args[0] === 'cluster' && args[1] === 'rotate') {
           const { context: name, contexts } = parseTalosconfig(await readFile(path, 'utf8'), path);
           during = contexts[name]?.endpoints ?? [];
-          run.print('Switched to the new credentials: talosconfig and kubeconfig');
+          run.print('Hand-off complete. The new credentials are talosconfig and kubeconfig');
         }
         return 0;
       },

@@ -59,7 +59,7 @@ function isBeforeHandOff(operation: TalosOperation): boolean {
 function mergeTooEarly({ metadata, status }: TalosOperation): Refusal {
   const waits =
     status.stage === 'AwaitingCredentials'
-      ? 'is waiting for you to switch to its new credentials'
+      ? 'is waiting for you to complete its hand-off'
       : `is in stage ${status.stage} and will issue new credentials`;
   return refusal(
     `the operation ${metadata.name} ${waits}; --merge would merge the old ones`,
@@ -71,8 +71,8 @@ function notAwaiting(where: string, action: 'download' | 'acknowledge'): Refusal
   return action === 'download'
     ? refusal(`${where}, not AwaitingCredentials`, 'Wait for that stage.')
     : refusal(
-        `${where}; credentials can only be acknowledged in stage AwaitingCredentials`,
-        'An earlier acknowledgement would be ignored.',
+        `${where}; the hand-off can only be completed in stage AwaitingCredentials`,
+        'Try again once it has reached that stage.',
       );
 }
 

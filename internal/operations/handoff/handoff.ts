@@ -141,7 +141,7 @@ async function readAtHandoff(store: ClusterStore, name: string): Promise<TalosOp
   if (operation.status.stage !== 'AwaitingCredentials') {
     throw new OperationError(
       'refused',
-      `the operation ${name} is in stage ${operation.status.stage}; credentials can only be acknowledged in stage AwaitingCredentials`,
+      `the operation ${name} is in stage ${operation.status.stage}; the hand-off can only be completed in stage AwaitingCredentials`,
     );
   }
   return operation;

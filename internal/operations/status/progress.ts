@@ -67,7 +67,7 @@ export function operationStanding(operation: TalosOperation, stop?: Stop): Stand
   if (isAbandoning) return { ...stored, state: 'Abandoning' };
   // The status asks for the acknowledgement until the engine has seen it.
   if (reason === 'AwaitingCredentials' && metadata.annotations[HANDOFF_ANNOTATION] === handoffToken(status.caRotation))
-    return { reason, message: 'the new credentials are acknowledged', advice: '', remedies: [], state: 'Running' };
+    return { reason, message: 'the hand-off is complete', advice: '', remedies: [], state: 'Running' };
   return {
     ...stored,
     state: ['AwaitingCredentials', 'WaitingApproval'].includes(status.reason) ? 'ActionRequired' : 'Running',

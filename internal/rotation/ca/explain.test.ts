@@ -36,7 +36,7 @@ describe('explain, which tells the user the state of a CA rotation,', () => {
       next: [
         {
           stage: 'Finalizing',
-          summary: 'update the bundle and verify that the old secrets are refused',
+          summary: 'update the bundle, verify the old secrets are refused',
         },
       ],
       history,
@@ -60,7 +60,8 @@ describe('explain, which tells the user the state of a CA rotation,', () => {
     expect(explain(observation.operation, decide(observation))).toMatchObject({
       state: 'waiting',
       needsSomebody: true,
-      advice: 'Switch to the new talosconfig and kubeconfig with ichor cluster credentials --acknowledge.',
+      advice:
+        'Complete the hand-off to the new talosconfig and kubeconfig with ichor cluster credentials --acknowledge.',
     });
   });
 

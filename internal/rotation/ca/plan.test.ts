@@ -74,7 +74,7 @@ describe('the plan of a CA rotation', () => {
         },
         {
           name: 'Finalizing',
-          summary: 'update the bundle and verify that the old secrets are refused',
+          summary: 'update the bundle, verify the old secrets are refused',
           done: false,
           told: [],
           reboots: [],
@@ -222,7 +222,7 @@ describe('the plan of a CA rotation', () => {
   it('gives no time estimate for the hand-off, which waits for the user', () => {
     const handOff = plan(['talos']).stages.find((stage) => stage.name === 'AwaitingCredentials');
 
-    expect(handOff?.summary).toBe('you switch to the new talosconfig and kubeconfig');
+    expect(handOff?.summary).toBe('hand-off: you take the new talosconfig and kubeconfig');
     expect(handOff).not.toHaveProperty('aboutMs');
   });
 

@@ -6,7 +6,9 @@ const layout = (name: string) => [{ resources: ['secrets'], ciphers: [createEncr
 
 function stepsAfter(from: string, to: string): string {
   const history = [{ from: { provider: 'secretbox', name: from }, to: { provider: 'secretbox', name: to } }];
-  return generatorSteps({ needsPatch: to !== 'key2', history }).join('\n');
+  return generatorSteps({ needsPatch: to !== 'key2', history })
+    .map(({ text }) => text)
+    .join('\n');
 }
 
 describe('the advice on a key rotation for users who generate their own machine configs', () => {

@@ -1,6 +1,7 @@
 import type { KeyRotationStatus } from '../../../api/v1alpha1/index.ts';
 import { cipherLabel, type EncryptionLayout, layoutDigest } from '../../../pkg/machineconfig/index.ts';
 import { type Note, notes } from '../notes.ts';
+import type { OwnerStep } from '../owner-steps/step.ts';
 import { isPreSecretboxKey, PATCH_CONTRACT, SECRETBOX_CONTRACT } from './contract.ts';
 import { writerFor } from './resources.ts';
 
@@ -63,7 +64,7 @@ function shapeOf(layout: EncryptionLayout): string {
  * What the user must change, after a rotation, in the tool that generates their machine configs. It never advises
  * removing a patch, because the new encryption config may need it.
  */
-export function generatorSteps({ needsPatch, history, resources = ['secrets'] }: KeyRotationStatus): string[] {
+export function generatorSteps({ needsPatch, history, resources = ['secrets'] }: KeyRotationStatus): OwnerStep[] {
   const { from, to } = history[0] ?? {};
   if (to === undefined) return [];
   const label = cipherLabel(to);
@@ -84,5 +85,7 @@ export function generatorSteps({ needsPatch, history, resources = ['secrets'] }:
       isPreSecretboxKey(from) &&
       `Generate configs with ${SECRETBOX_CONTRACT}. For an older version, talosctl leaves the new key out.`,
   ];
-  return steps.filter((step) => typeof step === 'string');
+  // With the same name and layout, only a patch that holds the key needs an edit. The search for stale copies finds it.
+  const isGeneral = !(isRenamed || needsPatch);
+  return steps.filter((step) => typeof step === 'string').map((text) => ({ text, isGeneral }));
 }

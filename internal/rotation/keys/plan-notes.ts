@@ -1,7 +1,7 @@
 import { controlPlanePodsReady } from '../gates/control-plane-pods-ready.ts';
 import { someNames } from '../names.ts';
 import { type Note, notes } from '../notes.ts';
-import { shownName } from '../workloads/names.ts';
+import { workloadNames } from '../workloads/names.ts';
 import { restartsApplications } from '../workloads/verdict.ts';
 import { ciphersOf } from './adopt.ts';
 import { unreadyWorkloads } from './broken-workloads.ts';
@@ -54,7 +54,7 @@ function tokenNotes(context: KeyContext): Note[] {
   const { tokens, operation } = context.observation;
   if (tokens === undefined) return [];
   const { secrets = [], holders = [] } = tokens.known ? tokens.value : {};
-  const unready = unreadyWorkloads(context, holders).map(({ owner }) => shownName(owner));
+  const unready = unreadyWorkloads(context, holders).map(({ owner }) => owner);
   const issuer = unpublishedIssuer(context);
   const [invalidates, swaps] = [context.spec.oldTokens === 'Invalidate', swapsSigner(context)];
   const policy = operation.spec.restartWorkloads;
@@ -77,7 +77,7 @@ function tokenNotes(context: KeyContext): Note[] {
       'check',
       !tokens.known && `Cannot estimate the wait for tokens: ${tokens.message}`,
       unready.length > 0 &&
-        `These workloads have no ready pod. If that lasts, Ichor does not restart them or wait for their tokens: ${someNames(unready, 20)}.`,
+        `These workloads have no ready pod. If that lasts, Ichor does not restart them or wait for their tokens: ${workloadNames(unready)}.`,
       issuer &&
         `Tokens name the external issuer ${issuer}. The rotation waits after Accepting${swaps ? '. Verifiers reject new tokens from Issuing until you' : ', so that you can'} publish the new JWKS there.`,
       context.record === undefined &&

@@ -46,26 +46,26 @@ export function stepsAfterwards(
     ? 'the previous KMS key, which Ichor cannot save: keep it in the KMS'
     : 'the retired key, which the export includes';
   const encryption = [
-    ...(keyRotation === undefined ? [] : generatorSteps(keyRotation)).map((text) => ({ text })),
-    ...(purgedAt === undefined ? [{ text: HISTORY_REMAINS, isOptional: !operation.spec.rotation?.compromised }] : []),
-    { text: `Older snapshots need ${oldKey}.`, isOptional: !wasKms },
+    ...(keyRotation === undefined ? [] : generatorSteps(keyRotation)),
+    ...(purgedAt === undefined ? [{ text: HISTORY_REMAINS, isGeneral: !operation.spec.rotation?.compromised }] : []),
+    { text: `Older snapshots need ${oldKey}.`, isGeneral: !wasKms },
   ];
   const copies = copyStep(operation);
   const leftToPair = keyLeftToPair(policies, operation);
   return [
+    ...(merges && hasHandoff(operation)
+      ? [{ text: 'Update talosctl and kubectl', command: 'cluster credentials --merge', restoresAccess: true }]
+      : []),
     ...workloadSteps(operation),
     ...(leftToPair ? [{ text: leftToPair.join(' ') }] : []),
     ...leftToUser.map((text) => ({ text, topic: 'leak' as const })),
     ...(externalIssuer === undefined ? [] : [republishStep(operation, externalIssuer)]),
-    ...(merges && hasHandoff(operation)
-      ? [{ text: 'Update talosctl and kubectl', command: 'cluster credentials --merge', restoresAccess: true }]
-      : []),
     ...(copies === undefined ? [] : [{ text: copies }]),
     ...afterBundleChange(source),
     ...descriptorsOf(operation.status.caRotation.targets)
       .flatMap(({ afterwards }) => afterwards?.(operation) || [])
       .map((clause) => ({ text: `${clause.charAt(0).toUpperCase()}${clause.slice(1)}.`, isGeneral: true })),
-    ...(needsPatch === undefined ? [] : encryption.map((step) => ({ ...step, isGeneral: !needsPatch }))),
+    ...(needsPatch === undefined ? [] : encryption),
   ];
 }
 
@@ -89,12 +89,12 @@ function republishStep({ spec }: TalosOperation, issuer: string): OwnerStep {
 }
 
 function bundleSteps(source: SourceOutcome | undefined): OwnerStep[] {
-  const exporting = { command: 'cluster bundle-export --to FILE', needsOnlyStore: true };
+  const exporting = { command: 'cluster bundle-export', needsOnlyStore: true };
   const regenerate = 'regenerate saved machine configs. An old config would restore the old secrets.';
   if (source === undefined)
     return [
-      { text: `Replace every copy of the bundle, and ${regenerate}` },
       { text: 'Back up the new bundle', ...exporting },
+      { text: `Replace every copy of the bundle, and ${regenerate}` },
     ];
   const { name, remaining, onlyInStore } = source;
   return [

@@ -13,7 +13,7 @@ export function hasHandoff(operation: TalosOperation): boolean {
 
 const EXPORT_KEYS: OwnerStep = {
   text: 'Only the controller has the new keys. Export the bundle, and store the file safely',
-  command: 'cluster bundle-export --to pending.yaml',
+  command: 'cluster bundle-export',
   needsOnlyStore: true,
 };
 
@@ -37,7 +37,7 @@ export function stepsBeforeSwitch({ operation, isExportDue }: HandOff): OwnerSte
   const copies = plannedCopies(operation);
   return [
     ...(spec.rotation?.compromised
-      ? [{ text: 'Do not wait long: the leaked credentials still work.', isGeneral: true }]
+      ? [{ text: 'Do not wait long: the leaked credentials still work.', endsWithHandOff: true }]
       : []),
     ...(isExportDue ? [EXPORT_KEYS] : []),
     ...workloadSteps(operation),

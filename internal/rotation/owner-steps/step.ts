@@ -19,10 +19,10 @@ export interface OwnerStep {
   readonly restoresAccess?: boolean;
   /** Whether the cluster's assessment also reports this step as a finding. */
   readonly isFinding?: boolean;
-  /** Whether the step is a caution for every such rotation. On a full screen, the others go first. */
+  /** Whether the step is advice for every such rotation. The CLI prints it only with `--verbose`. */
   readonly isGeneral?: boolean;
-  /** Whether the owner may ignore it. A summary on a terminal leaves it out. */
-  readonly isOptional?: boolean;
+  /** Whether the step no longer applies once the hand-off is complete. */
+  readonly endsWithHandOff?: boolean;
 }
 
 /** The step for the workloads that an operation leaves to their owner, if there are any. */

@@ -66,7 +66,7 @@ export const ADVISERS: Readonly<Partial<Record<Reason, Adviser>>> = {
 
   // Waits that the user must end.
   AwaitingCredentials: () => [
-    run('Switch to the new talosconfig and kubeconfig.', ['cluster', 'credentials', '--acknowledge']),
+    run('Complete the hand-off to the new talosconfig and kubeconfig.', ['cluster', 'credentials', '--acknowledge']),
   ],
   PausedByUser: () => [run('Resume the operation.', ['operation', 'resume'], { field: 'spec.paused', value: false })],
   WaitingApproval: forApproval,

@@ -15,6 +15,22 @@ export function shownName(owner: string): string {
   return isCustom ? `${namespace}/${kind}/${name}` : owner;
 }
 
+/**
+ * Lists workloads by namespace, such as `db/pg, kube-system/{coredns, kube-proxy}`, and counts those after the first
+ * `limit`. A workload has its kind only if another in the list has the same name.
+ */
+export function workloadNames(owners: readonly string[], limit = 20): string {
+  const all = [...new Set(owners)].map(splitOwner);
+  const namesakes = Map.groupBy(all, ({ namespace, name }) => `${namespace}/${name}`);
+  const groups = [...Map.groupBy(all.slice(0, limit), ({ namespace }) => namespace)].map(([namespace, group]) => {
+    const names = group.map(({ kind, name }) =>
+      namesakes.get(`${namespace}/${name}`)?.length === 1 ? name : `${kind}/${name}`,
+    );
+    return `${namespace}/${names.length === 1 ? names.join() : `{${names.join(', ')}}`}`;
+  });
+  return `${groups.join(', ')}${all.length > limit ? ` and ${all.length - limit} more` : ''}`;
+}
+
 /** Whether an entry of `skipWorkloads` names this workload. The kind may be left out, or be spelt as for kubectl. */
 export function namesWorkload(entry: string, owner: string): boolean {
   const { namespace, kind, name } = splitOwner(shownName(owner).toLowerCase());

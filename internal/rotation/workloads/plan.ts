@@ -1,9 +1,7 @@
 import type { OperationSpec } from '../../../api/v1alpha1/index.ts';
-import { splitOwner } from '../../../pkg/kube/workloads/owner-name.ts';
-import { someNames } from '../names.ts';
 import { type Draft, type Note, notes } from '../notes.ts';
 import { isRestartedBy, type StaleWorkload } from './model.ts';
-import { shownName } from './names.ts';
+import { workloadNames } from './names.ts';
 import { heldText } from './restart.ts';
 import { stepClause, stepOf } from './steps.ts';
 import { isCoveredBy, isUnaffected, restartsApplications, type Verdict, verdictOf } from './verdict.ts';
@@ -85,8 +83,8 @@ export function restartNotes(spec: Spec, changesRootCa: boolean, workloads: read
     if (isAwaited) return { ...each, heldBy: reason };
     return verdict === 'restart' && each.heldBy !== undefined ? each : [];
   });
-  const managed = selected.flatMap(({ owner, managedBy }) => (managedBy ? `${owner} (${managedBy})` : []));
-  const evicted = selected.flatMap(({ owner, evictedBecause: why }) => (why ? `${owner} (${why})` : []));
+  const managed = namesByRemark(selected, ({ managedBy }) => managedBy);
+  const evicted = namesByRemark(selected, ({ evictedBecause }) => evictedBecause);
   const down = selected.filter(({ goesDown }) => goesDown).map(({ owner }) => owner);
   const covered = workloads.filter((each) => isCoveredBy(policy, each) && !verdictOf(spec, each).isAwaited);
   const uncovered = changesRootCa ? workloads.filter((each) => !isCoveredBy(policy, each)) : [];
@@ -110,32 +108,33 @@ export function restartNotes(spec: Spec, changesRootCa: boolean, workloads: read
       'check',
       policy === 'Rolling' && selected.length === 0 && 'The restart policy rolling matches no workload.',
       skipped.length > 0 && [
-        `These workloads are not restarted, and lose API access in Issuing if they read ca.crt only at startup: ${someNames(skipped)}.`,
+        `These workloads are not restarted, and lose API access in Issuing if they read ca.crt only at startup: ${workloadNames(skipped, 12)}.`,
         'Use --restart-policy needed (recommended).',
       ],
       down.length > 0 &&
-        `These workloads are down for a moment at each restart, one at a time: ${someNames(down, 20)}.`,
+        `These workloads are down for a moment at each restart, one at a time: ${workloadNames(down)}.`,
       evicted.length > 0 &&
-        `A rollout does not suit these workloads, so Ichor evicts their pods one at a time: ${someNames(evicted, 20)}.`,
+        `A rollout does not suit these workloads, so Ichor evicts their pods one at a time: ${evicted}.`,
       managed.length > 0 &&
-        `An operator manages these workloads. If it undoes a restart, Ichor evicts their pods one at a time, which interrupts a single replica: ${someNames(managed, 20)}.`,
+        `An operator manages these workloads. If it undoes a restart, Ichor evicts their pods one at a time, which interrupts a single replica: ${managed}.`,
       ...yoursNotes(yours, workloads, momentOf(spec, changesRootCa)),
     ),
     ...notes(
       'interruption',
-      policy === 'Needed' && countsText(judged(spec, workloads)),
-      selected.length > 0 && {
-        text: `These workloads restart, at most twice: ${someNames(selected.map(({ owner }) => owner))}.`,
-        brief: `Ichor restarts, at most twice: ${someNames(selected.map(shortName), 12)}.`,
-        restartedBy: 'ichor',
-      },
+      policy === 'Needed' && { text: countsText(judged(spec, workloads)), isGeneral: true },
+      selected.length > 0 && `Ichor restarts, at most twice: ${workloadNames(selected.map(({ owner }) => owner))}.`,
     ),
   ];
 }
 
-function shortName({ owner }: PlannedWorkload): string {
-  const { namespace, name } = splitOwner(owner);
-  return `${namespace}/${name}`;
+/** Lists the workloads that have a remark. Those with the same one share it. */
+function namesByRemark(
+  workloads: readonly PlannedWorkload[],
+  remarkOf: (workload: PlannedWorkload) => string | undefined,
+): string {
+  return [...Map.groupBy(workloads, remarkOf)]
+    .flatMap(([remark, group]) => (remark ? `${workloadNames(group.map(({ owner }) => owner))} (${remark})` : []))
+    .join(', ');
 }
 
 const AT_HAND_OFF = 'at the hand-off';
@@ -156,11 +155,7 @@ const MAX_STEPS = 12;
 function yoursNotes(workloads: readonly JudgedWorkload[], facts: readonly PlannedWorkload[], moment: string): Draft[] {
   const yours = workloads.filter(({ verdict }) => verdict === 'yours');
   const groups = [...Map.groupBy(yours, ({ reason, step }) => `(${reason}): ${step}`)];
-  const names = (group: readonly JudgedWorkload[]): string =>
-    someNames(
-      group.map(({ owner }) => shownName(owner)),
-      20,
-    );
+  const names = (group: readonly JudgedWorkload[]): string => workloadNames(group.map(({ owner }) => owner));
   const rest = groups.slice(MAX_STEPS).flatMap(([, group]) => group);
   const drafts = groups.slice(0, MAX_STEPS).map(([text, group]) => {
     const lead = `Yours to restart ${moment}: ${names(group)}`;
@@ -170,5 +165,5 @@ function yoursNotes(workloads: readonly JudgedWorkload[], facts: readonly Planne
     return { text: `${lead} ${text}`, ...(command && { brief: `${lead}: ${command}` }) };
   });
   if (rest.length > 0) drafts.push({ text: `Also yours to restart ${moment}: ${names(rest)}.` });
-  return drafts.map((draft) => ({ ...draft, restartedBy: 'owner' }));
+  return drafts;
 }

@@ -47,9 +47,9 @@ it('status.advice tells the user to export the bundle before it explains how to 
   const remedies = [{ action: 'run', description: 'Switch.', args: ['cluster', 'credentials', '--acknowledge'] }];
 
   expect(adviceOf({ reason: 'AwaitingCredentials', remedies }).slice(1, 8)).toEqual([
-    'Before you switch:',
+    'Before you complete the hand-off:',
     expect.stringContaining('Export the bundle'),
-    '     ichor cluster bundle-export --to pending.yaml -n ichor --cluster prod',
+    '     ichor cluster bundle-export -n ichor --cluster prod',
     expect.stringContaining('Give the new credentials'),
     '     ichor cluster credentials -n ichor --cluster prod',
     'Then do one of these:',

@@ -117,11 +117,12 @@ export function statusAdvice(
   if (remedies === undefined) return undefined;
   const ways = remedies.map((remedy) => [remedy.description, ...controllerCommands(cluster, operation, remedy)]);
   if (reason === 'AwaitingCredentials') {
-    const description = 'If an administrator already has the new credentials, only acknowledge them.';
+    const description = 'If an administrator already has the new credentials, complete the hand-off with kubectl.';
     ways.push([description, kubectlAcknowledge(cluster, operation, status)]);
   }
   const lines = ways.map((way, index) => `${ways.length > 1 ? `${index + 1}. ` : ''}${way.join('\n     ')}`);
-  const first = reason === 'AwaitingCredentials' ? stepLines(cluster, 'Before you switch:', beforeSwitch) : [];
+  const first =
+    reason === 'AwaitingCredentials' ? stepLines(cluster, 'Before you complete the hand-off:', beforeSwitch) : [];
   const choose = first.length > 0 ? 'Then do one of these:' : 'Do one of these:';
   return [`${reason}: ${message}`, ...first, ...(ways.length > 1 ? [choose] : []), ...lines].join('\n');
 }

@@ -54,7 +54,7 @@ describeReal('a talhelper repository', { tools: ['talosctl'], programs: ['sops',
     expect(readdirSync(join(cwd, 'talos'))).toContain('rotation.yaml');
     expect(await sh(STAGED_KEYS)).toBe('');
     const keysAtHandoff = keysIn(cwd);
-    expect(await sh(`${ROTATE} --follow`, colleague)).toContain('These copies are now stale');
+    expect(await sh(`${ROTATE} --follow`, colleague)).toContain('Commit and push');
 
     const after = await sh('sops decrypt talos/talsecret.sops.yaml');
     expect(await sh('sops decrypt talos/talsecret.sops.yaml', colleague)).toBe(after);

@@ -31,7 +31,7 @@ describe.skipIf(!HAS_PSEUDO_TERMINAL).each([80, 120])('a terminal of %i columns'
     rotation.type('n\r');
     const { rows: running } = await rotation.shows(/● Accepting.*Finalizing\n\n.*\ncp1 /);
     rotation.type('\r\r\r');
-    await rotation.shows(/Switch to the new[\s\S]*\[y\/N]$/);
+    await rotation.shows(/Complete the hand-off[\s\S]*\[y\/N]$/);
     rotation.type('y\r');
 
     expect(await rotation.exitCode).toBe(0);
@@ -43,7 +43,7 @@ describe.skipIf(!HAS_PSEUDO_TERMINAL).each([80, 120])('a terminal of %i columns'
     expect(splitRows).toEqual([]);
     const summary = rows.slice(rows.findIndex((row) => row.startsWith('rotated: ')));
     expect(summary.length, summary.join('\n')).toBeLessThanOrEqual(24);
-    expect(summary.join('\n')).toMatch(/Only you can change.*:[\s\S]*Next steps.*:[\s\S]*report\.html$/);
+    expect(summary.join('\n')).toMatch(/report\.html[\s\S]*Only you can change:[\s\S]*Next steps:/);
 
     for (const line of ['cluster status', 'operation list']) {
       const table = ichor(line);

@@ -113,7 +113,7 @@ describeReal('a user with the role ichor-operator', NEEDS, () => {
     await site.managed.until(name, { reason: 'AwaitingCredentials' });
     await tab.see('Ask an administrator');
     await tab.inspect('leak-handoff');
-    await tab.confirm('Continue rotation');
+    await tab.confirm('Complete hand-off');
     await site.managed.until(name, { phase: 'Completed' });
     await tab.see('Replaced 9 of 9 secrets');
     await tab.inspect('leak-completed');

@@ -92,7 +92,7 @@ describeReal('the key of an administrator who has left', { programs: ['sops', 'g
   it.each([
     ['listed', [owner, departed]],
     ['unlisted', [owner]],
-  ])("is removed by the first step on a summary's last screen, when it is %s", async (_, users) => {
+  ])("is removed before the push, on a summary's last screen, when it is %s", async (_, users) => {
     const { run, allow } = await aRepository({ isTerminal: true, size: { columns: 80, rows: 24 } });
     allow(...users);
 
@@ -100,7 +100,7 @@ describeReal('the key of an administrator who has left', { programs: ['sops', 'g
 
     const screen = said.split('\n').slice(-24).join('\n');
     expect(screen).toContain(short(departed));
-    expect(screen.split('Next steps')[1].split('\n  - ')[1]).toMatch(/sops updatekeys .* config\s+apply/s);
+    expect(screen).toMatch(/Next steps:.*sops updatekeys .* config\s+apply.*Commit and push/s);
   });
 
   it('is named by an abort that keeps new join secrets, before the advice to export or push', async () => {
@@ -111,7 +111,7 @@ describeReal('the key of an administrator who has left', { programs: ['sops', 'g
     const said = exited(await run('operation abort --dir prod --yes'));
 
     expect(said).toMatch(
-      new RegExp(`${short(departed)} can open.*sops updatekeys.*bundle-export.*Commit and push`, 's'),
+      new RegExp(`${short(departed)} can open.*sops updatekeys.*Commit and push.*bundle-export`, 's'),
     );
   });
 

@@ -44,14 +44,14 @@ export async function finish(
 ): Promise<void> {
   const { page } = tab;
   expect(await readFile(await tab.download('Download talosconfig'), 'utf8')).toContain('contexts:');
-  expect(await page.getByRole('button', { name: 'Continue rotation' }).count()).toBe(0);
+  expect(await page.getByRole('button', { name: 'Complete hand-off' }).count()).toBe(0);
   const kubeconfig = await readFile(await tab.download('Download kubeconfig'), 'utf8');
   // A cluster directory already holds the new keys, so the UI asks for an export only with the controller.
   expect(await page.getByText('Only the controller has the new keys').count()).toBe(
     selection.includes('--dir') ? 0 : 1,
   );
   await tab.inspect('handoff');
-  await tab.confirm('Continue rotation');
+  await tab.confirm('Complete hand-off');
   await page.locator('[aria-current=step]', { hasText: /Issuing|Dropping/ }).waitFor();
 
   lab.break('power-loss', 'w1');

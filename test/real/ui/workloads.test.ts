@@ -57,10 +57,10 @@ async function bottomOf(locator: Locator): Promise<number> {
 }
 
 async function checkHandOff(tab: Tab, report: (status: object) => Promise<void>): Promise<void> {
-  const card = tab.page.getByRole('region', { name: 'Before you continue' });
-  await tab.see('Continue rotation');
+  const card = tab.page.getByRole('region', { name: 'Before you complete the hand-off' });
+  await tab.see('Complete hand-off');
   await tab.inspect('workloads-handoff');
-  const button = await bottomOf(card.getByRole('button', { name: 'Continue rotation' }));
+  const button = await bottomOf(card.getByRole('button', { name: 'Complete hand-off' }));
   expect(button).toBeLessThan(900);
   for (const text of [
     'bundle-export',
@@ -72,7 +72,7 @@ async function checkHandOff(tab: Tab, report: (status: object) => Promise<void>)
   ])
     expect(await bottomOf(card.getByText(text))).toBeLessThan(button);
 
-  await tab.press('Continue rotation');
+  await tab.press('Complete hand-off');
   expect(await tab.page.getByRole('alertdialog').textContent()).toMatch(/Export the bundle.*vault.*and 52 more/s);
   await tab.inspect('workloads-confirmation');
   await tab.press('Cancel');

@@ -142,7 +142,7 @@ it('a bundle that is encrypted for two recipients can be rotated, exported and i
   const sealed = await createEnvelope({ recipients }, { armored: true }).seal(Buffer.from(read('secrets.yaml')), '');
   writeFileSync(join(path, 'secrets.yaml'), sealed);
 
-  expect(exited(await ichor(`${ROTATE} ${both}`))).toMatch(new RegExp(`bundle-export --to FILE .*${both}`));
+  expect(exited(await ichor(`${ROTATE} ${both}`))).toMatch(new RegExp(`bundle-export .*${both}`));
   exited(await ichor(`config apply --yes ${both}`));
   exited(await ichor(`cluster bundle-export --to export.age ${both}`));
   exited(await ichor(`${IMPORT} export.age --identity key.txt`));

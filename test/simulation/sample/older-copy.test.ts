@@ -96,7 +96,7 @@ describe('ichor operation abort', () => {
     const abort = await cluster.run('operation abort --yes');
 
     exited(abort);
-    expect(abort.stdout).toMatch(/the bundle now has the new talos-token[\s\S]*bundle-export[\s\S]*now stale/);
+    expect(abort.stdout).toMatch(/the bundle now has the new talos-token[\s\S]*bundle-export[\s\S]*Replace every copy/);
     expect(exited(await cluster.run('cluster status'))).toContain('A rotation changed the bundle');
     expect(cluster.read('audit.jsonl')).toContain('to refresh apid');
     exited(await cluster.run('cluster status --check --expiry-days 0'));

@@ -13,7 +13,9 @@ it('guides a rehearsal on a terminal from the hand-off to the summary', async ()
   const lastScreen = (text) => text.split('\n').slice(-24).join('\n');
 
   const started = exited(await ichor('cluster rotate --only talos,kubernetes-aggregator --yes --settle 2s'), 'handoff');
-  expect(lastScreen(started)).toMatch(/Before you switch:\n {2}- Give the new credentials.*--acknowledge/s);
+  expect(lastScreen(started)).toMatch(
+    /Before you complete the hand-off:\n {2}- Give the new credentials.*--acknowledge/s,
+  );
   expect(exited(await ichor('cluster credentials --acknowledge'))).toContain('ichor cluster rotate --settle 2s');
 
   const summary = exited(await ichor('cluster rotate --settle 2s'));
@@ -51,8 +53,8 @@ it('lists the outstanding steps and asks before it acknowledges, unless --yes is
 
   const declined = await ichor('cluster credentials --acknowledge');
 
-  expect(exited(declined, 'declined')).toMatch(/Before you switch.*rollout restart deployment\/web/s);
-  expect(declined.questions).toEqual([expect.stringContaining('Switch to the new credentials')]);
+  expect(exited(declined, 'declined')).toMatch(/Before you complete the hand-off.*rollout restart deployment\/web/s);
+  expect(declined.questions).toEqual([expect.stringContaining('Complete the hand-off')]);
   expect(await isAcknowledged()).toBe(false);
 
   expect((await ichor('cluster credentials --acknowledge --yes')).questions).toEqual([]);

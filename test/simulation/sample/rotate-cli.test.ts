@@ -45,7 +45,7 @@ describe('ichor cluster rotate', () => {
     const output = exited(await cluster.ichor(`cluster rotate --only ${JOIN_TARGETS.join()} --yes`));
 
     expect(output).toMatch(/talos-token +replaced; the old value is refused/);
-    expect(output).toMatch(/etcd +not rotated/);
+    expect(output).toMatch(/not rotated: .*etcd,/);
     expect(effects(cluster, /^apply-/).map(({ machine }) => machine)).toEqual(['cp1', 'w1', 'w2', 'cp2', 'cp3']);
     await expectNewJoinSecrets(cluster);
   });
@@ -111,7 +111,7 @@ describe('ichor cluster rotate', () => {
     const verbose = exited(await ichor('cluster rotate --all --compromised --dry-run --verbose'));
 
     expect(plan).toMatch(
-      /is yours:.*Who is cut off:.*6 to 9 reboots.*Point of no return: Issuing.*except talos-token/s,
+      /Point of no return: Issuing.*all but talos-token.*6 to 9 reboots.*Who is cut off:.*is yours:/s,
     );
     expect(plan).not.toMatch(/talos\.dev|PodDisruptionBudget|metrics-server/);
     expect(verbose).toMatch(/talos\.dev.*PodDisruptionBudget/s);

@@ -66,7 +66,7 @@ describe('ichor cluster rotate-key', () => {
     powerOff(world, world.find('cp3') ?? expect.unreachable(), undefined);
     await sleep(120_000);
     exited(await ichor('operation retire-node --node cp3 --yes'));
-    expect(exited(await ichor('cluster rotate-key --approve'))).toMatch(/talos-token +not rotated/);
+    expect(exited(await ichor('cluster rotate-key --approve'))).toMatch(/not rotated: .*talos-token/);
     expect(world.etcd.members).toHaveLength(2);
     exited(await ichor('cluster rotate-ca --ca kubernetes-aggregator --yes --settle 1s'));
   });

@@ -1,4 +1,7 @@
-import { expect, it } from 'vitest';
+import { cpSync, mkdtempDisposableSync } from 'node:fs';
+import { expect, it, onTestFinished } from 'vitest';
+import { LOAD_BALANCER } from '../ports/kube-client.ts';
+import { aCaCluster } from './ca-cluster.ts';
 import { exited } from './cli-cluster.ts';
 import { aTypicalCluster } from './typical-cluster.ts';
 
@@ -17,16 +20,43 @@ function expectOnce(text: string, ...parts: string[]): void {
   for (const part of parts) expect(text.split(part).length - 1, `${part} in\n${text}`).toBe(1);
 }
 
-it.each(['system', 'needed'])("ends a short plan with the restarts and the owner's steps under %s", async (policy) => {
+it.each(['system', 'needed'])("has a short plan that ends with the owner's steps under %s", async (policy) => {
   const { ichor } = await aTypicalCluster(TERMINAL);
 
   const plan = exited(await ichor(`cluster rotate --all --restart-policy ${policy}`), 'declined');
 
   expect(rowsOf(plan).length, plan).toBeLessThan(60);
-  for (const text of [plan, rowsOf(plan).slice(-23).join('\n')])
-    expectOnce(text, 'Point of no return', 'kube-system/kube-proxy', 'kubectl cnpg restart pg -n db', RELOAD);
+  expectOnce(plan, 'Point of no return', 'kube-proxy', 'kubectl cnpg restart pg -n db', RELOAD);
+  expectOnce(rowsOf(plan).slice(-23).join('\n'), 'kubectl cnpg restart pg -n db', RELOAD, 'In short: rotate all nine');
   expect(plan).not.toMatch(UNAFFECTED);
   expect(plan).not.toMatch(/audit log|\/Other\//);
+});
+
+it('prints a routine plan and its summary in one order and on one screen each', async () => {
+  const line = 'cluster rotate-ca --restart-policy needed --yes --follow';
+  const [onTerminal, inPipe] = await Promise.all(
+    [TERMINAL, {}].map(async (terminal) => {
+      const cluster = await aCaCluster(3, { workers: 1 }, terminal);
+      // The path is part of every printed command, so it has an ordinary length.
+      const { path, remove } = mkdtempDisposableSync('/tmp/ichor-');
+      onTestFinished(() => remove());
+      cpSync(cluster.path, path, { recursive: true });
+      const connections = cluster.connect();
+      const kube = (options) =>
+        connections.kube({ ...options, server: options.server.replace('cluster.simulated', LOAD_BALANCER) });
+      const text = exited(await cluster.ichor(`${line} --dir ${path}`, { ...connections, kube })).replaceAll(
+        path,
+        '/home/you/my-prod',
+      );
+      return [/^Cluster .*?(?=^operation )/ms.exec(text)[0], /^rotated: .*/ms.exec(text)[0]];
+    }),
+  );
+
+  const words = (text) => text.replaceAll(/\d+/g, '0').split(/\s+/);
+  expect(onTerminal.map(words)).toEqual(inPipe.map(words));
+  const [plan, summary] = onTerminal;
+  expect(rowsOf(plan).length, plan).toBeLessThanOrEqual(24);
+  expect(rowsOf(summary).length, summary).toBeLessThanOrEqual(16);
 });
 
 it.each([
@@ -41,7 +71,7 @@ it.each([
 
   const shop = JSON.parse(exited(run)).plan.workloads.find(({ owner }) => owner === 'default/Deployment/shop');
   expect([shop.verdict, 'step' in shop]).toEqual([verdict, verdict === 'yours']);
-  expect(run.stdout).not.toMatch(/"(restartedBy|brief)"/);
+  expect(run.stdout).not.toMatch(/"brief"/);
 });
 
 it('says each thing once, on one screen, at the switch and after Vault was cut off', async () => {
@@ -50,7 +80,7 @@ it('says each thing once, on one screen, at the switch and after Vault was cut o
 
   const asked = exited(await ichor('cluster credentials --acknowledge'), 'declined');
   const switched = exited(await ichor('cluster credentials --acknowledge --yes'));
-  const [, summary] = exited(await ichor('cluster rotate --yes')).split(/stage Done\n.*?\n\n/s);
+  const [, summary] = exited(await ichor('cluster rotate --yes')).split(/^(?=rotated: )/m);
   const status = exited(await ichor('cluster status --check --expiry-days 0'), 'check-failed');
 
   for (const screen of [asked, switched, summary]) {
@@ -59,7 +89,7 @@ it('says each thing once, on one screen, at the switch and after Vault was cut o
     expect(screen).not.toMatch(UNAFFECTED);
   }
   expectOnce(switched, 'ci/-@192.0.2.7');
-  expect(switched).not.toMatch(/\.new|the rotation waits|audit log/);
+  expect(switched).not.toMatch(/\.new|rotation waits|audit log/);
   expect(summary).toMatch(/credentials --merge.*vault is cut off/s);
   expectOnce(status, VAULT, RELOAD);
   expect(rowsOf(status).at(-1)).toBe('The cluster is not healthy.');

@@ -41,12 +41,12 @@ export function Credentials({ operation, may }: { operation: Operation; may: May
     );
   }
   return (
-    <Card title={handoff === 'current' ? 'Before you continue' : 'New credentials'}>
+    <Card title={handoff === 'current' ? 'Before you complete the hand-off' : 'New credentials'}>
       <div className="padded stack">
         {steps.length > 0 && <Steps steps={steps} workloads={workloads} />}
         <p>
           {handoff === 'current' &&
-            `${isLeftToAdmin ? 'Ask an administrator to download both files, then continue' : 'Download both files to continue'}. The old ones will stop working. `}
+            `${isLeftToAdmin ? 'Ask an administrator to download both files first' : 'Download both files first'}. The old ones will stop working. `}
           These files grant admin access, and the download is audited.
         </p>
         <Failure error={action.error} />
@@ -67,7 +67,7 @@ export function Credentials({ operation, may }: { operation: Operation; may: May
             may('AcknowledgeCredentials') &&
             (isLeftToAdmin || FILES.every((file) => saved.includes(file))) && (
               <ConfirmButton
-                label="Continue rotation"
+                label="Complete hand-off"
                 variant="primary"
                 question={`${isLeftToAdmin ? 'Has an administrator' : 'Have you'} saved the new credentials and taken these steps?`}
                 details={<Steps steps={steps} />}
@@ -86,7 +86,7 @@ export function Credentials({ operation, may }: { operation: Operation; may: May
         </div>
         {isLeftToAdmin && <MissingRight to="download them" right="get on the bundle Secret" />}
         {handoff === 'current' && may('AcknowledgeCredentials') === false && (
-          <MissingRight to="continue the rotation" right="acknowledge on talosoperations" />
+          <MissingRight to="complete the hand-off" right="acknowledge on talosoperations" />
         )}
         {issued !== undefined && issued.verified.length > 0 && (
           <details>

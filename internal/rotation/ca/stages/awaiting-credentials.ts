@@ -23,7 +23,7 @@ export function acknowledged(context: Context): Decision | undefined {
   if (expected !== '' && given === expected) return undefined;
   return waitFor({
     reason: 'AwaitingCredentials',
-    message: 'the new talosconfig and kubeconfig are ready; waiting for you to acknowledge them',
+    message: 'the new talosconfig and kubeconfig are ready; waiting for you to complete the hand-off',
     // The acknowledgement is an annotation on the operation, so no node needs to be watched.
     machines: [],
   });

@@ -118,7 +118,7 @@ describe('the hand-off', () => {
     expect(decide(anObservation({ stage: 'AwaitingCredentials', ...handoff('') }))).toEqual({
       kind: 'wait',
       reason: 'AwaitingCredentials',
-      message: 'the new talosconfig and kubeconfig are ready; waiting for you to acknowledge them',
+      message: 'the new talosconfig and kubeconfig are ready; waiting for you to complete the hand-off',
       recheckAfterMs: 1500,
       watch: [],
     });

@@ -80,7 +80,7 @@ describe('the descriptor that defines how one CA is rotated and verified', () =>
 
   it('warns that old kubeconfigs stop working when the Kubernetes CA is rotated', () => {
     expect(TARGETS.kubernetes.notes.map(({ text }) => text)).toContain(
-      'Every kubeconfig signed by the old CA stops working in Dropping. Ichor issues a new one first.',
+      'Every kubeconfig signed by the old CA stops working in Dropping.',
     );
   });
 

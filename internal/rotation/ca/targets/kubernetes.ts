@@ -30,10 +30,7 @@ export const kubernetes: TargetDescriptor = {
   shown: (pki) => [pki.kubernetesIssuing],
   issuing: (pki) => pki.kubernetesIssuing,
   published: 'client',
-  notes: notes(
-    'lockout',
-    'Every kubeconfig signed by the old CA stops working in Dropping. Ichor issues a new one first.',
-  ),
+  notes: notes('lockout', 'Every kubeconfig signed by the old CA stops working in Dropping.'),
   needs: {
     Pending: ['rootCaBundle'],
     Accepting: ['rootCaBundle', 'stalePods'],

@@ -25,11 +25,8 @@ export const talos: TargetDescriptor = {
   shown: (pki) => [pki.talosIssuing, pki.apidIssuer],
   issuing: (pki) => pki.talosIssuing,
   notes: [
-    ...notes(
-      'lockout',
-      'Every talosconfig signed by the old CA stops working in Dropping. Ichor issues a new one first.',
-    ),
-    ...notes('interruption', 'Open Talos API connections are closed at the end.'),
+    ...notes('lockout', 'Every talosconfig signed by the old CA stops working in Dropping.'),
+    ...notes('interruption', { text: 'Open Talos API connections are closed at the end.', isGeneral: true }),
     ...notes(
       'background',
       'The Secrets of talos.dev ServiceAccounts hold one CA and change only in Issuing: programs in the cluster that use the Talos API may fail for a moment, and must read them again.',
