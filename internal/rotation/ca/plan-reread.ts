@@ -1,7 +1,7 @@
 import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
 import type { Settings } from '../context.ts';
 import { type Note, notes } from '../notes.ts';
-import { verdictOf, type WorkloadFacts } from '../workloads/verdict.ts';
+import { isUnaffected, verdictOf, type WorkloadFacts } from '../workloads/verdict.ts';
 import type { CaPlan } from './plan.ts';
 import { rereadMs } from './stages/root-ca-bundle.ts';
 
@@ -13,7 +13,8 @@ export function plannedReread(
   workloads: readonly WorkloadFacts[],
 ): { readonly addedMs: number; readonly notes: Note[] } {
   const isAwaited =
-    plan?.publishesRootCaBundle && workloads.some((each) => verdictOf(operation.spec, each).verdict === 'yours');
+    plan?.publishesRootCaBundle &&
+    workloads.some((each) => !isUnaffected(each) && verdictOf(operation.spec, each).verdict === 'yours');
   const waitMs = isAwaited ? rereadMs(operation, settings) : 0;
   const addedMs = Math.max(0, waitMs - (plan?.stages.find(({ name }) => name === 'Accepting')?.aboutMs ?? 0));
   const text = `Issuing starts at least ${waitMs / 1_000} s after kube-root-ca.crt has both CAs, so that pods which are not restarted can reread it. client-go 1.36 does that every five minutes.`;

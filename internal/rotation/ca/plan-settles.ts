@@ -65,7 +65,7 @@ export function settleText(step: Step, settings: Settings): SettleText {
       return { text: 'kube-root-ca.crt holds both Kubernetes CAs in every namespace', ms: 0 };
     case rootCaProjected:
       return {
-        text: `kubelets have had ${inSeconds(projectionMs(settings))} since then to update running pods`,
+        text: `kubelets have had ${inSeconds(projectionMs(settings))} since then to update the pods that were not restarted, if there are any`,
         ms: 0,
       };
     case rootCaBundleRemoved:

@@ -16,6 +16,7 @@ const PROXY: StaleWorkload = {
   system: 'network',
 };
 const WEB: StaleWorkload = { owner: 'default/Deployment/web', pods: 2, restartable: true };
+const IDLE: StaleWorkload = { ...WEB, usesApi: false };
 
 function observed(
   bundle: Partial<RootCaBundleReading>,
@@ -54,6 +55,7 @@ describe('the root CA bundle', () => {
       observed(
         { since: new Map([['ci', NOW - 1_000]]) },
         { stage: 'AwaitingCredentials', status: { rootCaBundle: { ...PUBLISHED, projectingSince: ago(seconds) } } },
+        [IDLE],
       );
 
     expect(decide(waited(89))).toMatchObject({ kind: 'wait', reason: 'ProjectingRootCABundle' });
@@ -64,7 +66,7 @@ describe('the root CA bundle', () => {
   it('gets the full wait to reach running pods, counted from when publishing finished', () => {
     const rootCaBundle = { state: 'Published', changedAt: ago(60), projectingSince: ago(10) } as const;
 
-    expect(decide(observed({}, { stage: 'AwaitingCredentials', status: { rootCaBundle } })).message).toContain(
+    expect(decide(observed({}, { stage: 'AwaitingCredentials', status: { rootCaBundle } }, [IDLE])).message).toContain(
       '30 s left',
     );
   });
@@ -74,14 +76,18 @@ describe('the root CA bundle', () => {
     ['that pod, after a long hand-off', { stale: WEB, seconds: 390 }, undefined],
     ['that pod in a rehearsal', { stale: WEB, aggregatorSettleMs: 110_000 }, 10_000],
     ['that pod after a leak', { stale: WEB, rotation: { compromised: true } }, undefined],
-    ['an unaffected pod', { stale: { ...WEB, usesApi: false } }, undefined],
+    ['an unaffected pod', { stale: IDLE }, undefined],
+    ['that pod, while kubelets update it', { stale: IDLE, seconds: 10 }, 80_000],
+    ['no pod at all', { stale: { ...WEB, pods: 0 }, seconds: 10 }, undefined],
   ])('gives client-go time to reread it, for %s', (_what, { stale, seconds = 100, rotation, ...settings }, leftMs) => {
     const rootCaBundle = { ...PUBLISHED, changedAt: ago(seconds), projectingSince: ago(0) };
     const since = new Map([['default', NOW - seconds * 1_000]]);
     const observation = observed({ since }, { stage: 'AwaitingCredentials', status: { rootCaBundle } }, [stale]);
-    Object.assign(observation.operation.spec, { restartWorkloads: 'Needed', rotation });
 
-    expect(rootCaProjected(contextOf(observation, { ...DEFAULT_SETTINGS, ...settings }))?.leftMs).toBe(leftMs);
+    for (const restartWorkloads of ['Needed', 'System', 'Never']) {
+      Object.assign(observation.operation.spec, { restartWorkloads, rotation });
+      expect(rootCaProjected(contextOf(observation, { ...DEFAULT_SETTINGS, ...settings }))?.leftMs).toBe(leftMs);
+    }
   });
 
   it('is left in place, with a cleanup command for the user, if the Kubernetes API stays down during an abort', () => {

@@ -7,7 +7,7 @@ import { someNames } from '../../names.ts';
 import type { KubernetesObservation, RootCaBundleReading } from '../../observation.ts';
 import { CALL_DEADLINE_MS } from '../../quiescence.ts';
 import { isUrgent } from '../../workloads/restart.ts';
-import { verdictOf } from '../../workloads/verdict.ts';
+import { isUnaffected } from '../../workloads/verdict.ts';
 
 /**
  * The least time between two writes of the root CA bundle. kube-controller-manager reverts each write until the API
@@ -100,12 +100,17 @@ export function rootCaBundledEarly(context: Context): Decision | undefined {
   return rootCaBundled(context);
 }
 
-/** Waits until kubelets have had time to write the bundle into running pods, and their clients to reread it. */
+/**
+ * Waits until kubelets have had time to write the bundle into the pods that stay, and those that may use the API to
+ * reread it. A pod that started after the bundle has it already.
+ */
 export function rootCaProjected(context: Context): Decision | undefined {
   const bundle = bundleInUse(context.observation);
   const status = context.status.rootCaBundle;
   if (bundle === undefined || status === undefined) return undefined;
   const { settings, observation } = context;
+  const { stalePods } = observation.kubernetes;
+  if (stalePods?.known && stalePods.value.every(({ pods }) => pods === 0)) return undefined;
   // Each namespace's timestamp is taken before its ConfigMap is written, and that write may be slow. So also use
   // `changedAt`, which is taken after all the writes.
   const latest = [...bundle.since.values()].reduce((a, b) => Math.max(a, b), Date.parse(status.changedAt));
@@ -143,7 +148,7 @@ function bundledForStayingPods(
   const { stalePods } = observation.kubernetes;
   if (!stalePods?.known) return latest;
   const times = stalePods.value
-    .filter((each) => each.pods > 0 && verdictOf(observation.operation.spec, each).verdict !== 'unaffected')
+    .filter((each) => each.pods > 0 && !isUnaffected(each))
     .map(({ owner }) => since.get(splitOwner(owner).namespace) ?? latest);
   return times.length === 0 ? undefined : times.reduce((a, b) => Math.max(a, b));
 }
