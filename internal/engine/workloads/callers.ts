@@ -1,13 +1,13 @@
 import { accountUser, type PodGroup } from '../../../pkg/kube/index.ts';
 import type { PodTraits } from '../../../pkg/kube/workloads/pod-traits.ts';
 import type { Coverage } from '../../rotation/clients/model.ts';
-import { type CallingPod, latest, type Program, type TokenUse } from '../../rotation/workloads/program.ts';
+import { type CallingPod, latest, type Program, type TokenUse, type Watch } from '../../rotation/workloads/program.ts';
 import { type TokenHabit, tokenHabitOf } from '../../rotation/workloads/token-habit.ts';
 import type { Request } from '../clients/ledger.ts';
 
 /** The most that the index holds, counted in times of calls. Beyond it, the logs count as incomplete. */
 const CAPACITY = 2_000_000;
-const SIZES = { program: 40, token: 10 };
+const SIZES = { program: 40, token: 10, watch: 3 };
 
 /** Kubernetes cuts a generated name to this length before it adds the random part. */
 const MAX_PREFIX_LENGTH = 58;
@@ -19,7 +19,7 @@ interface Entry extends Program {
   readonly watchedAt: Map<string, number>;
   readonly polledAt: Map<string, number>;
   readonly calls: Set<number>;
-  readonly watches: Map<number, number>;
+  readonly watches: Map<number, Watch>;
 }
 
 /** The requests of service accounts in the audit logs, by program. A request may be added more than once. */
@@ -72,7 +72,7 @@ export class Callers {
     const use = { first: Math.min(first, time), last: Math.max(last, time), watches: hasWatched || isWatch };
     if (credentialId !== '') tokens.set(credentialId, use);
     if (this.#period && time >= this.#period.since && time <= this.#period.until) {
-      if (isWatch) watches.set(time, Math.min(endedAt, watches.get(time) ?? Infinity));
+      if (isWatch) watches.set(time, { start: time, end: Math.min(endedAt, watches.get(time)?.end ?? Infinity), node });
       else calls.add(time - (time % 1_000));
     }
     this.#size += sizeOf(entry);
@@ -92,10 +92,16 @@ export class Callers {
   }
 
   /** A pod with its programs. Those of its init containers, and of an earlier pod with its name, are left out. */
-  programsOf(namespace: string, { name, uid, account, startedAt, tokenContainers }: PodTraits): CallingPod {
-    const all = this.#programs.get(accountUser(namespace, account))?.get(name)?.values() ?? [];
+  programsOf(namespace: string, traits: PodTraits): CallingPod {
+    const { name, uid, account, startedAt, runningSince, tokenContainers } = traits;
+    const pods = this.#programs.get(accountUser(namespace, account));
+    const all = pods?.get(name)?.values() ?? [];
     const programs = [...all].filter(({ podUid = uid, calledAt }) => podUid === uid && latest(calledAt) >= startedAt);
-    return { startedAt, tokenContainers, programs };
+    const accountCalled = (agent: string, from: number, to: number): boolean =>
+      [...(pods?.values() ?? [])].some((own) =>
+        [...own.values()].some((each) => each.agent === agent && [...each.calls].some((at) => at >= from && at < to)),
+      );
+    return { startedAt, runningSince, tokenContainers, programs, accountCalled };
   }
 
   /** What the pods of a workload do with their renewed tokens. */
@@ -121,7 +127,7 @@ export class Callers {
 }
 
 function sizeOf({ tokens, calls, watches }: Program): number {
-  return tokens.size * SIZES.token + calls.size + watches.size;
+  return tokens.size * SIZES.token + calls.size + watches.size * SIZES.watch;
 }
 
 function raise(times: Map<string, number>, node: string, time: number): void {

@@ -1,12 +1,13 @@
 import type { Clock } from '../../../pkg/clock/index.ts';
 import { readServerMetrics } from '../../../pkg/kube/index.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
-import type { RequestLog } from '../../rotation/workloads/habit.ts';
+import type { RequestLog } from '../../rotation/workloads/request-log.ts';
 import type { Request } from '../clients/ledger.ts';
 import { createActivityReader } from '../clients/reader.ts';
 import { onOwnServer } from '../keys/own-server.ts';
 import type { Session } from '../session.ts';
 import { Callers } from './callers.ts';
+import { Uptime } from './uptime.ts';
 
 /** Which requests to collect. Times are in ms since the epoch. */
 export interface RequestQuery {
@@ -22,9 +23,6 @@ export interface Requests extends RequestLog {
 
 const DEADLINE_MS = 45_000;
 
-/** An API server that runs logs the renewal of its own Lease every ten seconds. */
-const HEARTBEAT_MS = 15_000;
-
 /** Reads the audit logs for the requests of pods. A log that cannot be read only makes the result incomplete. */
 export async function readRequestLog(
   ports: { readonly session: Session; readonly clock: Clock },
@@ -33,10 +31,10 @@ export async function readRequestLog(
 ): Promise<Requests> {
   const { since } = query;
   const callers = new Callers(query);
-  const served = new Set<number>();
+  const uptime = new Uptime();
   function onRequest(request: Request): void {
     callers.add(request);
-    if (request.time >= since) served.add(request.time - (request.time % 1_000));
+    uptime.add(request);
   }
   const reachable = planes.filter(({ talos }) => talos.known);
   const reader = createActivityReader({ ...ports, apis: ['kubernetes'], since, onRequest });
@@ -47,16 +45,12 @@ export async function readRequestLog(
   const startedAt = new Map(starts.flat());
   const hasFailed = startedAt.size < planes.length || coverage.some(({ problem }) => problem !== undefined);
   if (!hasFailed) callers.noteCoverage(coverage);
-  const outages = [...served]
-    .sort((a, b) => a - b)
-    .map((time, index, all) => ({ from: time + HEARTBEAT_MS, to: all[index + 1] ?? time }))
-    .filter(({ from, to }) => from < to);
   return {
     callers,
     startedAt,
     completeSince: callers.completeSince(planes),
     endsAt: callers.endsAt,
-    outages,
+    ...uptime.since(since),
     hasFailed,
   };
 }

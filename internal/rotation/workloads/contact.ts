@@ -1,8 +1,10 @@
 import type { SilentProgram } from '../../../api/v1alpha1/workload-outcomes.ts';
 import { CLOCKS_APART_MS } from '../gates/clocks-agree.ts';
-import { habitsOf, REWATCH_MS, type RequestLog, uptime } from './habit.ts';
+import { habitsOf } from './habit.ts';
 import { accountsForContainers, type CallingPod, latest, type Program, productOf } from './program.ts';
+import { type RequestLog, uptime } from './request-log.ts';
 import type { PodSecret, Switch } from './switches.ts';
+import { REWATCH_MS } from './watches.ts';
 
 /** A pod that has been running since before a secret was replaced. Times are in ms since the epoch. */
 export interface OldPod extends CallingPod {
@@ -47,8 +49,7 @@ export function silencesOf(
 function awaitedIn(pod: OldPod, log: RequestLog): SilentProgram[] | undefined {
   const { programs, startedAt } = pod;
   const { from = 0, operationAt } = pod.switch;
-  if (programs.length > 0 && showsHabits(log, pod))
-    return programs.flatMap((each) => habitsOf(each, { startedAt, operationAt, from }, log));
+  if (programs.length > 0 && showsHabits(log, pod)) return habitsOf(pod, { startedAt, operationAt, from }, log);
   // Any container may have been watching, so only a watch of each one shows that the pod works.
   const watchers = programs.filter(({ agent }) => hasReturned({ agent, watches: true }, pod, log));
   return accountsForContainers({ ...pod, programs: watchers }) ? programs.map(({ agent }) => ({ agent })) : undefined;

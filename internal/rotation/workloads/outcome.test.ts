@@ -35,6 +35,9 @@ const STEADY = every(9, -880, 50);
 const AROUND_REBOOT = STEADY.filter(({ at }) => at < -300 || at > -100);
 const SCRAPES = every(30, -700, 400);
 const SIDECAR = [watch(-100, 60, { agent: 'sidecar' }), watch(70, undefined, { agent: 'sidecar' })];
+const AT_START = every(1, -999, -996, { agent: 'Go-http-client/2.0' });
+const STARTED = { pods: [{ startedAt: -1_000_000 }] };
+const stoppedAt = (seconds) => ({ log: { stops: new Map([['cp2', [seconds * 1_000]]]) } });
 const FAILED = { completeSince: Infinity, hasFailed: true };
 
 describe('a workload with a pod from before the change', () => {
@@ -48,11 +51,44 @@ describe('a workload with a pod from before the change', () => {
       { log: { outages: [{ from: -285_000, to: -110_000 }] } },
     ],
     [
-      'did so since it started, during the operation',
-      every(9, -140, 50),
+      'did so since it started during the operation, like the pod before it',
+      [...every(9, -880, -160, { pod: 'earlier' }), ...every(9, -140, 50)],
       'CutOff',
       { pods: [{ startedAt: -150_000 }] },
     ],
+    ['did so unlike the pod before it', every(9, -140, 50), 'Unknown', { pods: [{ startedAt: -150_000 }] }],
+    ['called only as it started, beside a program that works', [...AT_START, ...SIDECAR], 'Working', STARTED],
+    ['called only as it started', AT_START, 'Unknown', STARTED],
+    ['called as it started, beside a program that is cut off', [...AT_START, watch(-100, 60)], 'CutOff', STARTED],
+    [
+      'called as it started and once more',
+      [...AT_START, { at: -500, agent: 'Go-http-client/2.0' }, ...SIDECAR],
+      'Unknown',
+      STARTED,
+    ],
+    [
+      'called as it started, in a container of its own',
+      [...AT_START, ...SIDECAR],
+      'Unknown',
+      { pods: [{ startedAt: -1_000_000, tokenContainers: 2 }] },
+    ],
+    [
+      'called as it started, a moment ago',
+      [{ at: -40 }, watch(70, undefined, { agent: 'sidecar' })],
+      'Unknown',
+      { pods: [{ startedAt: -45_000 }] },
+    ],
+    ['closed its watch during the switch', [watch(-100, 5)], 'Unknown'],
+    ['did so, and scrapes', [watch(-100, 5), ...SCRAPES], 'Unknown'],
+    ['lost its watch when the log shows a stop', [watch(-100, 5)], 'CutOff', stoppedAt(4)],
+    ['did not renew its watch while it could', [watch(-300, -200), watch(-200, -60)], 'Unknown'],
+    ['may not have had the time to replace an old watch', [watch(-900), ...SCRAPES], 'Unknown', stoppedAt(-20)],
+    ['had closed its watch, beside a program that works', [watch(-900, -800), ...SIDECAR], 'Working'],
+    ['watches on demand, beside a program that works', [watch(-900, -800), watch(-500, -400), ...SIDECAR], 'Unknown'],
+    ['lost its watch to a restart that the log does not show', [watch(-900)], 'Unknown'],
+    ['did so beside a program that works', [watch(-900), ...SIDECAR], 'Working'],
+    ['lost its watch to an earlier restart of the operation', [watch(-190)], 'Unknown', stoppedAt(-170)],
+    ['lost it to a restart just before the switch', [watch(-190)], 'CutOff', stoppedAt(-20)],
     ['has paused for long before', AROUND_REBOOT, 'Unknown'],
     ['called only while the operation ran', every(9, -140, 50), 'Unknown', { pods: [{ startedAt: -210_000 }] }],
     ['had a burst of calls', every(9, -250, 50), 'Unknown'],

@@ -1,7 +1,7 @@
 import type { WorkloadRecord } from '../../../api/v1alpha1/index.ts';
 import type { SilentProgram } from '../../../api/v1alpha1/workload-outcomes.ts';
 import { type OldPod, type Silence, showsHabits, silencesOf } from './contact.ts';
-import type { RequestLog } from './habit.ts';
+import type { RequestLog } from './request-log.ts';
 
 /** Why a workload may be less ready than before the rotation. */
 export interface Shortfall {
@@ -129,9 +129,11 @@ function byRequests(state: WorkloadState, silences: readonly Silence[], hasHabit
   if (copiesCredentials) return unknown('it may have copied the old credentials for its CNI plugin');
   if (worst === undefined) return { outcome: 'Working', reason: `it has called the API ${since}` };
   const waitMs = record.isFailing && !hasFailed(record) ? 0 : waitFor(silences, hasHabits, moment);
-  if (waitMs > 0) return { outcome: 'Unknown', reason: `it has not been seen to reconnect ${since}`, waitMs };
+  const cause = moment.log?.problem ? `, and ${moment.log.problem}` : '';
+  if (waitMs > 0) return { outcome: 'Unknown', reason: `it has not been seen to reconnect ${since}${cause}`, waitMs };
   const isBlind = !hasHabits || moment.log?.completeSince === Infinity;
-  const why = isBlind ? 'an audit log is incomplete, so no alarm is possible' : 'not all of it has called the API';
+  const gap = moment.log?.problem ?? 'an audit log is incomplete';
+  const why = isBlind ? `${gap}, so no alarm is possible` : 'not all of it has called the API';
   return unknown(`it has not restarted ${since}, and ${why}`);
 }
 

@@ -5,6 +5,14 @@ export interface TokenUse {
   readonly watches: boolean;
 }
 
+/** One watch, on the API server of one node. */
+export interface Watch {
+  readonly start: number;
+  /** Infinity if the log shows no end. */
+  readonly end: number;
+  readonly node: string;
+}
+
 /** The authenticated requests of one user agent in one pod. Times are in ms since the epoch. */
 export interface Program {
   readonly agent: string;
@@ -16,16 +24,20 @@ export interface Program {
   readonly polledAt: ReadonlyMap<string, number>;
   /** When it made those others, rounded to seconds. Like `watches`, this covers only the period that the reader asked for. */
   readonly calls: ReadonlySet<number>;
-  /** When each watch ended, by its start. Infinity if the log shows no end. */
-  readonly watches: ReadonlyMap<number, number>;
+  /** By their start. */
+  readonly watches: ReadonlyMap<number, Watch>;
 }
 
 /** A pod, and the programs that have called since its first ordinary container started. */
 export interface CallingPod {
   readonly startedAt: number;
+  /** When the last of its containers started. */
+  readonly runningSince?: number;
   /** How many of its running containers mount a token. */
   readonly tokenContainers: number;
   readonly programs: readonly Program[];
+  /** Whether this or another pod of its service account, which may be gone, polled in a period with this user agent. */
+  readonly accountCalled: (agent: string, from: number, to: number) => boolean;
 }
 
 /** The latest of some times by node. */

@@ -1,0 +1,27 @@
+import { expect, it } from 'vitest';
+import { Uptime } from './uptime.ts';
+
+function uptimeOf(requests: object[]) {
+  const uptime = new Uptime();
+  for (const request of requests) uptime.add({ isOwn: true, ...request });
+  return uptime.since(0);
+}
+
+const leases = (node: string, ...seconds: number[]) => seconds.map((each) => ({ node, time: each * 1_000 }));
+const ends = (count: number, more = {}) =>
+  Array.from({ length: count }, () => ({ node: 'cp1', time: 0, endedAt: 12_500, isWatch: true, ...more }));
+
+it('finds a stop of one server, and an outage only while all are silent', () => {
+  const { stops, outages } = uptimeOf([...leases('cp1', 0, 10, 90, 100), ...leases('cp2', 5, 15, 25, 35, 95)]);
+
+  expect(Object.fromEntries(stops)).toEqual({ cp1: [10_000], cp2: [35_000] });
+  expect(outages).toEqual([{ from: 50_000, to: 90_000 }]);
+});
+
+it.each([
+  ['the watches of many components', ends(20), [12_000]],
+  ['a few of them', ends(5), []],
+  ['the watches of an application that exits', ends(50, { isOwn: false }), []],
+])('judges a quick restart by the end of %s', (_what, requests, stops) => {
+  expect(uptimeOf([...leases('cp1', 0, 10, 20), ...requests]).stops.get('cp1')).toEqual(stops);
+});

@@ -1,0 +1,51 @@
+import type { RequestLog } from '../../rotation/workloads/request-log.ts';
+import type { Request } from '../clients/ledger.ts';
+
+/** An API server that runs logs the renewal of its own Lease every ten seconds. */
+const HEARTBEAT_MS = 15_000;
+
+/** A server that shuts down ends the watches of every component at once. So many rarely end together otherwise. */
+const WATCHES_AT_SHUTDOWN = 20;
+
+/** Finds in the audit logs when the API servers were not running. */
+export class Uptime {
+  /** By node, the seconds in which it logged something, and how many watches of components ended in each. */
+  readonly #seconds = new Map<string, Map<number, number>>();
+
+  add({ node = '', time, endedAt, isWatch, isOwn }: Request): void {
+    const seconds = this.#seconds.get(node) ?? new Map<number, number>();
+    this.#seconds.set(node, seconds);
+    const loggedAt = endedAt ?? time;
+    const [first, last] = [time - (time % 1_000), loggedAt - (loggedAt % 1_000)];
+    if (!isWatch && !seconds.has(first)) seconds.set(first, 0);
+    seconds.set(last, (seconds.get(last) ?? 0) + Number(isWatch === true && isOwn && endedAt !== undefined));
+  }
+
+  /** The stops of each server, and the periods without any, since a time. */
+  since(time: number): Pick<RequestLog, 'stops' | 'outages'> {
+    const nodes = [...this.#seconds].map(([node, all]) => ({
+      node,
+      seconds: [...all.keys()].filter((second) => second >= time),
+      shutdowns: [...all].flatMap(([second, ended]) => (ended >= WATCHES_AT_SHUTDOWN ? second : [])),
+    }));
+    return {
+      stops: new Map(
+        nodes.map(({ node, seconds, shutdowns }) => [
+          node,
+          [...shutdowns, ...silences(seconds).map(({ from }) => from)].sort((a, b) => a - b),
+        ]),
+      ),
+      outages: silences(nodes.flatMap(({ seconds }) => seconds)).map(({ from, to }) => ({
+        from: from + HEARTBEAT_MS,
+        to,
+      })),
+    };
+  }
+}
+
+function silences(seconds: readonly number[]): { from: number; to: number }[] {
+  return seconds
+    .toSorted((a, b) => a - b)
+    .map((from, index, all) => ({ from, to: all[index + 1] ?? from }))
+    .filter(({ from, to }) => to - from > HEARTBEAT_MS);
+}
