@@ -9,8 +9,5 @@ export async function expectRules(scenario: Scenario, rules: readonly string[]):
     ...failures.map(({ message }) => message),
     `npm run search -- --applications '${JSON.stringify(scenario)}'`,
   ];
-  expect(
-    failures.map(({ rule }) => rule),
-    report.join('\n'),
-  ).toEqual(rules);
+  expect([...new Set(failures.map(({ rule }) => rule))], report.join('\n')).toEqual(rules);
 }

@@ -1,18 +1,27 @@
 // What the owner does to applications, as with kubectl.
 import { toTime } from '../../../pkg/kube/index.ts';
 import { deletePod } from './world/kubelet.ts';
-import { type App, isSick, livePods, readyCount, type Site } from './world/model.ts';
+import { type App, isOrdered, isOut, isSick, livePods, type Site, servingCount } from './world/model.ts';
 
 export function pass({ world: { clock } }: Site, seconds: number): Promise<void> {
   return clock.run(clock.sleep(seconds * 1_000));
 }
 
-/** Removes whatever keeps an application's pods unready. */
+/** Removes whatever keeps an application's pods unready, which may be a fault of the application that it needs. */
 export function heal(site: Site, app: App): void {
+  if (app.needed && isOut(app.needed)) heal(site, app.needed);
   site.tell(`the owner fixes ${app.spec.name}`);
   app.breaks = () => false;
+  const crashing = livePods(app).filter(({ isBroken }) => isBroken && app.spec.past === 'crash-loop');
   for (const pod of app.pods) pod.isBroken = false;
-  for (const pod of livePods(app).filter(isSick)) deletePod(site, pod, 'owner');
+  for (const pod of [...crashing, ...livePods(app).filter(isSick)]) deletePod(site, pod, 'owner');
+}
+
+/** Waits for as long as an application's missing pods need to start. */
+export async function awaitStart(site: Site, app: App): Promise<void> {
+  if (app.needed && servingCount(app.needed) === 0) await awaitStart(site, app.needed);
+  const turns = isOrdered(app.spec) ? Math.max(1, app.replicas - servingCount(app)) : 1;
+  await pass(site, turns * (app.spec.startSeconds + 10));
 }
 
 export function rolloutRestart({ world, tell }: Site, app: App): void {
@@ -23,11 +32,11 @@ export function rolloutRestart({ world, tell }: Site, app: App): void {
 /** Deletes the pods one at a time, and stops if one does not return. Calls `between` while a pod is missing. */
 export async function replacePods(site: Site, app: App, between?: () => Promise<unknown>): Promise<void> {
   for (const [index, pod] of livePods(app).entries()) {
-    const ready = readyCount(app);
+    const ready = servingCount(app);
     deletePod(site, pod, 'owner');
     await pass(site, 2);
     if (index === 0) await between?.();
     await pass(site, app.spec.startSeconds + 10);
-    if (readyCount(app) < ready) return;
+    if (servingCount(app) < ready) return;
   }
 }

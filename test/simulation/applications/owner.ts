@@ -1,7 +1,7 @@
 import { type OperationStatus, SKIP_RESTART_ANNOTATION, type WorkloadRow } from '../../../api/v1alpha1/index.ts';
 import { EXIT_CODES } from '../../../internal/cli/exit-codes.ts';
 import { type Block, type Check, type Fail, names, rowOf, type Scene, type Status } from './checks/check.ts';
-import { heal, pass, replacePods, rolloutRestart } from './hands.ts';
+import { awaitStart, heal, pass, replacePods, rolloutRestart } from './hands.ts';
 import type { Scenario } from './scenario.ts';
 import type { Result, Terminal } from './terminal.ts';
 import { deletePod } from './world/kubelet.ts';
@@ -98,7 +98,7 @@ async function unblock(session: Session, { reason, message = '', remedies = [] }
       site.tell(`the owner removes the budget of ${app.spec.name}`);
       app.budget = undefined;
     }
-    await pass(site, app.spec.startSeconds + 10);
+    await awaitStart(site, app);
   }
   return fixable.length > 0;
 }
@@ -131,7 +131,7 @@ export async function lookAfter(session: Session): Promise<void> {
 
 async function answerAlarm(session: Session, app: App, { command, outcome }: WorkloadRow): Promise<void> {
   const { site, scenario } = session;
-  if (scenario.onAlarm === 'delete') {
+  if (scenario.onAlarm === 'delete' && !site.apps.some(({ needed }) => needed === app)) {
     for (const pod of app.pods) deletePod(site, pod, 'owner');
     Object.assign(app, { isDeleted: true, replicas: 0 });
   } else if (scenario.onAlarm === 'dismiss' && app.spec.kind !== 'Database') {

@@ -1,19 +1,29 @@
 import { aFolder } from '../../builders/cli.ts';
 import { createCluster } from '../journeys/cluster.ts';
 import { alarmsAreTrue } from './checks/alarms.ts';
-import type { Fail, Failure, Scene } from './checks/check.ts';
+import { type Fail, type Failure, names, type Scene } from './checks/check.ts';
+import { outagesAreShort } from './checks/downtime.ts';
 import { noAvoidableOutage } from './checks/outages.ts';
 import { waitsEnd } from './checks/waits.ts';
 import { workingIsTrue } from './checks/working.ts';
 import { lookAfter, rotate, type Session } from './owner.ts';
 import type { Mishap, Scenario } from './scenario.ts';
 import { createTerminal } from './terminal.ts';
-import type { Site } from './world/model.ts';
+import type { AppSpec, Site } from './world/model.ts';
 import { createSite } from './world/site.ts';
 
+/** A failure, with what a known limit needs to recognize it. */
+export interface Finding extends Failure {
+  readonly scenario: Scenario;
+  /** The applications that the message names. */
+  readonly apps: readonly AppSpec[];
+  /** The story up to the failure. */
+  readonly story: readonly string[];
+}
+
 export interface Outcome {
-  /** The first failure of each rule. */
-  readonly failures: readonly Failure[];
+  /** The first failure of each rule for each set of applications. */
+  readonly failures: readonly Finding[];
   /** What Ichor, the pods and the owner did. */
   readonly story: readonly string[];
 }
@@ -21,20 +31,22 @@ export interface Outcome {
 /** How much of the audit log survives a rollover. */
 const KEPT_MS = 20_000;
 
-/** Rotates a cluster under its applications, and checks the promises W1 to W4. */
+/** Rotates a cluster under its applications, and checks the promises W1 to W5. */
 export async function run(scenario: Scenario): Promise<Outcome> {
   using folder = aFolder();
   const { seed, controlPlanes, workers } = scenario;
   const world = await createCluster(seed, { controlPlanes, workers, shape: 'typed', version: '1.14.1' });
   const site = await createSite(world, scenario.apps);
   const story: string[] = [];
-  const failures: Failure[] = [];
+  const failures = new Map<string, Finding>();
   site.tell = (text) => story.push(`${new Date(world.clock.now()).toISOString().slice(11, 19)} ${text}`);
   for (const { name, node, isReady } of site.apps.flatMap(({ pods }) => pods))
     site.tell(`${name} on ${node} is ${isReady ? 'ready' : 'unready'}`);
   const fail: Fail = (rule, message) => {
     site.tell(`FAILED ${rule}: ${message}`);
-    if (!failures.some((each) => each.rule === rule)) failures.push({ rule, message });
+    const apps = site.apps.filter((app) => names(message, app)).map(({ spec }) => spec);
+    const key = [rule, ...apps.map(({ name }) => name)].join();
+    if (!failures.has(key)) failures.set(key, { rule, message, scenario, apps, story: [...story] });
   };
 
   const { scene, checks } = watch(site, fail);
@@ -56,13 +68,15 @@ export async function run(scenario: Scenario): Promise<Outcome> {
     site.onStop = undefined;
     await lookAfter(session);
   }
-  return { failures, story };
+  return { failures: [...failures.values()], story };
 }
 
 /** Shows the site to the checks from now on. */
 export function watch(site: Site, fail: Fail): Pick<Session, 'scene' | 'checks'> {
   const scene: Scene = { world: site.world, apps: site.apps, log: site.log, typed: [], plan: '' };
-  const checks = [noAvoidableOutage, workingIsTrue, alarmsAreTrue, waitsEnd].map((create) => create(scene, fail));
+  const checks = [noAvoidableOutage, workingIsTrue, alarmsAreTrue, waitsEnd, outagesAreShort].map((create) =>
+    create(scene, fail),
+  );
   site.onTick = () => {
     for (const check of checks) check.tick?.();
   };

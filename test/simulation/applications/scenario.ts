@@ -1,5 +1,5 @@
 import { createRandom, type Random } from '../../../internal/simulator/index.ts';
-import { type AppSpec, type ClientSpec, isStateful, type Reread } from './world/model.ts';
+import { type AppSpec, type ClientSpec, isOrdered, isStateful } from './world/model.ts';
 
 export interface Mishap {
   /**
@@ -29,6 +29,9 @@ export interface Scenario {
 }
 
 const NAMES = ['alder', 'birch', 'cedar', 'maple'];
+const CROWD = 'acacia aspen beech cherry hazel larch linden poplar rowan spruce walnut willow'.split(' ');
+
+const START_SECONDS = [3, 3, 10, 10, 10, 25, 25, 60, 120, 180];
 
 /** Picks a key in proportion to its weight. `none` stands for undefined. */
 function weighted<K extends string>(random: Random, weights: Record<K, number>): Exclude<K, 'none'> | undefined {
@@ -41,7 +44,7 @@ export function scenarioOf(seed: number): Scenario {
   const targets = weighted(random, {
     kubernetes: 5,
     'service-account': 6,
-    etcd: 4,
+    etcd: 8,
     'kubernetes,service-account': 1,
     'kubernetes,etcd': 2,
     'service-account,etcd': 1,
@@ -55,12 +58,20 @@ export function scenarioOf(seed: number): Scenario {
   const more = weighted(random, { none: 23, '--compromised': 1, '--drain never': targets.includes('etcd') ? 1 : 0 });
   // A leak response refuses `system`, and has a default of its own.
   const hasPolicy = targets !== 'etcd' && !(policy === 'system' && more === '--compromised');
+  const apps: AppSpec[] = [];
+  for (const name of NAMES.slice(0, random.between(2, 4))) {
+    const app = drawApp(random, name, controlPlanes, workers);
+    apps.push(withNeed(random, app, apps));
+  }
+  // Only a drain treats a dozen applications differently from a few.
+  if (targets.includes('etcd') && random.chance(0.2))
+    for (const name of CROWD) apps.push(withNeed(random, drawSingle(random, name), apps));
   return {
     seed,
     controlPlanes,
     workers,
     flags: [`--only ${targets}`, hasPolicy && `--restart-policy ${policy}`, more].filter(Boolean).join(' '),
-    apps: NAMES.slice(0, random.between(2, 4)).map((name) => drawApp(random, name, controlPlanes, workers)),
+    apps,
     mishap: drawMishap(random),
     onBlock: weighted(random, { none: 3, skip: 2, 'start-again': 1 }),
     onAlarm: weighted(random, { none: 6, dismiss: 1, delete: 1 }),
@@ -92,6 +103,19 @@ function drawMishap(random: Random): Mishap | undefined {
   };
 }
 
+/** Sometimes makes an application need an earlier one, unless that is out of order from the start. */
+function withNeed(random: Random, app: AppSpec, earlier: readonly AppSpec[]): AppSpec {
+  const usable = earlier.filter(({ past, needs }) => !needs && past !== 'sick-replica' && past !== 'crash-loop');
+  return usable.length > 0 && random.chance(0.15) ? { ...app, needs: random.pick(usable).name } : app;
+}
+
+/** One of a home lab's many small applications, which never call the API. */
+function drawSingle(random: Random, name: string): AppSpec {
+  const kind = weighted(random, { Deployment: 3, StatefulSet: 1 });
+  const placement = weighted(random, { none: 10, pinned: 1, local: Number(kind === 'StatefulSet') });
+  return { name, kind, replicas: 1, startSeconds: random.pick([3, 10, 20, 20, 60]), containers: [[]], placement };
+}
+
 function drawApp(random: Random, name: string, controlPlanes: number, workers: number): AppSpec {
   const kind = weighted(random, { Deployment: 5, StatefulSet: 3, DaemonSet: 1, Database: 1 });
   const [isDeployment, hasDisks] = [kind === 'Deployment', isStateful({ kind })];
@@ -100,46 +124,74 @@ function drawApp(random: Random, name: string, controlPlanes: number, workers: n
   const fitsApart = kind !== 'DaemonSet' && replicas <= controlPlanes + (onControlPlanes ? 0 : workers);
   const readiness = weighted(random, { none: 6, api: 1, leader: isDeployment && replicas > 1 ? 2 : 0 });
   const containers = Array.from({ length: random.pick([1, 1, 2]) }, () => drawContainer(random));
+  const isParallel = kind === 'StatefulSet' && random.chance(0.3);
+  // The pods of an ordered StatefulSet start one by one, and must all have started within the history.
+  const turns = isOrdered({ kind, isParallel }) ? replicas : 1;
   const app = {
     name,
     kind,
     replicas,
-    startSeconds: random.pick([3, 3, 10, 10, 25, 60]),
+    startSeconds: random.pick(START_SECONDS.filter((seconds) => seconds * turns <= 360)),
+    isParallel: isParallel || undefined,
     containers,
     hasRole: containers.flat().length > 0 || random.chance(0.3),
     onControlPlanes: onControlPlanes || undefined,
-    placement: weighted(random, { none: 4, apart: Number(fitsApart), local: hasDisks ? 2 : 0 }),
+    placement: weighted(random, {
+      none: 4,
+      apart: Number(fitsApart),
+      local: hasDisks ? 2 : 0,
+      pinned: Number(kind !== 'DaemonSet'),
+    }),
     readiness,
   };
   // A rolling update or a budget would wait for a standby for ever.
   if (readiness === 'leader') return { ...app, strategy: 'Recreate' };
-  const budgets = [{ minAvailable: 1 }, { minAvailable: Math.floor(replicas / 2) + 1 }, { maxUnavailable: 1 }];
+  const budgets = [
+    { minAvailable: 1 },
+    { minAvailable: Math.floor(replicas / 2) + 1 },
+    { maxUnavailable: 1 },
+    { maxUnavailable: 1 },
+  ];
   return {
     ...app,
     strategy: weighted(random, { none: 5, Recreate: Number(isDeployment), OnDelete: kind === 'StatefulSet' ? 3 : 0 }),
     // maxUnavailable needs a scale subresource, which the custom resource lacks.
     budget:
       kind !== 'DaemonSet' && random.chance(0.3)
-        ? random.pick(budgets.slice(0, kind === 'Database' ? 2 : 3))
+        ? random.pick(budgets.slice(0, kind === 'Database' ? 2 : undefined))
         : undefined,
     past: weighted(random, {
-      none: 5,
-      young: 3,
+      none: 7,
+      young: 4,
       'failed-pod': isDeployment ? 2 : 0,
-      'sick-replica': Number(replicas > 1),
+      'sick-replica': 2,
+      'crash-loop': 1,
     }),
   };
 }
 
 function drawContainer(random: Random): ClientSpec[] {
+  const clients = drawClients(random);
+  // A library may ask the API server something as its program starts, under a user agent of its own.
+  return random.chance(0.15) ? [...clients, { calls: 'start', every: 1, token: 'never', ca: 'never' }] : clients;
+}
+
+function drawClients(random: Random): ClientSpec[] {
   const calls = weighted(random, { none: 2, watch: 4, poll: 4, demand: 2 });
   if (calls === undefined) return [];
-  const token = (): Reread => weighted(random, { quickly: 4, slowly: 1, never: 2 });
+  const rereads = (): Pick<ClientSpec, 'token' | 'ca'> => ({
+    token: weighted(random, { quickly: 4, slowly: 1, never: 2 }),
+    ca: weighted(random, { quickly: 1, slowly: 1, never: 2 }),
+  });
   const every = random.pick({ watch: [60, 300, 300], poll: [5, 15, 15, 30, 60, 2_400], demand: [5, 10] }[calls]);
-  const first = { calls, every, token: token(), ca: weighted(random, { quickly: 1, slowly: 1, never: 2 }) };
-  if (calls !== 'watch' || random.chance(0.6)) return [first];
+  const first = { calls, every, ...rereads() };
+  if (calls === 'demand') return [first];
+  const more = weighted(random, { none: 5, second: calls === 'watch' ? 4 : 2, ends: 1 });
+  if (more === undefined) return [first];
+  if (more === 'ends') return [{ ...first, endsAt: random.between(-300, 600) }];
+  if (calls === 'poll') return [first, { calls, every: random.pick([5, 15, 30, 60]), ...rereads() }];
   // A second client under the same user agent, such as the scrape beside Prometheus's discovery.
-  const second = { calls: 'poll', every: 15, token: token(), ca: 'quickly' } as const;
+  const second = { calls: 'poll', every: 15, token: rereads().token, ca: 'quickly' } as const;
   const quirk = weighted(random, { leads: 3, none: 5, caches: 2 });
   return [first, { ...second, ...(quirk === 'leads' && { leads: true }), ...(quirk === 'caches' && { ca: 'never' }) }];
 }

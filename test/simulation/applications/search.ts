@@ -1,6 +1,8 @@
 import '../../support/setup.ts';
 import { parseArgs } from 'node:util';
-import { run } from './run.ts';
+import { limitOf, Tally } from '../tally.ts';
+import { LIMITS } from './limits.ts';
+import { type Finding, run } from './run.ts';
 import { type Scenario, scenarioOf } from './scenario.ts';
 import { shrink } from './shrink.ts';
 
@@ -27,22 +29,26 @@ const say = (text: string): boolean => process.stdout.write(`${text}\n`);
 const seeds = values.seed.split(',').map(Number);
 const mostRuns = values.applications ? 1 : seeds.length > 1 ? seeds.length : Number(values.runs);
 const endsAt = performance.now() + Number(values.seconds ?? (mostRuns === Infinity ? 30 : Infinity)) * 1_000;
-let [runs, failed] = [0, 0];
+// A replay fails even on a known limit.
+const tally = new Tally<Finding>(values.applications ? {} : LIMITS);
+let runs = 0;
 
-while (runs < mostRuns && failed < Number(values.stop) && performance.now() < endsAt) {
+while (runs < mostRuns && tally.failed < Number(values.stop) && performance.now() < endsAt) {
   const scenario: Scenario = values.applications
     ? JSON.parse(values.applications)
     : scenarioOf(seeds[runs] ?? seeds[0] + runs);
   const { failures, story } = await run(scenario);
   runs += 1;
   if (values.verbose || mostRuns === 1) say([`--- ${JSON.stringify(scenario)}`, ...story].join('\n'));
-  if (failures.length === 0) continue;
-  failed += 1;
-  for (const { rule, message } of failures) say(`seed ${scenario.seed}: ${rule}: ${message}`);
-  const small = values.shrink === 'yes' && mostRuns > 1 ? await shrink(scenario, failures[0].rule) : scenario;
+  const unknown = tally.add(scenario.seed, failures);
+  if (unknown.length === 0) continue;
+  for (const { rule, message } of unknown) say(`seed ${scenario.seed}: ${rule}: ${message}`);
+  const isAlike = (each: Finding): boolean => each.rule === unknown[0].rule && limitOf(LIMITS, each) === undefined;
+  const small = values.shrink === 'yes' && mostRuns > 1 ? await shrink(scenario, isAlike) : scenario;
   say(`npm run search -- --applications '${JSON.stringify(small)}'`);
 }
-say(`${runs} runs, ${failed} failed, ${Math.round(process.cpuUsage().user / 1_000)} ms of processor time`);
-process.exitCode = failed === 0 ? 0 : 1;
+for (const line of tally.lines()) say(line);
+say(`${runs} runs, ${tally.failed} failed, ${Math.round(process.cpuUsage().user / 1_000)} ms of processor time`);
+process.exitCode = tally.failed === 0 ? 0 : 1;
 // The caller exits at once, which would cut off what a pipe has not taken yet.
 await new Promise((resolve) => process.stdout.write('', resolve));

@@ -1,11 +1,14 @@
-import { run } from './run.ts';
+import { type Finding, run } from './run.ts';
 import type { Scenario } from './scenario.ts';
 
-const TRAITS = ['budget', 'past', 'placement', 'readiness', 'strategy', 'onControlPlanes'] as const;
+const TRAITS = ['budget', 'past', 'placement', 'readiness', 'strategy', 'onControlPlanes', 'needs'] as const;
 
 function* simpler(scenario: Scenario): Generator<Scenario> {
   const { apps } = scenario;
-  if (apps.length > 1) for (const index of apps.keys()) yield { ...scenario, apps: apps.toSpliced(index, 1) };
+  if (apps.length > 4) yield { ...scenario, apps: apps.slice(0, -Math.floor(apps.length / 2)) };
+  for (const [index, { name }] of apps.entries())
+    if (apps.length > 1 && !apps.some(({ needs }) => needs === name))
+      yield { ...scenario, apps: apps.toSpliced(index, 1) };
   for (const key of ['mishap', 'onBlock', 'onAlarm']) if (scenario[key]) yield { ...scenario, [key]: undefined };
   for (const [index, app] of apps.entries()) {
     const changes = [
@@ -19,9 +22,9 @@ function* simpler(scenario: Scenario): Generator<Scenario> {
   }
 }
 
-/** Removes from a scenario whatever it can break the rule without. */
-export async function shrink(scenario: Scenario, rule: string): Promise<Scenario> {
+/** Removes from a scenario whatever it can do without, and still have such a failure. */
+export async function shrink(scenario: Scenario, isAlike: (failure: Finding) => boolean): Promise<Scenario> {
   for (const candidate of simpler(scenario))
-    if ((await run(candidate)).failures.some((each) => each.rule === rule)) return shrink(candidate, rule);
+    if ((await run(candidate)).failures.some(isAlike)) return shrink(candidate, isAlike);
   return scenario;
 }

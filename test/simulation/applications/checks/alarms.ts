@@ -1,6 +1,6 @@
 import { SKIP_RESTART_ANNOTATION } from '../../../../api/v1alpha1/index.ts';
-import { type App, type Client, clientsOf, readyCount } from '../world/model.ts';
-import { type Check, type Fail, rowOf, type Scene, type Status } from './check.ts';
+import { type App, type Client, type ClientSpec, clientsOf, isServing, servingCount } from '../world/model.ts';
+import { type Check, type Fail, rowOf, type Scene, type Status, soundCount } from './check.ts';
 import { describe } from './working.ts';
 
 /** How long an alarm may lag behind the world, counted from the end of the rotation at the earliest. */
@@ -13,14 +13,14 @@ const STEADY = { calls: 10, ms: 300_000 };
 
 /** W3: a healthy workload raises no alarm. One that Ichor harmed raises one, and keeps it until it works. */
 export function alarmsAreTrue({ world, apps, log }: Scene, fail: Fail): Check {
-  const before = new Map(apps.map((app) => [app, readyCount(app)]));
+  const before = new Map(apps.map((app) => [app, servingCount(app)]));
   const [troubledAt, readyAt] = [new Map<App, number>(), new Map<App, number>()];
   const [stopped, alarmed] = [new Set<App>(), new Set<App>()];
   /** The clients whose habit was in the log when Ichor was asked. */
   const regular = new Set<Client>();
   let endedAt: number | undefined;
 
-  const isDown = (app: App): boolean => readyCount(app) < Math.min(before.get(app), app.replicas);
+  const isDown = (app: App): boolean => servingCount(app) < Math.min(before.get(app), app.replicas);
   const isTroubled = (app: App): boolean => isDown(app) || clientsOf(app).some(({ lostAt }) => lostAt !== undefined);
   const since = (at = 0): number => world.clock.now() - Math.max(at, endedAt ?? 0);
 
@@ -47,6 +47,21 @@ export function alarmsAreTrue({ world, apps, log }: Scene, fail: Fail): Check {
       if (isDismissed) fail('W3 an alarm can be dismissed', said);
       if (world.clock.now() - (troubledAt.get(app) ?? 0) >= LAG_MS) fail('W3 a healthy workload raises no alarm', said);
     } else if (!isDismissed) judgeQuiet(app, said);
+    if (row?.outcome === 'Unknown' && isEvident(app)) fail('W3 a workload that evidently works is not unknown', said);
+  }
+
+  /** Whether a whole log has long shown every container of a healthy workload at work. */
+  function isEvident(app: App): boolean {
+    const { containers } = app.spec;
+    const isSteady = ({ calls, every, leads, endsAt }: ClientSpec): boolean =>
+      !leads && endsAt === undefined && (calls === 'watch' || (calls === 'poll' && every <= 60));
+    const lasting = containers.map((clients) => clients.filter(({ calls }) => calls !== 'start'));
+    return (
+      log.since === 0 &&
+      since(troubledAt.get(app)) >= LONGEST_WATCH_MS + LAG_MS &&
+      soundCount(app) === app.replicas &&
+      lasting.every((clients) => clients.length > 0 && clients.every(isSteady))
+    );
   }
 
   function judgeQuiet(app: App, said: string): void {
@@ -54,7 +69,7 @@ export function alarmsAreTrue({ world, apps, log }: Scene, fail: Fail): Check {
     const missed = lost.find(isMissed);
     if (alarmed.has(app) && (isDown(app) || lost.length > 0)) fail('W3 an alarm stays', said);
     else if (missed) fail('W3 a lost API raises an alarm', `${describe(app, missed)} is cut off, but ${said}`);
-    else if (stopped.has(app) && since(readyAt.get(app)) >= LAG_MS)
+    else if (stopped.has(app) && soundCount(app) < app.replicas && since(readyAt.get(app)) >= LAG_MS)
       fail('W3 a workload that is down raises an alarm', said);
   }
 
@@ -66,8 +81,8 @@ export function alarmsAreTrue({ world, apps, log }: Scene, fail: Fail): Check {
         if (!isDown(app)) readyAt.set(app, world.clock.now());
       }
     },
-    stopping({ app, isReady }) {
-      if (isReady) stopped.add(app);
+    stopping(pod) {
+      if (isServing(pod)) stopped.add(pod.app);
     },
     status(status) {
       endedAt ??= world.clock.now();

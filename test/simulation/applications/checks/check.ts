@@ -1,5 +1,16 @@
 import type { OperationStatus, WorkloadRow } from '../../../../api/v1alpha1/index.ts';
-import { type App, isSick, livePods, nodesFor, type Pod, type Site, type StopCause } from '../world/model.ts';
+import {
+  type App,
+  isOrdered,
+  isSick,
+  isStateful,
+  livePods,
+  nodesFor,
+  type Pod,
+  type Site,
+  type StopCause,
+  servingCount,
+} from '../world/model.ts';
 
 /** What the checks see: the world, what the owner typed, and what Ichor printed. */
 export interface Scene extends Pick<Site, 'world' | 'apps' | 'log'> {
@@ -42,7 +53,27 @@ export const rowOf = ({ rows }: Status, app: App): WorkloadRow | undefined =>
 /** The owner names a workload only to skip it. */
 export const isSkipped = ({ typed }: Scene, app: App): boolean => names(typed.join(' '), app);
 
-export const soundCount = (app: App): number => app.replicas - livePods(app).filter(isSick).length;
+/** A leak response has rules of its own. */
+export const isLeakResponse = ({ typed }: Scene): boolean => typed.includes('--compromised');
+
+/** How many pods of use an application would have, if nothing more happened to it. */
+export function soundCount(app: App): number {
+  const sick = livePods(app).filter(isSick);
+  if (!isOrdered(app.spec) || sick.length === 0) return app.replicas - sick.length;
+  const firstSick = Math.min(...sick.map(({ slot }) => Number(slot)));
+  return firstSick + livePods(app).filter((pod) => Number(pod.slot) > firstSick && !isSick(pod)).length;
+}
+
+/** Whether no controller would create this pod again: an ordered StatefulSet waits for an earlier pod that is broken. */
+export function wouldNotReturn({ app, slot }: Pod): boolean {
+  return isOrdered(app.spec) && livePods(app).some((pod) => pod.isBroken && Number(pod.slot) < Number(slot));
+}
+
+/** Whether an application has a majority, and loses it with this many pods. */
+export function holdsMajority(app: App, pods: number): boolean {
+  const spare = servingCount(app) - Math.floor(app.replicas / 2) - 1;
+  return isStateful(app.spec) && app.replicas >= 3 && spare >= 0 && spare < pods;
+}
 
 /** How many of an application's pods could run without this node. */
 export function roomWithout({ world }: Scene, { spec, replicas, disks }: App, node: string | undefined): number {

@@ -1,36 +1,63 @@
-import { type App, isStateful, readyCount } from '../world/model.ts';
-import { type Check, type Fail, isSkipped, names, roomWithout, type Scene, soundCount } from './check.ts';
+import { type App, isServing, isSick, type Pod, type StopCause } from '../world/model.ts';
+import {
+  type Check,
+  type Fail,
+  holdsMajority,
+  isLeakResponse,
+  isSkipped,
+  names,
+  roomWithout,
+  type Scene,
+  soundCount,
+  wouldNotReturn,
+} from './check.ts';
 
 const OUTAGE = /\b(down|stops?|majority|quorum|outage|unavailable)\b/i;
 
-/** W1: Ichor takes a workload's majority or last ready replica only if it must, and then the plan has said so. */
+/**
+ * W1: Ichor takes a workload's majority or last ready replica only if it must, and then the plan has said so. It stops
+ * no ready pod that its controller would not create again.
+ */
 export function noAvoidableOutage(scene: Scene, fail: Fail): Check {
   const isExempt = (app: App): boolean =>
-    /--compromised|--drain never/.test(scene.typed.join(' ')) || isSkipped(scene, app);
+    isLeakResponse(scene) || scene.typed.join(' ').includes('--drain never') || isSkipped(scene, app);
+
+  function judge({ app, name, node }: Pod, cause: StopCause, stake: string): void {
+    const isLeavingNode = cause === 'reboot' || scene.world.find(node)?.node?.unschedulable;
+    // The reboot of the only node stops everything, which the plan need not spell out.
+    if (isLeavingNode && scene.world.machines().length === 1) return;
+    const isUnavoidable =
+      (isLeavingNode && roomWithout(scene, app, node) < upCount(app)) ||
+      (cause === 'rollout' && app.spec.strategy === 'Recreate') ||
+      soundCount(app) < 2;
+    const state = soundCount(app) < app.replicas ? 'degraded' : 'healthy';
+    const message = `the ${cause} of ${name} on ${node} leaves ${upCount(app) - 1} of ${app.replicas} pods up`;
+    if (!isUnavoidable) fail(`W1 a ${state} workload keeps ${stake}`, message);
+    else if (!scene.plan.split('\n').some((line) => names(line, app) && OUTAGE.test(line)))
+      fail('W1 the plan names an unavoidable outage', message);
+  }
+
   return {
-    stopping({ app, name, node, isReady }, cause) {
-      const stake = atStake(app);
-      if (!isReady || stake === undefined || isExempt(app)) return;
-      const isLeavingNode = cause === 'reboot' || scene.world.find(node)?.node?.unschedulable;
-      // The reboot of the only node stops everything, which the plan need not spell out.
-      if (isLeavingNode && scene.world.machines().length === 1) return;
-      const isUnavoidable =
-        (isLeavingNode && roomWithout(scene, app, node) < readyCount(app)) ||
-        (cause === 'rollout' && app.spec.strategy === 'Recreate') ||
-        soundCount(app) < 2;
-      const state = soundCount(app) < app.replicas ? 'degraded' : 'healthy';
-      const message = `the ${cause} of ${name} on ${node} leaves ${readyCount(app) - 1} of ${app.replicas} pods ready`;
-      if (!isUnavoidable) fail(`W1 a ${state} workload keeps ${stake}`, message);
-      else if (!scene.plan.split('\n').some((line) => names(line, app) && OUTAGE.test(line)))
-        fail('W1 the plan names an unavoidable outage', message);
+    stopping(pod, cause) {
+      if (!isUp(pod) || isExempt(pod.app)) return;
+      if (wouldNotReturn(pod))
+        fail('W1 a pod that nothing would create again keeps running', `the ${cause} of ${pod.name} on ${pod.node}`);
+      const stake = atStake(pod.app);
+      if (stake !== undefined) judge(pod, cause, stake);
     },
   };
 }
 
-/** What a replicated workload loses with one more ready pod. Where only the leader is ready, a gap is normal. */
+/** Where only the leader is ready, any running pod counts, because nothing shows when a standby could take over. */
+function isUp(pod: Pod): boolean {
+  return pod.app.spec.readiness === 'leader' ? pod.run !== undefined && !isSick(pod) : isServing(pod);
+}
+
+const upCount = ({ pods }: App): number => pods.filter(isUp).length;
+
+/** What a replicated workload loses with one more pod. */
 function atStake(app: App): string | undefined {
-  const { spec, replicas } = app;
-  if (replicas < 2 || spec.readiness === 'leader') return undefined;
-  if (isStateful(spec) && replicas >= 3 && readyCount(app) === Math.floor(replicas / 2) + 1) return 'its majority';
-  return readyCount(app) === 1 ? 'a ready pod' : undefined;
+  if (holdsMajority(app, 1)) return 'its majority';
+  if (app.replicas < 2 || upCount(app) > 1) return undefined;
+  return app.spec.readiness === 'leader' ? 'a pod that can lead' : 'a ready pod';
 }

@@ -1,45 +1,78 @@
-import { type App, desiredHealthy, livePods, usesStaleToken } from '../world/model.ts';
-import { type Check, type Fail, isSkipped, names, roomWithout, type Scene, soundCount } from './check.ts';
+import { type App, desiredHealthy, isServing, usesStaleToken } from '../world/model.ts';
+import {
+  type Block,
+  type Check,
+  type Fail,
+  holdsMajority,
+  isSkipped,
+  names,
+  roomWithout,
+  type Scene,
+  soundCount,
+  wouldNotReturn,
+} from './check.ts';
 
-/** W4: only a workload at fault blocks, the remedies touch no other, and no drain begins that cannot end. */
+/** W4: a block names the workload that causes it, the remedies touch no other, and no drain begins that cannot end. */
 export function waitsEnd(scene: Scene, fail: Fail): Check {
   const { world, apps } = scene;
-  /** For each cordoned node, the applications whose budgets ruled out its drain from the start. */
-  const hopeless = new Map<string, App[]>();
+  const soundBefore = new Map(apps.map((app) => [app, soundCount(app)]));
+  const cordoned = new Set<string>();
+  /** The node of the last drain, if no reboot has followed it, and the applications whose budgets ruled it out. */
+  let hopeless: { readonly node: string; readonly held: readonly App[] } | undefined;
+
+  const servingOn = (app: App, node: string) => app.pods.filter((pod) => pod.node === node && isServing(pod));
 
   function holds(app: App, node: string): boolean {
-    if (app.budget === undefined || !livePods(app).some((pod) => pod.node === node && pod.isReady)) return false;
+    if (app.budget === undefined || servingOn(app, node).length === 0) return false;
     return Math.min(soundCount(app) - 1, roomWithout(scene, app, node)) < desiredHealthy(app);
   }
 
-  function isAtFault(app: App): boolean {
+  /** An old fault stands in the way of a reboot only through the pods that still serve on that node. */
+  function barsReboot(app: App, node: string): boolean {
+    const pods = servingOn(app, node);
+    const isDegraded = soundCount(app) < app.replicas;
+    return holds(app, node) || pods.some(wouldNotReturn) || (isDegraded && holdsMajority(app, pods.length));
+  }
+
+  function isCause(app: App, { reason, message }: Block): boolean {
+    if (soundCount(app) < soundBefore.get(app)) return true;
     // The policy `rolling` promises to restart every workload, so it waits for those that only their owner can restart.
-    const needsOwner = app.spec.strategy === 'OnDelete' && scene.typed.includes('rolling');
-    return needsOwner || soundCount(app) < app.replicas || world.machines().some(({ name }) => holds(app, name));
+    if (reason === 'RestartingWorkloads')
+      return (
+        soundCount(app) < app.replicas ||
+        (app.spec.strategy === 'OnDelete' && scene.typed.includes('rolling')) ||
+        world.machines().some(({ name }) => holds(app, name))
+      );
+    const planes = world.planes().map(({ name }) => name);
+    const subject = planes.filter((name) => message.startsWith(`${name}:`));
+    return (subject.length > 0 ? subject : planes).some((node) => barsReboot(app, node));
   }
 
   return {
     tick() {
-      for (const { name, node } of world.planes()) {
-        if (!node?.unschedulable) hopeless.delete(name);
-        else if (!hopeless.has(name))
-          hopeless.set(
-            name,
-            apps.filter((app) => holds(app, name)),
-          );
+      for (const { name, node, isRebooting } of world.planes()) {
+        if (isRebooting && hopeless?.node === name) hopeless = undefined;
+        if (!node?.unschedulable) cordoned.delete(name);
+        else if (!cordoned.has(name)) {
+          cordoned.add(name);
+          hopeless = { node: name, held: apps.filter((app) => holds(app, name)) };
+        }
       }
     },
     blocked({ reason, message = '', remedies = [] }) {
       if (remedies.length === 0) fail('W4 a long wait has a remedy', message);
       if (reason === 'OldTokensInUse' && apps.some(usesStaleToken)) return;
+      const causes = apps.filter((app) => isCause(app, { reason, message }));
       const named = apps.filter((app) => names(message, app));
-      if (!named.some(isAtFault)) return fail('W4 a healthy workload blocks nothing', message);
+      if (!named.some((app) => causes.includes(app))) {
+        const isAnySick = named.some((app) => soundCount(app) < app.replicas);
+        return fail(`W4 ${isAnySick ? 'a block names its cause' : 'a healthy workload blocks nothing'}`, message);
+      }
       if (named.every((app) => isSkipped(scene, app))) fail('W4 a skip leads on', message);
-      for (const [node, held] of hopeless)
-        if (held.some((app) => named.includes(app) && holds(app, node)))
-          fail('W4 no drain begins that cannot end', message);
+      if (hopeless?.held.some((app) => named.includes(app) && holds(app, hopeless.node)))
+        fail('W4 no drain begins that cannot end', message);
       const advised = remedies.flatMap(({ args = [] }) => args).join(' ');
-      if (apps.some((app) => names(advised, app) && !isAtFault(app) && !isSkipped(scene, app)))
+      if (apps.some((app) => names(advised, app) && !causes.includes(app) && !isSkipped(scene, app)))
         fail('W4 a remedy touches only the workload at fault', `${advised}, for: ${message}`);
     },
   };

@@ -1,4 +1,4 @@
-import { type App, type Client, clientsOf, readyCount } from '../world/model.ts';
+import { type App, type Client, clientsOf, servingCount } from '../world/model.ts';
 import { type Check, type Fail, isSkipped, rowOf, type Scene, type Status } from './check.ts';
 
 export function describe({ spec }: App, { container, spec: { calls, every, token, ca } }: Client): string {
@@ -7,15 +7,15 @@ export function describe({ spec }: App, { container, spec: { calls, every, token
 
 /** W2: a workload that Ichor calls working, or spares, is as ready as before and reaches the API. */
 export function workingIsTrue(scene: Scene, fail: Fail): Check {
-  const before = new Map(scene.apps.map((app) => [app, readyCount(app)]));
+  const before = new Map(scene.apps.map((app) => [app, servingCount(app)]));
 
   function judge(status: Status, app: App): void {
     const row = rowOf(status, app);
     const lost = clientsOf(app).filter(({ lostAt }) => lostAt !== undefined);
     const shown = lost.find(({ accepted }) => accepted.some((at) => at >= scene.log.since));
     if (row?.outcome === 'Working') {
-      if (readyCount(app) < Math.min(before.get(app), app.replicas))
-        fail('W2 working means ready', `${app.spec.name} has ${readyCount(app)} ready pods, but "${row.reason}"`);
+      if (servingCount(app) < Math.min(before.get(app), app.replicas))
+        fail('W2 working means ready', `${app.spec.name} has ${servingCount(app)} ready pods, but "${row.reason}"`);
       if (shown) fail('W2 working means connected', `${describe(app, shown)} is cut off, but "${row.reason}"`);
     }
     if (row === undefined && shown) fail('W2 a workload that is cut off is listed', describe(app, shown));

@@ -12,6 +12,7 @@ import {
   answerRoute,
   failure,
 } from '../../../../internal/simulator/kube-api.ts';
+import { budgetAllows } from '../../../../internal/simulator/workloads.ts';
 import type { KubeObject, WorkloadObject } from '../../../../pkg/kube/index.ts';
 import { deletePod } from './kubelet.ts';
 import { type App, desiredHealthy, type Pod, processOf, readyCount, type Site } from './model.ts';
@@ -75,12 +76,14 @@ function workloadResource(site: Site, group: string, kind: string): Resource {
   };
 }
 
+const allPods = ({ pods, finished }: App): Pod[] => [...pods, ...finished];
+
 function podResource(site: Site): Resource {
   const find = ({ metadata }: KubeObject): Pod | undefined =>
-    site.apps.flatMap(({ pods }) => pods).find(({ uid }) => uid === metadata.uid);
+    site.apps.flatMap(allPods).find(({ uid }) => uid === metadata.uid);
   const { eviction } = PODS.subresources;
   return {
-    ...extended(site, '', 'Pod', (app) => [...app.pods.map(objects.podObject), ...objects.failedPods(app)]),
+    ...extended(site, '', 'Pod', (app) => allPods(app).map(objects.podObject)),
     update(world, write) {
       const pod = find(write.before);
       if (pod === undefined) return PODS.update?.(world, write);
@@ -89,7 +92,6 @@ function podResource(site: Site): Resource {
     },
     remove(world, removal) {
       const pod = find(removal.object);
-      removeIfFailed(site, removal.object);
       if (pod === undefined) return PODS.remove?.(world, removal);
       deletePod(site, pod, 'deletion');
       return undefined;
@@ -99,7 +101,6 @@ function podResource(site: Site): Resource {
         ...eviction,
         serve(world, object, request) {
           const pod = find(object);
-          if (!isDryRun(request)) removeIfFailed(site, object);
           return pod === undefined ? eviction.serve(world, object, request) : evict(site, pod, request);
         },
       },
@@ -107,16 +108,13 @@ function podResource(site: Site): Resource {
   };
 }
 
-function removeIfFailed({ apps }: Site, { metadata }: KubeObject): void {
-  for (const app of apps) if (objects.failedPods(app)[0]?.metadata.uid === metadata.uid) app.hasFailedPod = false;
-}
-
 function evict(site: Site, pod: Pod, request: ApiRequest): ApiReply {
   const { deleteOptions = {} } = Object(request.body);
   if ((deleteOptions.preconditions?.uid ?? pod.uid) !== pod.uid)
     return conflict(PODS, pod.name, 'the UID in the precondition does not match the UID in record');
   const [ready, desired] = [readyCount(pod.app), desiredHealthy(pod.app)];
-  if (pod.starts > 0 && pod.deletedAt === undefined && ready - Number(pod.isReady) < desired) {
+  // No budget is asked about a pod that is pending, terminating or finished.
+  if (pod.app.budget && pod.run && !budgetAllows({ healthy: ready, wanted: desired }, pod.isReady)) {
     const message = `The disruption budget ${pod.app.spec.name} needs ${desired} healthy pods and has ${ready} currently`;
     return failure(429, 'TooManyRequests', "Cannot evict pod as it would violate the pod's disruption budget.", {
       causes: [{ reason: 'DisruptionBudget', message }],

@@ -1,5 +1,5 @@
 import { deletePod } from './kubelet.ts';
-import { type App, livePods, nodesFor, type Pod, readyCount, type Site } from './model.ts';
+import { type App, isOrdered, livePods, nodesFor, nodesThatFit, type Pod, readyCount, type Site } from './model.ts';
 
 /** One pass of the application's controller, and of the scheduler. */
 export function control(site: Site, app: App, now: number): void {
@@ -9,7 +9,8 @@ export function control(site: Site, app: App, now: number): void {
   for (const pod of livePods(app)) pod.node ??= schedule(site, pod);
 }
 
-function create(app: App, revision: number, now: number, slot?: string): void {
+/** Adds a pending pod. */
+export function create(app: App, revision: number, now: number, slot?: string): void {
   const { name, kind } = app.spec;
   app.created += 1;
   const suffix = { Deployment: `r${revision}-p${app.created}`, DaemonSet: `p${app.created}` }[kind] ?? slot;
@@ -21,25 +22,42 @@ function create(app: App, revision: number, now: number, slot?: string): void {
     revision,
     createdAt: now,
     annotations: app.revisions[revision].annotations,
-    starts: 0,
+    restarts: 0,
     isReady: false,
     readyChangedAt: now,
     isBroken: app.breaks(slot),
   });
 }
 
-/** A slot gets its next pod only when the last one is gone. A rollout waits until all are ready. */
+/**
+ * A slot gets its next pod only when the last one is gone, and a pod that has ended is deleted first. An ordered
+ * StatefulSet does nothing beyond its first slot without a ready pod.
+ */
 function controlSlots(site: Site, app: App, now: number): void {
   const { spec, replicas } = app;
   const revision = app.revisions.length - 1;
-  const isDaemon = spec.kind === 'DaemonSet';
-  const slots = isDaemon ? nodesFor(site.world, spec) : Array.from({ length: replicas }, (_, index) => `${index}`);
-  for (const slot of slots) if (!app.pods.some((pod) => pod.slot === slot)) create(app, revision, now, slot);
-  if (spec.strategy === 'OnDelete') return;
-  const old = livePods(app).filter((pod) => pod.revision !== revision);
-  const last = old.sort((a, b) => slots.indexOf(a.slot) - slots.indexOf(b.slot)).at(-1);
-  const next = readyCount(app) === replicas ? last : old.find(({ isReady }) => isDaemon && !isReady);
+  const slots =
+    spec.kind === 'DaemonSet' ? nodesFor(site.world, spec) : Array.from({ length: replicas }, (_, index) => `${index}`);
+  const podIn = (slot: string): Pod | undefined => app.pods.find((pod) => pod.slot === slot);
+  for (const slot of slots) {
+    const finished = app.finished.find((pod) => pod.slot === slot);
+    if (finished) deletePod(site, finished, 'deletion');
+    else if (!podIn(slot)) create(app, revision, now, slot);
+    if (isOrdered(spec) && !podIn(slot)?.isReady) return;
+  }
+  const next = spec.strategy === 'OnDelete' ? undefined : nextToUpdate(app, slots.map(podIn));
   if (next !== undefined) deletePod(site, next, 'rollout');
+}
+
+/** A StatefulSet updates from its last slot down, and waits only for those slots. The others wait until all are ready. */
+function nextToUpdate(app: App, pods: readonly (Pod | undefined)[]): Pod | undefined {
+  const isOld = (pod?: Pod): boolean => livePods(app).includes(pod) && pod.revision !== app.revisions.length - 1;
+  if (app.spec.kind === 'StatefulSet') {
+    const next = pods.findLast((pod) => isOld(pod) || !pod?.isReady);
+    return isOld(next) ? next : undefined;
+  }
+  if (readyCount(app) === app.replicas) return pods.findLast(isOld);
+  return app.spec.kind === 'DaemonSet' ? pods.find((pod) => isOld(pod) && !pod.isReady) : undefined;
 }
 
 function controlDeployment(site: Site, app: App, now: number): void {
@@ -83,10 +101,10 @@ function schedule({ world }: Site, { app, slot }: Pod): string | undefined {
   const { spec, random, disks } = app;
   if (spec.kind === 'DaemonSet') return slot;
   const podsOn = (name: string): number => app.pods.filter(({ node }) => node === name).length;
-  const fitting = nodesFor(world, spec).filter((name) => {
-    const node = world.find(name)?.node;
-    const isAllowed = spec.placement === 'apart' ? podsOn(name) === 0 : (disks.get(slot) ?? name) === name;
-    return isAllowed && node?.ready === 'True' && !node.unschedulable;
+  // A kubelet that shuts down reports its Node as not ready.
+  const fitting = nodesThatFit(world, { app, slot }).filter((name) => {
+    const { node, isUp } = world.find(name);
+    return isUp && node?.ready === 'True' && !node.unschedulable;
   });
   if (fitting.length === 0) return undefined;
   const fewest = Math.min(...fitting.map(podsOn));

@@ -1,7 +1,18 @@
 import { isApiServerReady, type SimMachine } from '../../../../internal/simulator/index.ts';
 import { once } from '../../../../internal/simulator/kube/shared.ts';
 import { readMachineConfig } from '../../../../pkg/machineconfig/index.ts';
-import { type Files, isSick, NAMESPACE, type Pod, readyCount, type Site, type StopCause, type Token } from './model.ts';
+import {
+  type Files,
+  isSick,
+  NAMESPACE,
+  type Pod,
+  type Run,
+  readyCount,
+  type Site,
+  type StopCause,
+  servingCount,
+  type Token,
+} from './model.ts';
 import { causeDemand, disconnect, runClient, startClients } from './programs.ts';
 
 /** The age at which a kubelet renews a token. */
@@ -9,13 +20,27 @@ export const RENEWAL_MS = 2_880_000;
 const SYNC_MS = 75_000;
 const TERMINATION_MS = 4_000;
 
+/** How long the containers of a crash loop run, and the longest pause before the kubelet starts them again. */
+const CRASH_MS = 20_000;
+export const BACK_OFF_MS = 300_000;
+
 const signerIn = once((config) => readMachineConfig(config, 'a config').serviceAccount?.issuer);
 
-/** Begins to terminate a pod. */
+/** Begins to terminate a pod. One that has ended goes at once. */
 export function deletePod(site: Site, pod: Pod, cause: StopCause): void {
-  if (pod.deletedAt !== undefined) return;
+  if (pod.end) pod.app.finished = pod.app.finished.filter((each) => each !== pod);
+  if (pod.end || pod.deletedAt !== undefined) return;
   stopContainers(site, pod, cause);
   pod.deletedAt = site.world.clock.now();
+}
+
+/** Ends a pod with its node. The kubelet never starts it again, so its controller must create another. */
+function finish(site: Site, pod: Pod): void {
+  const { app } = pod;
+  stopContainers(site, pod, 'reboot');
+  pod.end = { phase: app.random.pick(['Succeeded', 'Failed']), at: site.world.clock.now() };
+  app.pods = app.pods.filter((each) => each !== pod);
+  app.finished.push(pod);
 }
 
 function stopContainers(site: Site, pod: Pod, cause: StopCause): void {
@@ -45,15 +70,39 @@ export function runPod(site: Site, pod: Pod): void {
     return;
   }
   if (machine === undefined) return;
-  if (pod.run && (!machine.isUp || pod.run.boot !== machine.boot)) stopContainers(site, pod, 'reboot');
-  if (pod.run === undefined) start(site, pod, machine, now);
-  if (pod.run === undefined) return;
-  const { files, clients, startedAt } = pod.run;
-  project(site, pod, machine, files);
-  for (const client of clients) runClient(site, pod, client, files);
-  const works = now - startedAt >= app.spec.startSeconds * 1_000 && !isSick(pod);
+  if (pod.run && (!machine.isUp || pod.run.boot !== machine.boot)) finish(site, pod);
+  else if (pod.run === undefined) start(site, pod, machine, now);
+  if (pod.run) runContainers(site, pod, machine, pod.run);
+}
+
+function runContainers(site: Site, pod: Pod, machine: SimMachine, run: Run): void {
+  const { app } = pod;
+  const now = site.world.clock.now();
+  project(site, pod, machine, run.files);
+  if (run.restartsAt !== undefined && now >= run.restartsAt) {
+    Object.assign(run, { startedAt: now, restartsAt: undefined, clients: startClients(site, app, run.files, now) });
+    pod.restarts += 1;
+  }
+  const isLooping = pod.isBroken && app.spec.past === 'crash-loop';
+  if (isLooping && run.restartsAt === undefined && now - run.startedAt >= CRASH_MS) crash(pod, run, now);
+  for (const client of run.clients) runClient(site, pod, client, run.files);
+  setReady(site, pod, run.restartsAt === undefined && (isLooping || passesProbe(pod, run, now)));
+}
+
+function passesProbe(pod: Pod, run: Run, now: number): boolean {
+  const { app } = pod;
+  run.isWarm ||= now - run.startedAt >= app.spec.startSeconds * 1_000 && (!app.needed || servingCount(app.needed) > 0);
+  const works = run.isWarm && !isSick(pod);
   if (works) app.leader ??= pod;
-  setReady(site, pod, works && (app.spec.readiness !== 'leader' || app.leader === pod));
+  return works && (app.spec.readiness !== 'leader' || app.leader === pod);
+}
+
+/** The containers exit. The kubelet starts them again after 10 s, and doubles that pause each time. */
+function crash({ restarts }: Pod, run: Run, now: number): void {
+  for (const client of run.clients) disconnect(client);
+  run.clients = [];
+  run.crash = { startedAt: run.startedAt, at: now };
+  run.restartsAt = now + Math.min(10_000 * 2 ** restarts, BACK_OFF_MS);
 }
 
 /** The API server that the kubelet can use now. */
@@ -76,8 +125,9 @@ export function start(site: Site, pod: Pod, machine: SimMachine, startedAt: numb
     syncedAt: startedAt,
     kubelet: machine.kubelet.tokens?.instance,
   };
-  pod.run = { startedAt, boot: machine.boot, files, clients: startClients(pod.app, files, startedAt) };
-  pod.starts += 1;
+  const clients = startClients(site, pod.app, files, startedAt);
+  pod.run = { startedAt, boot: machine.boot, files, clients, isWarm: false };
+  pod.startedAt = startedAt;
   causeDemand(site, pod);
 }
 

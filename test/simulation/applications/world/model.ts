@@ -3,17 +3,21 @@ import type { AuditLog } from './audit-log.ts';
 
 export const NAMESPACE = 'apps';
 
+export const PINNED_NODE = 'cp1';
+
 export type Reread = 'quickly' | 'slowly' | 'never';
 
-/** One API client. The clients of a container share its user agent. */
+/** One API client. The clients of a container share its user agent, except one that calls only at the `start`. */
 export interface ClientSpec {
-  readonly calls: 'watch' | 'poll' | 'demand';
+  readonly calls: 'watch' | 'poll' | 'demand' | 'start';
   /** The seconds between two polls or two calls of a burst. A watch lasts between once and twice as long. */
   readonly every: number;
   readonly token: Reread;
   readonly ca: Reread;
   /** Whether only the pod that leads runs it. */
   readonly leads?: boolean;
+  /** When its work is done, in seconds from the end of the applications' history. It then stops for good. */
+  readonly endsAt?: number;
 }
 
 export interface AppSpec {
@@ -27,14 +31,27 @@ export interface AppSpec {
   readonly containers: readonly (readonly ClientSpec[])[];
   readonly hasRole?: boolean;
   readonly onControlPlanes?: boolean;
-  /** `apart`: at most one pod on a node. `local`: each pod is bound to the disk of its first node. */
-  readonly placement?: 'apart' | 'local';
+  /**
+   * - `apart`: at most one pod on a node.
+   * - `local`: each pod is bound to the disk of its first node.
+   * - `pinned`: a node selector names the first control plane.
+   */
+  readonly placement?: 'apart' | 'local' | 'pinned';
+  /** Whether a StatefulSet's `podManagementPolicy` is `Parallel`, in place of the default `OrderedReady`. */
+  readonly isParallel?: boolean;
+  /** An earlier application, which must have a ready pod for a pod of this one to finish its start. */
+  readonly needs?: string;
   readonly strategy?: 'Recreate' | 'OnDelete';
   readonly budget?: { readonly minAvailable?: number; readonly maxUnavailable?: number };
   /** `leader`: only one pod is ready. `api`: a pod is unready while the API refuses its first container. */
   readonly readiness?: 'leader' | 'api';
-  /** `young`: its pods started within the audit log. */
-  readonly past?: 'young' | 'failed-pod' | 'sick-replica';
+  /**
+   * - `young`: its pods started within the audit log.
+   * - `failed-pod`: an earlier shutdown of a node left a pod behind.
+   * - `sick-replica`: one pod has been unready for hours.
+   * - `crash-loop`: one slot, or every pod of a Deployment, keeps crashing. It has no probe, so it is ready in between.
+   */
+  readonly past?: 'young' | 'failed-pod' | 'sick-replica' | 'crash-loop';
 }
 
 export interface Token {
@@ -70,6 +87,22 @@ export interface Client {
   isStale?: boolean;
 }
 
+/** The containers of a pod, from its start to its end. */
+export interface Run {
+  /** When the containers last started. */
+  startedAt: number;
+  readonly boot: number;
+  readonly files: Files;
+  /** The clients that still have work to do. */
+  clients: Client[];
+  /** Whether it has finished its start. */
+  isWarm: boolean;
+  /** When the containers last ran, if they have crashed. */
+  crash?: { readonly startedAt: number; readonly at: number };
+  /** Set while the kubelet waits to start them again. */
+  restartsAt?: number;
+}
+
 export interface Pod {
   readonly app: App;
   readonly name: string;
@@ -80,20 +113,26 @@ export interface Pod {
   readonly createdAt: number;
   annotations: Readonly<Record<string, string>>;
   node?: string;
-  /** Set while its containers run. */
-  run?: { readonly startedAt: number; readonly boot: number; readonly files: Files; readonly clients: Client[] };
-  starts: number;
+  /** When its kubelet first started it. Until then its phase is Pending. */
+  startedAt?: number;
+  run?: Run;
+  restarts: number;
   isReady: boolean;
   readyChangedAt: number;
-  /** Whether it stays unready until its owner fixes it. */
+  /** Whether it stays unready, or keeps crashing, until its owner fixes it. */
   isBroken: boolean;
   deletedAt?: number;
+  /** How the shutdown of its node ended it. */
+  end?: { readonly phase: 'Succeeded' | 'Failed'; readonly at: number };
 }
 
 export interface App {
   readonly spec: AppSpec;
   readonly random: Random;
   pods: Pod[];
+  /** The pods that have ended, and that nobody has deleted. */
+  finished: Pod[];
+  readonly needed: App | undefined;
   replicas: number;
   budget: AppSpec['budget'];
   annotations: Readonly<Record<string, string>>;
@@ -104,7 +143,6 @@ export interface App {
   /** Whether a new pod in this slot is broken. */
   breaks: (slot: string | undefined) => boolean;
   leader?: Pod;
-  hasFailedPod: boolean;
   isDeleted?: boolean;
   created: number;
 }
@@ -116,6 +154,8 @@ export interface Site {
   readonly world: World<Mint>;
   readonly apps: App[];
   readonly log: AuditLog;
+  /** When the applications' history ends, and a rotation can begin. */
+  readonly beginsAt: number;
   /** How many stale tokens each API server has accepted, by node and process. */
   readonly staleUses: Map<string, number>;
   /** Adds a line to the story of the run. */
@@ -129,6 +169,14 @@ export const livePods = ({ pods }: App): Pod[] => pods.filter(({ deletedAt }) =>
 
 export const readyCount = ({ pods }: App): number => pods.filter(({ isReady }) => isReady).length;
 
+/** Whether a pod is of use. One in a crash loop is not, even while it is ready. */
+export const isServing = ({ isReady, isBroken }: Pod): boolean => isReady && !isBroken;
+
+export const servingCount = ({ pods }: App): number => pods.filter(isServing).length;
+
+export const isOrdered = ({ kind, isParallel }: Pick<AppSpec, 'kind' | 'isParallel'>): boolean =>
+  kind === 'StatefulSet' && !isParallel;
+
 export const clientsOf = (app: App): Client[] => livePods(app).flatMap(({ run }) => run?.clients ?? []);
 
 export const isStateful = ({ kind }: Pick<AppSpec, 'kind'>): boolean => kind === 'StatefulSet' || kind === 'Database';
@@ -138,8 +186,18 @@ export const usesStaleToken = (app: App): boolean => clientsOf(app).some(({ isSt
 export const processOf = ({ name, plane }: SimMachine): string => `${name}/${plane?.apiServer.instance}`;
 
 /** The nodes that the application's node selector allows. */
-export function nodesFor(world: World, { onControlPlanes }: AppSpec): string[] {
+export function nodesFor(world: World, { onControlPlanes, placement }: AppSpec): string[] {
+  if (placement === 'pinned') return [PINNED_NODE];
   return (onControlPlanes ? world.planes() : world.machines()).map(({ name }) => name);
+}
+
+/** The nodes that could take a new pod for this slot, if they are up and not cordoned. */
+export function nodesThatFit(world: World, { app, slot }: Pick<Pod, 'app' | 'slot'>): string[] {
+  const { spec, pods, disks } = app;
+  if (spec.kind === 'DaemonSet') return [slot];
+  return nodesFor(world, spec).filter((name) =>
+    spec.placement === 'apart' ? !pods.some(({ node }) => node === name) : (disks.get(slot) ?? name) === name,
+  );
 }
 
 /** How many ready pods the budget demands. */
@@ -147,8 +205,14 @@ export function desiredHealthy({ budget, replicas }: App): number {
   return budget?.minAvailable ?? Math.max(0, replicas - (budget?.maxUnavailable ?? replicas));
 }
 
-/** Whether waiting would not make the pod ready. */
+/** Whether waiting would not make the pod of use. */
 export function isSick({ app, isBroken, run }: Pod): boolean {
   const isRefused = ({ container, lostAt }: Client): boolean => container === 0 && lostAt !== undefined;
-  return isBroken || (app.spec.readiness === 'api' && run?.clients.some(isRefused) === true);
+  if (isBroken || (app.spec.readiness === 'api' && run?.clients.some(isRefused))) return true;
+  return !run?.isWarm && app.needed !== undefined && isOut(app.needed);
+}
+
+/** Whether an application has no pod of use, and waiting would not give it one. */
+export function isOut(app: App): boolean {
+  return servingCount(app) === 0 && livePods(app).some(isSick);
 }

@@ -1,7 +1,17 @@
 // The Kubernetes objects of an application.
 import { WORLD_START } from '../../../../internal/simulator/index.ts';
 import { toTime } from '../../../../pkg/kube/index.ts';
-import { type App, desiredHealthy, isStateful, livePods, NAMESPACE, type Pod, readyCount } from './model.ts';
+import {
+  type App,
+  desiredHealthy,
+  isOrdered,
+  isStateful,
+  livePods,
+  NAMESPACE,
+  PINNED_NODE,
+  type Pod,
+  readyCount,
+} from './model.ts';
 import { SIDECAR_MS } from './programs.ts';
 
 export const OPERATOR_GROUP = 'db.example.com';
@@ -33,14 +43,19 @@ function ownedBy(kind: string, name: string) {
 const selectorOf = ({ spec }: App) => ({ matchLabels: { app: spec.name } });
 
 function podSpecOf(app: App) {
-  const { name, containers, onControlPlanes, placement } = app.spec;
+  const { name, containers, onControlPlanes, placement, past } = app.spec;
   const apart = [{ labelSelector: selectorOf(app), topologyKey: HOSTNAME }];
   return {
     serviceAccountName: name,
     restartPolicy: 'Always',
     terminationGracePeriodSeconds: GRACE_SECONDS,
-    containers: containers.map((_, index) => ({ name: `c${index}`, image: `example.com/${name}-${index}:1` })),
+    containers: containers.map((_, index) => ({
+      name: `c${index}`,
+      image: `example.com/${name}-${index}:1`,
+      ...(past !== 'crash-loop' && { readinessProbe: { httpGet: { port: 8_080 + index } } }),
+    })),
     ...(onControlPlanes && { nodeSelector: { 'node-role.kubernetes.io/control-plane': '' } }),
+    ...(placement === 'pinned' && { nodeSelector: { [HOSTNAME]: PINNED_NODE } }),
     ...(placement === 'apart' && {
       affinity: { podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: apart } },
     }),
@@ -76,36 +91,43 @@ export function podObject(pod: Pod) {
   };
 }
 
-function podStatus({ app, node, run, starts, isReady, readyChangedAt }: Pod) {
+function podStatus(pod: Pod) {
+  const { app, node, startedAt, isReady, readyChangedAt, restarts, run, end } = pod;
   const lastTransitionTime = toTime(readyChangedAt);
   if (node === undefined) {
     const conditions = [{ type: 'PodScheduled', status: 'False', reason: 'Unschedulable', lastTransitionTime }];
     return { phase: 'Pending', conditions };
   }
+  const ready = { status: isReady ? 'True' : 'False', lastTransitionTime };
   return {
-    phase: starts === 0 ? 'Pending' : 'Running',
+    phase: end?.phase ?? (startedAt === undefined ? 'Pending' : 'Running'),
+    ...(end && { reason: 'Terminated' }),
+    ...(startedAt !== undefined && { startTime: toTime(startedAt) }),
     conditions: [
-      { type: 'Ready', status: isReady ? 'True' : 'False', lastTransitionTime },
-      { type: 'PodScheduled', status: 'True' },
+      { type: 'Ready', ...ready },
+      { type: 'ContainersReady', ...ready },
+      { type: 'PodScheduled', status: 'True', lastTransitionTime: toTime(startedAt ?? pod.createdAt) },
     ],
     containerStatuses: app.spec.containers.map((_, index) => ({
       name: `c${index}`,
       ready: isReady,
-      restartCount: Math.max(0, starts - 1),
-      state: run
-        ? { running: { startedAt: toTime(run.startedAt + index * SIDECAR_MS) } }
-        : { waiting: { reason: 'ContainerCreating' } },
+      restartCount: restarts,
+      state: containerState(pod, index),
+      ...(run?.crash && { lastState: terminated(1, run.crash.startedAt, run.crash.at) }),
     })),
   };
 }
 
-/** The pod that an earlier shutdown of a node left behind. */
-export function failedPods(app: App) {
-  const { name } = app.spec;
-  if (!app.hasFailedPod) return [];
-  const labels = { app: name, 'pod-template-hash': 'r0' };
-  const metadata = metadataOf(`${name}-r0-p0`, { labels, ...ownedBy('ReplicaSet', `${name}-r0`) });
-  return [{ metadata, spec: { ...podSpecOf(app), nodeName: 'cp1' }, status: { phase: 'Failed' } }];
+function containerState({ startedAt, run, end, deletedAt }: Pod, index: number) {
+  if (run?.restartsAt !== undefined) return { waiting: { reason: 'CrashLoopBackOff' } };
+  if (run) return { running: { startedAt: toTime(run.startedAt + index * SIDECAR_MS) } };
+  if (startedAt === undefined) return { waiting: { reason: 'ContainerCreating' } };
+  return terminated(end?.phase === 'Failed' ? 143 : 0, startedAt, end?.at ?? deletedAt);
+}
+
+function terminated(exitCode: number, startedAt: number, at: number) {
+  const reason = exitCode === 0 ? 'Completed' : 'Error';
+  return { terminated: { exitCode, reason, startedAt: toTime(startedAt), finishedAt: toTime(at) } };
 }
 
 export function workloadObject(app: App) {
@@ -128,7 +150,10 @@ export function workloadObject(app: App) {
     metadata,
     spec: {
       ...(spec.kind !== 'DaemonSet' && { replicas }),
-      ...(spec.kind === 'StatefulSet' && { volumeClaimTemplates: [{ metadata: { name: 'data' } }] }),
+      ...(spec.kind === 'StatefulSet' && {
+        podManagementPolicy: isOrdered(spec) ? 'OrderedReady' : 'Parallel',
+        volumeClaimTemplates: [{ metadata: { name: 'data' } }],
+      }),
       [spec.kind === 'Deployment' ? 'strategy' : 'updateStrategy']: { type: spec.strategy ?? 'RollingUpdate' },
       selector: selectorOf(app),
       template: templateOf(app, generation - 1),
@@ -154,7 +179,7 @@ export function budgets(app: App) {
     desiredHealthy: desiredHealthy(app),
     disruptionsAllowed: Math.max(0, readyCount(app) - desiredHealthy(app)),
     // For a whole minAvailable, Kubernetes counts every pod that the selector matches.
-    expectedPods: budget.minAvailable === undefined ? replicas : pods.length + failedPods(app).length,
+    expectedPods: budget.minAvailable === undefined ? replicas : pods.length + app.finished.length,
   };
   return [
     { metadata: metadataOf(spec.name, { generation: 1 }), spec: { ...budget, selector: selectorOf(app) }, status },

@@ -5,6 +5,7 @@ import type { Audited } from './audit-log.ts';
 import {
   type App,
   type Client,
+  type ClientSpec,
   clientsOf,
   type Files,
   NAMESPACE,
@@ -28,22 +29,37 @@ const STALE_MS = 3_607_000;
 
 const LONGEST_BACKOFF_MS = 30_000;
 
+/** How many calls a client makes that calls only as its container starts. */
+const START_CALLS = 3;
+
 const printsIn = once((pem) => parseCertificates(pem).map(({ fingerprint }) => fingerprint));
 
 /** The clients of a pod that starts now. Each reads its files, and calls as soon as its container runs. */
-export function startClients({ spec }: App, { token, ca }: Files, now: number): Client[] {
+export function startClients(site: Site, { spec }: App, { token, ca }: Files, now: number): Client[] {
   return spec.containers.flatMap((clients, container) =>
-    clients.map((client) => ({
-      spec: client,
-      container,
-      token: { value: token, readAt: now },
-      ca: { value: ca, readAt: now },
-      accepted: [],
-      dueAt: now + container * SIDECAR_MS,
-      burstEndsAt: 0,
-      failures: 0,
-    })),
+    clients
+      .filter((client) => !isOver(site, client, now))
+      .map((client) => ({
+        spec: client,
+        container,
+        token: { value: token, readAt: now },
+        ca: { value: ca, readAt: now },
+        accepted: [],
+        dueAt: now + container * SIDECAR_MS,
+        burstEndsAt: 0,
+        failures: 0,
+      })),
   );
+}
+
+function isOver({ beginsAt }: Site, { endsAt = Infinity }: ClientSpec, now: number): boolean {
+  return now >= beginsAt + endsAt * 1_000;
+}
+
+/** Whether a client has done its work. One whose calls fail keeps trying. */
+function isDone(site: Site, { spec, accepted, failures, lostAt }: Client, now: number): boolean {
+  if (spec.calls === 'start') return accepted.length >= START_CALLS;
+  return isOver(site, spec, now) && failures === 0 && lostAt === undefined;
 }
 
 /** A pod that starts makes the other applications' on-demand clients call, as a login does to Vault. */
@@ -81,6 +97,12 @@ export function runClient(site: Site, pod: Pod, client: Client, files: Files): v
     client.lostAt = works ? undefined : now;
     site.tell(`${pod.name}: the ${spec.calls} of container ${client.container} ${works ? 'regains' : 'loses'} the API`);
   }
+  if (isDone(site, client, now)) {
+    if (spec.calls !== 'start') site.tell(`${pod.name}: the ${spec.calls} of container ${client.container} is done`);
+    disconnect(client);
+    pod.run.clients = pod.run.clients.filter((each) => each !== client);
+    return;
+  }
   if (now < client.dueAt) return;
   client.endWatch?.();
   client.failures = call(site, pod, client) ? 0 : client.failures + 1;
@@ -102,7 +124,7 @@ function pauseOf({ random }: App, client: Client, now: number): number {
   const everyMs = spec.every * 1_000;
   if (spec.calls === 'watch')
     return (1 + random.next()) * (failures === 0 ? everyMs : Math.min(400 * 2 ** failures, LONGEST_BACKOFF_MS));
-  if (spec.calls === 'poll' || now < client.burstEndsAt) return everyMs;
+  if (spec.calls !== 'demand' || now < client.burstEndsAt) return everyMs;
   const quietMs = random.between(300_000, 3_000_000);
   client.burstEndsAt = now + quietMs + random.between(0, 90_000);
   return quietMs;
@@ -139,10 +161,11 @@ function call({ world, log, staleUses }: Site, pod: Pod, client: Client): boolea
 }
 
 function requestOf({ app, name, uid }: Pod, { container, token, spec }: Client): Audited {
+  const alike = app.spec.containers[container].filter(({ calls }) => calls === spec.calls);
   return {
     verb: 'list',
-    requestURI: spec.calls === 'watch' ? '/api/v1/services' : '/api/v1/nodes',
-    userAgent: `program-${container}/1.0`,
+    requestURI: `/api/v1/${spec.calls === 'watch' ? 'services' : ['nodes', 'namespaces'][alike.indexOf(spec)]}`,
+    userAgent: spec.calls === 'start' ? 'Go-http-client/2.0' : `program-${container}/1.0`,
     sourceIPs: ['10.244.0.2'],
     user: {
       username: `system:serviceaccount:${NAMESPACE}:${app.spec.name}`,

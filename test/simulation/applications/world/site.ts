@@ -1,12 +1,13 @@
 import { isListening, type Mint, type World } from '../../../../internal/simulator/index.ts';
 import { type Audited, createAuditLog } from './audit-log.ts';
-import { control } from './controllers.ts';
-import { RENEWAL_MS, runPod, start } from './kubelet.ts';
-import { type App, type AppSpec, NAMESPACE, nodesFor, type Site } from './model.ts';
+import { control, create } from './controllers.ts';
+import { BACK_OFF_MS, RENEWAL_MS, runPod, start } from './kubelet.ts';
+import { type App, type AppSpec, NAMESPACE, nodesFor, PINNED_NODE, type Pod, type Site } from './model.ts';
 
 /** How long the applications run, and fill the audit log, before the rotation. */
 const HISTORY_MS = 1_200_000;
-const DAY_MS = 86_400_000;
+const HOUR_MS = 3_600_000;
+const DAY_MS = 24 * HOUR_MS;
 const LEASE_SECONDS = 10;
 
 const LEASE_RENEWAL: Audited = {
@@ -29,7 +30,8 @@ export async function createSite(world: World<Mint>, specs: readonly AppSpec[]):
   rootCas.set(NAMESPACE, rootCas.get('default') ?? '');
   for (const machine of world.machines()) kubernetes.heartbeat(world, machine);
 
-  const site: Site = { world, apps: [], staleUses: new Map(), log: createAuditLog(clock.now), tell: () => undefined };
+  const [log, beginsAt] = [createAuditLog(clock.now), clock.now() + HISTORY_MS];
+  const site: Site = { world, apps: [], staleUses: new Map(), log, beginsAt, tell: () => undefined };
   for (const spec of specs) site.apps.push(createApp(site, spec));
   tick(site, 0);
   await clock.run(clock.sleep(HISTORY_MS));
@@ -53,38 +55,68 @@ function createApp(site: Site, spec: AppSpec): App {
     spec,
     random: world.random(`application/${spec.name}`),
     pods: [],
+    finished: [],
+    needed: site.apps.find((each) => each.spec.name === spec.needs),
     replicas,
     budget: spec.budget,
     annotations: {},
     revisions: [{ annotations: {}, size: replicas }],
     disks: new Map(),
     breaks: () => false,
-    hasFailedPod: spec.past === 'failed-pod',
     created: 0,
   };
+  if (spec.past === 'failed-pod') leaveFailedPod(app, world.clock.now() - DAY_MS);
   if (spec.past !== 'young') startYesterday(site, app);
-  if (spec.past === 'sick-replica') {
-    const pod = app.random.pick(app.pods);
-    pod.isBroken = true;
-    app.breaks = (slot) => slot !== undefined && slot === pod.slot;
-  }
+  if (spec.past === 'sick-replica' || spec.past === 'crash-loop') breakHoursAgo(app, world.clock.now());
   return app;
 }
 
-/** Creates pods whose tokens have been renewed many times, and whose clients are anywhere in their cycles. */
+function leaveFailedPod(app: App, at: number): void {
+  create(app, 0, at - HOUR_MS);
+  const past = { node: PINNED_NODE, startedAt: at - HOUR_MS, readyChangedAt: at, end: { phase: 'Failed', at } };
+  app.finished.push(Object.assign(app.pods.pop(), past));
+}
+
+/** The cause stays with a slot. A Deployment's next pod is free of it, unless the cause is a crash loop. */
+function breakHoursAgo(app: App, now: number): void {
+  const isLoop = app.spec.past === 'crash-loop';
+  const chosen = app.random.pick(app.pods);
+  app.breaks = (slot) => slot === chosen.slot && (isLoop || slot !== undefined);
+  for (const pod of app.pods.filter((each) => each === chosen || app.breaks(each.slot))) {
+    Object.assign(pod, { isBroken: true, isReady: false, readyChangedAt: now - 3 * HOUR_MS });
+    if (app.leader === pod) app.leader = undefined;
+    if (!isLoop) continue;
+    pod.restarts = 30;
+    Object.assign(pod.run, { clients: [], restartsAt: now + app.random.between(0, BACK_OFF_MS) });
+  }
+}
+
+/** Starts the pods as their controller would have a day ago, which for an ordered StatefulSet is one by one. */
 function startYesterday(site: Site, app: App): void {
-  const now = site.world.clock.now();
-  const within = (ms: number): number => app.random.between(0, ms);
-  control(site, app, now - DAY_MS);
-  for (const pod of app.pods) {
-    start(site, pod, site.world.find(pod.node), now - DAY_MS);
-    const { files, clients } = pod.run;
-    files.token = { ...files.token, id: `${pod.uid}-renewed`, issuedAt: now - within(RENEWAL_MS) };
-    for (const client of clients) {
-      if (client.spec.token !== 'never') client.token.value = files.token;
-      client.token.readAt = now - within(client.spec.token === 'slowly' ? 600_000 : 60_000);
-      client.ca.readAt = now - within(300_000);
-      client.dueAt = now + within(client.spec.calls === 'demand' ? RENEWAL_MS : client.spec.every * 1_000);
+  const startMs = app.spec.startSeconds * 1_000;
+  for (let at = site.world.clock.now() - DAY_MS; app.pods.length < app.replicas; at += startMs) {
+    control(site, app, at);
+    for (const pod of app.pods.filter(({ run }) => run === undefined)) {
+      start(site, pod, site.world.find(pod.node), at);
+      pod.run.isWarm = true;
+      app.leader ??= pod;
+      if (app.spec.readiness !== 'leader' || app.leader === pod)
+        Object.assign(pod, { isReady: true, readyChangedAt: at + startMs });
+      age(pod, site.world.clock.now());
     }
+  }
+}
+
+/** Gives a pod a token that has been renewed many times, and clients that are anywhere in their cycles. */
+function age({ app, uid, run }: Pod, now: number): void {
+  const within = (ms: number): number => app.random.between(0, ms);
+  const { files } = run;
+  files.token = { ...files.token, id: `${uid}-renewed`, issuedAt: now - within(RENEWAL_MS) };
+  run.clients = run.clients.filter(({ spec }) => spec.calls !== 'start');
+  for (const client of run.clients) {
+    if (client.spec.token !== 'never') client.token.value = files.token;
+    client.token.readAt = now - within(client.spec.token === 'slowly' ? 600_000 : 60_000);
+    client.ca.readAt = now - within(300_000);
+    client.dueAt = now + within(client.spec.calls === 'demand' ? RENEWAL_MS : client.spec.every * 1_000);
   }
 }

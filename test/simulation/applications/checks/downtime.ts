@@ -1,0 +1,69 @@
+import { type App, isServing, isSick, livePods, nodesThatFit, type Pod, servingCount } from '../world/model.ts';
+import { type Check, type Fail, isLeakResponse, type Scene } from './check.ts';
+
+/** What an outage may last beyond a pod's start and its node's reboot: the pod's termination, and Ichor's polls. */
+const SLACK_SECONDS = 60;
+
+/** W5: a pod that moves is down for about its start, and one that cannot for about the reboot and its start. */
+export function outagesAreShort(scene: Scene, fail: Fail): Check {
+  const { world, apps } = scene;
+  /** The applications that are down although they could run elsewhere, and for how many seconds they have been. */
+  const moving = new Map<App, number>();
+  /** The applications that lost a pod to a cordoned node, and for how many seconds only the cordon has kept it down. */
+  const drained = new Map<App, number>();
+
+  const isCordoned = (name: string): boolean => world.find(name)?.node?.unschedulable === true;
+
+  /** The pod that an uncordon would start now. */
+  function keptOut(app: App): Pod | undefined {
+    const isInService = (name: string): boolean => !world.find(name).isRebooting && world.find(name).isUp;
+    return livePods(app).find((pod) => {
+      if (pod.node !== undefined || pod.isBroken) return false;
+      const nodes = nodesThatFit(world, pod);
+      return nodes.every(isCordoned) && nodes.some(isInService);
+    });
+  }
+
+  /** Ichor cannot know what an application needs, so a start may wait for another that moves too. */
+  function isStarting(app: App): boolean {
+    return !livePods(app).some(isSick) && !(app.needed && servingCount(app.needed) === 0 && !drained.has(app.needed));
+  }
+
+  function followMove(app: App, seconds: number): void {
+    if (servingCount(app) > 0) return void moving.delete(app);
+    moving.set(app, isStarting(app) ? seconds + 1 : 0);
+    if (seconds === app.spec.startSeconds + SLACK_SECONDS)
+      fail('W5 a pod that moves is down for about its start', `${app.spec.name} has been down for ${seconds} s`);
+  }
+
+  function followCordon(app: App, seconds: number): void {
+    if (!world.planes().some(({ name }) => isCordoned(name))) return void drained.delete(app);
+    const pod = keptOut(app);
+    if (pod === undefined) return;
+    drained.set(app, seconds + 1);
+    if (seconds === SLACK_SECONDS)
+      fail(
+        'W5 a tied pod is down for about the reboot',
+        `a cordon has kept ${pod.name} from a running node for ${seconds} s`,
+      );
+  }
+
+  return {
+    stopping(pod, cause) {
+      const { app, node } = pod;
+      if (!isServing(pod) || isLeakResponse(scene) || !(cause === 'reboot' || isCordoned(node))) return;
+      const canMove = nodesThatFit(world, pod).some((name) => name !== node);
+      if (!canMove) drained.set(app, drained.get(app) ?? 0);
+      else if (servingCount(app) === 1) moving.set(app, 0);
+    },
+    tick() {
+      for (const [app, seconds] of moving) followMove(app, seconds);
+      // Without a controller manager, the reboot of the only control plane is not over.
+      if (world.kubernetes.leader(world)) for (const [app, seconds] of drained) followCordon(app, seconds);
+    },
+    blocked({ message }) {
+      for (const pod of apps.filter((app) => drained.has(app)).flatMap((app) => keptOut(app) ?? []))
+        fail('W5 a block leaves nothing down for a cordon', `${pod.name} has no node, during: ${message}`);
+    },
+  };
+}

@@ -1,0 +1,202 @@
+import { describe, expect, it } from 'vitest';
+import { beginReboot } from '../../../internal/simulator/transitions.ts';
+import { anApp, POLL, WATCH } from '../applications/builders.ts';
+import { pass } from '../applications/hands.ts';
+import { watch } from '../applications/run.ts';
+import { createApi } from '../applications/world/api.ts';
+import { deletePod } from '../applications/world/kubelet.ts';
+import type { AppSpec } from '../applications/world/model.ts';
+import { podObject } from '../applications/world/objects.ts';
+import { createSite } from '../applications/world/site.ts';
+import { createCluster } from '../journeys/cluster.ts';
+
+const SET = { kind: 'StatefulSet', replicas: 3 } as const;
+const PINNED = { placement: 'pinned' } as const;
+
+/** These applications on a control plane and a worker, with the test in Ichor's place. */
+async function running(...specs: Partial<AppSpec>[]) {
+  const world = await createCluster(1, { controlPlanes: 1, workers: 1, shape: 'typed', version: '1.14.1' });
+  const site = await createSite(world, specs.map(anApp));
+  const broken = new Set<string>();
+  const { checks } = watch(site, (rule) => broken.add(rule));
+  const [plane] = world.planes();
+  return {
+    site,
+    plane,
+    app: site.apps[0],
+    broken: () => [...broken],
+    pass: (seconds: number) => pass(site, seconds),
+    cordon(isCordoned = true, name = plane.name): void {
+      world.find(name).node.unschedulable = isCordoned;
+    },
+    evict({ name }, query = {}): number {
+      const path = `/api/v1/namespaces/apps/pods/${name}/eviction`;
+      return createApi(site)(world, plane, { method: 'POST', path, query, body: {} }).status;
+    },
+    say(outcome: string, isFailing: boolean): void {
+      const rows = [{ owner: 'apps/StatefulSet/alder', outcome, isFailing }];
+      for (const check of checks) check.status?.({ rows, passes: !isFailing });
+    },
+    block(message: string): void {
+      for (const check of checks) check.blocked?.({ message, remedies: [{ action: 'fix' }] });
+    },
+  };
+}
+
+describe('the world of applications', () => {
+  it('holds the only replica under maxUnavailable while it is unready, and evicts nothing in a dry run', async () => {
+    const budget = { maxUnavailable: 1 };
+    const { site, evict } = await running({ budget, past: 'sick-replica' }, { name: 'birch', budget });
+    const [sick, well] = site.apps.map(({ pods }) => pods[0]);
+
+    expect([evict(sick), evict(well, { dryRun: 'All' })]).toEqual([429, 201]);
+    expect(well.isReady).toBe(true);
+  });
+
+  it.each([
+    [false, ['alder-0']],
+    [true, ['alder-0', 'alder-1']],
+  ])('creates a pod beyond a broken one only in a parallel StatefulSet: %s', async (isParallel, names) => {
+    const { app, evict, pass } = await running({ ...SET, replicas: 2, isParallel });
+    app.pods[0].isBroken = true;
+    evict(app.pods[1]);
+    await pass(60);
+
+    expect(app.pods.map(({ name }) => name)).toEqual(names);
+  });
+
+  it('ends a pod with its node, and leaves it beside its replacement', async () => {
+    const { site, app, plane, pass } = await running(PINNED);
+    const [old] = app.pods;
+    beginReboot(site.world, plane);
+    await pass(120);
+
+    expect(app.finished).toEqual([old]);
+    expect(podObject(old).status.phase).toMatch(/^(Succeeded|Failed)$/);
+    expect(app.pods.map(({ uid, isReady }) => [uid === old.uid, isReady])).toEqual([[false, true]]);
+  });
+
+  it('shows how long an old pod needed to start', async () => {
+    const { app } = await running({ startSeconds: 120 });
+    const { startTime, conditions } = podObject(app.pods[0]).status;
+
+    expect(Date.parse(conditions[0].lastTransitionTime) - Date.parse(startTime)).toBe(120_000);
+  });
+
+  it('shows a crash loop as ready between its restarts', async () => {
+    const { app, pass } = await running({ past: 'crash-loop' });
+    const states = new Set<string>();
+    for (let second = 0; second < 330; second += 10) {
+      const [{ ready, state }] = podObject(app.pods[0]).status.containerStatuses;
+      states.add(`${ready} ${state.waiting?.reason ?? 'running'}`);
+      await pass(10);
+    }
+
+    expect([...states].sort()).toEqual(['false CrashLoopBackOff', 'true running']);
+  });
+});
+
+describe('the checks of applications', () => {
+  it('fail a lost majority, and an alarm that ends before the pods are back', async () => {
+    const { app, evict, pass, broken, say } = await running({ ...SET, containers: [[WATCH]] });
+    for (const pod of app.pods.slice(1)) evict(pod);
+    await pass(2);
+    say('Down', true);
+    say('Working', false);
+
+    expect(broken()).toEqual([
+      'W1 a healthy workload keeps its majority',
+      'W2 working means ready',
+      'W3 an alarm stays',
+    ]);
+  });
+
+  it('fail the eviction of a pod behind a broken one', async () => {
+    const { app, evict, pass, broken } = await running({ ...SET, replicas: 5 });
+    app.pods[0].isBroken = true;
+    await pass(2);
+    evict(app.pods[4]);
+
+    expect(broken()).toEqual(['W1 a pod that nothing would create again keeps running']);
+  });
+
+  it('let a leader stop beside a standby, but not with it', async () => {
+    const { site, app, broken } = await running({ replicas: 2, readiness: 'leader', strategy: 'Recreate' });
+    deletePod(site, app.pods[0], 'eviction');
+    expect(broken()).toEqual([]);
+
+    deletePod(site, app.pods[1], 'eviction');
+    expect(broken()).toEqual(['W1 a healthy workload keeps a pod that can lead']);
+  });
+
+  it('fail an alarm and a block for a healthy workload', async () => {
+    const { block, broken, say } = await running({ ...SET, containers: [[WATCH]] });
+    say('CutOff', true);
+    block('waiting for alder');
+
+    expect(broken()).toEqual(['W3 a healthy workload raises no alarm', 'W4 a healthy workload blocks nothing']);
+  });
+
+  it('fail a workload that stays unknown beside a call at its start', async () => {
+    const { pass, broken, say } = await running({ containers: [[POLL, { ...POLL, calls: 'start' }]] });
+    say('Unknown', false);
+    expect(broken()).toEqual([]);
+
+    await pass(800);
+    say('Unknown', false);
+    expect(broken()).toEqual(['W3 a workload that evidently works is not unknown']);
+  });
+
+  it('fail a block for a sick replica that is not in the way, but not one for a majority', async () => {
+    const sick = { ...PINNED, past: 'sick-replica' } as const;
+    const { block, broken } = await running({ ...sick, replicas: 2 }, { ...sick, ...SET, name: 'birch' });
+    block('cp1: waiting for birch');
+    expect(broken()).toEqual([]);
+
+    block('cp1: waiting for alder');
+    expect(broken()).toEqual(['W4 a block names its cause']);
+  });
+
+  it('fail a drain that a budget ruled out, even if the node was given back', async () => {
+    const { cordon, pass, block, broken } = await running({ ...PINNED, budget: { minAvailable: 1 } });
+    for (const isCordoned of [true, false]) {
+      cordon(isCordoned);
+      await pass(2);
+    }
+    block('cp1: a budget holds alder');
+
+    expect(broken()).toEqual(['W4 no drain begins that cannot end']);
+  });
+
+  it('fail a tied pod that waits for a node which does not reboot, and a block meanwhile', async () => {
+    const degraded = { ...PINNED, name: 'birch', past: 'sick-replica', ...SET } as const;
+    const { app, cordon, evict, pass, block, broken } = await running(PINNED, degraded);
+    cordon();
+    evict(app.pods[0]);
+    await pass(50);
+    expect(broken()).toEqual([]);
+
+    await pass(20);
+    block('cp1: waiting for birch');
+    expect(broken()).toEqual([
+      'W5 a tied pod is down for about the reboot',
+      'W5 a block leaves nothing down for a cordon',
+    ]);
+  });
+
+  it.each([
+    [false, []],
+    [true, ['W5 a pod that moves is down for about its start']],
+  ])('fail a move only if the tied application that it needs was stopped first: %s', async (isStopped, rules) => {
+    const { site, app, cordon, evict, pass, broken } = await running(PINNED, { name: 'birch', needs: 'alder' });
+    const [mover] = site.apps[1].pods;
+    cordon();
+    if (isStopped) evict(app.pods[0]);
+    cordon(true, mover.node);
+    evict(mover);
+    cordon(false, 'w1');
+    await pass(80);
+
+    expect(broken().filter((rule) => rule.includes('moves'))).toEqual(rules);
+  });
+});
