@@ -9,8 +9,12 @@ export async function readerAdvice(
   target: OpenedTarget,
   spec: Pick<OperationSpec, 'rotation'> = {},
 ): Promise<{ readonly warnings: readonly string[]; readonly steps: readonly string[] }> {
-  const { found, step } = await readReaders(target.store, spec, commandFor(invocation, target, 'config apply'));
-  return { warnings: found.filter(({ rank }) => rank === 'risk').map(noteText), steps: step ? [step] : [] };
+  const { found, step, encrypt } = await readReaders(
+    target.store,
+    spec,
+    commandFor(invocation, target, 'config apply'),
+  );
+  return { warnings: found.filter(({ rank }) => rank === 'risk').map(noteText), steps: [step ?? encrypt ?? []].flat() };
 }
 
 /** The field `warnings` of a result, which is absent without any. */

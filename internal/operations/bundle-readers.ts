@@ -1,5 +1,5 @@
 import { existsSync, statSync } from 'node:fs';
-import { basename, dirname, join, relative } from 'node:path';
+import { basename, dirname, relative } from 'node:path';
 import type { OperationSpec } from '../../api/v1alpha1/index.ts';
 import { type BundleDocument, STATE_LIMITS } from '../../pkg/bundle/index.ts';
 import { namedReaders, UNNAMED_READER } from '../../pkg/bundle/open-file.ts';
@@ -9,7 +9,8 @@ import { readLimited, shellQuote } from '../../pkg/files/index.ts';
 import { YAML_LIMITS } from '../../pkg/yaml/index.ts';
 import { printable } from '../rotation/clients/printable.ts';
 import { type Note, notes } from '../rotation/notes.ts';
-import type { ClusterStore } from '../store/index.ts';
+import { bundleNames, type ClusterStore } from '../store/index.ts';
+import { encryptCommand, encryptedCopiesOf, isCertain } from './encrypted-copies.ts';
 
 /** A file with the keys that it names. */
 interface KeyList {
@@ -25,6 +26,8 @@ export interface Readers {
   readonly found: readonly Note[];
   /** How to lock a key out, if one of them may be unsafe. */
   readonly step?: string;
+  /** After the rotation, how to write a plain bundle back to the encrypted file that it came from. */
+  readonly encrypt?: string;
 }
 
 /** The readers as notes of a plan. The step follows the first warning, so that a full screen has both. */
@@ -48,8 +51,7 @@ export async function readReaders(
   const document = await store.readBundle();
   const { readers = [], encryption } = document;
   const isLeak = rotation?.compromised === true;
-  if (encryption === undefined)
-    return { found: existsSync(join(directory, 'secrets.encrypted.yaml')) ? talmNotes(isLeak) : [] };
+  if (encryption === undefined) return decryptWarnings(store, directory, rotation);
 
   const name = relative(directory, document.path);
   const [config, source] = [await configOf(document), await sourceOf(rotation?.to?.path)];
@@ -63,7 +65,7 @@ export async function readReaders(
       isLeak && `The new secrets in ${name} open with ${shown(readers)}.`,
       isLeak && others.length > 0 && `${source?.name} holds the new secrets, and also opens with ${shown(others)}.`,
     ),
-    ...notes('lockout', !isLeak && `${name} opens with ${shown(readers)}.`),
+    ...notes(readers.length > 1 ? 'check' : 'background', !isLeak && `${name} opens with ${shown(readers)}.`),
     ...notes('check', config?.problem),
   ];
   return isLeak || missing.length > 0 ? { found, step: removalStep(document, unlisted.length > 0, reseal) } : { found };
@@ -82,12 +84,38 @@ function removalStep({ path, encryption }: BundleDocument, isUnlisted: boolean, 
   return `${action} ${when}. Beside the bundle, run: ${commands}`;
 }
 
-function talmNotes(isLeak: boolean): Note[] {
-  return notes(
+/** Warns that the owner's next routine decrypt would overwrite a plain bundle, and says how to prevent that. */
+async function decryptWarnings(
+  store: BundleStore,
+  directory: string,
+  rotation: OperationSpec['rotation'],
+): Promise<Readers> {
+  const { path } = await store.readBundle();
+  const { sources } = await encryptedCopiesOf(store, directory, rotation);
+  const [source] = sources;
+  if (source === undefined) return { found: [] };
+  const shownPath = (file: string): string => printable(relative(directory, file));
+  const [plain, names] = [shownPath(path), sources.map((each) => shownPath(each.path)).join(' or ')];
+  const certain = isCertain(sources, path);
+  const decrypt = certain ? `Another decrypt of ${names}` : `If ${plain} comes from ${names}, another decrypt`;
+  const isUsable =
+    certain && source.tool === 'SOPS' && bundleNames(directory).includes(relative(directory, source.path));
+  const found = notes(
     'risk',
-    'Another talm init --decrypt would destroy the new keys: only secrets.yaml has them until talm encrypts it.',
-    isLeak && 'Whoever has talm.key can open what talm encrypts. If it has leaked, replace it before you encrypt.',
+    `${decrypt} would destroy the new keys: only ${plain} has them until you encrypt it.`,
+    rotation?.compromised === true &&
+      `Whoever can open ${names} will have the new secrets. If such a key has leaked, replace it before you encrypt.`,
   );
+  // The command overwrites the file, so it is given only for one that cannot be mistaken.
+  const command = sources.length === 1 && dirname(source.path) === dirname(path) && encryptCommand(source, path);
+  const encrypt = certain ? `Encrypt ${plain} into ${names}` : `If ${plain} comes from ${names}, encrypt it again`;
+  return {
+    found: [
+      ...found,
+      ...notes('check', isUsable && `To rotate ${names} itself, first move ${plain} out of the directory.`),
+    ],
+    encrypt: command ? `${encrypt}: ${command}` : `${encrypt}.`,
+  };
 }
 
 /** Says which of the bundle's readers another file lacks. Where age does not name them, only their number tells. */

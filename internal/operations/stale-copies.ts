@@ -1,7 +1,13 @@
 import { existsSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
-import { type RotationSource, sourceName, type TalosOperation } from '../../api/v1alpha1/index.ts';
+import {
+  pendingStatus,
+  type RotationSource,
+  sourceName,
+  type TalosOperation,
+  targetsOfOperation,
+} from '../../api/v1alpha1/index.ts';
 import {
   encryptionOf,
   extractBundle,
@@ -11,8 +17,9 @@ import {
 } from '../../pkg/bundle/index.ts';
 import { gitTopOf, readLimited } from '../../pkg/files/index.ts';
 import { documentPath } from '../store/directory/document-files.ts';
-import { isOwnFile } from '../store/directory/layout.ts';
+import { ownFiles } from '../store/directory/layout.ts';
 import { bundleNames, type EmbeddedStore, ENCRYPTION_PATCH_DOCUMENT } from '../store/index.ts';
+import { type EncryptedCopy, encryptedCopiesOf } from './encrypted-copies.ts';
 import { type Origin, readOrigin } from './import/origin.ts';
 import { findFiles, secretsMatcher } from './stale-files.ts';
 
@@ -35,6 +42,8 @@ export interface StaleCopy {
   readonly export?: { readonly format: string };
   /** Set if the copy follows by itself once the owner has taken this step after the rotation. */
   readonly step?: string;
+  /** The encrypted file that the bundle may have been decrypted from. `readReaders` has its warning and its step. */
+  readonly source?: string;
 }
 
 /** A planned rotation, or a stored one. */
@@ -59,13 +68,10 @@ export async function staleCopiesOf(store: EmbeddedStore, rotation?: Rotation): 
   const projects = [...new Set([directory, dirname(origin?.path ?? document.path)])];
   const tops = await Promise.all(projects.map((project) => gitTopOf(project).catch(() => undefined)));
   const roots = [...new Set([...projects, ...tops.filter((top) => top !== undefined)])];
-  const own = [
-    document.path,
-    origin?.path,
-    ...(await store.listDocuments()).map((name) => documentPath(directory, name)),
-  ];
-  const skips = (path: string): boolean =>
-    own.includes(path) || (dirname(path) === directory && isOwnFile(basename(path)));
+  const { sources, others } = await encryptedCopiesOf(store, directory, rotation?.spec.rotation);
+  const isOwn = ownFiles(directory);
+  const named = [document.path, origin?.path, ...sources.map(({ path }) => path)];
+  const skips = (path: string): boolean => named.includes(path) || isOwn(path);
   const found = await findFiles({ roots, skips }, await secretsMatcher(store, document.bundle));
   const unused = bundleNames(directory)
     .map((name) => join(directory, name))
@@ -84,8 +90,7 @@ export async function staleCopiesOf(store: EmbeddedStore, rotation?: Rotation): 
     const refresh = has('talconfig.yaml')
       ? 'In a patch, update only the old value. Then regenerate machine configs with talhelper genconfig, and update any other copy.'
       : `Regenerate ${files.length === 1 ? 'it' : 'them'} from the new bundle.`;
-    const more = files.length > LISTED_FILES ? ` and ${files.length - LISTED_FILES} more` : '';
-    copies.push({ what: files.slice(0, LISTED_FILES).join(', ') + more, refresh, files });
+    copies.push({ what: listed(files), refresh, files });
   }
   if (!found.isComplete) {
     copies.push({
@@ -93,15 +98,21 @@ export async function staleCopiesOf(store: EmbeddedStore, rotation?: Rotation): 
       refresh: 'Regenerate any other machine configs there.',
     });
   }
-  if (has('secrets.encrypted.yaml')) {
-    copies.push({
-      what: "talm's secrets.encrypted.yaml",
-      refresh: 'Encrypt the new secrets.yaml with talm init --encrypt.',
-    });
+  const unread = others.filter((each) => !files.includes(each.path) && mayChange(each, rotation));
+  if (unread.length > 0) {
+    const [subject, object] = unread.length === 1 ? ['It is', 'it'] : ['They are', 'them'];
+    const refresh = `${subject} encrypted. If this cluster uses ${object}, update ${object} from the new bundle.`;
+    copies.push({ what: listed(unread.map(({ path }) => path)), refresh });
   }
+  for (const { path } of sources)
+    copies.push({
+      what: path,
+      refresh: `If it is this cluster's, encrypt the new ${basename(document.path)} into it.`,
+      source: path,
+    });
   if (document.encryption === 'sops') {
     const patch = documentPath(directory, ENCRYPTION_PATCH_DOCUMENT);
-    const more = own.includes(patch) ? `, and ${patch}` : '';
+    const more = (await store.listDocuments()).includes(ENCRYPTION_PATCH_DOCUMENT) ? `, and ${patch}` : '';
     copies.push({
       what: `Other checkouts of ${basename(document.path)}`,
       refresh: `Commit and push the updated file${more}, if its recipients are right.`,
@@ -109,6 +120,18 @@ export async function staleCopiesOf(store: EmbeddedStore, rotation?: Rotation): 
     });
   }
   return copies;
+}
+
+/** A talosconfig or a kubeconfig becomes stale only with its CA. */
+function mayChange({ holds }: EncryptedCopy, rotation: Rotation | undefined): boolean {
+  if (rotation === undefined || (holds !== 'talosconfig' && holds !== 'kubeconfig')) return true;
+  const targets = targetsOfOperation({ spec: rotation.spec, status: pendingStatus() });
+  return targets.includes(holds === 'talosconfig' ? 'talos' : 'kubernetes');
+}
+
+function listed(files: readonly string[]): string {
+  const more = files.length > LISTED_FILES ? ` and ${files.length - LISTED_FILES} more` : '';
+  return files.slice(0, LISTED_FILES).join(', ') + more;
 }
 
 /** Builds the annotation that records the paths of the stale files on an operation. */

@@ -5,7 +5,7 @@ import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { CA_TARGETS, caOf, type SecretsBundle, STATE_LIMITS } from '../../pkg/bundle/index.ts';
 import { readLimited } from '../../pkg/files/index.ts';
-import { decodeText } from '../../pkg/yaml/index.ts';
+import { decodeLossy } from '../../pkg/yaml/index.ts';
 import { readClusterIdDigests } from '../store/backup-keys.ts';
 import type { DocumentStore } from '../store/index.ts';
 import { readCurrentKeys, readRetiredKeys } from '../store/retired-keys.ts';
@@ -67,7 +67,7 @@ function base64Forms(value: string): string[] {
 }
 
 /** Searches files by content, the nearest and likeliest first. Follows no symbolic link. */
-export async function findFiles(search: Search, matches: (text: string) => boolean): Promise<FoundFiles> {
+export async function findFiles(search: Search, matches: (text: string, path: string) => boolean): Promise<FoundFiles> {
   const { limits = SEARCH_LIMITS } = search;
   const listing = await listFiles(search);
   const ordered = listing.files.toSorted((a, b) => Number(LIKELY_NAME.test(b)) - Number(LIKELY_NAME.test(a)));
@@ -84,9 +84,9 @@ export async function findFiles(search: Search, matches: (text: string) => boole
         continue;
       }
       bytesLeft -= size;
-      if (matches(decodeText(await readLimited(path, limit)))) files.push(path);
+      if (matches(decodeLossy(await readLimited(path, limit)), path)) files.push(path);
     } catch {
-      // An unrelated file that cannot be read, or is not text, must not stop a rotation.
+      // An unrelated file that cannot be read must not stop a rotation.
     }
   }
   return { files: files.sort(), isComplete };

@@ -46,12 +46,11 @@ export class StoreError extends Error {
 }
 
 /** The error for a path without a `secrets.yaml`, which is not a cluster directory or is the wrong one. */
-export function missingBundle(path: string): StoreError {
-  return new StoreError(
-    'missing',
-    path,
-    'no secrets bundle found. Expected secrets.yaml, talsecret.sops.yaml or secrets.sops.yaml',
-  );
+export function missingBundle(
+  path: string,
+  advice = 'Expected secrets.yaml, talsecret.sops.yaml or secrets.sops.yaml',
+): StoreError {
+  return new StoreError('missing', path, `no secrets bundle found. ${advice}`);
 }
 
 /** Another writer changed the operation between our read and our write. The caller must read it again. */

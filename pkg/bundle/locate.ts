@@ -7,8 +7,8 @@ import { mapAt, type Source } from './source.ts';
 const DEEPEST = 12;
 
 /**
- * Finds the single bundle in a document, and its layout. The error names files that users may pass by mistake: an
- * encrypted talm file, a machine config, a talosconfig or a rotation record.
+ * Finds the single bundle in a document, and its layout. The error names files that users may pass by mistake: a
+ * machine config, a talosconfig or a rotation record.
  */
 export function locateBundle(source: Source): BundlePlace {
   const { root, path } = source;
@@ -35,12 +35,7 @@ function looksLikeTalosctl(root: YAMLMap): boolean {
 }
 
 function refuseEncryptedValues({ root, path }: Source): void {
-  const key = String(root.getIn(['certs', 'os', 'key']));
-  if (key.startsWith('ENC[AGE,')) {
-    const problem = 'is encrypted by talm. Run talm init --decrypt, and use the secrets.yaml that it writes';
-    throw new BundleError('encrypted', { path }, problem);
-  }
-  if (key.startsWith('ENC[')) {
+  if (String(root.getIn(['certs', 'os', 'key'])).startsWith('ENC[')) {
     const problem = 'has SOPS-encrypted values but no sops metadata. Restore the complete file';
     throw new BundleError('encrypted', { path }, problem);
   }

@@ -1,9 +1,9 @@
-import { encodingOf } from '../yaml/index.ts';
+import { decodeLossy, encryptedProblem, looksLikeSops, recogniseEncrypted } from '../yaml/index.ts';
 import { readAgeHeader } from './age-file.ts';
 import { type AgeCredentials, isAgeEncrypted, openEnvelope } from './envelope.ts';
 import { BundleError } from './error.ts';
 import type { Encryption, Opened } from './protection.ts';
-import { looksLikeSops, recipientsOf, sopsReaders } from './sops/metadata.ts';
+import { recipientsOf, sopsReaders } from './sops/metadata.ts';
 import type { SopsOptions } from './sops/program.ts';
 import { decrypt, openSops, requireSopsFile } from './sops/protection.ts';
 
@@ -19,7 +19,7 @@ export interface OpenBundleOptions extends BundleCredentials {
 /** How a file is encrypted, if it is. Decrypts nothing. */
 export function encryptionOf(bytes: Uint8Array, path: string): Encryption | undefined {
   if (isAgeEncrypted(bytes, path)) return 'age';
-  return looksLikeSops(new TextDecoder(encodingOf(bytes)).decode(bytes)) ? 'sops' : undefined;
+  return looksLikeSops(decodeLossy(bytes)) ? 'sops' : undefined;
 }
 
 /**
@@ -49,11 +49,16 @@ export async function decryptFile(bytes: Uint8Array, options: OpenBundleOptions)
   return encryption === 'age' ? (await openEnvelope(bytes, options, options.path)).plain : bytes;
 }
 
-/** Decrypts a file that is encrypted with age or SOPS. Any other file is returned as it is. */
+/** Decrypts a file that is encrypted with age or SOPS. A plain file is returned as it is. */
 export async function openFile(bytes: Uint8Array, options: OpenBundleOptions): Promise<Opened> {
   const { path } = options;
   if (bytes.length === 0) throw new BundleError('missing', { path }, 'is empty. Restore it from a backup');
   if (!isAgeEncrypted(bytes, path)) {
+    const encrypted = recogniseEncrypted(decodeLossy(bytes));
+    if (encrypted !== undefined && encrypted.tool !== 'SOPS') {
+      const piped = encrypted.tool === 'Ansible Vault' ? ', and pipe it to ichor cluster import with --secrets -' : '';
+      throw new BundleError('encrypted', { path }, encryptedProblem(encrypted) + piped);
+    }
     return (await openSops(bytes, path, options)) ?? { plain: bytes, protection: undefined };
   }
   const { plain, envelope, recipients } = await openEnvelope(bytes, options, path);

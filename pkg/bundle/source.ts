@@ -39,11 +39,6 @@ export function decodeFile(bytes: Uint8Array, path: string): string {
  */
 export function parseSource(text: string, path: string): Source {
   if (text.trim() === '' || text.trim() === '\uFEFF') throw new BundleError('missing', { path }, 'is empty');
-  if (/^\s*\$ANSIBLE_VAULT;/.test(text)) {
-    const problem =
-      'is encrypted with Ansible Vault. Pipe the output of ansible-vault view to ichor cluster import with --secrets -';
-    throw new BundleError('unsupported', { path }, problem);
-  }
   const lineOf = (offset: number): number => lineAt(text, offset);
   const root = mapYamlError(
     () => parseOneDocument(text, 'failsafe')?.contents,

@@ -7,7 +7,7 @@ import {
   parsePrivateKey,
   writeCertificates,
 } from '../pki/index.ts';
-import { fieldAt, isMapping, mapYamlError, parseOneDocument, plainValue } from '../yaml/index.ts';
+import { fieldAt, isMapping, mapYamlError, parseOneDocument, plainValue, refuseEncrypted } from '../yaml/index.ts';
 
 /** One context of a talosconfig. */
 export interface TalosContext {
@@ -51,10 +51,10 @@ const OTHER_FILES = [
  */
 export function parseTalosconfig(text: string, where: string): Talosconfig {
   const refuse = ({ message }: Error): Error => new TalosconfigError(where, message);
+  mapYamlError(() => refuseEncrypted(text), refuse);
   const document = mapYamlError(() => parseOneDocument(text), refuse);
   const raw = mapYamlError(() => plainValue(document), refuse);
   if (!isMapping(raw)) throw new TalosconfigError(where, 'is empty; expected "context" and "contexts"');
-  if (isMapping(raw.sops)) throw new TalosconfigError(where, 'is encrypted with SOPS; Ichor needs a plain talosconfig');
   const other = isMapping(raw.contexts) ? undefined : OTHER_FILES.find(([field]) => field in raw)?.[1];
   if (other !== undefined)
     throw new TalosconfigError(where, `is ${other}; expected the file that talosctl uses, such as ~/.talos/config`);

@@ -1,3 +1,4 @@
+import { refuseEncrypted } from './encrypted.ts';
 import { YamlError } from './error.ts';
 
 /** The encodings that talosctl and kubectl read. Windows PowerShell 5 writes UTF-16 when it redirects output. */
@@ -17,7 +18,13 @@ export function decodeText(bytes: Uint8Array): string {
   } catch {
     // Invalid bytes fall through to the error below, as does UTF-16 without a byte order mark.
   }
+  refuseEncrypted(decodeLossy(bytes));
   throw new YamlError('is not UTF-8, or UTF-16 with a byte order mark. Save it as UTF-8');
+}
+
+/** Decodes a file that may not be text. Invalid bytes become replacement characters. */
+export function decodeLossy(bytes: Uint8Array): string {
+  return new TextDecoder(encodingOf(bytes)).decode(bytes);
 }
 
 /** Encodes text. UTF-16 always gets a byte order mark. */

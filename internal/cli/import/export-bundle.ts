@@ -108,6 +108,7 @@ async function readerWarnings(
   format: ExportFormat,
 ): Promise<string[]> {
   if (cluster.kind !== 'directory' || format !== 'original' || list(invocation.options, 'recipient')) return [];
+  if (!(await cluster.store.readBundle()).encrypted) return [];
   const { warnings, steps } = await readerAdvice(invocation, cluster);
   return steps.map((step) => `${warnings.join(' ')} That includes this export, so replace it afterwards. ${step}`);
 }

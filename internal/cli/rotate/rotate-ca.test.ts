@@ -122,7 +122,9 @@ describe('ichor cluster rotate-ca', () => {
   it.each(['--dry-run', '--yes'])('refuses a SOPS-encrypted kubeconfig up front, with %s', async (flag) => {
     using folder = aClusterFolder();
     const { run, store, machine } = await aCluster(folder);
-    writeFileSync(join(folder.path, 'kubeconfig'), 'clusters: []\nsops: {version: 3.10.0}\n', { mode: 0o600 });
+    writeFileSync(join(folder.path, 'kubeconfig'), 'clusters: []\nsops: {mac: "ENC[AES256_GCM,data:x]"}\n', {
+      mode: 0o600,
+    });
 
     const refused = await run([...ROTATE, flag]);
 

@@ -6,6 +6,7 @@ import {
   type Mapping,
   mapYamlError,
   parseYaml,
+  refuseEncrypted,
   stringAt,
 } from '../../../pkg/yaml/index.ts';
 import { OperationError } from '../error.ts';
@@ -39,11 +40,13 @@ export interface AdminEntries {
 export function readEntries(text: string | undefined, where: string): Entries {
   const refuse = (problem: string): Error => new OperationError('directory', `${where} ${problem}`);
   const root = mapYamlError(
-    () => parseYaml(text ?? '') ?? {},
+    () => {
+      refuseEncrypted(text ?? '');
+      return parseYaml(text ?? '') ?? {};
+    },
     ({ message }) => refuse(message),
   );
   if (!isMapping(root)) throw refuse('is not a kubeconfig; expected clusters, contexts and users');
-  if (isMapping(root.sops)) throw refuse('is encrypted with SOPS; Ichor needs a plain kubeconfig');
   const entries = (kind: string): Entry[] => {
     if (!Array.isArray(root[`${kind}s`] ?? [])) throw refuse(`is not a kubeconfig: ${kind}s is not a list`);
     return listAt(root, `${kind}s`).map((entry, index) => {

@@ -1,5 +1,5 @@
 import { existsSync, readFileSync, statSync } from 'node:fs';
-import { join, relative, resolve } from 'node:path';
+import { basename, dirname, join, relative, resolve } from 'node:path';
 import { decodeText, parseYaml, stringAt, YAML_LIMITS } from '../../../pkg/yaml/index.ts';
 import { StoreError } from '../error.ts';
 import { EXPORTED_DOCUMENTS } from '../merge-documents.ts';
@@ -72,6 +72,19 @@ export function isOwnFile(name: string): boolean {
   return /^(audit\.jsonl|(key|join)?rotation\.yaml|secrets\.previous-[0-9a-f]{12}\.yaml|(talos|kube)config\.(new|old))$/.test(
     name,
   );
+}
+
+/** The name of a replaced bundle in `archive/`. */
+const ARCHIVED = /^secrets-(revoked-)?[0-9a-f]{12}\./;
+
+/** Returns a predicate for the paths that only Ichor creates: those of this directory, and the archive of any. */
+export function ownFiles(directory: string): (path: string) => boolean {
+  return (path) => {
+    const [folder, name] = [dirname(path), basename(path)];
+    if (folder === directory) return isOwnFile(name);
+    if (folder === join(directory, 'documents')) return isOwnDocument(name) || name.startsWith('damaged-');
+    return basename(folder) === 'archive' && ARCHIVED.test(name);
+  };
 }
 
 /** Whether Ichor writes a file of this name in `documents/`. A user's repository may have others there. */

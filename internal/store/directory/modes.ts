@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import { encryptionOf } from '../../../pkg/bundle/index.ts';
 import { shellQuote } from '../../../pkg/files/index.ts';
 import { fromFileSystem, missingBundle, StoreError } from '../error.ts';
+import { encryptedBundleAdvice } from './encrypted-bundle.ts';
 import type { FileFacts, StoreFileSystem } from './file-system.ts';
 import { BUNDLE_NAMES, bundleNames, credentialPath, isOwnFile, isStoreName, topfBundleName } from './layout.ts';
 
@@ -60,10 +61,8 @@ export async function inspectDirectory(files: StoreFileSystem, options: ModeOpti
 
 async function bundleNameIn(files: StoreFileSystem, directory: string): Promise<string> {
   for (const name of bundleNames(directory)) if ((await look(files, join(directory, name))) !== undefined) return name;
-  const talm = join(directory, 'secrets.encrypted.yaml');
-  if ((await look(files, talm)) === undefined)
-    throw missingBundle(join(directory, topfBundleName(directory) ?? 'secrets.yaml'));
-  throw new StoreError('malformed', talm, 'is encrypted by talm. Run talm init --decrypt first');
+  const expected = join(directory, topfBundleName(directory) ?? 'secrets.yaml');
+  throw missingBundle(expected, await encryptedBundleAdvice(files, directory));
 }
 
 async function checkOwner(files: StoreFileSystem, options: ModeOptions, path: string, levels: number): Promise<void> {

@@ -1,4 +1,14 @@
-import { fieldAt, indentOf, isMapping, listAt, type Mapping, parseYaml, stringAt } from '../../yaml/index.ts';
+import {
+  fieldAt,
+  indentOf,
+  isMapping,
+  listAt,
+  looksLikeSops,
+  type Mapping,
+  parseDocuments,
+  plainValue,
+  stringAt,
+} from '../../yaml/index.ts';
 import { BundleError } from '../error.ts';
 import { readingYaml } from '../source.ts';
 import { keysOfRule } from './readers.ts';
@@ -25,15 +35,11 @@ const KEY_TYPES: Readonly<Record<string, readonly [string, (key: Mapping) => unk
 
 const RULE = /^((un)?encrypted_(suffix|regex|comment_regex)|mac_only_encrypted)$/;
 
-/** Whether text has the MAC of a SOPS file. Does not parse it. */
-export function looksLikeSops(text: string): boolean {
-  return /(?<![\w-])mac["']?: *["']?ENC\[AES256_GCM,/.test(text);
-}
-
-/** Reads the metadata of a SOPS file; `undefined` for any other text. */
+/** Reads the metadata of a SOPS file, which all its documents share; `undefined` for any other text. */
 export function readSopsFile(text: string, path: string): SopsFile | undefined {
   if (!looksLikeSops(text)) return undefined;
-  const root = readingYaml(path, () => parseYaml(text));
+  const documents = readingYaml(path, () => parseDocuments(text).map(plainValue));
+  const root = documents.find((each) => isMapping(fieldAt(each, 'sops')));
   if (!isMapping(root) || !isMapping(root.sops)) return undefined;
   return {
     type: text.trimStart().startsWith('{') ? 'json' : 'yaml',

@@ -6,7 +6,7 @@ import { type Mapping, parseDocuments, plainValue } from '../../yaml/index.ts';
 import { BundleError } from '../error.ts';
 import type { Opened } from '../protection.ts';
 import { decodeFile } from '../source.ts';
-import { looksLikeSops, readSopsFile, recipientsOf, rulesOf, type SopsFile, sopsReaders } from './metadata.ts';
+import { readSopsFile, recipientsOf, rulesOf, type SopsFile, sopsReaders } from './metadata.ts';
 import { runSops, type SopsOptions } from './program.ts';
 
 /** How SOPS should write a file: its format, its indentation and the rules for which values are encrypted. */
@@ -96,8 +96,7 @@ async function verify(plain: Uint8Array, sealed: Uint8Array, to: Destination, op
 }
 
 export function requireSopsFile(bytes: Uint8Array, path: string): SopsFile {
-  // Read the SOPS metadata from the first YAML document that has it, because all documents in a file share it.
-  const file = readSopsFile(decodeFile(bytes, path).split(/^---$/m).find(looksLikeSops) ?? '', path);
+  const file = readSopsFile(decodeFile(bytes, path), path);
   if (file === undefined) throw new BundleError('malformed', { path }, 'has no sops metadata');
   return file;
 }

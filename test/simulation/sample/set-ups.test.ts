@@ -107,11 +107,11 @@ it("an import reaches Kubernetes through the proxy of this cluster's kubeconfig"
 
 it('the plan and the summary warn a talm project against another decrypt', async () => {
   const cluster = await aCaCluster(1);
-  writeFileSync(join(cluster.path, 'secrets.encrypted.yaml'), '');
+  writeFileSync(join(cluster.path, 'secrets.encrypted.yaml'), 'trustdinfo:\n  token: ENC[AGE,data:AAAA]\ncerts: {}\n');
 
   const said = exited(await cluster.run('cluster rotate --only talos-token --yes'));
 
-  expect(said).toMatch(/--decrypt would destroy.*\nrotated: .*--decrypt would destroy.*talm init --encrypt/s);
+  expect(said).toMatch(/encrypted.yaml would destroy.*\nrotated: .*encrypted.yaml would destroy.*talm init --encrypt/s);
 });
 
 it.each(['cluster status', 'cluster import --talosconfig talosconfig --secrets secrets.yaml --dir new'])(
