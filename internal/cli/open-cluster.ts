@@ -1,4 +1,4 @@
-import { resolve } from 'node:path';
+import { basename, resolve } from 'node:path';
 import { type BundleCredentials, type BundleDocument, BundleError } from '../../pkg/bundle/index.ts';
 import { readLimited, readProblem } from '../../pkg/files/index.ts';
 import { Secret } from '../../pkg/pki/index.ts';
@@ -34,7 +34,7 @@ export interface OpenOptions {
 }
 
 /**
- * The cluster directory: `--dir`, else the working directory if it holds a bundle, else the subdirectory named after
+ * The cluster directory: `--dir`, else a NAME that is a path, else the working directory if it holds a bundle, else the subdirectory named after
  * the cluster.
  */
 export function directoryOf({
@@ -45,9 +45,21 @@ export function directoryOf({
   const { workingDirectory } = environment;
   const given = text(options, 'dir');
   if (given !== undefined) return resolve(workingDirectory, given);
+  if (argument !== undefined && isPath(argument)) return resolve(workingDirectory, argument);
   if (findBundle(workingDirectory) !== undefined || argument === undefined) return workingDirectory;
   const named = resolve(workingDirectory, argument);
   return findBundle(named) === undefined && !isRegistered(named) ? workingDirectory : named;
+}
+
+/** The cluster's name in the NAME argument. A shell completes that to a path, such as `prod/` or `./prod`. */
+export function nameOf({ argument, environment }: Pick<Invocation, 'argument' | 'environment'>): string | undefined {
+  return argument !== undefined && isPath(argument)
+    ? basename(resolve(environment.workingDirectory, argument))
+    : argument;
+}
+
+function isPath(argument: string): boolean {
+  return argument.includes('/') || argument === '.' || argument === '..';
 }
 
 /** The talosconfig that talosctl would use in this environment. */

@@ -8,7 +8,7 @@ import { StoreError } from '../store/index.ts';
 import { CliError } from './cli-error.ts';
 import { type Command, type Invocation, type OptionValues, text } from './command.ts';
 import type { RegisteredCluster } from './kubernetes/open-registered.ts';
-import { directoryOf, liveLockOwner, type OpenCluster, type OpenOptions, openCluster } from './open-cluster.ts';
+import { directoryOf, liveLockOwner, nameOf, type OpenCluster, type OpenOptions, openCluster } from './open-cluster.ts';
 
 /** The cluster that a command works on: in a directory, or registered with the controller. */
 export type OpenedTarget = OpenCluster | RegisteredCluster;
@@ -68,8 +68,8 @@ export function refuseOptions(options: OptionValues, names: readonly string[], w
  * The cluster name that the nodes must report, from the NAME argument. `undefined` for a TalosCluster, where NAME is
  * the resource's name and may differ from the one in the machine configs.
  */
-export function expectedName(target: OpenedTarget, { argument }: Invocation): string | undefined {
-  return target.kind === 'directory' ? argument : undefined;
+export function expectedName(target: OpenedTarget, invocation: Invocation): string | undefined {
+  return target.kind === 'directory' ? nameOf(invocation) : undefined;
 }
 
 /** Where the cluster's state is kept, for messages. */

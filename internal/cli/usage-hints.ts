@@ -22,6 +22,9 @@ function listing(title: string, commands: readonly Command[]): string {
   return [title, ...commands.map(({ path }) => `  ichor ${path.join(' ')}`)].join('\n');
 }
 
+/** The option with which each rotate command selects its secrets. */
+const TARGET_FLAGS = ['--only', '--ca', '--key'];
+
 /** For an option that people bring from another tool or command: what this command takes in its place. */
 export function optionHint(argv: readonly string[], { path, options }: Command): string | undefined {
   const words = splitValues(argv);
@@ -31,6 +34,9 @@ export function optionHint(argv: readonly string[], { path, options }: Command):
     return 'This command uses the talosconfig of a cluster directory (--dir). To create one, run: ichor cluster import --talosconfig FILE --dir DIRECTORY';
   if (isForeign('--follow') && path[0] === 'operation')
     return 'Omit --follow. Then, to follow a rotation in progress, run its rotate command again with --follow.';
+  const selects = path[1]?.startsWith('rotate') ? TARGET_FLAGS.find(specOf) : undefined;
+  if (selects !== undefined && TARGET_FLAGS.some(isForeign))
+    return `This command selects its secrets with ${selects}.${selects === '--only' ? '' : ' For any of the nine, use ichor cluster rotate --only.'}`;
   const format = words.find((_, at) => ['-o', '--output'].includes(words[at - 1] ?? ''));
   if (format === undefined || specOf('--output')?.choices?.includes(format) !== false) return undefined;
   // The --to of a rotation is a file to read.

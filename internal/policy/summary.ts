@@ -2,6 +2,7 @@ import {
   type ConditionState,
   type PolicyClusterStatus,
   type PolicyReason,
+  type RotationPolicySpec,
   type RotationPolicyStatus,
   stampConditions,
 } from '../../api/v1alpha1/resources/index.ts';
@@ -20,14 +21,19 @@ export function summarize(
   const freshness = readiness.status === 'True' ? upToDate(clusters) : { ...readiness, type: 'UpToDate' };
   return {
     observedGeneration: policy.metadata.generation,
-    lastRun: clusters
-      .flatMap(({ lastRuns }) => lastRuns.map(({ completedAt }) => completedAt))
-      .sort()
-      .at(-1),
+    lastRun: lastRunOf(policy.spec, clusters),
     nextRun: clusters.flatMap(({ nextRun }) => nextRun ?? []).sort()[0],
     clusters,
     conditions: stampConditions(policy.status?.conditions, [readiness, freshness, backupStale(observation)], now),
   };
+}
+
+/** When a secret that this policy rotates was last replaced on these clusters, by the policy or by hand. */
+export function lastRunOf(spec: RotationPolicySpec, clusters: readonly PolicyClusterStatus[]): string | undefined {
+  return clusters
+    .flatMap(({ lastRuns }) => lastRuns.flatMap(({ kind, completedAt }) => (spec[kind] ? completedAt : [])))
+    .sort()
+    .at(-1);
 }
 
 function ready(

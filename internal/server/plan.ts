@@ -8,6 +8,7 @@ import {
   PlanOperationResponseSchema,
 } from '../../proto/generated/ichor/v1/service_pb.ts';
 import { OperationError } from '../operations/error.ts';
+import { isFreshBackup } from '../operations/plan/backup-note.ts';
 import type { RotationPlan } from '../operations/plan/plan.ts';
 import type { RotationRequest } from '../operations/request.ts';
 import { COPIES_ELSEWHERE, type StaleCopy } from '../operations/stale-copies.ts';
@@ -16,6 +17,7 @@ import { type Note, notes, noteText, ranked } from '../rotation/notes.ts';
 import type { Plan } from '../rotation/plan.ts';
 import { sourceLines } from '../rotation/source/plan.ts';
 import { judged } from '../rotation/workloads/plan.ts';
+import { commandWords } from './steps.ts';
 
 type Request = Omit<PlanOperationRequest, '$typeName'> & Partial<Pick<CreateOperationRequest, 'approvedNodes'>>;
 
@@ -100,8 +102,9 @@ export function staleCopyNotes(copy: StaleCopy): Note[] {
 
 /** A plan as the API shows it. */
 export function planResponse(
-  { value, blocked, workloads, spec }: RotationPlan,
+  { value, blocked, workloads, spec, observation }: RotationPlan,
   more: readonly Note[],
+  selection: readonly string[],
 ): PlanOperationResponse {
   const { targets, nodes, reboots, keys, lastBackupAt, source } = value;
   const outages = value.outages.map(({ what, times, aboutMsEach }) => ({
@@ -135,6 +138,7 @@ export function planResponse(
       warnings: all.map(noteText),
       notes: all,
       lastBackupAt: lastBackupAt === null ? undefined : timestampFromMs(Date.parse(lastBackupAt)),
+      backupCommand: isFreshBackup(lastBackupAt, observation.now) ? '' : commandWords('etcd backup now', selection),
       pointOfNoReturn: value.pointOfNoReturn,
       source: source && { name: source.name, fingerprint: source.fingerprint, details: sourceLines(source).slice(1) },
       approvedNodes: value.compromised ? nodes.map(({ name, address }) => ({ name, address })) : [],

@@ -152,11 +152,15 @@ function lifecycle(shared: Shared) {
         await requestWithSource(call, requestOf(request, settleMs), request, live.clock),
         { isThorough: false, signal: context.signal },
       );
-      return planResponse(plan, [
-        ...accessNotes(plan.observation.access),
-        ...clientNotes(plan.clients),
-        ...(await call.cluster.staleCopies()).flatMap(staleCopyNotes),
-      ]);
+      return planResponse(
+        plan,
+        [
+          ...accessNotes(plan.observation.access),
+          ...clientNotes(plan.clients),
+          ...(await call.cluster.staleCopies()).flatMap(staleCopyNotes),
+        ],
+        call.cluster.selection,
+      );
     },
     async createOperation(request, context) {
       const call = await gate.admit(request, context, RIGHTS.CreateOperation);

@@ -35,17 +35,20 @@ export async function readStepsAfterwards(store: ClusterStore, operation: TalosO
   const evidence = await readEvidence(store, metadata.name).catch(unread);
   const steps = stepsAfterwards(operation, {
     ...(evidence?.uid === metadata.uid && evidence),
-    // With a controller, merging the kubeconfig could switch kubectl to another cluster.
-    merges: store.directory !== undefined && !(await isLab(store)),
+    merges: await mergesCredentials(store),
+    isController: store.directory === undefined,
     source: await sourceOutcome(store, operation).catch(unread),
     policies: spec.rotation?.compromised ? await store.policies?.().catch(unread) : undefined,
   });
   return isComplete ? steps : [...steps, INCOMPLETE];
 }
 
-/** Whether the cluster is a lab, whose credentials do not belong in the user's own talosconfig and kubeconfig. */
-async function isLab(store: ClusterStore): Promise<boolean> {
-  return areLabAddresses(await store.endpoints().catch(() => []));
+/**
+ * Whether the cluster's credentials belong in the user's own talosconfig and kubeconfig. A lab's do not. With a
+ * controller, merging the kubeconfig could switch kubectl to another cluster.
+ */
+export async function mergesCredentials(store: ClusterStore): Promise<boolean> {
+  return store.directory !== undefined && !areLabAddresses(await store.endpoints().catch(() => []));
 }
 
 /** The outcome of a rotation to a source bundle, or `undefined` if Ichor generated the secrets. */

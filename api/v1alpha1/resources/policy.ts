@@ -116,7 +116,9 @@ export type PolicyClusterStatus = z.infer<typeof PolicyClusterStatus>;
 
 export const RotationPolicyStatus = z.object({
   observedGeneration: z.int().describe('The generation that this status describes.'),
-  lastRun: Time.optional().describe('The latest completed rotation of any cluster.'),
+  lastRun: Time.optional().describe(
+    'The latest completed rotation, on any cluster, of a kind that this policy schedules.',
+  ),
   nextRun: Time.optional().describe('The earliest `nextRun` of any cluster.'),
   clusters: z.array(PolicyClusterStatus).describe('The selected clusters, by name.'),
   conditions: Conditions.describe('`Ready`, `UpToDate` and `BundleBackupStale`.'),

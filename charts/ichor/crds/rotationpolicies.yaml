@@ -489,7 +489,7 @@ spec:
                   description: The generation that this status describes.
                   type: integer
                 lastRun:
-                  description: The latest completed rotation of any cluster.
+                  description: The latest completed rotation, on any cluster, of a kind that this policy schedules.
                   type: string
                   format: date-time
                 nextRun:

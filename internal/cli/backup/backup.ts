@@ -44,8 +44,8 @@ function sizeText({ bytes }: Backup): string {
   return bytes < 2 ** 20 ? `${Math.ceil(bytes / 1_024)} KiB` : `${(bytes / 2 ** 20).toFixed(1)} MiB`;
 }
 
-async function checkTarget({ argument }: Invocation, target: OpenedTarget): Promise<void> {
-  if (argument !== undefined && target.kind === 'directory') await checkName(argument, target);
+async function checkTarget(invocation: Invocation, target: OpenedTarget): Promise<void> {
+  if (target.kind === 'directory') await checkName(invocation, target);
 }
 
 /** `ichor etcd backup now` */

@@ -29,7 +29,7 @@ import { CliError } from '../cli-error.ts';
 import { flag, type Invocation, list, text } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
 import type { DeletedCluster } from '../kubernetes/deleted-cluster.ts';
-import { credentialsOf, type OpenCluster } from '../open-cluster.ts';
+import { credentialsOf, nameOf, type OpenCluster } from '../open-cluster.ts';
 import { type OpenedTarget, openTarget } from '../open-target.ts';
 import { printLine, withNotesOn } from '../output.ts';
 import { refuseOwnFile } from '../own-files.ts';
@@ -47,10 +47,10 @@ const READERS: Readonly<Record<string, string>> = { terraform: 'terraform import
 
 /** `ichor cluster bundle-export` */
 export async function runExport(invocation: Invocation): Promise<ExitName> {
-  const { argument, options, environment, output } = invocation;
+  const { options, environment, output } = invocation;
   checkOptions(invocation);
   await using cluster = await openSource(withCleanPipe(invocation));
-  if (argument !== undefined && cluster.kind === 'directory') await checkName(argument, cluster);
+  if (cluster.kind === 'directory') await checkName(invocation, cluster);
   const path = await destinationOf(invocation, cluster);
   const outdated = await (cluster.kind === 'directory'
     ? whyOutdated(cluster.store)
@@ -233,14 +233,14 @@ async function checkedForTool(
 
 /** An export in another tool's format, and the commands that load it there. */
 async function exportForTool(
-  { argument, options }: Invocation,
+  { argument, options, environment }: Invocation,
   { directory, store }: OpenedTarget | DeletedCluster,
   how: Parameters<typeof exportBundle>[1],
 ): Promise<{ readonly exported: ExportedBundle; readonly steps: readonly string[] }> {
   const origin = directory === undefined ? undefined : await readOrigin(directory);
   const format = text(options, 'format');
   if (format === 'cluster-api') {
-    const name = clusterApiName(origin, argument ?? text(options, 'cluster'));
+    const name = clusterApiName(origin, nameOf({ argument, environment }) ?? text(options, 'cluster'));
     const exported = await exportClusterApi((await store.readBundle()).bundle, name, how);
     return { exported, steps: clusterApiSteps(how.path, name) };
   }
@@ -255,7 +255,9 @@ async function exportForTool(
  * Checks NAME against the directory's name and the selected talosconfig context, without contacting the cluster.
  * Otherwise a user who names one cluster while in another's directory would export the wrong keys.
  */
-export async function checkName(name: string, { directory, store }: OpenCluster): Promise<void> {
+export async function checkName(invocation: Invocation, { directory, store }: OpenCluster): Promise<void> {
+  const name = nameOf(invocation);
+  if (name === undefined) return;
   const talosconfig = await store.readCredential('talosconfig');
   const folder = { name: basename(directory), by: `its directory ${directory}` };
   // A matching directory name is enough, so an unreadable talosconfig does not prevent an export.

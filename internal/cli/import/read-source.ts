@@ -12,7 +12,7 @@ import { defaultKubeconfigsOf } from '../access.ts';
 import { openBundleInput, readBundleInput } from '../bundle-input.ts';
 import { CliError } from '../cli-error.ts';
 import { flag, type Invocation, list, text } from '../command.ts';
-import { defaultTalosconfigOf } from '../open-cluster.ts';
+import { defaultTalosconfigOf, nameOf } from '../open-cluster.ts';
 
 /** The bundle and talosconfig to import, read from the sources given on the command line. */
 export interface ImportSource extends NewDirectory {
@@ -25,7 +25,7 @@ export interface ImportSource extends NewDirectory {
 
 /** Reads `--talosconfig`, `--context`, `--secrets`, `--identity` and `--offline`, and prints any warnings. */
 export async function readImportSource(invocation: Invocation): Promise<ImportSource> {
-  const { argument, options, environment, output } = invocation;
+  const { options, environment, output } = invocation;
   const secrets = text(options, 'secrets');
   if (secrets === undefined) refuseUnusedOptions(options);
   const named = text(options, 'talosconfig') ?? defaultTalosconfigOf(environment);
@@ -60,7 +60,7 @@ export async function readImportSource(invocation: Invocation): Promise<ImportSo
     };
   }
   const kubeconfigs = [join(dirname(talosconfigPath), 'kubeconfig'), ...defaultKubeconfigsOf(environment)];
-  const target = { connections: await environment.connections(), context, kubeconfigs, name: argument };
+  const target = { connections: await environment.connections(), context, kubeconfigs, name: nameOf(invocation) };
   const { warnings, ...verified } = await (file === undefined
     ? bundleFromCluster(target, environment.clock)
     : verifyBundle(file.document, target, environment.clock));

@@ -8,11 +8,11 @@ import { announceActivity } from '../progress/activity.ts';
 
 /** `ichor etcd reencrypt` */
 export async function reencrypt(invocation: Invocation): Promise<ExitName> {
-  const { argument, options, environment, output } = invocation;
+  const { options, environment, output } = invocation;
   const dryRun = flag(options, 'dryRun');
   // This command takes no lock: each write is conditional, and a blocked rotation may be waiting for this repair.
   await using target = await openTarget(invocation, { bundle: true, readOnly: true });
-  if (argument !== undefined && target.kind === 'directory') await checkName(argument, target);
+  if (target.kind === 'directory') await checkName(invocation, target);
   const { store } = target;
   const { clock } = environment;
   using view = createClusterView({ store, clock, connections: await environment.connections() });

@@ -11,6 +11,7 @@ import {
 } from '../../store/kubernetes/index.ts';
 import { CliError } from '../cli-error.ts';
 import { type Invocation, text } from '../command.ts';
+import { nameOf } from '../open-cluster.ts';
 import { loginHostOf } from './login.ts';
 import { exportCommand, findHandOffKubeconfig } from './restore-access.ts';
 
@@ -33,12 +34,14 @@ export function managementOptions({ options, environment }: Invocation): Managem
 /** The TalosCluster that the user named, the one that the named operation belongs to, or the only one. */
 export async function selectCluster(
   at: Namespace,
-  { argument, options }: Invocation,
+  { argument, options, environment }: Invocation,
   names: 'cluster' | 'operation',
 ): Promise<TalosCluster> {
   const byOption = text(options, 'cluster');
   const byArgument =
-    names === 'operation' && argument !== undefined ? await clusterOfOperation(at, argument) : argument;
+    names === 'operation' && argument !== undefined
+      ? await clusterOfOperation(at, argument)
+      : nameOf({ argument, environment });
   if (byOption !== undefined && byArgument !== undefined && byOption !== byArgument) {
     throw new CliError('usage', `NAME selects cluster "${byArgument}", but --cluster selects "${byOption}"`);
   }

@@ -20,6 +20,11 @@ export async function wasInterim(store: ClusterStore, operation: TalosOperation)
 export function afterInterim(error: unknown): never {
   const { exit, message, advice } = explainError(error);
   if (exit !== 'refused') throw error;
-  const problem = `the first rotation is complete, but the one to your bundle was refused: ${message}`;
-  throw new CliError('check-failed', problem, advice?.replace(/Nothing was changed\. ?/, ''), error);
+  const rest = [advice ?? [], 'The first rotation is complete, and its generated secrets stay in use.'].flat();
+  throw new CliError(
+    'check-failed',
+    `the second rotation, to your bundle, was refused: ${message}`,
+    rest.join('\n'),
+    error,
+  );
 }

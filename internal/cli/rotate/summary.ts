@@ -98,7 +98,8 @@ export async function summaryOf(
     ...section('Only you can change:', leftToUser),
     ...paragraph([...findings, ...(keys ? keyWarnings(keys) : []), ...custody]),
     ...section('Next steps:', [
-      ...(lost ? [lost.step] : steps(({ restoresAccess }) => restoresAccess === true)),
+      ...(lost ? [lost.step] : []),
+      ...steps(({ restoresAccess }) => restoresAccess === true),
       ...failureLines(invocation, assessment),
       ...nextLines(invocation, cluster, assessment),
       ...workloads.steps,

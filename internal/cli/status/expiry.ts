@@ -3,8 +3,9 @@ import { adminExpiries } from '../../../api/v1alpha1/resources/admin-credentials
 import { credentialStanding, type FileStanding } from '../../operations/handoff/standing.ts';
 import type { CheckedStatus } from '../../operations/status/check.ts';
 import { statusMetrics } from '../../operations/status/metrics.ts';
+import { mergesCredentials } from '../../store/owner-steps.ts';
 import { type Invocation, text } from '../command.ts';
-import type { OpenedTarget } from '../open-target.ts';
+import { commandFor, type OpenedTarget } from '../open-target.ts';
 import { refuseOwnFile } from '../own-files.ts';
 import { openMetricsFile } from '../progress/metrics-file.ts';
 
@@ -20,6 +21,19 @@ export async function adminCredentials(cluster: OpenedTarget, now: number): Prom
       ? { ...local, expires, standing: `${local.standing}. The newest one is valid until ${expires}` }
       : local;
   });
+}
+
+/** The command that issues the credentials which are missing or stale, if any are. */
+export async function renewalLines(
+  invocation: Invocation,
+  cluster: OpenedTarget,
+  credentials: readonly FileStanding[],
+): Promise<string[]> {
+  const files = credentials.flatMap(({ file, due }) => (due ? file : []));
+  if (files.length === 0) return [];
+  const merges = credentials.some(({ due }) => due === 'stale') && (await mergesCredentials(cluster.store));
+  const command = commandFor(invocation, cluster, `cluster credentials${merges ? ' --merge' : ''}`);
+  return [`To get a new ${files.join(' and ')}, run: ${command}`];
 }
 
 /** Writes `--metrics-file`, if it is set. Errors: `usage`. */

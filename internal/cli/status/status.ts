@@ -8,10 +8,11 @@ import { driftLines } from '../../operations/status/drift.ts';
 import { type ClusterStatus, clusterStatus } from '../../operations/status/status.ts';
 import type { Invocation } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
-import { commandFor, expectedName, locationOf, openTarget } from '../open-target.ts';
+import { expectedName, locationOf, openTarget } from '../open-target.ts';
+import { storeCommandFor } from '../rotate/suggest.ts';
 import { outcomeLines } from '../workloads-text.ts';
 import { expiryLimit } from './check.ts';
-import { adminCredentials, writeStatusMetrics } from './expiry.ts';
+import { adminCredentials, renewalLines, writeStatusMetrics } from './expiry.ts';
 import { assessmentLines, failureLines, nextLines, shownFindings } from './findings.ts';
 import { conditionTable, nodeTable, secretTable } from './tables.ts';
 import { healthLine } from './verdict.ts';
@@ -54,8 +55,10 @@ export async function showStatus(invocation: Invocation): Promise<ExitName> {
   const findings = failed ? [] : status.findings.filter(({ kind }) => kind !== 'Drift' && kind !== 'WorkloadFailing');
   const lines = [
     statusText(status, { location: locationOf(cluster), drift, verbose: output.verbose }),
+    // During an operation, only its hand-off issues credentials.
+    ...(status.operation === null ? await renewalLines(invocation, cluster, status.credentials) : []),
     ...(status.bundleBackupStale
-      ? [`A rotation changed the bundle. To back it up, run: ${commandFor(invocation, cluster, EXPORT)}`]
+      ? [`A rotation changed the bundle. To back it up, run: ${storeCommandFor(invocation, cluster, EXPORT)}`]
       : []),
     ...checks.map((line) => `Check failed: ${line}`),
     ...assessmentLines(invocation, cluster, { findings }),
@@ -117,11 +120,17 @@ function statusText(status: Status, { location, drift, verbose }: Shown): string
         )),
     operation === null
       ? 'no operation is in progress'
-      : `operation ${operation.name}: ${operation.paused ? 'Paused' : operation.phase} in ${operation.stage}, ${operation.reason}${hasNotice ? '' : `: ${operation.message}`}`,
+      : `operation ${operation.name}: ${operationState(operation)}${hasNotice ? '' : `: ${operation.message}`}`,
     ...(status.leftOut === undefined ? [] : [`operation ${status.leftOut.operation}: ${status.leftOut.message}`]),
     // During an operation, its own list matters more than the outcomes of earlier ones.
     ...outcomeLines(operation && status.staleWorkloads ? undefined : status.workloads, status.staleWorkloads),
     ...credentials.map(({ file, standing }) => `${file}: ${standing}`),
     ...(hasMore ? ['--verbose shows the errors, and what follows from each finding'] : []),
   ].join('\n');
+}
+
+/** The stage, with the reason unless that only repeats it. */
+function operationState({ paused, phase, stage, reason }: NonNullable<Status['operation']>): string {
+  const state = paused ? 'Paused' : phase;
+  return `${state === 'InProgress' || state === stage ? '' : `${state} `}in stage ${stage}${reason === stage ? '' : `, ${reason}`}`;
 }

@@ -66,3 +66,26 @@ it('does not wait again for a node that is off', async () => {
     unread: ['cp1'],
   });
 });
+
+it('leaves out the clients that an earlier rotation has cut off', async () => {
+  const node = aNodeWithLogs();
+  const line = (agent, minutesAgo) => anAuditLine({ agent, id: `X509SHA256=${agent}`, time: T0 - minutesAgo * 60_000 });
+  node.audit.set(CURRENT, line('gone', 50) + line('survivor', 50) + line('later', 5) + line('survivor', 4));
+  const machines = [{ name: 'cp1', address: '192.0.2.2', role: 'controlplane', talos: { known: true } }];
+  const view = { session: { talos: (_node, work) => work(node.source) }, machines: async () => machines };
+  const at = (minutesAgo) => new Date(T0 - minutesAgo * 60_000).toISOString();
+  const done = anOperation({ stage: 'Done' });
+  const earlier = {
+    ...done,
+    metadata: { ...done.metadata, creationTimestamp: at(40) },
+    status: { ...done.status, phase: 'Completed', completedAt: at(20) },
+  };
+
+  const { clients } = await previewClients(
+    { view, clock: { now: () => T0 } },
+    { machines, operation: anOperation() },
+    { targets: ['kubernetes'], isThorough: false, earlier: [earlier] },
+  );
+
+  expect(clients.map(({ agent }) => agent).sort()).toEqual(['later', 'survivor']);
+});

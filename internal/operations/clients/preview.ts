@@ -1,8 +1,11 @@
+import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { messageOf } from '../../../pkg/errors/index.ts';
 import { createActivityReader } from '../../engine/clients/reader.ts';
 import { LOOKBACK_MS } from '../../engine/clients/watch.ts';
 import type { Session } from '../../engine/session.ts';
 import { surveyOf } from '../../engine/workloads/survey.ts';
+import { stateOf, timelineOf } from '../../rotation/clients/classify.ts';
+import type { Activity, Use } from '../../rotation/clients/model.ts';
 import { printable } from '../../rotation/clients/printable.ts';
 import { apisOf } from '../../rotation/clients/targets.ts';
 import type { Observation } from '../../rotation/observation.ts';
@@ -22,6 +25,8 @@ export interface PreviewOptions {
   /** Whether to spend more time on the logs for a more complete result. */
   readonly isThorough: boolean;
   readonly signal?: AbortSignal | undefined;
+  /** The cluster's earlier operations. A client that one of them has cut off is left out. */
+  readonly earlier?: readonly TalosOperation[];
 }
 
 /**
@@ -31,7 +36,7 @@ export interface PreviewOptions {
 export async function previewClients(
   { view, clock }: Pick<ClusterContext, 'view' | 'clock'>,
   { machines, operation: { spec } }: Observation,
-  { targets, isThorough, signal }: PreviewOptions,
+  { targets, isThorough, signal, earlier = [] }: PreviewOptions,
 ): Promise<ClientList | undefined> {
   const apis = apisOf(targets);
   if (apis.length === 0) return undefined;
@@ -51,12 +56,24 @@ export async function previewClients(
   try {
     const activity = await reader.read(await view.machines(), AbortSignal.any([deadline, signal ?? deadline]));
     survey.adoptLogs(activity.coverage, recentSince);
-    const list = clientListOf(activity, since, { targets, startedAt: Number.POSITIVE_INFINITY, issued: new Set() });
+    const uses = activity.uses.filter((use) => !earlier.some((operation) => wasCutOff(use, activity, operation)));
+    const list = clientListOf({ ...activity, uses }, since, {
+      targets,
+      startedAt: Number.POSITIVE_INFINITY,
+      issued: new Set(),
+    });
     return { ...list, clients: list.clients.filter(({ state }) => state !== undefined) };
   } catch (error) {
     const limit = `The logs could not be read, so the clients are unknown: ${printable(messageOf(error))}`;
     return { complete: false, clients: [], logs: [], limits: [limit] };
   }
+}
+
+/** Whether this completed operation invalidated a credential, and no request with it has succeeded since. */
+function wasCutOff(use: Use, { credentials }: Activity, operation: TalosOperation): boolean {
+  const { phase, completedAt = '' } = operation.status;
+  const isEarlier = phase === 'Completed' && use.lastSeen < Date.parse(completedAt);
+  return isEarlier && stateOf(use, credentials, timelineOf(operation)) === 'old';
 }
 
 /** The plan has already waited for the nodes that do not answer, so their logs fail at once. */

@@ -37,3 +37,10 @@ it.each([
 ])('finds the targets that make %s stale', (_, value, expected) => {
   expect(TARGETS.filter((target) => copyMatcher(bundle, [key], [target])(Buffer.from(value)))).toEqual(expected);
 });
+
+it('tells a bundle from a credential', async () => {
+  const copyIn = (value) => copyMatcher(bundle, [key], TARGETS)(Buffer.from(value));
+
+  expect(copyIn(btoa(bundle.talos.certificate.pem + bundle.talos.key.expose()))).toBe('secret');
+  expect(copyIn(await aTalosconfig(bundle.talos, now))).toBe('credential');
+});

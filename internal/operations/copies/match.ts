@@ -13,15 +13,18 @@ const BASE64 = /[A-Za-z0-9+/]{28,}(?:\r?\n *[A-Za-z0-9+/]+(?==|\r?\n|$))*/g;
 const CERTIFICATE = /-----BEGIN CERTIFICATE-----([^-]+)-----END/g;
 const TOKEN = /(?<![\w-])eyJ[\w-]+\.[\w-]+\.[\w-]+/g;
 
+/** `secret`: a value with a secret itself, such as a bundle. `credential`: one with only a certificate or a token. */
+export type Copy = 'secret' | 'credential';
+
 /**
- * Returns a predicate for a value that holds the current secret of one of `targets`, or a certificate or token that it
+ * Returns a function that finds, in a value, the current secret of one of `targets`, or a certificate or token that it
  * signed. It looks inside base64 and gzip.
  */
 export function copyMatcher(
   bundle: SecretsBundle,
   encryptionKeys: readonly EncryptionKey[],
   targets: readonly Target[],
-): (value: Buffer) => boolean {
+): (value: Buffer) => Copy | undefined {
   const needles = targets.flatMap((target) => needlesOf(bundle, encryptionKeys, target));
   const cas = targets.filter(isCaTarget).map((target) => new X509Certificate(caOf(bundle, target).certificate.der));
   const isOwnToken = (token: string): boolean =>
@@ -31,11 +34,15 @@ export function copyMatcher(
       const found = new X509Certificate(Buffer.from(body, 'base64'));
       return cas.some((ca) => found.raw.equals(ca.raw) || (found.issuer === ca.subject && found.verify(ca.publicKey)));
     }) === true;
-  const matches = (text: string): boolean =>
-    needles.some((needle) => text.includes(needle)) ||
+  const hasCredential = (text: string): boolean =>
     (cas.length > 0 && [...text.matchAll(CERTIFICATE)].some(([, body = '']) => isOwnCertificate(body))) ||
     (targets.includes('service-account') && [...text.matchAll(TOKEN)].some(([token]) => isOwnToken(token)));
-  return (value) => attempt(() => [...textsIn(value, LAYERS, { bytes: INFLATED_BYTES })].some(matches)) === true;
+  return (value) =>
+    attempt(() => {
+      const texts = [...textsIn(value, LAYERS, { bytes: INFLATED_BYTES })];
+      if (texts.some((text) => needles.some((needle) => text.includes(needle)))) return 'secret';
+      return texts.some(hasCredential) ? 'credential' : undefined;
+    });
 }
 
 function needlesOf(bundle: SecretsBundle, encryptionKeys: readonly EncryptionKey[], target: Target): string[] {

@@ -43,11 +43,13 @@ export async function searchCopies(
 ): Promise<CopySearch> {
   const { bundle, path } = await store.readBundle();
   const matches = copyMatcher(bundle, await readCurrentKeys(store, bundle), targets);
-  const names = new Set<string>();
+  const [names, credentials] = [new Set<string>(), new Set<string>()];
   let isScanned: boolean | undefined;
   function check(secret: SecretContent): void {
     const isBundle = `${path}/`.startsWith(`Secret ${secret.name}/`);
-    if (!isMaintained(secret) && !isBundle && secret.values.some(matches)) names.add(secret.name);
+    const found = isMaintained(secret) || isBundle ? [] : secret.values.flatMap((value) => matches(value) ?? []);
+    if (found.length > 0) names.add(secret.name);
+    if (found.includes('credential')) credentials.add(secret.name);
   }
   async function list(): Promise<boolean> {
     const planes = await view.controlPlanes();
@@ -65,7 +67,7 @@ export async function searchCopies(
     },
     async finish() {
       const isComplete = isScanned === true || (await list().catch(() => false));
-      return { names: [...names].sort(), isComplete };
+      return { names: [...names].sort(), credentials: [...credentials].sort(), isComplete };
     },
   };
 }

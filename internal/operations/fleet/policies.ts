@@ -6,6 +6,7 @@ import {
   type RotationPolicy,
   type RotationPolicySpec,
 } from '../../../api/v1alpha1/resources/index.ts';
+import { lastRunOf } from '../../policy/summary.ts';
 import { pendingApproval } from '../policy/approve.ts';
 import type { ClusterOverview, PendingApproval, PolicyOverview } from './fleet.ts';
 
@@ -26,10 +27,7 @@ export function policyOverview(policy: RotationPolicy): PolicyOverview {
     clusters: (status?.clusters ?? []).map((entry) => ({
       ...{ name: entry.name, state: entry.state, reason: entry.reason, message: entry.message, pair: entry.pair },
       operation: entry.current?.state === 'Claimed' ? '' : (entry.current?.operation ?? ''),
-      lastRunAt: entry.lastRuns
-        .map(({ completedAt }) => completedAt)
-        .sort()
-        .at(-1),
+      lastRunAt: lastRunOf(spec, [entry]),
       nextRunAt: entry.nextRun,
       pendingApproval: approvalOn(policy, entry),
     })),

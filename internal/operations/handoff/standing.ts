@@ -13,6 +13,8 @@ export interface FileStanding {
   readonly file: 'talosconfig' | 'kubeconfig';
   readonly standing: string;
   readonly expires: string | null;
+  /** Set if `ichor cluster credentials` would write the file, and why. */
+  readonly due?: 'missing' | 'stale';
 }
 
 /**
@@ -60,11 +62,11 @@ function fileStanding(
 ): FileStanding {
   try {
     const certificate = read();
-    if (certificate === undefined)
-      return { file, standing: 'not there; ichor cluster credentials makes it', expires: null };
+    if (certificate === undefined) return { file, standing: 'not there', expires: null, due: 'missing' };
     const why = (file === 'talosconfig' ? whyRenewTalos : whyRenew)(certificate, authorities, now);
     const expires = new Date(certificate.notAfter).toISOString();
-    return { file, standing: why === undefined ? `valid until ${expires}` : `to be renewed: ${why}`, expires };
+    if (why === undefined) return { file, standing: `valid until ${expires}`, expires };
+    return { file, standing: `to be renewed: ${why}`, expires, due: 'stale' };
   } catch (error) {
     return { file, standing: messageOf(error), expires: null };
   }

@@ -89,7 +89,7 @@ export interface RotationPlan {
 }
 
 /** Asks a plan for the clients in the logs. */
-type Preview = Omit<PreviewOptions, 'targets'>;
+type Preview = Omit<PreviewOptions, 'targets' | 'earlier'>;
 
 /** Plans a rotation from one observation, and asks whether it may start. Changes nothing. */
 export async function planRotation(
@@ -211,11 +211,12 @@ async function findingsFor(
   { plan, observation, measured, source, storage, search, preview }: Planned,
 ): Promise<Findings> {
   const { machines, operation } = observation;
+  const earlier = preview ? await store.listOperations() : [];
   const [dependents, routes, copies, clients] = await Promise.all([
     dependentsOf(view, observation, plan.targets),
     reachabilityNotes(view, observation),
     search?.finish(),
-    preview && previewClients({ view, clock }, observation, { ...preview, targets: plan.targets }),
+    preview && previewClients({ view, clock }, observation, { ...preview, targets: plan.targets, earlier }),
   ]);
   const tokens = plan.keys && keyContextOf(observation, settings).observation.tokens;
   const listed = [

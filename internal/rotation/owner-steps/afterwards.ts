@@ -23,6 +23,7 @@ export interface SourceOutcome {
 export interface ClosingFacts {
   /** Whether the new credentials belong in the user's own talosconfig and kubeconfig. */
   readonly merges: boolean;
+  readonly isController?: boolean | undefined;
   readonly source?: SourceOutcome | undefined;
   readonly policies?: readonly GoverningPolicy[] | undefined;
   readonly externalIssuer?: string | undefined;
@@ -35,10 +36,8 @@ export function afterBundleChange(source?: SourceOutcome): OwnerStep[] {
 }
 
 /** What the owner must do after a completed rotation, worst first. */
-export function stepsAfterwards(
-  operation: TalosOperation,
-  { merges, source, policies, externalIssuer, leftToUser = [] }: ClosingFacts,
-): OwnerStep[] {
+export function stepsAfterwards(operation: TalosOperation, facts: ClosingFacts): OwnerStep[] {
+  const { source, policies, externalIssuer, leftToUser = [] } = facts;
   const { keyRotation } = operation.status;
   const { needsPatch, purgedAt, history } = keyRotation ?? {};
   const wasKms = history?.[0]?.from?.provider === 'kms';
@@ -53,9 +52,7 @@ export function stepsAfterwards(
   const copies = copyStep(operation);
   const leftToPair = keyLeftToPair(policies, operation);
   return [
-    ...(merges && hasHandoff(operation)
-      ? [{ text: 'Update talosctl and kubectl', command: 'cluster credentials --merge', restoresAccess: true }]
-      : []),
+    ...accessSteps(operation, facts),
     ...workloadSteps(operation),
     ...(leftToPair ? [{ text: leftToPair.join(' ') }] : []),
     ...leftToUser.map((text) => ({ text, topic: 'leak' as const })),
@@ -67,6 +64,16 @@ export function stepsAfterwards(
       .map((clause) => ({ text: `${clause.charAt(0).toUpperCase()}${clause.slice(1)}.`, isGeneral: true })),
     ...(needsPatch === undefined ? [] : encryption),
   ];
+}
+
+/** The step that makes the owner's talosctl and kubectl work again. */
+function accessSteps(operation: TalosOperation, { merges, isController }: ClosingFacts): OwnerStep[] {
+  if (!hasHandoff(operation)) return [];
+  if (merges)
+    return [{ text: 'Update talosctl and kubectl', command: 'cluster credentials --merge', restoresAccess: true }];
+  const text =
+    'talosctl and kubectl fail with credentials from a replaced CA. Get the new ones (--merge also puts them in your own configs, and selects their contexts)';
+  return isController ? [{ text, command: 'cluster credentials', restoresAccess: true }] : [];
 }
 
 /** What remains to do about the shared key after a leak on a member of a pair. */

@@ -3,7 +3,7 @@ import { descriptorsOf } from '../ca/targets/index.ts';
 import { isWaived } from '../clients/model.ts';
 import { printable } from '../clients/printable.ts';
 import { someNames } from '../names.ts';
-import { plannedCopies } from './copies.ts';
+import { plannedCredentials } from './copies.ts';
 import { type OwnerStep, workloadSteps } from './step.ts';
 
 /** Whether an operation replaces the user's talosconfig or kubeconfig. */
@@ -34,7 +34,7 @@ export interface HandOff {
 export function stepsBeforeSwitch({ operation, isExportDue }: HandOff): OwnerStep[] {
   const { metadata, spec, status } = operation;
   if (status.stage !== 'AwaitingCredentials' || metadata.deletionTimestamp !== undefined) return [];
-  const copies = plannedCopies(operation);
+  const copies = plannedCredentials(operation);
   return [
     ...(spec.rotation?.compromised
       ? [{ text: 'Do not wait long: the leaked credentials still work.', endsWithHandOff: true }]

@@ -19,11 +19,15 @@ import {
 } from './members.ts';
 import { fix, runRepair } from './remedy.ts';
 
+const REACH_CONTROL_PLANE =
+  "Ichor can read no control plane. Power on at least one, or open its TCP port 50000 to where Ichor runs. If their addresses have changed, correct the talosconfig's endpoints, or with the controller spec.endpoints of the TalosCluster.";
+
 /**
  * The remedies for an unhealthy node or cluster. Gates report the first symptom, which may be on another node than the
  * cause, so this looks for the cause in the whole observation.
  */
 export function forHealth(context: Context, blocker: Blocker): Remedy[] {
+  if (context.observation.machines.length === 0) return [fix(REACH_CONTROL_PLANE), restore(context)];
   const strays = forStrayNode(context);
   if (strays.length > 0) return strays;
   const unreadable = context.observation.machines.find((machine) => !isKnown(machine));
@@ -37,7 +41,6 @@ export function forHealth(context: Context, blocker: Blocker): Remedy[] {
     fix(adviceFor(blocker.reason)),
     ...(blocker.reason === 'MachineListIncomplete' ? forUnlisted(context) : []),
     ...suspects(context).flatMap((machine) => reboot(context, machine)),
-    ...(context.observation.machines.length === 0 ? [restore(context)] : []),
   ];
 }
 

@@ -38,6 +38,17 @@ describe('the remedies for a blocked rotation', () => {
     expect(remedies.join()).not.toMatch(/exclude|abort/);
   });
 
+  it('say to start or reach a control plane if none can be read, and never to remove nodes', () => {
+    const observation = { ...anObservation({ stage: 'Pending' }), machines: [] };
+
+    const texts = remediesFor({ reason: 'MachineListIncomplete', message: '' }, observation).map(
+      (each) => each.description,
+    );
+
+    expect(texts[0]).toMatch(/Power on .* TCP port 50000/);
+    expect(texts.join()).not.toContain('remove');
+  });
+
   it('say that aborting the response to a leak leaves the leaked secrets valid', () => {
     const observation = withOperation(off('w1', 'Accepting'), { spec: { rotation: { compromised: true } } });
 

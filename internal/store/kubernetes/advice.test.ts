@@ -2,9 +2,11 @@ import { expect, it } from 'vitest';
 import { pendingStatus, rotationStep } from '../../../api/v1alpha1/index.ts';
 import { OperationResourceSpec } from '../../../api/v1alpha1/resources/index.ts';
 import { anOperation } from '../../../test/builders/rotation.ts';
+import { stepsAfterwards } from '../../rotation/owner-steps/afterwards.ts';
 import { stepsBeforeSwitch } from '../../rotation/owner-steps/before-switch.ts';
+import { copyAnnotations } from '../../rotation/owner-steps/copies.ts';
 import { leftWorkloads } from '../../rotation/workloads/left.ts';
-import { nextStepCommands, statusAdvice } from './advice.ts';
+import { closingAdvice, nextStepCommands, statusAdvice } from './advice.ts';
 
 const adviceOf = (status) =>
   statusAdvice(
@@ -109,4 +111,27 @@ it('status.advice names the worst 20 workloads before the ways to acknowledge, a
   expect(advice.match(/rollout restart/g)).toHaveLength(19);
   expect(advice).toMatch(/security\/StatefulSet\/keys.*app-0/s);
   expect(advice).toMatch(/and 35 more.*: ichor cluster status -n ichor --cluster prod\n.*annotate talosoperation/s);
+});
+
+it('names a Secret that holds only a bundle after the rotation, and not at the hand-off', () => {
+  const textsFor = (credentials) => {
+    const annotations = copyAnnotations({ names: ['ci/admin', 'ichor/initial'], credentials, isComplete: true });
+    const operation = anOperation({ stage: 'AwaitingCredentials', annotations });
+    return [stepsBeforeSwitch({ operation }), stepsAfterwards(operation, {})].map((steps) => JSON.stringify(steps));
+  };
+
+  expect(textsFor(['ci/admin'])).toEqual([
+    expect.stringContaining('Secrets: ci/admin. '),
+    expect.stringContaining('ci/admin, ichor/initial'),
+  ]);
+  expect(textsFor([])[0]).not.toContain('Secrets');
+});
+
+it("begins a controller's closing steps with the command that gets working credentials", () => {
+  const steps = stepsAfterwards(anOperation({ stage: 'Done' }), { merges: false, isController: true });
+
+  expect(closingAdvice({ namespace: 'ichor', name: 'prod' }, steps).split('\n').slice(1, 3)).toEqual([
+    expect.stringContaining('talosctl and kubectl fail'),
+    '     ichor cluster credentials -n ichor --cluster prod',
+  ]);
 });

@@ -95,11 +95,11 @@ function Progress({ operation, may }: { operation: Operation; may: May }): React
       {reason === 'WaitingApproval' && <ClusterApprovals namespace={operation.namespace} cluster={operation.cluster} />}
       <Stepper operation={operation} />
       {isHandoff && <Credentials operation={operation} may={may} />}
+      {result && <NextSteps result={result} workloads={operation.workloads} />}
       {isOwnersTurn && <Workloads operation={operation} shown={shown} />}
       <div className="columns">
         <div className="stack">
           {result && <Replacements operation={operation} />}
-          {result && <NextSteps result={result} workloads={operation.workloads} />}
           {operation.rewrite && <Rewrite progress={operation.rewrite} />}
           <NodeGrid operation={operation} />
           <Clients operation={operation} />

@@ -2,6 +2,7 @@ import { timestampMs } from '@bufbuild/protobuf/wkt';
 import type { ReactNode } from 'react';
 import { JOIN_TARGETS } from '../../../api/v1alpha1/targets.ts';
 import type { Plan, PlanStage, PointOfNoReturn, Workload } from '../../../proto/generated/ichor/v1/plan_pb.ts';
+import { Command } from '../components/command.tsx';
 import { Badge, Lines, Notice } from '../components/feedback.tsx';
 import { Figures } from '../components/layout.tsx';
 import { count, span, words } from '../format.ts';
@@ -55,6 +56,12 @@ export function PlanView({ plan, targets }: { plan: Plan; targets: readonly stri
         </Notice>
       )}
       {warningList}
+      {plan.backupCommand !== '' && (
+        <div>
+          <p>To back up etcd first, run:</p>
+          <Command line={`ichor ${plan.backupCommand}`} />
+        </div>
+      )}
       {texts('lockout').length > 0 && (
         <Notice tone="info" icon="lock" title="Who is cut off">
           <Lines lines={texts('lockout')} />
