@@ -28,10 +28,18 @@ export const SCENARIOS: readonly Scenario[] = [
 
 async function importLab(terminal: Terminal, controlPlanes = 3): Promise<void> {
   await terminal.run(`ichor lab up my-lab --boot-seconds 1 --control-planes ${controlPlanes}`);
-  await terminal.follow('ichor cluster import --dir prod', { extra: '--talosconfig my-lab/talosconfig' });
+  await terminal.run('ichor cluster import --dir prod', { extra: '--talosconfig my-lab/talosconfig' });
 }
 
 async function readme(terminal: Terminal): Promise<Outputs> {
+  await terminal.run('ichor lab up my-lab --boot-seconds 1 --control-planes 1');
+  const name = 'lab';
+  await terminal.follow('ichor cluster import prod', { name, extra: '--talosconfig my-lab/talosconfig' });
+  const extra = `--yes --follow ${SETTLE.extra}`;
+  await terminal.follow('ichor cluster rotate-ca prod --restart-policy needed', { name, extra });
+  await terminal.follow('ichor cluster credentials prod --merge', { name });
+  await terminal.follow('ichor cluster bundle-export prod', { name });
+  await terminal.run('ichor lab down my-lab');
   await importLab(terminal);
   await terminal.run('ichor cluster rotate --dir prod --all --restart-policy needed --yes', { ...SETTLE, exit: 5 });
   return {};
@@ -39,7 +47,6 @@ async function readme(terminal: Terminal): Promise<Outputs> {
 
 async function firstRotation(terminal: Terminal): Promise<Outputs> {
   await importLab(terminal);
-  const status = await terminal.follow('ichor cluster status --dir prod');
   await terminal.follow('ichor etcd backup now --dir prod');
   const rotate = 'ichor cluster rotate --dir prod --all --restart-policy needed';
   const plan = await terminal.follow(`${rotate} --dry-run`);
@@ -47,15 +54,14 @@ async function firstRotation(terminal: Terminal): Promise<Outputs> {
   await terminal.run('ichor lab down my-lab && rm -r prod');
   await importLab(terminal, 1);
   const started = await terminal.follow(`${rotate} --yes`, { ...SETTLE, exit: 5 });
-  await terminal.follow('ichor cluster credentials --dir prod --acknowledge --merge');
+  await terminal.follow('ichor cluster credentials --dir prod --acknowledge');
   const finished = await terminal.follow('ichor cluster rotate --dir prod', SETTLE);
   await terminal.follow('ichor cluster credentials --dir prod --merge');
-  await terminal.follow('ichor cluster bundle-export --dir prod --to prod-secrets.yaml');
+  await terminal.follow('ichor cluster bundle-export --dir prod');
   return {
-    status: excerpt(status, [/^cluster /, BLANK], [/^NODE /, /^talosconfig:/]),
-    plan: excerpt(plan, [/^Who is cut off:/, /^--verbose/], [/^Dry run:/]),
-    'hand-off': excerpt(started, [/^New credentials verified/, /./], [/^To complete the hand-off/]),
-    summary: excerpt(finished, [/^rotated:/, /^\S/], [/^Next steps:/, /Back up etcd/]),
+    plan: excerpt(plan, [/^Cluster /, /^Last etcd backup/]),
+    'hand-off': excerpt(started, [/^New credentials verified/, /^To complete the hand-off/]),
+    summary: excerpt(finished, [/^rotated:/]),
   };
 }
 
@@ -69,7 +75,7 @@ async function leak(terminal: Terminal): Promise<Outputs> {
   });
   await terminal.follow('ichor cluster credentials --dir prod --merge');
   await terminal.follow('ichor operation report --dir prod --format html > report.html');
-  await terminal.follow('ichor cluster bundle-export --dir prod --to prod-secrets.yaml');
+  await terminal.follow('ichor cluster bundle-export --dir prod');
   await terminal.follow('ichor cluster status --dir prod --check');
   return {
     'leak-summary': excerpt(rotated, [/^Plan:/, /./], [/^Only these nodes/, BLANK], [/^rotated:/]),
@@ -113,10 +119,10 @@ async function controller(terminal: Terminal): Promise<Outputs> {
   await kubectl('apply -f docs/examples/rotate-all.yaml');
   await kubectl(`wait talosoperation/rotate-all --for=jsonpath='{.status.reason}'=AwaitingCredentials --timeout=1h`);
   const awaiting = await kubectl(`get talosoperation rotate-all -o jsonpath='{.status.advice}'`);
-  await terminal.follow('ichor cluster bundle-export prod -n ichor-system --to pending.yaml');
+  await terminal.follow('ichor cluster bundle-export prod -n ichor-system');
   await terminal.run('ichor cluster credentials prod -n ichor-system --acknowledge');
   await kubectl('wait talosoperation/rotate-all --for=condition=Complete --timeout=1h');
-  await terminal.follow('ichor cluster bundle-export prod -n ichor-system --to rotated.yaml');
+  await terminal.follow('ichor cluster bundle-export prod -n ichor-system');
   await kubectl('wait taloscluster/prod --for=condition=Healthy --timeout=1h');
   return { registered, awaiting: onTerminal(awaiting), completed: await kubectl('get talosoperations') };
 }

@@ -11,6 +11,8 @@ export interface StepOptions {
   /** Arguments to add to the command, because a lab needs them or nobody can answer a prompt. */
   readonly extra?: string;
   readonly exit?: number;
+  /** The cluster's name, where a page tells its reader to use that in place of `prod`. */
+  readonly name?: string;
 }
 
 /** A reader's shell, with a home directory of its own and the built `ichor`. Disposing of it stops its labs. */
@@ -42,9 +44,9 @@ export async function openTerminal(page: string): Promise<Terminal> {
     KUBECONFIG: undefined,
   };
 
-  async function step(command: string, { extra = '', exit = 0 }: StepOptions = {}): Promise<string> {
+  async function step(command: string, { extra = '', exit = 0, name = 'prod' }: StepOptions = {}): Promise<string> {
     const options = { cwd: home, env, timeoutMs: 1_800_000 };
-    const { code, stdout } = await run('sh', ['-c', `${command} ${extra} 2>&1`], options);
+    const { code, stdout } = await run('sh', ['-c', `${command.replace(' prod', ` ${name}`)} ${extra} 2>&1`], options);
     if (code !== exit) throw new Error(`${page}: ${command} exited with code ${code}:\n${tail(stdout, 20)}`);
     return withoutNotices(stdout)
       .replaceAll(home, '/home/you')
