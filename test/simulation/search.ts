@@ -5,11 +5,13 @@ import { createMint, type Mint } from '../../internal/simulator/index.ts';
 import { aimedAtAborts, aimedAtKeys, aimedAtLeaks, aimedAtRestarts } from './aimed-scenarios.ts';
 import { checkersFor, type RunResult, recoveryFaults, run, type Scenario, singleFaults } from './harness/index.ts';
 import { keySwarm } from './key-scenarios.ts';
+import { type Failure, KNOWN_LIMITS } from './known-limits.ts';
 import { nodeSwarm } from './node-scenarios.ts';
 import { rotationSwarm } from './rotation-scenarios.ts';
 import { plain, shortened, swarm, TARGET_SETS, TOPOLOGIES } from './scenarios.ts';
 import { shrink } from './shrink.ts';
 import { storyOf } from './story.ts';
+import { limitOf, Tally } from './tally.ts';
 import { failuresOf } from './verdict.ts';
 import { nextTalosSwarm } from './version-scenarios.ts';
 
@@ -74,7 +76,10 @@ const { values } = parseArgs({
 
 const endsAt = performance.now() + Number(values.seconds) * 1_000;
 const mint = await createMint(2);
-const totals = { runs: 0, fired: 0, looks: 0, helped: 0, failed: 0 };
+const totals = { runs: 0, fired: 0, looks: 0, helped: 0 };
+// A replay fails on a known limit too, and so prints its story.
+const limits = values.scenario === undefined ? KNOWN_LIMITS : {};
+const tally = new Tally(limits);
 
 for await (const scenario of scenarios(mint)) {
   if (performance.now() > endsAt && values.scenario === undefined) {
@@ -82,12 +87,13 @@ for await (const scenario of scenarios(mint)) {
     break;
   }
   await judge(scenario);
-  if (totals.failed >= Number(values.stop) || totals.runs >= Number(values.runs)) break;
+  if (tally.failed >= Number(values.stop) || totals.runs >= Number(values.runs)) break;
 }
+for (const line of tally.lines()) say(line);
 say(
-  `${totals.runs} runs, ${totals.fired} faults fired, ${totals.looks} looks, ${totals.helped} with the operator's help, ${totals.failed} failed, ${Math.round(process.cpuUsage().user / 1_000)} ms of processor time`,
+  `${totals.runs} runs, ${totals.fired} faults fired, ${totals.looks} looks, ${totals.helped} with the operator's help, ${tally.failed} failed, ${Math.round(process.cpuUsage().user / 1_000)} ms of processor time`,
 );
-process.exitCode = totals.failed === 0 ? 0 : 1;
+process.exitCode = tally.failed === 0 ? 0 : 1;
 
 async function* scenarios(stock: Mint): AsyncGenerator<Scenario> {
   if (values.scenario !== undefined) yield JSON.parse(values.scenario) as Scenario;
@@ -135,14 +141,23 @@ async function judge(scenario: Scenario): Promise<void> {
   totals.helped += result.helped === undefined ? 0 : 1;
   if (values.free)
     say(`${scenario.controlPlanes}+${scenario.workers} ${scenario.targets.join(',')}: ${briefly(result)}`);
-  const failures = failuresOf(scenario, result).filter(isSelected);
-  if (failures.length === 0) return;
-  totals.failed += 1;
+  if (tally.add(scenario.seed, failuresIn(scenario, result)).length === 0) return;
   const small =
     values.scenario === undefined && values.shrink === 'yes'
-      ? await shrink(scenario, result, attempt)
+      ? await shrink(scenario, result, attempt, kindOf)
       : { scenario, result };
   say(storyOf(small.scenario, small.result, { lines: Number(values.lines) }));
+}
+
+function failuresIn(scenario: Scenario, result: RunResult): Failure[] {
+  const texts = failuresOf(scenario, result).filter(isSelected);
+  return texts.map((text) => ({ text, scenario, result }));
+}
+
+/** The label of a run's first failure that is no known limit. */
+function kindOf(scenario: Scenario, result: RunResult): string | undefined {
+  const failure = failuresIn(scenario, result).find((each) => limitOf(limits, each) === undefined);
+  return failure?.text.split(' ')[0];
 }
 
 function attempt(scenario: Scenario): Promise<RunResult> {

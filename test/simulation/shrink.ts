@@ -1,17 +1,17 @@
 import type { RunResult, Scenario } from './harness/index.ts';
-import { failuresOf } from './verdict.ts';
 
 /** Runs a scenario. */
 export type Runner = (scenario: Scenario) => Promise<RunResult>;
 
 /**
- * Finds a smaller scenario that fails in the same way. It lists the random faults by name, then removes whatever the
- * failure does not need.
+ * Finds a smaller scenario that fails in the same way, as `kindOf` names it. It lists the random faults by name, then
+ * removes whatever the failure does not need.
  */
 export async function shrink(
   scenario: Scenario,
   result: RunResult,
   runner: Runner,
+  kindOf: (scenario: Scenario, result: RunResult) => string | undefined,
   tries = 40,
 ): Promise<{ readonly scenario: Scenario; readonly result: RunResult }> {
   const wanted = kindOf(scenario, result);
@@ -38,10 +38,4 @@ export async function shrink(
     }
   }
   return best;
-}
-
-/** What failed, without times and numbers. */
-function kindOf(scenario: Scenario, result: RunResult): string {
-  const [first] = failuresOf(scenario, result);
-  return first?.split(' ')[0] ?? '';
 }

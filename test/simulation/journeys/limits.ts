@@ -1,11 +1,46 @@
+import type { Limit } from '../tally.ts';
 import { journey } from './found.ts';
 import type { Journey } from './journey.ts';
+import type { Outcome } from './travel.ts';
 
-/** Journeys that fail, with the check that they fail. Move one to `FOUND` when the product is fixed. */
-export const LIMITS: Readonly<Record<string, { readonly check: string; readonly journey: Journey }>> = {
+/** A failed journey. `text` is the name of the check and its message. */
+export interface Failure {
+  readonly text: string;
+  readonly journey: Journey;
+  readonly story: readonly string[];
+}
+
+/** A journey ends at its first failure, so this returns at most one. */
+export function failuresOf(journey: Journey, { violation, story }: Outcome): Failure[] {
+  return violation === undefined ? [] : [{ text: `${violation.check}: ${violation.message}`, journey, story }];
+}
+
+function hasInOrder(lines: readonly string[], patterns: readonly RegExp[]): boolean {
+  let next = 0;
+  for (const line of lines) if (patterns[next]?.test(line)) next += 1;
+  return next === patterns.length;
+}
+
+/** Whether the journey took steps of these kinds in this order, with any others between them. */
+function took({ story }: Failure, ...kinds: string[]): boolean {
+  const patterns = kinds.map((kind) => new RegExp(`^--- \\{.*"do":"(${kind})".*\\}$`));
+  return hasInOrder(story, patterns);
+}
+
+/** Whether these commands ran in this order. Each is matched as `ARGUMENTS => EXIT CODE`. */
+function ran({ story }: Failure, ...commands: RegExp[]): boolean {
+  const lines = story.flatMap((entry) => /^\$ ichor (.*)/.exec(entry)?.[1] ?? []);
+  return hasInOrder(lines, commands);
+}
+
+const ENDS_ON_GENERATED = 'ends-on-given-bundle: the advice ended on a generated ';
+
+/** Journeys that fail. `docs/development/known-limits.md` describes each. Move one to `FOUND` once it is fixed. */
+export const LIMITS: Readonly<Record<string, Limit<Failure> & { readonly journey: Journey }>> = {
   // Fails because the API server needs a key that neither the store nor a node has. The status reports that server.
   'the only control plane is reverted to an old encryption key when the cluster is imported': {
-    check: 'ends-clean',
+    meets: ({ journey, text }) =>
+      journey.isReckless === true && /^ends-clean: .* no node or store has a key that the data needs$/.test(text),
     journey: {
       ...journey([
         { do: 'rotate', only: ['etcd-encryption'] },
@@ -17,7 +52,10 @@ export const LIMITS: Readonly<Record<string, { readonly check: string; readonly 
   },
   // Fails because the snapshot predates the leak, so neither the cluster nor a store knows that secrets have leaked.
   'etcd is restored from before a leak, and the store is lost without an export': {
-    check: 'ends-clean',
+    meets: (failure) =>
+      failure.text.startsWith('ends-clean: the status is clean, but cp1 has the leaked ') &&
+      took(failure, 'backup', 'leak', 'restore-etcd', 'lose-store') &&
+      ran(failure, /^etcd backup decrypt .* => 0$/, /^cluster import (?!.*--secrets).* => 0$/),
     journey: {
       seed: 81,
       cluster: { controlPlanes: 1, workers: 0, version: '1.14.1', shape: 'legacy' },
@@ -37,7 +75,11 @@ export const LIMITS: Readonly<Record<string, { readonly check: string; readonly 
   // Fails because the second store's export lacks the first store's rotation record, so an import that compares the
   // export with the nodes refuses it.
   'a second store is imported in mid-rotation and exported': {
-    check: 'backups-open',
+    meets: (failure) =>
+      failure.text === 'backups-open: an export of the final store cannot be imported' &&
+      took(failure, 'rotate|leak', 'copy-store', 'switch-store') &&
+      failure.journey.steps.some((step) => step.do === 'copy-store' && step.imports) &&
+      /error: the cluster is in the middle of a rotation, and \S+ does not hold/.test(failure.story.at(-1) ?? ''),
     journey: {
       seed: 50,
       store: 'controller',
@@ -60,7 +102,13 @@ export const LIMITS: Readonly<Record<string, { readonly check: string; readonly 
   },
   // Fails although the rotation record has the needed key: no operation can resume while the API server is not ready.
   'the only control plane is reverted to an old encryption key, and the bundle Secret is from mid-rotation': {
-    check: 'ends-clean',
+    meets: (failure) =>
+      failure.text.startsWith('ends-clean: the advice ends with: ') &&
+      failure.journey.cluster.controlPlanes === 1 &&
+      failure.journey.steps.some((step) => 'stop' in step && step.stop !== undefined) &&
+      took(failure, 'rotate|leak', 'restore-store') &&
+      took(failure, 'rotate|leak', 'revert-node') &&
+      /kube-apiserver on cp1: failing: informer-sync/.test(failure.story.at(-1) ?? ''),
     journey: {
       seed: 8064,
       store: 'controller',
@@ -80,7 +128,11 @@ export const LIMITS: Readonly<Record<string, { readonly check: string; readonly 
   // Fails because no config shows that cp1 wrote objects under the key's final name. The rotation gives cp1 an earlier
   // step's config, which cannot read them, and blocks. The other API servers read everything.
   "the only node that wrote under the key's final name is reverted, and the rotation is resumed from an export": {
-    check: 'ends-clean',
+    meets: (failure) =>
+      /^ends-clean: the advice ends with: blocked in \w+, ApiServerNotReady: .* informer-sync$/.test(failure.text) &&
+      failure.journey.cluster.controlPlanes > 1 &&
+      took(failure, 'rotate|leak', 'export', 'revert-node') &&
+      ran(failure, /^cluster rotate .* => 130$/, /^cluster bundle-export /, /^cluster import .* --secrets .* => 0$/),
     journey: {
       seed: 50221,
       store: 'controller',
@@ -101,7 +153,12 @@ export const LIMITS: Readonly<Record<string, { readonly check: string; readonly 
   },
   // Fails because the restored store does not name the supplied bundle, so the advice is to generate new secrets.
   'the bundle Secret and the only control plane are both reverted after a rotation to a supplied bundle': {
-    check: 'ends-on-given-bundle',
+    meets: (failure) =>
+      failure.text.startsWith(ENDS_ON_GENERATED) &&
+      failure.journey.store === 'controller' &&
+      failure.journey.cluster.controlPlanes === 1 &&
+      took(failure, 'rotate|leak', 'restore-store') &&
+      took(failure, 'rotate|leak', 'revert-node'),
     journey: {
       seed: 8454,
       store: 'controller',
@@ -120,7 +177,10 @@ export const LIMITS: Readonly<Record<string, { readonly check: string; readonly 
   },
   // Fails because an export does not name the supplied bundle, so the advice is to generate the remaining secrets.
   'only an export is left of a store that has rotated some secrets to a supplied bundle': {
-    check: 'ends-on-given-bundle',
+    meets: (failure) =>
+      failure.text.startsWith(ENDS_ON_GENERATED) &&
+      ran(failure, / --to \S*own-\d/, /^cluster bundle-export .* => 0$/) &&
+      took(failure, 'rotate|leak', 'use-export'),
     journey: {
       seed: 263630003,
       cluster: { controlPlanes: 1, workers: 0, version: '1.14.1', shape: 'typed' },
@@ -133,7 +193,10 @@ export const LIMITS: Readonly<Record<string, { readonly check: string; readonly 
   },
   // Fails because the history lists the supplied identity as used, but no node has it for the import to read.
   'the store of a cluster without an identity is lost during a rotation to a supplied bundle': {
-    check: 'advice-is-accepted',
+    meets: (failure) =>
+      /^advice-is-accepted: .* cluster\.secret: this cluster has used this secret before/.test(failure.text) &&
+      failure.journey.cluster.past === 'no-identity' &&
+      took(failure, 'rotate|leak', 'lose-store'),
     journey: {
       seed: 263630103,
       cluster: { controlPlanes: 1, workers: 0, version: '1.12.4', shape: 'legacy', past: 'no-identity' },
@@ -146,7 +209,9 @@ export const LIMITS: Readonly<Record<string, { readonly check: string; readonly 
   },
   // Fails because the controller takes over the interrupted repair, and holds the Lease that the advised command needs.
   'a repair is interrupted, and the controller then blocks on a worker that needs approval': {
-    check: 'advice-is-accepted',
+    meets: (failure) =>
+      /^advice-is-accepted: .* controller is working on this cluster$/.test(failure.text) &&
+      ran(failure, /^config apply.* => 130$/, /^config apply --approve-node .* => 8$/),
     journey: {
       seed: 263630091,
       store: 'controller',

@@ -1,7 +1,9 @@
 import '../../support/setup.ts';
 import { parseArgs } from 'node:util';
+import { Tally } from '../tally.ts';
 import { journeyOf } from './draw.ts';
 import type { Journey } from './journey.ts';
+import { failuresOf, LIMITS } from './limits.ts';
 import { shrink } from './shrink.ts';
 import { reportOf, travel } from './travel.ts';
 
@@ -29,10 +31,12 @@ const endsAt = performance.now() + Number(values.seconds) * 1_000;
 const seeds = values.seed.split(',').map(Number);
 const mostRuns = values.journey ? 1 : seeds.length > 1 ? seeds.length : Number(values.runs);
 const store = values.type === 'controller-journeys' ? 'controller' : undefined;
-let [runs, failed] = [0, 0];
+// A replay fails on a known limit too, and so prints its story.
+const tally = new Tally(values.journey ? {} : LIMITS);
+let runs = 0;
 const decisions = { choice: 0, restore: 0 };
 
-while (runs < mostRuns && failed < Number(values.stop) && performance.now() < endsAt) {
+while (runs < mostRuns && tally.failed < Number(values.stop) && performance.now() < endsAt) {
   const journey: Journey = values.journey
     ? JSON.parse(values.journey)
     : journeyOf(seeds[runs] ?? Number(seeds[0]) + runs, store);
@@ -40,13 +44,13 @@ while (runs < mostRuns && failed < Number(values.stop) && performance.now() < en
   runs += 1;
   if (outcome.decision !== undefined) decisions[outcome.decision] += 1;
   if (values.verbose) say(`${Math.round(process.cpuUsage().user / 1_000)} ms`);
-  if (outcome.violation !== undefined) {
-    failed += 1;
+  if (tally.add(journey.seed, failuresOf(journey, outcome)).length > 0) {
     const small = values.shrink === 'yes' && !values.journey ? await shrink(journey, outcome) : { journey, outcome };
     say(reportOf(small.journey, small.outcome, Number(values.lines)));
   } else if (values.verbose) say(reportOf(journey, outcome, Number(values.lines)));
 }
+for (const line of tally.lines()) say(line);
 say(
-  `${runs} journeys, ${failed} failed, ${decisions.choice} ended at a choice, ${decisions.restore} at a restore, ${Math.round(process.cpuUsage().user / 1_000)} ms of processor time`,
+  `${runs} journeys, ${tally.failed} failed, ${decisions.choice} ended at a choice, ${decisions.restore} at a restore, ${Math.round(process.cpuUsage().user / 1_000)} ms of processor time`,
 );
-process.exitCode = failed === 0 ? 0 : 1;
+process.exitCode = tally.failed === 0 ? 0 : 1;

@@ -1,14 +1,19 @@
+import { limitOf } from '../tally.ts';
 import type { Journey, Step } from './journey.ts';
+import { failuresOf, LIMITS } from './limits.ts';
 import { type Outcome, travel } from './travel.ts';
 
-/** Minimizes a failing journey: removes steps, nodes and options as long as it still fails the same check. */
+/**
+ * Minimizes a failing journey: removes steps, nodes and options as long as it still fails the same check, and does not
+ * turn into a known limit.
+ */
 export async function shrink(journey: Journey, outcome: Outcome): Promise<{ journey: Journey; outcome: Outcome }> {
   let best = { journey, outcome };
   const attempt = async (change: Partial<Journey>): Promise<void> => {
     const candidate = { ...best.journey, ...change };
     if (JSON.stringify(candidate) === JSON.stringify(best.journey)) return;
     const found = await travel(candidate);
-    if (found.violation?.check === outcome.violation?.check) best = { journey: candidate, outcome: found };
+    if (kindOf(candidate, found) === kindOf(journey, outcome)) best = { journey: candidate, outcome: found };
   };
   for (let index = journey.steps.length - 1; index >= 0; index -= 1)
     await attempt({ steps: best.journey.steps.toSpliced(index, 1) });
@@ -26,6 +31,11 @@ export async function shrink(journey: Journey, outcome: Outcome): Promise<{ jour
     }
   }
   return best;
+}
+
+function kindOf(journey: Journey, outcome: Outcome): string | undefined {
+  const [failure] = failuresOf(journey, outcome);
+  return failure && (limitOf(LIMITS, failure) ?? outcome.violation?.check);
 }
 
 const OPTIONS = ['to', 'stop', 'excludes', 'prunes', 'triesFirst', 'fillsList', 'importsExport', 'imports'];

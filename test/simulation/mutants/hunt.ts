@@ -6,8 +6,8 @@ import type { Journey } from '../journeys/journey.ts';
 import { mutated, type Patch } from '../patched.ts';
 import type { Mutant } from './mutant.ts';
 
-const SEARCH = ['--max-semi-space-size=32', 'test/simulation/search.ts', '--shrink', 'no', '--lines', '0'];
-const PLANT = ['--import', './test/simulation/mutants/plant.ts'];
+export const SEARCH = ['--max-semi-space-size=32', 'test/simulation/search.ts', '--shrink', 'no', '--lines', '0'];
+export const PLANT = ['--import', './test/simulation/mutants/plant.ts'];
 const FAILURE = /(?:FAILED|^seed \d+:) (.*)/m;
 const AGAIN = /npm run search -- (--scenario|--journey) '(.*)'$/;
 
