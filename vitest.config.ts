@@ -1,7 +1,8 @@
+import { availableParallelism } from 'node:os';
 import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
 import { FileOrder } from './test/support/file-order.ts';
 
-/** Unit tests that go through thousands of cases, or take long over real sockets; the fast loop leaves them to the full run. */
+/** Unit tests that go through thousands of cases, or take long over real sockets. */
 const THOROUGH = [
   'internal/cli/commands/lab/lab.test.ts',
   'internal/cli/rotate/rotate-ca.test.ts',
@@ -20,7 +21,10 @@ const THOROUGH = [
   'test/support/artefact.test.ts',
 ];
 
-/** The seeded sample of the fault search in `npm test`. The other simulation files run nightly. */
+/** What `npm test` runs besides the unit tests: one rotation by the built CLI, and a few seeds of the search. */
+const SMOKE = ['test/lab/whole-rotation.test.ts', 'test/simulation/sample/seeds.test.ts'];
+
+/** The simulations that run on every change. The other simulation files run nightly. */
 const SEARCH_SAMPLE = [
   'test/simulation/sample/**/*.test.ts',
   'test/simulation/{fault-free,found-seeds,recordings,world}.test.ts',
@@ -48,8 +52,11 @@ const ONE_AT_A_TIME = { ...ON_REAL_COMPONENTS, maxWorkers: 1, maxConcurrency: 3 
 /** Loading and compiling the modules again for each file takes longer than its tests. So these must not use `vi.mock`. */
 const SHARED_MODULES = { isolate: false };
 
+/** The rotation mostly waits, so it gets one more worker, beside the unit tests. */
+const QUICK = { maxWorkers: availableParallelism() + 1, sequence: { groupOrder: 0 }, ...SHARED_MODULES };
+
 /** A lab runs in real time and mostly waits, so the simulations share its turn, with more workers than processors. */
-const BESIDE_LABS = { maxWorkers: 4, sequence: { groupOrder: 2 } };
+const BESIDE_LABS = { maxWorkers: 4, sequence: { groupOrder: 3 } };
 
 /** Projects run in this order. docs/development/testing.md describes the tiers. */
 const PROJECTS: NonNullable<TestProjectInlineConfiguration['test']>[] = [
@@ -58,11 +65,14 @@ const PROJECTS: NonNullable<TestProjectInlineConfiguration['test']>[] = [
     name: 'unit',
     include: ['{api,pkg,internal,cmd,ui}/**/*.test.ts', 'test/{architecture,support,bench,manual}/**/*.test.ts'],
     exclude: THOROUGH,
-    ...SHARED_MODULES,
+    ...QUICK,
   },
+  { name: 'smoke', include: SMOKE, ...QUICK },
+
+  // npm run test:full
   { name: 'thorough', include: THOROUGH, ...SHARED_MODULES },
-  { name: 'lab', include: ['test/lab/**/*.test.ts'], ...BESIDE_LABS },
-  { name: 'simulation', include: SEARCH_SAMPLE, ...BESIDE_LABS, ...SHARED_MODULES },
+  { name: 'lab', include: ['test/lab/**/*.test.ts'], exclude: SMOKE, ...BESIDE_LABS },
+  { name: 'simulation', include: SEARCH_SAMPLE, exclude: SMOKE, ...BESIDE_LABS, ...SHARED_MODULES },
 
   // npm run test:real
   // A rotating lab takes half a processor. More of them at once only poll for longer, until one times out.

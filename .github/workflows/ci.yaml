@@ -19,6 +19,7 @@ jobs:
           node-version: 20
           cache: npm
       - run: npm ci && npm test
+      - run: npm run test:full
 
   macos:
     runs-on: macos-15
@@ -31,6 +32,7 @@ jobs:
           cache: npm
       # With CI=true, the suites that need /proc or more loopback addresses would fail instead of being skipped.
       - run: npm ci && CI=false npm test
+      - run: CI=false npm run test:full
 
   real-components:
     runs-on: ubuntu-24.04

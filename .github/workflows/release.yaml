@@ -21,6 +21,7 @@ jobs:
         with:
           node-version: 20
       - run: npm ci && npm test
+      - run: npm run test:full
 
   build:
     runs-on: ubuntu-24.04

@@ -20,7 +20,8 @@ export const LONG_FILES: readonly string[] = [
   // The two longest files of `npm run test:real`.
   'test/real/compatibility/compatibility.test.ts',
   'test/real/controller/cli.test.ts',
-  // This waits for minutes while the simulations use the processors.
+  // These wait for minutes while other tests use the processors.
+  'test/lab/whole-rotation.test.ts',
   'test/lab/rotate.test.ts',
 ];
 

@@ -1,25 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { journeyOf } from '../journeys/draw.ts';
 import { journey as written } from '../journeys/found.ts';
 import { reportOf, travel } from '../journeys/travel.ts';
-
-// These seeds generate short journeys on one node. Choose other seeds if the generator changes.
-describe('a randomly generated sequence of user actions', () => {
-  it.each([48, 97])('violates no safety property with a cluster directory (seed %i)', async (seed) => {
-    const journey = journeyOf(seed);
-    const outcome = await travel(journey);
-
-    expect(outcome.violation, reportOf(journey, outcome)).toBeUndefined();
-  });
-
-  it('has the same outcome with the controller as with a cluster directory', async () => {
-    const journey = journeyOf(69, 'controller');
-    const outcome = await travel(journey);
-
-    expect(outcome.violation, reportOf(journey, outcome)).toBeUndefined();
-    expect(outcome.story).toContain('--- the same journey in a directory');
-  });
-});
 
 const TOKEN = { do: 'rotate', only: ['bootstrap-token'] };
 

@@ -2,9 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { JOIN_TARGETS, TARGETS } from '../../../api/v1alpha1/index.ts';
 import { createMint } from '../../../internal/simulator/index.ts';
 import { checkersFor, run } from '../harness/index.ts';
-import { keySwarm } from '../key-scenarios.ts';
-import { rotation, rotationSwarm } from '../rotation-scenarios.ts';
-import { shortened } from '../scenarios.ts';
+import { rotation } from '../rotation-scenarios.ts';
 import { failuresOf } from '../verdict.ts';
 
 const mint = await createMint(2);
@@ -52,23 +50,6 @@ describe('workloads in a combined rotation', () => {
     ]);
     expect(evictions.at(-1).stage).toBe('Rewriting');
   });
-});
-
-describe('a scenario sampled from the random fault search', () => {
-  const small = (draw, count) =>
-    Array.from({ length: 60 }, (_, seed) => shortened(draw(seed + 1)))
-      .filter(
-        ({ controlPlanes, faultRate, happenings }) => controlPlanes <= 3 && faultRate > 0 && happenings.length > 0,
-      )
-      .slice(0, count)
-      .map((scenario) => [scenario.spec.type, scenario.seed, scenario]);
-
-  it.each([...small(keySwarm, 3), ...small(rotationSwarm, 3)])(
-    'violates no safety property (%s, seed %i)',
-    async (_type, _seed, scenario) => {
-      expect((await rotate(scenario)).looks).toBeGreaterThan(0);
-    },
-  );
 });
 
 describe('the only control plane', () => {
