@@ -1,5 +1,5 @@
 import { API_VERSION } from '../v1alpha1/index.ts';
-import { RESOURCE_REASONS, type ResourceDefinition } from '../v1alpha1/resources/index.ts';
+import type { ResourceDefinition } from '../v1alpha1/resources/index.ts';
 import { type Schema, schemaOf } from './crd.ts';
 
 /** The API reference, in Markdown. */
@@ -9,14 +9,9 @@ export function referenceOf(definitions: readonly ResourceDefinition[]): string 
     '',
     `All resources are namespaced and belong to \`${API_VERSION}\`. \`kubectl get ichor\` lists them.`,
     '`kubectl explain KIND.status --recursive` also shows the status fields that only the controller uses.',
+    'The [reason codes](reasons.md) have their own page.',
     '',
     ...definitions.flatMap(sectionOf),
-    '## Condition reasons of clusters and machines',
-    '',
-    '| Reason | Meaning |',
-    '|---|---|',
-    ...Object.entries(RESOURCE_REASONS).map(([reason, advice]) => `| \`${reason}\` | ${advice} |`),
-    '',
   ].join('\n');
 }
 

@@ -79,8 +79,9 @@ export const NODE_DESCRIPTIONS = {
     'Workers that the operation does not wait for, and Nodes without a machine of their own. A worker that misses a rotation of the Talos CA must be reset at its console.',
   'spec.retiredNodes':
     'Permanently lost control planes to remove from etcd and Kubernetes. If two remain, each reboot interrupts the Kubernetes API.',
-  'spec.retiredNodes.memberID': 'Its etcd member. Needed only to retire a second machine of the same name.',
-  'spec.retiredNodes.replace': 'Waits for a new control plane before continuing.',
+  'spec.retiredNodes[].name': 'The name of its Node.',
+  'spec.retiredNodes[].memberID': 'Its etcd member. Needed only to retire a second machine of the same name.',
+  'spec.retiredNodes[].replace': 'Waits for a new control plane before continuing.',
   'status.caRotation.retiredNodes': 'The control planes that the operation has removed.',
   'status.caRotation.leftOutNodes': 'The excluded workers that were not up to date at the end of the last stage.',
   'status.caRotation.nextReboot': 'The latest node whose storage and workloads were checked before its reboot.',

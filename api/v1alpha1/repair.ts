@@ -21,6 +21,8 @@ export const REPAIR_DESCRIPTIONS = {
   'spec.repair.skipReboots': 'Name the control planes that need a reboot in the last message, and leave it to you.',
   'spec.repair.nodes':
     'Nodes that may receive the current secrets although the last `compromised` rotation did not confirm them, or their own may be newer.',
+  'spec.repair.nodes[].name': 'The name of its Node.',
+  'spec.repair.nodes[].address': 'If set, the node must also have this address.',
   'status.repair': 'The secrets that were sent to each node.',
 };
 

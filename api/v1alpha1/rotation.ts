@@ -75,14 +75,17 @@ export const ROTATION_DESCRIPTIONS = {
   'spec.rotation.targets':
     'The secrets to replace. Absent or empty means all nine. With `to`, those that do not differ are skipped.',
   'spec.rotation.compromised':
-    'The old secrets have leaked. Ichor aborts or finishes a running operation first, invalidates old tokens, restarts every workload, purges the history of etcd, keeps no old bundle, and changes only the nodes that it started with.',
+    'The old secrets have leaked. Ichor aborts or finishes a running operation first, invalidates old tokens, treats the restart policy `System` as `Rolling`, purges the history of etcd, keeps no old bundle, and changes only the nodes that it started with.',
   'spec.rotation.nodes':
     'With `compromised`, the nodes that may receive the new secrets. Defaults to the nodes at the start. Add one that joins later. Ichor removes one that you exclude or retire.',
+  'spec.rotation.nodes[].name': 'The name of its Node.',
+  'spec.rotation.nodes[].address': 'If set, the node must also have this address.',
   'spec.rotation.meshInterruptions':
     'With KubeSpan, how many trials of the new cluster identity you accept. Each stops the traffic between nodes for up to 3.5 minutes. Raise it to retry a trial that was rolled back.',
   'spec.rotation.to':
     'A bundle that supplies the new secrets. Ichor copies it when the operation starts, and never writes to it. Setting it requires get on secrets in this namespace.',
   'spec.rotation.to.secretRef': 'The Secret in this namespace that holds the bundle, unencrypted.',
+  'spec.rotation.to.secretRef.name': 'Name of the Secret.',
   'spec.rotation.to.secretRef.key': 'Defaults to `secrets.yaml`, `bundle`, or the only key of the Secret.',
   'spec.rotation.to.fingerprint':
     'The fingerprint that the plan showed. A Secret with other contents is refused. Without `secretRef`, it names the copy that `ichor cluster rotate --to` stored.',

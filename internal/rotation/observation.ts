@@ -49,7 +49,7 @@ export interface PkiReading {
   /**
    * The CAs that the node accepts according to its own config (`OSRootSecrets`). A worker's apid instead accepts the
    * CAs from the trustd that it last asked, whether or not the worker has this stage's config
-   * (docs/reference/talos-observed.md).
+   * (docs/development/talos-observed.md).
    */
   readonly talosRootAccepted: readonly Fingerprint[];
   /** The CA that signed the certificate apid serves. */

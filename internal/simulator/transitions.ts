@@ -329,7 +329,7 @@ export function startApiServer(world: World, machine: SimMachine, random: Random
 /**
  * A kube-apiserver leaves the Endpoints when it stops gracefully, and returns when it is ready. Workers see the change
  * through another API server and request a new certificate from any trustd. They get the issuer and accepted CAs that
- * this trustd's control plane has at that time (docs/reference/talos-observed.md).
+ * this trustd's control plane has at that time (docs/development/talos-observed.md).
  */
 export function endpointsChanged(world: World, ofPlane: SimMachine): void {
   if (!world.planes().some((plane) => plane !== ofPlane && isListening(world, plane))) return;

@@ -13,11 +13,14 @@ export const OPERATION_DESCRIPTIONS: Readonly<Record<string, string>> = {
   'spec.keyRotation.targets': 'The keys to replace. Absent or empty means `etcd-encryption`.',
   'spec.keyRotation.provider': 'Defaults to the current provider.',
   'spec.keyRotation.kms': 'The KMS v2 plugin. Required with the provider `kms`.',
+  'spec.keyRotation.kms.name': 'The name of the provider, under which objects are stored.',
+  'spec.keyRotation.kms.endpoint': "The plugin's socket on each control plane.",
   'spec.keyRotation.resources': 'Resources to encrypt in addition to those that are encrypted now.',
   'spec.keyRotation.keyName': 'Final name of the new key. Defaults to the name of the key that it replaces.',
   'spec.keyRotation.retainKeys': 'How many previous keys stay on the nodes as read keys. Defaults to 0.',
   'spec.keyRotation.keyFrom':
     'The stored document that supplies the new key. Defaults to a random key. `secrets.yaml` supplies the current key, as `ichor config apply` does after a restore.',
+  'spec.keyRotation.keyFrom.document': 'Name of the document.',
   'spec.keyRotation.awaitApproval': 'While true, the rotation waits at the end of Accepting.',
   'spec.keyRotation.rewrite': 'How stored objects are rewritten, and at most how many per second.',
   'spec.keyRotation.rewrite.backend': 'Whether Ichor (`Direct`, the default) or Kubernetes rewrites the objects.',
@@ -61,7 +64,7 @@ export const OPERATION_DESCRIPTIONS: Readonly<Record<string, string>> = {
     'While the operation needs you: the reason, the message and the remedies as text, with commands that can be pasted. At the hand-off, also what to do before you complete it. After a rotation, the next steps.',
   'status.conditions':
     '`Complete` is true once the rotation is verified. Until then either `Stalled` is true, while the operation is refused or blocked, or `Reconciling` is. `DeletionHeld` is true if a delete came too late to abort it. The others track single steps.',
-  'status.caRotation': 'Progress of a CA rotation.',
+  'status.caRotation': 'Progress of the CAs, and the reboots, workloads and nodes of every type of operation.',
   'status.caRotation.targets': 'The CAs being replaced, fixed when the rotation starts.',
   'status.caRotation.certificates': 'Old and new SHA-256 fingerprint of each CA.',
   'status.caRotation.stageStartedAt': 'When the current stage started.',

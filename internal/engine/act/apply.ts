@@ -16,7 +16,7 @@ export type ApplyHow = Pick<ApplyRequest, 'mode' | 'tryTimeoutMs'>;
 /**
  * Refuses to change a node whose saved config differs from its running one. A staged config, or the config that a trial
  * rolls back to, is the only copy of someone's edit. An apply would overwrite the staged config, or make the trial
- * permanent (docs/reference/talos-observed.md).
+ * permanent (docs/development/talos-observed.md).
  */
 export function refuseOtherKept(actor: Actor, machine: ListedMachine): void {
   const seen = actor.observed.observation.machines.find((each) => each.name === machine.name);

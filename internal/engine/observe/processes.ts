@@ -49,7 +49,7 @@ const KEPT_EVENTS = 64;
 
 /**
  * When a service started: the last `Running` event that follows another state. Each health change adds a further
- * `Running` event (docs/reference/talos-observed.md).
+ * `Running` event (docs/development/talos-observed.md).
  */
 function startOf(events: ServiceStatus['events']): number | undefined {
   const isStart = (at: number): boolean =>

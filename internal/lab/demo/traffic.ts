@@ -76,7 +76,7 @@ const PAUSES_MS = [100, 400];
  *
  * Two attempts without a pause are not enough, even on a healthy cluster. While the etcd leader transfers leadership,
  * it rejects direct writes at once and drops those that followers forward, which time out after 7 s
- * (docs/reference/talos-observed.md).
+ * (docs/development/talos-observed.md).
  */
 export function startTraffic(options: TrafficOptions): Traffic {
   const { readers = 2, writers = 2, everyMs = 50, timeoutMs = 3_000, servers } = options;

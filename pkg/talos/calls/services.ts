@@ -13,7 +13,7 @@ import { type CallContext, milliseconds, only } from './context.ts';
 
 /**
  * How many times to try listing containers. Talos lists them and then reads the status of each, so one that is removed
- * in between fails the whole list with NotFound (docs/reference/talos-observed.md).
+ * in between fails the whole list with NotFound (docs/development/talos-observed.md).
  */
 const LISTINGS = 3;
 

@@ -10,7 +10,7 @@ import { proveAccepted, proveIssuing, type TargetDescriptor } from './descriptor
 
 /**
  * The Kubernetes API CA. Static pods and kubelets restart in every stage. A kubelet requests a new client certificate
- * only when it drops the old CA (docs/reference/talos-observed.md), so workers drop it first.
+ * only when it drops the old CA (docs/development/talos-observed.md), so workers drop it first.
  */
 export const kubernetes: TargetDescriptor = {
   name: 'kubernetes',
