@@ -143,10 +143,12 @@ spec:
                         - endpoint
                       properties:
                         name:
+                          description: The name of the provider, under which objects are stored.
                           type: string
                           maxLength: 63
                           pattern: ^[A-Za-z0-9][-A-Za-z0-9_.]*$
                         endpoint:
+                          description: The plugin's socket on each control plane.
                           type: string
                           maxLength: 256
                           pattern: ^unix:\/\/\/[!-~]+$
@@ -185,6 +187,7 @@ spec:
                         - document
                       properties:
                         document:
+                          description: Name of the document.
                           type: string
                           maxLength: 128
                     awaitApproval:
@@ -247,7 +250,7 @@ spec:
                           - bootstrap-token
                           - cluster-identity
                     compromised:
-                      description: The old secrets have leaked. Ichor aborts or finishes a running operation first, invalidates old tokens, restarts every workload, purges the history of etcd, keeps no old bundle, and changes only the nodes that it started with.
+                      description: The old secrets have leaked. Ichor aborts or finishes a running operation first, invalidates old tokens, treats the restart policy `System` as `Rolling`, purges the history of etcd, keeps no old bundle, and changes only the nodes that it started with.
                       type: boolean
                     nodes:
                       description: With `compromised`, the nodes that may receive the new secrets. Defaults to the nodes at the start. Add one that joins later. Ichor removes one that you exclude or retire.
@@ -259,9 +262,11 @@ spec:
                           - name
                         properties:
                           name:
+                            description: The name of its Node.
                             type: string
                             maxLength: 253
                           address:
+                            description: If set, the node must also have this address.
                             type: string
                             maxLength: 253
                     meshInterruptions:
@@ -280,6 +285,7 @@ spec:
                             - name
                           properties:
                             name:
+                              description: Name of the Secret.
                               type: string
                               maxLength: 253
                               pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
@@ -320,9 +326,11 @@ spec:
                           - name
                         properties:
                           name:
+                            description: The name of its Node.
                             type: string
                             maxLength: 253
                           address:
+                            description: If set, the node must also have this address.
                             type: string
                             maxLength: 253
                 paused:
@@ -415,13 +423,16 @@ spec:
                       - name
                     properties:
                       name:
+                        description: The name of its Node.
                         type: string
                         minLength: 1
                         maxLength: 253
                       memberID:
+                        description: Its etcd member. Needed only to retire a second machine of the same name.
                         type: string
                         maxLength: 16
                       replace:
+                        description: Waits for a new control plane before continuing.
                         type: boolean
                 waitForClientsSeconds:
                   description: "Waits until no client has used an old credential for this long: before Issuing for certificates, and before Dropping for all credentials. Absent or 0 does not wait."
@@ -630,7 +641,7 @@ spec:
                         type: string
                         format: date-time
                 caRotation:
-                  description: Progress of a CA rotation.
+                  description: Progress of the CAs, and the reboots, workloads and nodes of every type of operation.
                   type: object
                   required:
                     - targets

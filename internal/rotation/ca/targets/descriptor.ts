@@ -31,7 +31,7 @@ export interface TargetDescriptor {
   readonly concerns: 'all' | 'controlplane';
   /** Whether the operator's talosconfig or kubeconfig depends on it. */
   readonly handOff: boolean;
-  /** Whether Talos restarts kube-apiserver, kube-controller-manager and kube-scheduler for it (docs/development/talos-observed.md). */
+  /** Whether Talos restarts kube-apiserver, kube-controller-manager and kube-scheduler for it. */
   readonly restartsApiServer: boolean;
   /** Whether Talos restarts the kubelet for it. */
   readonly restartsKubelet: boolean;
