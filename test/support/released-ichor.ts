@@ -15,6 +15,7 @@ export const RELEASES = [
   '81c49665',
   'eb35aefc',
   '1b907d97',
+  'ecaa2f9f',
 ] as const;
 
 /** Replaces the first `find` in a file of the repository. */

@@ -50,13 +50,14 @@ const INTERRUPTED: Record<Release, Rotation[]> = {
   '81c49665': ['all'],
   eb35aefc: ['all'],
   '1b907d97': ['all'],
+  ecaa2f9f: ['all'],
 };
 
 /**
  * The cases that `npm run test:real` runs, one for each format of rotation record: the oldest for CAs, the oldest for
  * keys, and the newest for both.
  */
-const SAMPLE = ['fa625ab cas Accepting', '049db94 keys Rewriting', '1b907d97 all Dropping'];
+const SAMPLE = ['fa625ab cas Accepting', '049db94 keys Rewriting', 'ecaa2f9f all Dropping'];
 
 export type Tier = 'real' | 'nightly';
 

@@ -1,6 +1,7 @@
 import { describeReal } from '../../support/real.ts';
 import { RELEASES } from '../../support/released-ichor.ts';
 import { finishedDirectory } from './finished-directory.ts';
+import { interruptedDrain } from './interrupted-drain.ts';
 import { interruptedRotations, stopsOf, type Tier } from './interrupted-rotations.ts';
 import { releaseForSuite } from './released-lab.ts';
 import { sameAnswers } from './same-answers.ts';
@@ -27,6 +28,7 @@ export function compatibilitySuites(tier: Tier): void {
       if (index >= RELEASES.indexOf('eb35aefc')) storedFields(released);
       if (commit === 'eb35aefc') storedLeak(released);
       if (index >= RELEASES.indexOf('1b907d97')) storedOutcomes(released);
+      if (index >= RELEASES.indexOf('ecaa2f9f')) interruptedDrain(released);
       finishedDirectory(released);
       sameInterface(tree);
     });

@@ -41,6 +41,7 @@ const COMMANDS_SINCE = {
     ['cluster rotate --only kubernetes --skip-workload apps/missing --yes', 4],
   ],
   '1b907d97': ['config apply --dry-run --timeout 1h'],
+  ecaa2f9f: [],
 };
 
 /** Every field of a JSON value with its type, such as `.status.stage: string`. */
