@@ -8,7 +8,7 @@ it.each([...generatedFiles()])('the generated file %s is up to date; if not, run
 
 it('the API reference describes every field of a spec, and shows every description', () => {
   const page = generatedFiles().get('docs/reference/api.md');
-  const described = DEFINITIONS.flatMap(({ descriptions }) => Object.keys(descriptions));
+  const described = DEFINITIONS.flatMap(({ descriptions = {} }) => Object.keys(descriptions));
 
   expect(page.match(/^.*\| (Required\.)? \|$/gm)).toBeNull();
   expect(described.filter((path) => path.startsWith('spec.') && !page.includes(`\`${path}\``))).toEqual([]);
