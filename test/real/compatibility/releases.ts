@@ -14,23 +14,29 @@ import { storedFields, storedLeak, storedOutcomes } from './stored-fields.ts';
  * tier compares with that release.
  */
 export function compatibilitySuites(tier: Tier): void {
-  for (const [index, commit] of RELEASES.entries()) {
+  for (const commit of RELEASES) {
     const isCompared = (commit === RELEASES.at(-1)) === (tier === 'real');
     const stops = stopsOf(commit, tier);
     if (!isCompared && stops.length === 0) continue;
 
     describeReal(`compatibility with the release ${commit}`, { programs: ['git', 'tar'] }, () => {
-      const { tree, released } = releaseForSuite(commit);
-      interruptedRotations(stops, released);
-      if (!isCompared) return;
-      if (index >= RELEASES.indexOf('049db94')) sameAnswers(commit, released);
-      if (index >= RELEASES.indexOf('6e3ba07f')) storedDocuments(released);
-      if (index >= RELEASES.indexOf('eb35aefc')) storedFields(released);
-      if (commit === 'eb35aefc') storedLeak(released);
-      if (index >= RELEASES.indexOf('1b907d97')) storedOutcomes(released);
-      if (index >= RELEASES.indexOf('ecaa2f9f')) interruptedDrain(released);
-      finishedDirectory(released);
-      sameInterface(tree);
+      const release = releaseForSuite(commit);
+      interruptedRotations(stops, release.released);
+      if (isCompared) comparisons(commit, release);
     });
   }
+}
+
+type Release = (typeof RELEASES)[number];
+
+function comparisons(commit: Release, { tree, released }: ReturnType<typeof releaseForSuite>): void {
+  const isSince = (first: Release) => RELEASES.indexOf(commit) >= RELEASES.indexOf(first);
+  if (isSince('049db94')) sameAnswers(commit, released);
+  if (isSince('6e3ba07f')) storedDocuments(released);
+  if (isSince('eb35aefc')) storedFields(released);
+  if (commit === 'eb35aefc') storedLeak(released);
+  if (isSince('1b907d97')) storedOutcomes(released);
+  if (isSince('ecaa2f9f')) interruptedDrain(released);
+  finishedDirectory(released);
+  sameInterface(tree);
 }
