@@ -8,7 +8,7 @@ export function referenceOf(definitions: readonly ResourceDefinition[]): string 
     '# API reference',
     '',
     `All resources are namespaced and belong to \`${API_VERSION}\`. \`kubectl get ichor\` lists them.`,
-    '`kubectl explain KIND.status --recursive` also shows the status fields that only the controller uses.',
+    '`kubectl explain KIND.status --recursive` also describes the fields in which the controller tracks its progress.',
     'The [reason codes](reasons.md) have their own page.',
     '',
     ...definitions.flatMap(sectionOf),
@@ -28,6 +28,9 @@ function sectionOf(definition: ResourceDefinition): string[] {
   ];
 }
 
+/** The engine's own records in the status of an operation. `kubectl explain` describes their fields. */
+const BOOKKEEPING = ['status.caRotation', 'status.joinRotation'];
+
 function rowsOf(definition: ResourceDefinition, parent: Schema, prefix: string): string[] {
   if (parent.items) return rowsOf(definition, parent.items, `${prefix}[]`);
   const isSpec = prefix.startsWith('spec');
@@ -42,7 +45,7 @@ function rowsOf(definition: ResourceDefinition, parent: Schema, prefix: string):
     ];
     return [
       `| ${code(path)} | ${typeOf(field)} | ${notes.filter(Boolean).join(' ')} |`,
-      ...rowsOf(definition, field, path),
+      ...(BOOKKEEPING.includes(path) ? [] : rowsOf(definition, field, path)),
     ];
   });
 }

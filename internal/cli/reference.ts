@@ -5,13 +5,14 @@ type Row = readonly [string, string];
 
 /** The text of `docs/reference/cli.md`. */
 export function referenceText(commands: readonly Command[]): string {
-  const index = commands.map(({ path, summary }): Row => [link(path), summary]);
+  const groups = Map.groupBy(commands, ({ path }) => path.slice(0, -1)[0] ?? 'Other');
+  const index = [...groups].map(([group, members]): Row => [group, members.map(shortLink).join(', ')]);
   const exits = Object.values(EXIT_CODES).map(({ code, meaning }): Row => [String(code), meaning]);
   const blocks = [
     '<!-- Generated from internal/cli/commands by `npm run generate`. Do not edit. -->',
     '# CLI reference',
     '[CLI conventions](cli-conventions.md) explains how commands find a cluster, print results and take locks. In a terminal, `-h` shows the common options of a command and `--help` shows all of them.',
-    table(['Command', 'Description'], index),
+    table(['Group', 'Commands'], index),
     '## Cluster options',
     table(['Option', 'Description'], TARGET_OPTIONS.map(optionRow)),
     '## Exit codes',
@@ -63,8 +64,13 @@ function nameOf({ flags }: OptionSpec): string {
   return `\`${/--[\w-]+/.exec(flags)?.[0] ?? flags}\``;
 }
 
-function link(path: readonly string[]): string {
-  return `[${path.join(' ')}](#ichor-${path.join('-')})`;
+function link(path: readonly string[], from = 0): string {
+  return `[${path.slice(from).join(' ')}](#ichor-${path.join('-')})`;
+}
+
+/** A link that leaves out the command's group. */
+function shortLink({ path }: Command): string {
+  return link(path, path.length > 1 ? 1 : 0);
 }
 
 function optionRow(option: OptionSpec): Row {
