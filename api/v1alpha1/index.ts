@@ -25,6 +25,15 @@ export {
   keyTargetsOf,
   LOCAL_PROVIDERS,
 } from './key-rotation.ts';
+export {
+  operationProblems,
+  parseStoredOperation,
+  UPGRADE_ADVICE,
+  unknownIn,
+  unknownProblem,
+  whyNotUnderstood,
+  withUnknownFields,
+} from './later-releases.ts';
 export { CONTROL_PLANE_TARGETS, RetiredNode, RetireRequest, TALOS_API_TARGETS } from './nodes.ts';
 export {
   API_VERSION,

@@ -110,6 +110,7 @@ export function operationAbandonable(
 
 /** Whether an operation that replaces these targets can be aborted in this stage. A repair replaces none. */
 export function abandonableAt(stage: OperationStage, targets: readonly Target[]): Abandonable {
+  if (!OPERATION_STAGES.includes(stage)) return { abandonable: false, why: 'only a later release knows its stage' };
   const cas = targets.filter(isCaTarget);
   const hasKeys = KEY_TARGETS.some((key) => targets.includes(key));
   const forCas = rotationAbandonable(stage, cas);

@@ -120,5 +120,5 @@ export type Reason = keyof typeof REASONS;
 
 /** What a person can do when an operation gives this reason. */
 export function adviceFor(reason: Reason): string {
-  return REASONS[reason];
+  return Object.hasOwn(REASONS, reason) ? REASONS[reason] : 'This release does not know that reason. Upgrade Ichor.';
 }

@@ -2,6 +2,7 @@ import type { TalosOperation } from '../../api/v1alpha1/index.ts';
 import { renderStage } from '../../pkg/machineconfig/index.ts';
 import { DEFAULT_SETTINGS, type Settings } from '../rotation/context.ts';
 import { decide } from '../rotation/decide.ts';
+import { requireUnderstood } from '../store/error.ts';
 import type { Render } from './act/actor.ts';
 import { newCa } from './act/store.ts';
 import { ClientWatch } from './clients/watch.ts';
@@ -76,6 +77,7 @@ export function createShell(options: EngineOptions, session: Session): Shell {
 async function reconcile(shell: Shell, name: string, isRepeat: boolean = false): Promise<Reconciled | undefined> {
   const stored = await shell.ports.store.readOperation(name);
   if (stored === undefined) return undefined;
+  requireUnderstood(stored);
   const operation = (await shell.ports.withOptions?.(stored)) ?? stored;
   const { waiting } = shell;
   const still = waiting && (await stillWaiting(waiting, { ...shell, operation, observe: observeOperation }));

@@ -1,4 +1,6 @@
+import { unknownIn, unknownProblem } from '../../api/v1alpha1/index.ts';
 import type { RotationPolicySpec } from '../../api/v1alpha1/resources/index.ts';
+import { ROTATION_POLICY } from '../../api/v1alpha1/resources/index.ts';
 import type { PolicyObservation } from './model.ts';
 import { durationMs, nextOpening } from './time.ts';
 
@@ -17,7 +19,12 @@ export function policyProblems({ policy: { spec }, clusters, now, problem }: Pol
     [canary && !clusters.some(({ name }) => name === canary), `rollout.canary: ${canary} is not a selected cluster`],
   ];
   const found = [...checks.filter(([isWrong]) => isWrong).map(([, text]) => text), ...windowProblems(spec, now)];
-  return [...found.map((text) => `spec.${text}`), ...(problem === undefined ? [] : [problem])];
+  const unknown = unknownProblem(unknownIn(ROTATION_POLICY.spec, spec, ['spec']));
+  return [
+    ...(unknown ? [`the policy ${unknown}`] : []),
+    ...found.map((text) => `spec.${text}`),
+    ...(problem === undefined ? [] : [problem]),
+  ];
 }
 
 function durationChecks({

@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { UPGRADE_ADVICE } from '../../api/v1alpha1/index.ts';
 import type { BundleDocument } from '../../pkg/bundle/index.ts';
 import { decodeText } from '../../pkg/yaml/index.ts';
 import { HISTORY_DOCUMENT } from './documents.ts';
@@ -55,7 +56,7 @@ export function splitAttachments(document: Pick<BundleDocument, 'expose' | 'path
   });
   const damaged = MARKER.exec(rest)?.[1];
   if (damaged === undefined) return { bundle: blocks.length === 0 ? bytes : Buffer.from(rest), blocks };
-  const problem = `the ICHOR ${damaged} block is damaged. Use an unmodified copy of the export`;
+  const problem = `the ICHOR ${damaged} block is damaged. Use an unmodified copy of the export. ${UPGRADE_ADVICE}`;
   throw new StoreError('malformed', document.path, problem);
 }
 

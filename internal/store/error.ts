@@ -1,3 +1,5 @@
+import { type TalosOperation, whyNotUnderstood } from '../../api/v1alpha1/index.ts';
+
 /** The kind of a store failure, for callers to branch on. */
 export type StoreErrorKind =
   /** A required file does not exist. */
@@ -16,6 +18,8 @@ export type StoreErrorKind =
   | 'conflict'
   /** A file or folder belongs to another user, or is a symbolic link. */
   | 'foreign'
+  /** The object has a field or a value that this release does not know, so it must not change. */
+  | 'later-release'
   | 'disk-full'
   | 'read-only'
   | 'denied'
@@ -51,6 +55,12 @@ export function missingBundle(
   advice = 'Expected secrets.yaml, talsecret.sops.yaml or secrets.sops.yaml',
 ): StoreError {
   return new StoreError('missing', path, `no secrets bundle found. ${advice}`);
+}
+
+/** Refuses to act on or rewrite an operation that this release does not fully understand. Errors: `later-release`. */
+export function requireUnderstood(operation: TalosOperation): void {
+  const problem = whyNotUnderstood(operation);
+  if (problem !== undefined) throw new StoreError('later-release', `operation ${operation.metadata.name}`, problem);
 }
 
 /** Another writer changed the operation between our read and our write. The caller must read it again. */

@@ -1,10 +1,10 @@
-import { stringify } from 'yaml';
 import { z } from 'zod';
 import { parseYaml } from '../../pkg/yaml/index.ts';
 import type { RepairRecord } from '../rotation/repair/model.ts';
 import { readingFile } from './directory/text-file.ts';
 import type { DocumentStore } from './documents.ts';
 import { StoreError } from './error.ts';
+import { updateTyped } from './typed-document.ts';
 
 /**
  * The file in which repairs keep their state. It holds no secret and is not encrypted: an abort must work for a user
@@ -38,5 +38,5 @@ export async function readRepairRecord(store: Pick<DocumentStore, 'readDocument'
 
 /** Stores the repair record durably. */
 export function writeRepairRecord(store: DocumentStore, { legacy, ...record }: RepairRecord): Promise<void> {
-  return store.writeDocument(REPAIR_DOCUMENT, stringify({ ...record, sent: {}, ...legacy }));
+  return updateTyped<object>(store, REPAIR_DOCUMENT, Stored, () => ({ ...record, sent: {}, ...legacy }));
 }

@@ -1,5 +1,6 @@
 import { parse, stringify } from 'yaml';
 import type { z } from 'zod';
+import { unknownIn, unknownProblem, withUnknownFields } from '../../api/v1alpha1/index.ts';
 import type { DocumentStore } from './documents.ts';
 import { StoreError } from './error.ts';
 
@@ -16,10 +17,8 @@ export async function readTyped<T>(
 
 function parseTyped<T>(name: string, text: string | undefined, schema: z.ZodType<T>): T | undefined {
   if (text === undefined) return undefined;
-  let value: unknown;
-  try {
-    value = parse(text, { logLevel: 'error' });
-  } catch {
+  const value = valueIn(text);
+  if (value === undefined) {
     // A schema with a fallback also accepts a document that cannot be parsed.
     const fallback = schema.safeParse(undefined);
     if (fallback.success) return fallback.data;
@@ -28,7 +27,22 @@ function parseTyped<T>(name: string, text: string | undefined, schema: z.ZodType
   const result = schema.safeParse(value);
   if (result.success) return result.data;
   const field = result.error.issues[0]?.path.join('.') || 'the top level';
-  throw new StoreError('malformed', name, `has an invalid value at ${field}. Restore it from a bundle export`);
+  const unknown = unknownValues(schema, value);
+  const problem = unknown ? `${unknown}. Otherwise, restore` : `has an invalid value at ${field}. Restore`;
+  throw new StoreError('malformed', name, `${problem} it from a bundle export`);
+}
+
+/** The value of a document; `undefined` if it is not YAML. */
+function valueIn(text: string): unknown {
+  try {
+    return parse(text, { logLevel: 'error' });
+  } catch {
+    return undefined;
+  }
+}
+
+function unknownValues(schema: z.ZodType, value: unknown): string | undefined {
+  return unknownProblem(unknownIn(schema, value).filter(({ kind }) => kind === 'value'));
 }
 
 /** Writes a value as a YAML document. */
@@ -38,7 +52,7 @@ export function writeTyped(store: Pick<DocumentStore, 'writeDocument'>, name: st
 
 /**
  * Changes a document that other processes may change too. If one does, `change` runs again on its result, so it must be
- * idempotent. It returns `undefined` to write nothing.
+ * idempotent. It returns `undefined` to write nothing. Fields that the schema does not know are kept.
  */
 export async function updateTyped<T extends object>(
   store: DocumentStore,
@@ -50,8 +64,13 @@ export async function updateTyped<T extends object>(
     const text = await store.readDocument(name);
     const value = await change(parseTyped(name, text, schema));
     if (value === undefined) return;
+    const stored = valueIn(text ?? '');
+    // A schema with a fallback reads a document with an unknown value as empty, and the write would then erase it.
+    const unknown = unknownValues(schema, stored);
+    if (unknown !== undefined) throw new StoreError('later-release', name, unknown);
+    const next = textOf(withUnknownFields(schema, stored, value));
     try {
-      return await store.writeDocument(name, textOf(value), text === undefined ? { create: true } : { replaces: text });
+      return await store.writeDocument(name, next, text === undefined ? { create: true } : { replaces: text });
     } catch (error) {
       const isRace = error instanceof StoreError && (error.kind === 'exists' || error.kind === 'conflict');
       if (!isRace || attempt === UPDATE_ATTEMPTS) throw error;
@@ -59,6 +78,6 @@ export async function updateTyped<T extends object>(
   }
 }
 
-function textOf(value: object): string {
+function textOf(value: unknown): string {
   return stringify(value, { lineWidth: 0, aliasDuplicateObjects: false });
 }

@@ -1,10 +1,11 @@
+import { parseStoredOperation } from '../later-releases.ts';
 import {
   API_VERSION,
   type OperationSpec,
   type OperationStatus,
   pendingStatus,
   ROTATION_FINALIZER,
-  TalosOperation,
+  type TalosOperation,
 } from '../operation.ts';
 import { withRotationDefaults } from '../operation-type.ts';
 import { rotationTargetsOf } from '../rotation.ts';
@@ -18,7 +19,7 @@ export function operationFromResource(resource: OperationResource): TalosOperati
   const { name, uid, generation, resourceVersion, creationTimestamp, deletionTimestamp } = resource.metadata;
   const { finalizers = [], annotations = {} } = resource.metadata;
   const { clusterRef: _clusterRef, ...spec } = resource.spec;
-  const operation = TalosOperation.parse({
+  const stored = {
     apiVersion: API_VERSION,
     kind: 'TalosOperation',
     metadata: {
@@ -29,7 +30,10 @@ export function operationFromResource(resource: OperationResource): TalosOperati
     },
     spec: { ...spec, type: TYPE_ALIASES[spec.type] ?? spec.type },
     status: resource.status ? withoutDerived(resource.status) : pendingStatus(),
-  });
+  };
+  // An unknown field in the spec of an operation that some controller has started is not a misspelling.
+  const isStarted = (resource.status?.phase ?? 'Pending') !== 'Pending';
+  const operation = parseStoredOperation(stored, isStarted ? ['spec', 'status'] : ['status']);
   return asStarted(operation, operation.status);
 }
 

@@ -12,8 +12,20 @@ import { fix, runAbort } from '../../rotation/remedies/remedy.ts';
 import { lacksHealthCondition, objectsOf, statusAdvice, withHealthCondition } from '../../store/kubernetes/index.ts';
 import type { ControllerContext } from '../context.ts';
 import { clusterOf } from '../informer.ts';
-import type { Obstacle } from './order.ts';
+import { leftToLaterRelease, type Obstacle } from './order.ts';
 import { completeReplay } from './replay.ts';
+
+/** The versions of operations that {@link reportLaterRelease} has reported. */
+const reported = new WeakSet<OperationResource>();
+
+/** Records an Event for an operation that is left to a later release, and returns whether it is. Its status stays. */
+export function reportLaterRelease({ events }: ControllerContext, operation: OperationResource): boolean {
+  const note = leftToLaterRelease(operation);
+  if (note === undefined) return false;
+  if (!reported.has(operation)) events.record(operation, { type: 'Warning', reason: 'UpgradeRequired', note });
+  reported.add(operation);
+  return true;
+}
 
 /** Shows why the engine cannot run in the operation's status and as an Event. The recorded progress is left alone. */
 export async function reportObstacle(
@@ -22,6 +34,7 @@ export async function reportObstacle(
   { reason, message, subject = {}, remedies: given, phase }: Obstacle,
 ): Promise<void> {
   const { client, clock, events } = context;
+  if (reportLaterRelease(context, operation)) return;
   // Decide this first, because a GitOps tool fails its health check on the first refusal that it sees.
   if (reason === 'NameReused' && (await completeReplay(context, operation))) return;
   const { metadata, spec, status = pendingStatus() } = operation;

@@ -1,7 +1,16 @@
-import { type Reason, type Remedies, ROTATION_FINALIZER, type Subject } from '../../../api/v1alpha1/index.ts';
+import {
+  type Reason,
+  type Remedies,
+  ROTATION_FINALIZER,
+  type Subject,
+  unknownIn,
+  unknownProblem,
+  whyNotUnderstood,
+} from '../../../api/v1alpha1/index.ts';
 import {
   COMPLETED_ANNOTATION,
   type OperationResource,
+  TALOS_CLUSTER,
   type TalosCluster,
 } from '../../../api/v1alpha1/resources/index.ts';
 import { interruptedMessage } from '../../operations/admission/store.ts';
@@ -39,6 +48,16 @@ export function isRestored(operation: OperationResource): boolean {
   return isPendingOperation(operation) && operation.metadata.annotations?.[COMPLETED_ANNOTATION] !== undefined;
 }
 
+/** Why a valid operation is left to a later release, whose fields or values it has. */
+export function leftToLaterRelease(operation: OperationResource): string | undefined {
+  try {
+    const problem = whyNotUnderstood(parseOperation(operation));
+    return problem && `the operation ${problem}`;
+  } catch {
+    return undefined;
+  }
+}
+
 /** What keeps a pending operation from starting, apart from other operations. */
 export function obstacleOf(
   operation: OperationResource,
@@ -54,6 +73,9 @@ export function obstacleOf(
   } catch (error) {
     return { reason: 'InvalidSpec', message: (error as Error).message };
   }
+  const inCluster = unknownProblem(unknownIn(TALOS_CLUSTER.spec, cluster?.spec, ['spec']));
+  const unknown = leftToLaterRelease(operation) ?? (inCluster && `its TalosCluster ${inCluster}`);
+  if (unknown !== undefined) return { reason: 'InvalidSpec', message: unknown };
   const { evacuationHook, clusterRef } = operation.spec;
   if (evacuationHook !== undefined && !allowedHooks.includes(evacuationHook)) {
     return { reason: 'InvalidSpec', message: `spec.evacuationHook: ${hookRefusal(allowedHooks)}` };

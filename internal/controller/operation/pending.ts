@@ -14,7 +14,7 @@ import { clusterOf } from '../informer.ts';
 import { keyOf } from '../queue.ts';
 import { declareOnce, endIfOvertaken } from './declared-leak.ts';
 import { preempt } from './leak.ts';
-import { reportObstacle } from './obstacle.ts';
+import { reportLaterRelease, reportObstacle } from './obstacle.ts';
 import { isPendingOperation, isRestored, isRunning, nextOperation, type Obstacle, obstacleOf } from './order.ts';
 import { restoredStatus, UNVERIFIED } from './restored.ts';
 import { keyOwnerAmong } from './turns.ts';
@@ -39,7 +39,7 @@ export function pendingReconciler(context: ControllerContext): Reconciler {
 
   /** Updates the status of a waiting operation, and returns when to check it again. */
   async function report(operation: OperationResource): Promise<number | undefined> {
-    if (await endIfOvertaken(context, operation)) return undefined;
+    if (reportLaterRelease(context, operation) || (await endIfOvertaken(context, operation))) return undefined;
     await declareOnce(context, operation, declared);
     const obstacle = await whyWaiting(operation);
     if (obstacle) await reportObstacle(context, operation, obstacle);

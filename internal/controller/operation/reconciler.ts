@@ -30,7 +30,7 @@ import { clusterOf } from '../informer.ts';
 import type { HeldLease } from '../leases.ts';
 import { keyOf, pause } from '../queue.ts';
 import { endIfOvertaken } from './declared-leak.ts';
-import { reportObstacle } from './obstacle.ts';
+import { reportLaterRelease, reportObstacle } from './obstacle.ts';
 import { isPendingOperation, nextOperation, type Obstacle } from './order.ts';
 import { reportPlanWarnings } from './plan-warnings.ts';
 import { runEngine } from './run.ts';
@@ -42,7 +42,7 @@ import { keyOwnerAmong } from './turns.ts';
 const STANDBY_MS = 2_000;
 const BLOCKED_MS = 5_000;
 
-/** How long the controller leaves the Lease free for a repair that only the CLI can run, before it checks again. */
+/** How long the controller leaves the Lease free for an operation that only the CLI or a later release can run. */
 const LEFT_TO_CLI_MS = 120_000;
 
 /**
@@ -130,6 +130,7 @@ async function runNext(
   if (cluster) await setFinalizer(clusters, cluster, CLUSTER_FINALIZER, next !== undefined);
   if (next === undefined) return 'none';
 
+  if (reportLaterRelease(context, next)) return 'left-to-cli';
   const turn = `${next.metadata.uid} ${next.status?.phase}`;
   if (isUnstarted(next) && blocksNothing(next) && round.tried.has(turn)) return 'all-tried';
   round.tried.add(turn);

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { withUnknownFields } from '../../../api/v1alpha1/index.ts';
 import {
   type Resource,
   ROTATION_POLICY,
@@ -80,7 +81,8 @@ async function storeStatus(
   { status, actions }: PolicyDecision,
 ): Promise<void> {
   const { namespace } = policy.metadata;
-  if (actions.length === 0 && isDeepStrictEqual(JSON.parse(JSON.stringify(status)), policy.status)) return;
+  const next = withUnknownFields(ROTATION_POLICY.status, policy.status, JSON.parse(JSON.stringify(status)));
+  if (actions.length === 0 && isDeepStrictEqual(next, policy.status)) return;
   for (const { name, current } of policy.status?.clusters ?? []) {
     const after = status.clusters.find((each) => each.name === name);
     if (current === undefined || after === undefined || after.current?.operation === current.operation) continue;

@@ -6,10 +6,12 @@ import type { Move, Refusal } from './move.ts';
 import { abortRefusal, resumeRefusal } from './operation.ts';
 import { repairRefusal, replacementRefusal } from './repair.ts';
 import { rotationRefusal } from './rotation.ts';
-import { storeNotCurrent } from './store.ts';
+import { laterOperationRefusal, storeNotCurrent } from './store.ts';
 
 /** Returns why a requested action is refused, if it is. Changes nothing. Every entry point calls this first. */
 export async function admit(move: Move, facts: Facts): Promise<Refusal | undefined> {
+  const later = move.kind === 'export' || move.kind === 'backup' ? undefined : await laterOperationRefusal(facts);
+  if (later !== undefined) return later;
   switch (move.kind) {
     case 'rotate':
       return rotationRefusal(move, facts);

@@ -1,9 +1,16 @@
-import { isAtLeast, isRepair, REASONS, TARGETS, type TalosOperation } from '../../../api/v1alpha1/index.ts';
+import {
+  isAtLeast,
+  isRepair,
+  REASONS,
+  TARGETS,
+  type TalosOperation,
+  whyNotUnderstood,
+} from '../../../api/v1alpha1/index.ts';
 import { expiredCas, expiryText } from '../../engine/expired-cas.ts';
 import { secretsInBundle } from '../../engine/leaks/held.ts';
 import { leakedAmong } from '../../rotation/leaks.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
-import { isLeakResponse } from '../../rotation/queue.ts';
+import { blocksNothing, isLeakResponse, isUnderWay } from '../../rotation/queue.ts';
 import { runAbort } from '../../rotation/remedies/remedy.ts';
 import { contextOf } from '../../rotation/tracks.ts';
 import { readKnowledge, recordsFor, type StoredRecord } from '../../store/knowledge.ts';
@@ -13,6 +20,18 @@ import { readOutdated } from '../status/outdated.ts';
 import type { Facts } from './facts.ts';
 import type { AdvisedStep, Refusal } from './move.ts';
 import { byHand, toReplaceExpired, toRotate } from './steps.ts';
+
+/** Refuses while an operation that this release does not understand is changing the cluster. */
+export async function laterOperationRefusal({ store }: Facts): Promise<Refusal | undefined> {
+  for (const operation of (await store.listOperations()).filter((each) => isUnderWay(each) && !blocksNothing(each))) {
+    const problem = whyNotUnderstood(operation);
+    if (problem === undefined) continue;
+    const advice = 'Finish or abort it with the release that started it, or a later one.';
+    const message = `the unfinished operation ${operation.metadata.name} ${problem}`;
+    return { reason: 'ForeignOperation', message, first: [byHand(advice)], advice: `Nothing was changed. ${advice}` };
+  }
+  return undefined;
+}
 
 /** Refuses an action because the store may be outdated. Nothing is written from such a store. */
 export async function storeNotCurrent(

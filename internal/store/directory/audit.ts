@@ -4,7 +4,7 @@ import { fromFileSystem } from '../error.ts';
 import type { AuditEntry } from '../store.ts';
 import type { StoreFileSystem } from './file-system.ts';
 
-const Entry = z.strictObject({
+const Entry = z.looseObject({
   time: z.string(),
   operation: z.string(),
   stage: z.string(),

@@ -5,7 +5,7 @@ import type { StoreFileSystem } from './file-system.ts';
 import type { Processes } from './process-identity.ts';
 
 /** The owner of a lock, as the lock file records it. */
-export const LockOwner = z.strictObject({
+export const LockOwner = z.object({
   host: z.string(),
   pid: z.int(),
   bootId: z.string(),

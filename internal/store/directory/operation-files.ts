@@ -1,8 +1,17 @@
 import { join } from 'node:path';
 import { stringify } from 'yaml';
-import { API_VERSION, HANDOFF_ANNOTATION, pendingStatus, TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { ZodError } from 'zod';
+import {
+  API_VERSION,
+  HANDOFF_ANNOTATION,
+  operationProblems,
+  parseStoredOperation,
+  pendingStatus,
+  type TalosOperation,
+} from '../../../api/v1alpha1/index.ts';
 import { decodeText, parseYaml } from '../../../pkg/yaml/index.ts';
-import { StaleOperationError, StoreError } from '../error.ts';
+import { isUnderWay } from '../../rotation/queue.ts';
+import { requireUnderstood, StaleOperationError, StoreError } from '../error.ts';
 import type { NewOperation, OperationChange } from '../store.ts';
 import { createFile, ensureDirectory, removeFile, replaceFile, type WriteMeans } from './atomic-file.ts';
 import { withLaterOutcomes } from './later-outcomes.ts';
@@ -70,6 +79,7 @@ export async function updateOperation(
   if (stored?.metadata.uid !== seen.metadata.uid || stored.metadata.resourceVersion !== seen.metadata.resourceVersion) {
     throw new StaleOperationError(name);
   }
+  requireUnderstood(stored);
   const changed = validated(path, changedOperation(stored, change));
   await writeOrRemove(at, path, changed);
   return changed;
@@ -80,6 +90,7 @@ export async function deleteOperation(at: OperationFiles, name: string): Promise
   const path = pathOf(at, name);
   const stored = await readFileAt(at, path);
   if (stored === undefined || stored.metadata.deletionTimestamp !== undefined) return stored;
+  if (isUnderWay(stored)) requireUnderstood(stored);
   const deletionTimestamp = new Date(at.now()).toISOString();
   const marked = { ...stored, metadata: { ...nextVersion(stored), deletionTimestamp } };
   await writeOrRemove(at, path, marked);
@@ -130,7 +141,7 @@ async function readFileAt(at: OperationFiles, path: string): Promise<TalosOperat
   const before = known.get(path);
   if (before !== undefined && Buffer.compare(before.bytes, bytes) === 0) return withLaterOutcomes(at, before.operation);
   const value = readingFile(path, () => parseYaml(decodeText(bytes)));
-  const operation = frozen(validated(path, value));
+  const operation = frozen(validated(path, value, ['status']));
   known.set(path, { bytes, operation });
   return withLaterOutcomes(at, operation);
 }
@@ -141,11 +152,13 @@ function frozen<T>(value: T): T {
   return value;
 }
 
-function validated(path: string, value: unknown): TalosOperation {
-  const parsed = TalosOperation.safeParse(value);
-  if (parsed.success) return parsed.data;
-  const problems = parsed.error.issues.map((issue) => `${issue.path.join('.') || 'the operation'}: ${issue.message}`);
-  throw new StoreError('malformed', path, `is not a valid operation. ${problems.join('; ')}`);
+function validated(path: string, value: unknown, tolerated: readonly 'status'[] = []): TalosOperation {
+  try {
+    return parseStoredOperation(value, tolerated);
+  } catch (error) {
+    if (!(error instanceof ZodError)) throw error;
+    throw new StoreError('malformed', path, `is not a valid operation. ${operationProblems(error)}`);
+  }
 }
 
 function render(operation: TalosOperation): Uint8Array {

@@ -1,5 +1,5 @@
-import { API_VERSION } from '../../../api/v1alpha1/index.ts';
-import { CLUSTER_LABEL, type Resource } from '../../../api/v1alpha1/resources/index.ts';
+import { API_VERSION, withUnknownFields } from '../../../api/v1alpha1/index.ts';
+import { CLUSTER_LABEL, type Resource, type ResourceDefinition } from '../../../api/v1alpha1/resources/index.ts';
 import {
   isKubeError,
   type KubeClient,
@@ -14,6 +14,7 @@ export interface ObjectType {
   readonly apiVersion?: string;
   readonly kind: string;
   readonly plural: string;
+  readonly status?: ResourceDefinition['status'];
 }
 
 export const SECRET: ObjectType = { apiVersion: 'v1', kind: 'Secret', plural: 'secrets' };
@@ -44,7 +45,8 @@ export interface Objects<T> {
    * Applies a merge patch. Given an object instead of a name, it fails if that object's resourceVersion is outdated.
    */
   patch(target: Versioned | string, fields: Fields): Promise<T>;
-  replaceStatus(target: Versioned, status: unknown): Promise<T>;
+  /** Keeps the fields of the target's status that this release does not know. */
+  replaceStatus(target: Versioned & { readonly status?: unknown }, status: unknown): Promise<T>;
   /** Succeeds if the object is already gone. */
   delete(name: string): Promise<void>;
 }
@@ -83,7 +85,8 @@ export function objectsOf<T>(client: KubeClient, type: ObjectType, namespace?: s
       const body = { ...fields, metadata: { ...fields.metadata, resourceVersion } };
       return write({ method: 'PATCH', ...about('update', name), body, contentType: 'application/merge-patch+json' });
     },
-    replaceStatus({ metadata: { name, resourceVersion } }, status) {
+    replaceStatus({ metadata: { name, resourceVersion }, status: stored }, next) {
+      const status = type.status ? withUnknownFields(type.status, stored, next) : next;
       const body = { apiVersion, kind, metadata: { name, resourceVersion }, status };
       return write({
         method: 'PUT',

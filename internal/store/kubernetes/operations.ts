@@ -3,6 +3,7 @@ import { ZodError } from 'zod';
 import {
   ACKNOWLEDGED_BY_ANNOTATION,
   HANDOFF_ANNOTATION,
+  operationProblems,
   type Reason,
   ROTATION_FINALIZER,
   type TalosOperation,
@@ -23,8 +24,8 @@ import { isKubeError, type KubeClient } from '../../../pkg/kube/index.ts';
 import { isMapping } from '../../../pkg/yaml/index.ts';
 import { routeRequest } from '../../rotation/keys/route.ts';
 import type { OwnerStep } from '../../rotation/owner-steps/step.ts';
-import { isRefused } from '../../rotation/queue.ts';
-import { StaleOperationError, StoreError } from '../error.ts';
+import { isRefused, isUnderWay } from '../../rotation/queue.ts';
+import { requireUnderstood, StaleOperationError, StoreError } from '../error.ts';
 import type { ClusterStore, OperationChange } from '../store.ts';
 import { closingAdvice, statusAdvice } from './advice.ts';
 import { withConfirmingUser } from './confirming-user.ts';
@@ -90,6 +91,7 @@ export function operationStore(
     },
     async updateOperation(operation, change) {
       const { name } = operation.metadata;
+      requireUnderstood(operation);
       checkPairRevision(operation, change, `TalosOperation ${cluster.namespace}/${name}`);
       try {
         return await update(objects, advise, operation, await withConfirmingUser(client, operation, change));
@@ -100,6 +102,7 @@ export function operationStore(
     async deleteOperation(name) {
       const before = await readOperation(name);
       if (before === undefined) return undefined;
+      if (before.status.phase !== 'Pending' && isUnderWay(before)) requireUnderstood(before);
       await objects.delete(name);
       const deletionTimestamp = new Date().toISOString();
       return (await readOperation(name)) ?? { ...before, metadata: { deletionTimestamp, ...before.metadata } };
@@ -173,8 +176,7 @@ export function parseOperation(resource: OperationResource): TalosOperation {
   } catch (error) {
     if (!(error instanceof ZodError)) throw error;
     const { namespace, name } = resource.metadata;
-    const problems = error.issues.map(({ path, message }) => `${path.join('.')}: ${message}`);
-    throw new StoreError('malformed', `TalosOperation ${namespace}/${name}`, problems.join('; '));
+    throw new StoreError('malformed', `TalosOperation ${namespace}/${name}`, operationProblems(error));
   }
 }
 
