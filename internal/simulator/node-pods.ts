@@ -25,6 +25,7 @@ export function followNodes(world: World): void {
       stranded.add(pod);
     }
   }
+  for (const pod of workloads.finished) if (!world.find(pod.node ?? '')?.node) workloads.finished.delete(pod);
   for (const { name, node, boot } of world.machines()) {
     if (node === undefined || withDaemon.has(name)) continue;
     const id = `kube-proxy-${name}-${boot}`;

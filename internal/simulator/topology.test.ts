@@ -1,7 +1,9 @@
 import { expect, it } from 'vitest';
 import { BRISK, createMint, createWorld } from './index.ts';
 import { NODES } from './kube/nodes.ts';
+import { PODS } from './kube/pods.ts';
 import { addNode, addVirtualNode, loseNode, moveNode, replaceNode } from './topology.ts';
+import { beginReboot } from './transitions.ts';
 
 const mint = await createMint(1);
 
@@ -60,4 +62,19 @@ it('a new Node gets a DaemonSet pod, and a Node that stays unreachable loses all
 
   expect(podsOn('cp1')).toEqual([]);
   expect(world.find('cp1')).toBeUndefined();
+});
+
+it("a reboot ends every pod of its node, and a Deployment's pod stays beside its replacement", async () => {
+  const { world, pass, podsOn } = aWorld();
+  const before = podsOn('cp1');
+  beginReboot(world, world.find('cp1'));
+  await pass();
+  const phases = new Map(PODS.list(world).map(({ metadata, status }) => [metadata.uid, status.phase]));
+
+  expect(new Set(before.map(({ owner, uid }) => `${owner} ${phases.get(uid)}`))).toEqual(
+    new Set(['Deployment Succeeded', 'DaemonSet undefined']),
+  );
+  expect(podsOn('cp1').map(({ app }) => app)).toContain('kube-proxy');
+  for (const each of world.kubernetes.workloads.deployments)
+    expect(world.kubernetes.workloads.healthy(world, each)).toBe(each.replicas);
 });

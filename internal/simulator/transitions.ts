@@ -368,6 +368,7 @@ export function beginReboot(world: World, machine: SimMachine, usesKexec = true)
   world.trace(`${machine.name} reboot begins`);
   electVirtualIp(world);
   later(world, machine, world.timing.shutdown, () => {
+    world.kubernetes.workloads.shutDown(world, machine.name);
     // etcd transfers leadership when it is stopped gracefully.
     world.etcd.forfeit(machine);
     endpointsChanged(world, machine);

@@ -55,6 +55,8 @@ export interface SimDeployment {
 /** The simulated pods and their controllers. */
 export interface Workloads {
   readonly pods: SimPod[];
+  /** The pods of Deployments that ended with their node. They stay until someone deletes them. */
+  readonly finished: Set<SimPod>;
   readonly deployments: SimDeployment[];
   /** When the DaemonSet was last asked for a new rollout. */
   daemonsRestartedAt: number | undefined;
@@ -70,6 +72,8 @@ export interface Workloads {
   evict(world: World, pod: SimPod): void;
   /** Deletes a pod regardless of its budget. A forced deletion skips the grace period. */
   delete(world: World, pod: SimPod, options: { readonly force: boolean }): void;
+  /** Ends every pod of a node, as its kubelet does in a graceful shutdown. Their controllers must create others. */
+  shutDown(world: World, node: string): void;
   /** How many pods of a Deployment are healthy. */
   healthy(world: World, deployment: SimDeployment): number;
   /** How many more pods of a Deployment its budget allows to be evicted. */
@@ -210,6 +214,7 @@ export function createWorkloads(): Workloads {
 
   const workloads: Workloads = {
     pods: [],
+    finished: new Set(),
     deployments: [
       {
         namespace: 'kube-system',
@@ -276,6 +281,12 @@ export function createWorkloads(): Workloads {
     delete(world, pod, { force }) {
       if (force) end(world, pod);
       else if (!pod.leaving) leave(world, pod);
+    },
+    shutDown(world, node) {
+      for (const pod of workloads.pods.filter((each) => each.node === node)) {
+        if (pod.owner === 'Deployment' && !pod.leaving) workloads.finished.add(pod);
+        end(world, pod);
+      }
     },
     healthy: (world, deployment) =>
       workloads.pods.filter((pod) => pod.app === deployment.name && workloads.isHealthy(world, pod)).length,

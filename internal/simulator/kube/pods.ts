@@ -24,7 +24,9 @@ export function podObjects(world: World): PodObject[] {
   for (const machine of world.planes()) {
     for (const app in machine.podsReady) pods.push(mirrorObject(world, machine, app));
   }
-  for (const pod of world.kubernetes.workloads.pods) pods.push(podObject(world, pod));
+  const { workloads } = world.kubernetes;
+  for (const pod of workloads.pods) pods.push(podObject(world, pod));
+  for (const pod of workloads.finished) pods.push(podObject(world, pod));
   return pods;
 }
 
@@ -132,6 +134,7 @@ function podObject(world: World, pod: SimPod): PodObject {
     template: pod.markedAt ?? pod.template,
     failedAt: pod.failedAt,
     ready: world.kubernetes.workloads.isHealthy(world, pod),
+    isFinished: world.kubernetes.workloads.finished.has(pod),
     network: machine === undefined ? 0 : world.machines().indexOf(machine),
     hostIP: machine?.address,
   });
@@ -141,6 +144,7 @@ interface PodFacts extends Omit<SimPod, 'leaving' | 'leavingAt' | 'failedAt'> {
   readonly failedAt: number | undefined;
   readonly leavingAt: number | undefined;
   readonly ready: boolean;
+  readonly isFinished: boolean;
   /** The index of the pod subnet on the pod's node. */
   readonly network: number;
   /** The address of the pod's node. Undefined if the pod is not scheduled. */
@@ -176,6 +180,7 @@ function podStatus(pod: PodFacts): NonNullable<PodObject['status']> & object {
     return { phase: 'Pending', conditions: [{ type: 'PodScheduled', status: 'False', reason: 'Unschedulable' }] };
   }
   const startedAt = toTime(pod.startedAt);
+  if (pod.isFinished) return { phase: 'Succeeded', conditions: UNREADY, startTime: startedAt };
   if (pod.failedAt !== undefined) {
     return {
       phase: 'Running',
@@ -227,6 +232,12 @@ const labelsOf = once(podLabels);
 const simulated = (world: World, { metadata }: KubeObject): SimPod | undefined =>
   world.kubernetes.workloads.pods.find((pod) => pod.uid === metadata.uid);
 
+/** Deletes a pod if it has finished, which needs no grace period and no budget. Returns whether it had. */
+function deleteFinished({ kubernetes: { workloads } }: World, { metadata }: KubeObject): boolean {
+  const pod = [...workloads.finished].find(({ uid }) => uid === metadata.uid);
+  return pod !== undefined && workloads.finished.delete(pod);
+}
+
 interface EvictionOptions {
   readonly preconditions?: { readonly uid?: string };
 }
@@ -240,7 +251,7 @@ function evict(world: World, object: KubeObject, request: ApiRequest): ApiReply 
   const pod = simulated(world, object);
   const refused = pod === undefined ? undefined : workloads.held(world, pod);
   if (refused === undefined) {
-    if (pod !== undefined && !isDryRun(request)) workloads.evict(world, pod);
+    if (!isDryRun(request) && !deleteFinished(world, object) && pod !== undefined) workloads.evict(world, pod);
     return { status: 201, body: { kind: 'Status', apiVersion: 'v1', metadata: {}, status: 'Success', code: 201 } };
   }
   const { held, healthy, wanted } = refused;
@@ -296,6 +307,7 @@ export const PODS: Resource = {
     return undefined;
   },
   remove(world, { object, force }) {
+    if (deleteFinished(world, object)) return undefined;
     const pod = simulated(world, object);
     const { workloads } = world.kubernetes;
     const { name } = object.metadata;
