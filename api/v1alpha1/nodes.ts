@@ -57,6 +57,18 @@ export const REBOOT_STATUS_FIELDS = {
     .optional(),
   storageFaults: z.array(z.strictObject({ name: z.string(), count: z.int().positive() })).optional(),
   takenDown: z.array(z.strictObject({ owner: z.string(), at: Timestamp })).optional(),
+  drainProgressAt: Timestamp.optional(),
+  drainBatch: z.int().positive().optional(),
+  drainStall: z
+    .strictObject({
+      machine: z.string(),
+      message: z.string(),
+      causes: z.array(z.string()),
+      generation: z.int(),
+      isRepeated: z.boolean().optional(),
+      releasedAt: Timestamp.optional(),
+    })
+    .optional(),
   readyBefore: z
     .array(
       z.strictObject({
@@ -86,7 +98,11 @@ export const NODE_DESCRIPTIONS = {
   'status.caRotation.leftOutNodes': 'The excluded workers that were not up to date at the end of the last stage.',
   'status.caRotation.nextReboot': 'The latest node whose storage and workloads were checked before its reboot.',
   'status.caRotation.storageFaults': 'The faults that Ceph and Longhorn have had since before the first reboot.',
-  'status.caRotation.takenDown': 'The workloads whose pods the latest drain evicted one at a time.',
+  'status.caRotation.takenDown': 'The workloads that the current drain has moved, and waits for.',
+  'status.caRotation.drainProgressAt': 'When the drain last evicted a pod. Its deadline counts from then.',
+  'status.caRotation.drainBatch': 'How many single replicas the next batch of a drain moves.',
+  'status.caRotation.drainStall':
+    'The latest drain that Ichor stopped. It is tried again when its causes or the generation have changed.',
   'status.caRotation.readyBefore':
     'How ready the workloads of the latest rebooted node were before its reboot. The next reboot waits for that.',
   'status.caRotation.etcdRebootEndedAt': 'When the latest rebooted control plane was healthy again.',

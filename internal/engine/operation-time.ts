@@ -47,6 +47,7 @@ function lastWritten({ status }: TalosOperation): number {
     caRotation.etcdRebootSince,
     caRotation.drainStartedAt,
     caRotation.drainTriedAt,
+    caRotation.drainProgressAt,
     caRotation.evacuation?.since,
     caRotation.evacuation?.answer?.at,
   ];

@@ -9,7 +9,7 @@ import {
   type TalosOperation,
 } from '../../api/v1alpha1/index.ts';
 import { withdrawnFromSpec } from '../rotation/membership/approvals.ts';
-import { isLeakResponse, isStoppedBeforeStart } from '../rotation/queue.ts';
+import { isBlocked, isLeakResponse, isStoppedBeforeStart } from '../rotation/queue.ts';
 import { DRAFT_UID } from '../rotation/remedies/remedy.ts';
 import {
   type ClusterStore,
@@ -98,6 +98,20 @@ export async function changeSpec(store: ClusterStore, name: string, asked: SpecC
       if (!(error instanceof StaleOperationError)) throw error;
     }
   }
+}
+
+/** Like `changeSpec`, for a resume. A stalled drain waits for a new generation, so a resume without options makes one. */
+export async function resumeWithSpec(
+  store: ClusterStore,
+  operation: TalosOperation,
+  asked: SpecChange,
+): Promise<TalosOperation> {
+  const changed = await changeSpec(store, operation.metadata.name, asked);
+  const { metadata, spec, status } = changed;
+  if (status.caRotation.drainStall?.generation !== metadata.generation || spec.paused || !isBlocked(changed))
+    return changed;
+  await changeSpec(store, metadata.name, { paused: true });
+  return changeSpec(store, metadata.name, { paused: false });
 }
 
 /** A name for a new operation: sorts by time, `rotate-ca-20261105-120000`. */

@@ -9,6 +9,7 @@ import type { Observation } from './observation.ts';
 import { caughtUp } from './position.ts';
 import { quiescence } from './quiescence.ts';
 import { rebooting } from './reboot/rebooting.ts';
+import { withNodeGivenBack } from './reboot/stall.ts';
 import { replaceBundle, runStage } from './stages.ts';
 import { withStopFirst } from './stop-first.ts';
 import { askTracks } from './track.ts';
@@ -39,7 +40,7 @@ function decideForOthers(observation: Observation, settings: Settings): Decision
   const { stage } = observation.operation.status;
   if (stage === 'Done') return over(context);
   const next = firstOf(RULES, context) ?? runStage(context, stage);
-  const decision = withStopFirst(context, yieldToUpgrades(context, next));
+  const decision = withStopFirst(context, withNodeGivenBack(context, yieldToUpgrades(context, next)));
   return context.tracks.reduce((told, track) => track.explain?.(context, told) ?? told, decision);
 }
 

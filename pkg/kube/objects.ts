@@ -102,10 +102,19 @@ type Requirements = NonNullable<LabelSelector['matchExpressions']>;
 /** A node must match one of these terms. */
 export type NodeTerms = readonly { readonly matchExpressions?: Requirements; readonly matchFields?: Requirements }[];
 
+/** A rule about the pods that share a node, or another topology domain, with a pod. */
+export interface PodAffinityTerm {
+  readonly labelSelector?: LabelSelector;
+  readonly topologyKey: string;
+  readonly matchLabelKeys?: readonly string[];
+}
+
 interface Container {
   readonly name?: string;
   readonly image?: string;
-  readonly ports?: readonly { readonly hostPort?: number }[];
+  readonly ports?: readonly { readonly hostPort?: number; readonly containerPort?: number }[];
+  readonly readinessProbe?: { readonly initialDelaySeconds?: number };
+  readonly startupProbe?: { readonly initialDelaySeconds?: number };
   readonly env?: readonly {
     readonly valueFrom?: { readonly configMapKeyRef?: Reference; readonly secretKeyRef?: Reference };
   }[];
@@ -133,13 +142,8 @@ export interface PodSpec {
         readonly nodeSelectorTerms: NodeTerms;
       };
     };
-    readonly podAntiAffinity?: {
-      readonly requiredDuringSchedulingIgnoredDuringExecution?: readonly {
-        readonly labelSelector?: LabelSelector;
-        readonly topologyKey: string;
-        readonly matchLabelKeys?: readonly string[];
-      }[];
-    };
+    readonly podAffinity?: { readonly requiredDuringSchedulingIgnoredDuringExecution?: readonly PodAffinityTerm[] };
+    readonly podAntiAffinity?: { readonly requiredDuringSchedulingIgnoredDuringExecution?: readonly PodAffinityTerm[] };
   };
 }
 
@@ -194,6 +198,7 @@ export interface DisruptionBudgetObject extends KubeObject {
   readonly spec: {
     readonly selector?: LabelSelector | null;
     readonly minAvailable?: number | string;
+    readonly maxUnavailable?: number | string;
     readonly unhealthyPodEvictionPolicy?: string;
   };
   readonly status?: {
@@ -210,6 +215,7 @@ export interface WorkloadObject extends KubeObject {
   readonly spec: {
     readonly replicas?: number;
     readonly paused?: boolean;
+    readonly podManagementPolicy?: string;
     readonly selector?: LabelSelector;
     readonly strategy?: Strategy;
     readonly updateStrategy?: Strategy;

@@ -60,7 +60,7 @@ describeReal('what Ichor reads before a reboot, on a real control plane', { tool
     const template = { metadata: { labels }, spec: { containers, terminationGracePeriodSeconds: 0 } };
     await create('/apis/apps/v1/namespaces/default/statefulsets', {
       metadata: { name: 'raft' },
-      spec: { replicas: 3, podManagementPolicy: 'Parallel', selector: { matchLabels: labels }, template },
+      spec: { replicas: 3, selector: { matchLabels: labels }, template },
     });
     for (const node of ['cp1', 'cp2', 'cp3']) await place('default', 'raft', node);
     const countReady = async () => (await listPods(client, { namespace: 'default' })).filter(isServing).length;
@@ -101,31 +101,50 @@ describeReal('what Ichor reads before a reboot, on a real control plane', { tool
     expect(left.map(({ metadata }) => metadata.name)).toEqual(['raft-0', 'raft-2']);
   });
 
+  it('asks the API server about a budget, and leaves an unready pod to stop with its node', async () => {
+    const labels = { name: 'cache' };
+    const template = { metadata: { labels }, spec: { containers: [{ name: 'main', image: 'example.com/cache' }] } };
+    await create('/api/v1/namespaces', { metadata: { name: 'home' } });
+    await create('/api/v1/nodes', { metadata: { name: 'w2' } });
+    const selector = { matchLabels: labels };
+    await create('/apis/apps/v1/namespaces/home/statefulsets', {
+      metadata: { name: 'cache' },
+      spec: { selector, template },
+    });
+    await create('/apis/policy/v1/namespaces/home/poddisruptionbudgets', {
+      metadata: { name: 'cache' },
+      spec: { maxUnavailable: 1, selector },
+    });
+    await place('home', 'cache', 'w2', { phase: 'Running', conditions: [{ type: 'Ready', status: 'False' }] });
+    const readIn = async (ms) => (await readRebootWorkloads(client, 'w2', {}, { now: Date.now() + ms })).pods;
+
+    await expect
+      .poll(() => readIn(0), PATIENT)
+      .toMatchObject([{ state: 'starting', refusal: { isByBudget: true, text: 'PodDisruptionBudget cache' } }]);
+    expect(await readIn(600_000)).toMatchObject([{ state: 'down', budget: undefined, refusal: undefined }]);
+    await patch('/api/v1/namespaces/home/pods/cache-0/status', { status: READY });
+    await expect.poll(() => readIn(0), PATIENT).toMatchObject([{ state: 'ready', refusal: undefined }]);
+  });
+
   it('finds the pod that could not come back, and follows an evicted workload until it is ready', async () => {
     await place('refused', 'legacy', 'w1');
     await place('quiet', 'app-9', 'w1');
     await patch('/api/v1/namespaces/refused', { metadata: { labels: { [ENFORCE]: 'restricted' } } });
     const owner = 'quiet/Deployment/app-9';
     const read = () =>
-      readRebootWorkloads(client, 'w1', {
-        takenDown: [{ owner }],
-        drainStartedAt: '2000-01-01',
-        drainCutoff: '2000-01-01',
-      });
+      readRebootWorkloads(client, 'w1', { takenDown: [{ owner }], drainStartedAt: '2000-01-01' }, { now: Date.now() });
     await expect.poll(read, PATIENT).toMatchObject({
       down: [],
       pods: [
-        { owner, isLast: true, cannotReturn: undefined },
-        { isLast: true, cannotReturn: { kind: 'admission', text: expect.stringContaining('PodSecurity') } },
+        { owner, state: 'ready', cannotReturn: undefined },
+        { cannotReturn: { kind: 'admission', text: expect.stringContaining('PodSecurity') } },
       ],
     });
 
     const evicted = await drainRound(client, 'w1', { spare: [(await read()).pods[1].pod] });
     expect(evicted).toMatchObject([{ namespace: 'quiet' }]);
-    expect(await read()).toMatchObject({ down: [{ owner, state: 'starting' }], awaitsNode: false });
+    expect(await read()).toMatchObject({ down: [{ owner, state: 'starting' }] });
     const unschedulable = { conditions: [{ type: 'PodScheduled', status: 'False' }] };
-    await place('quiet', 'cache', undefined, unschedulable);
-    expect((await read()).awaitsNode).toBe(true);
     await place('quiet', 'app-9', undefined, unschedulable);
     expect((await read()).down).toMatchObject([{ state: 'unplaced' }]);
     await place('quiet', 'app-9', 'cp3');

@@ -6,15 +6,16 @@ import { ago, anObservation, wasTold } from '../builders/rotation.ts';
 const PLANES = ['cp1', 'cp2', 'cp3'];
 
 /** What Ichor decides when `node` reboots next. Talos is healthy, and the workloads are read through `client`. */
-export async function decideReboot(client: KubeClient, node: string, { status = {}, spec = {} } = {}) {
+export async function decideReboot(client: KubeClient, node: string, { status = {}, spec = {}, generation = 1 } = {}) {
   const isCordoned = status.etcdDraining === node;
-  const workloads = await readRebootWorkloads(client, node, status);
+  const cache = { comebacks: new Map(), volumes: new Map(), evictable: new Set<string>() };
+  const workloads = await readRebootWorkloads(client, node, status, { now: Date.parse(ago(0)), cache });
   const { operation, ...rest } = anObservation({
     stage: 'Accepting',
     targets: ['etcd'],
     leader: PLANES.find((name) => name !== node),
     except: { [node]: { node: { cordoned: isCordoned, cordonedByUs: isCordoned } } },
-    kubernetes: isCordoned ? { draining: { known: true, value: workloads.pods } } : {},
+    kubernetes: isCordoned ? { draining: { known: true, value: workloads.pods.map(({ pod }) => ({ pod })) } } : {},
     status: {
       applied: PLANES.map((name) => wasTold(name, 'Accepting', { bootID: name === node ? 'boot-1' : 'boot-0' })),
       nextReboot: { machine: node, bootID: 'boot-1', since: ago(60) },
@@ -23,5 +24,9 @@ export async function decideReboot(client: KubeClient, node: string, { status = 
     },
   });
   const reboot = { workloads: { known: true, value: workloads } };
-  return decide({ ...rest, reboot, operation: { ...operation, spec: { ...operation.spec, ...spec } } });
+  return decide({
+    ...rest,
+    reboot,
+    operation: { ...operation, metadata: { ...operation.metadata, generation }, spec: { ...operation.spec, ...spec } },
+  });
 }

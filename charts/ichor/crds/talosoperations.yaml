@@ -902,7 +902,7 @@ spec:
                             minimum: 0
                             exclusiveMinimum: true
                     takenDown:
-                      description: The workloads whose pods the latest drain evicted one at a time.
+                      description: The workloads that the current drain has moved, and waits for.
                       type: array
                       items:
                         type: object
@@ -915,6 +915,39 @@ spec:
                           at:
                             type: string
                             format: date-time
+                    drainProgressAt:
+                      description: When the drain last evicted a pod. Its deadline counts from then.
+                      type: string
+                      format: date-time
+                    drainBatch:
+                      description: How many single replicas the next batch of a drain moves.
+                      type: integer
+                      minimum: 0
+                      exclusiveMinimum: true
+                    drainStall:
+                      description: The latest drain that Ichor stopped. It is tried again when its causes or the generation have changed.
+                      type: object
+                      required:
+                        - machine
+                        - message
+                        - causes
+                        - generation
+                      properties:
+                        machine:
+                          type: string
+                        message:
+                          type: string
+                        causes:
+                          type: array
+                          items:
+                            type: string
+                        generation:
+                          type: integer
+                        isRepeated:
+                          type: boolean
+                        releasedAt:
+                          type: string
+                          format: date-time
                     readyBefore:
                       description: How ready the workloads of the latest rebooted node were before its reboot. The next reboot waits for that.
                       type: array

@@ -23,11 +23,19 @@ export interface KnownDurations {
   readonly stepDelayMs?: number | undefined;
   /** What the wait for pods to reread `ca.crt` adds after the hand-off. */
   readonly rereadMs?: number | undefined;
+  /** What the workloads add to each reboot. */
+  readonly drainMs?: number | undefined;
   readonly costs?: StorageCosts | undefined;
 }
 
 /** An estimator that has measured nothing yet. */
-export function createEstimator({ rebootMs, stepDelayMs = 0, rereadMs = 0, costs }: KnownDurations = {}): Estimator {
+export function createEstimator({
+  rebootMs,
+  stepDelayMs = 0,
+  rereadMs = 0,
+  drainMs = 0,
+  costs,
+}: KnownDurations = {}): Estimator {
   const typical = costsOf(durationsOf(rebootMs === undefined ? {} : { rebootMs }));
   const storage = createStorageTime(costs);
   const measured: { readonly step: keyof PerStep; readonly ms: number }[] = [];
@@ -37,7 +45,7 @@ export function createEstimator({ rebootMs, stepDelayMs = 0, rereadMs = 0, costs
   function costOf(step: keyof PerStep): number {
     // Use the median, because the duration of the first step after a wait includes that wait.
     const times = measured.flatMap((each) => (each.step === step ? each.ms : [])).sort((a, b) => a - b);
-    return times[Math.floor((times.length - 1) / 2)] ?? typical[step] + stepDelayMs;
+    return times[Math.floor((times.length - 1) / 2)] ?? typical[step] + stepDelayMs + (step === 'reboot' ? drainMs : 0);
   }
 
   function measure(left: readonly Work[], now: number): void {

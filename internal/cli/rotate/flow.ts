@@ -8,7 +8,7 @@ import { checkCredentialFiles } from '../../operations/handoff/check-files.ts';
 import { settleLeftovers } from '../../operations/handoff/finish.ts';
 import { refreshTalosconfig } from '../../operations/handoff/refresh.ts';
 import { retryHandoff } from '../../operations/handoff/retry.ts';
-import { changeSpec, openResponse, operationUnderWay, settleAnnotation } from '../../operations/operations.ts';
+import { openResponse, operationUnderWay, resumeWithSpec, settleAnnotation } from '../../operations/operations.ts';
 import { dryRun } from '../../operations/plan/dry-run.ts';
 import { planRotation, type RotationPlan } from '../../operations/plan/plan.ts';
 import { policyForKey, withoutSharedKey } from '../../operations/policy/leak.ts';
@@ -295,7 +295,7 @@ async function resume(
     clusterName: () => retryHandoff(() => view.clusterName(), { clock, signal, onWaiting }),
   });
   output.say(await clusterHeading(cluster));
-  const changed = await changeSpec(cluster.store, name, await resumedSpec(view, operation, request));
+  const changed = await resumeWithSpec(cluster.store, operation, await resumedSpec(view, operation, request));
   output.say(`Resuming operation ${name} (uid ${uid}), stage ${stage}: ${targetsOfOperation(operation).join(', ')}`);
   const warning = newExclusionWarning(changed, request.given?.excludeNodes);
   if (warning !== undefined) output.say(warning);

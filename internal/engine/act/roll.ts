@@ -2,6 +2,7 @@ import { cordonNode, drainRound, uncordonNode } from '../../../pkg/kube/index.ts
 import type { Effect } from '../../rotation/decision.ts';
 import type { ListedMachine } from '../machines.ts';
 import { drainSince, viaAny } from '../observe/kubernetes.ts';
+import type { EffectResult } from '../track.ts';
 import type { Actor } from './actor.ts';
 import { callOptions, timeLeft } from './apply.ts';
 import { EffectRefusedError } from './effect-error.ts';
@@ -17,7 +18,7 @@ export async function drain(
   actor: Actor,
   machine: ListedMachine,
   { spare = [], force = [] }: Extract<Effect, { kind: 'drain' }>,
-): Promise<void> {
+): Promise<EffectResult> {
   timeLeft(actor, machine.name);
   const { observation, aheadMs } = actor.observed;
   const since = drainSince(observation.operation, aheadMs);
@@ -34,6 +35,8 @@ export async function drain(
           : undefined;
     if (held !== undefined) actor.session.drainHeld.set(`${pod.namespace}/${pod.name}`, held);
   }
+  const drainProgressAt = new Date(actor.time.now(observation.operation)).toISOString();
+  return left.some(({ why }) => why === 'leaving') ? { patch: { drainProgressAt } } : {};
 }
 
 /**

@@ -28,14 +28,14 @@ async function inDrain(before, now = before, { spec = {}, status = {} } = {}) {
 }
 
 describe('replicas that share a node', () => {
-  it('leave one at a time, beside those of other workloads, and before any workload goes down', async () => {
+  it('leave one at a time, beside those of other workloads', async () => {
     const { effect } = await inDrain([
       db('R1 R1 R2'),
       replicasOf('dns', 'R1 R1'),
       replicasOf('sole', 'R1'),
       replicasOf('web', 'R1 R2'),
     ]);
-    expect(effect.spare).toEqual(['default/db-1', 'default/dns-1', 'default/sole-0']);
+    expect(effect.spare).toEqual(['default/db-1', 'default/dns-1']);
   });
 
   it.each([
@@ -44,6 +44,8 @@ describe('replicas that share a node', () => {
     ['R1 R1 R2', 'R3 R1 R2', 'drain'],
     ['R1 R1 R2', 'p R1 R2', 'drain'],
     ['R1 R1', 'u2 R1', 'wait'],
+    ['R1 s1', 'R1 s1', 'wait'],
+    ['R1 s2', 'R1 s2', 'wait'],
     ['R1 R1 R1', 'p - R1', 'drain'],
     ['R1 R1 R2 R2 p', '- R1 R2 R2 p', 'wait'],
     ['R1 R1 R2 R2 u3', 'p R1 R2 R2 u3', 'drain'],
@@ -65,12 +67,152 @@ describe('replicas that share a node', () => {
     expect((await inDrain([db('R1 R1 R2', POSTGRES), PRIMARY])).effect.spare).toEqual(['default/db-0']);
   });
 
-  it('each get the whole deadline, and then block', async () => {
-    const late = { drainStartedAt: ago(900), takenDown: [{ owner: 'default/StatefulSet/db', at: ago(301) }] };
-    const at = (now, status) => inDrain([db('R1 R1 R1')], [db(now)], { status });
-    expect(await at('u2 R1 R1', late)).toMatchObject({ kind: 'blocked', message: expect.stringContaining('db-0') });
-    const { mark } = await at('R2 R1 R1', late);
-    expect((await at('R2 u3 R1', { ...late, ...mark })).kind).toBe('wait');
+  it('each get the whole deadline', async () => {
+    const at = (seconds) =>
+      inDrain([db('R1 R1 R1')], [db('u2 R1 R1')], {
+        status: { drainStartedAt: ago(900), drainProgressAt: ago(seconds) },
+      });
+    expect((await at(300)).kind).toBe('wait');
+    expect((await at(301)).mark.drainStall.message).toContain('db-0');
+  });
+});
+
+describe('the order of a drain', () => {
+  const app = (name, layout = 'R1', options = {}) => replicasOf(name, layout, options);
+  const taken = (...names) => names.map((name) => ({ owner: `default/StatefulSet/${name}`, at: ago(0) }));
+  const term = { labelSelector: { matchLabels: { name: 'db' } }, topologyKey: 'host' };
+  const required = (kind) => ({
+    spec: { affinity: { [kind]: { requiredDuringSchedulingIgnoredDuringExecution: [term] } } },
+  });
+  const onlyCp1 = { matchExpressions: [{ key: 'host', operator: 'In', values: ['cp1'] }] };
+  const port = { spec: { containers: [{ ports: [{ hostPort: 53 }] }] } };
+
+  it.each([
+    ['a selector', [db('R1', PINNED)]],
+    [
+      'a local volume',
+      [
+        db('R1', { spec: mounting('disk') }),
+        claim('disk', { nodeAffinity: { required: { nodeSelectorTerms: [onlyCp1] } } }),
+      ],
+    ],
+    ['a host port', [db('R1 R2 R3', port)]],
+    ['anti-affinity', [db('R1 R2 R3', required('podAntiAffinity'))]],
+  ])('stops a pod that %s ties to the node only when the others have moved and are back', async (_what, tied) => {
+    const before = [...tied, app('web')];
+    const { effect, mark } = await inDrain(before);
+    expect(effect.spare).toEqual(['default/db-0']);
+    expect((await inDrain(before, [...tied, app('web', 's2')], { status: mark })).kind).toBe('wait');
+    const last = await inDrain(before, [...tied, app('web', 'R2')], { status: mark });
+    expect(last.effect).toEqual({ kind: 'drain', machine: 'cp1' });
+    expect(last.mark).toHaveProperty('takenDown', undefined);
+  });
+
+  it.each([
+    ['a port that another node has free', [db('R1 R2', port)], undefined],
+    ['anti-affinity with a node to spare', [db('R1 R2', required('podAntiAffinity'))], undefined],
+    ['affinity to a pod on this node', [db('R1'), app('web', 'R1', required('podAffinity'))], ['default/web-0']],
+  ])('judges %s', async (_what, parts, spare) => {
+    expect((await inDrain([...parts, app('dns', 'R1 R2')])).effect.spare).toEqual(spare);
+  });
+
+  it('lets a pod go last once the replacement of its sibling has found no node', async () => {
+    const { effect } = await inDrain([db('R1 R1'), app('web')], [db('p R1'), app('web')]);
+    expect(effect.spare).toEqual(['default/db-1']);
+  });
+
+  it('stops the tied pods together, and none while a budget refuses one of them', async () => {
+    const before = [db('R1 R2', PINNED), budget(1, 2), app('dns', 'R1', PINNED)];
+    expect((await inDrain(before)).effect).toEqual({ kind: 'drain', machine: 'cp1' });
+    expect((await inDrain(before, before.with(0, db('R1 u2', PINNED)))).kind).toBe('wait');
+  });
+
+  it('first asks for a tied pod that a webhook guards, and alone', async () => {
+    const { effect } = await inDrain([db('R1', { ...PINNED, labels: { guarded: 'yes' } }), app('dns', 'R1', PINNED)]);
+    expect(effect.spare).toEqual(['default/dns-0']);
+  });
+
+  it('leaves a pod that is down on the node, whatever its budget says', async () => {
+    expect(stepOf(await inDrain([db('u1'), budget(1, 1)]))).toBe('reboot');
+    expect((await inDrain([db('u1'), budget(1, 1), app('web')])).effect.spare).toEqual(['default/db-0']);
+  });
+
+  it('moves single replicas in batches that double, from one drain to the next', async () => {
+    const names = ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h'];
+    const moved = (count, last = 'R2') =>
+      names.map((name, index) => app(name, index < count - 1 ? 'R2' : index < count ? last : 'R1'));
+    const status = {};
+    const sizes = [];
+    for (let count = 0; count < names.length; count = status.takenDown.length) {
+      if (count > 0) expect((await inDrain(moved(0), moved(count, 's2'), { status })).kind).toBe('wait');
+      const { effect, mark } = await inDrain(moved(0), moved(count), { status });
+      sizes.push(names.length - count - (effect.spare?.length ?? 0));
+      Object.assign(status, mark);
+    }
+    expect(sizes).toEqual([1, 2, 4, 1]);
+    expect(
+      (await inDrain(moved(0), moved(0), { status: { drainBatch: status.drainBatch } })).effect.spare,
+    ).toBeUndefined();
+  });
+
+  it('finishes a batch that a kill has cut short, without growing it', async () => {
+    const parts = [app('a'), app('b'), app('c')];
+    const { effect, mark } = await inDrain(parts, parts, { status: { takenDown: taken('b'), drainBatch: 2 } });
+    expect(effect.spare).toEqual(['default/a-0', 'default/c-0']);
+    expect(mark).not.toHaveProperty('drainBatch');
+  });
+});
+
+describe('a drain that stalls', () => {
+  const tied = replicasOf('dns', 'R1', PINNED);
+  const decided = (parts, status, options = {}) => decideReboot(clientOf(...parts), 'cp1', { status, ...options });
+
+  /** The status after a drain that began with `before` has passed its deadline, and has given its node back. */
+  async function givenBack(before, during, earlier = {}) {
+    const status = { ...earlier, ...(await beforeCordon(before)).mark, drainProgressAt: ago(301) };
+    status.takenDown = [{ owner: 'default/StatefulSet/db', at: ago(301) }];
+    const stop = await decided(during, status);
+    expect(stop.effect).toEqual({ kind: 'update-status' });
+    const release = await decided(during, { ...status, ...stop.mark });
+    expect(release.effect).toEqual({ kind: 'uncordon', machine: 'cp1' });
+    return { ...status, ...stop.mark, ...release.after };
+  }
+
+  it('blocks on a workload that has not come back, and continues when it has', async () => {
+    const status = await givenBack([db('R1'), tied], [db('u2'), tied]);
+    const blocked = await decided([db('u2'), tied], status);
+    expect(blocked).toMatchObject({ kind: 'blocked', message: expect.stringContaining('db-0 is not ready') });
+    expect(blocked.remedies[1].args).toEqual(['operation', 'resume', '--skip-workload', 'default/StatefulSet/db']);
+    expect(stepOf(await decided([db('R2'), tied], status))).toBe('cordon');
+  });
+
+  it('is not tried again merely because the uncordon has restored a budget', async () => {
+    const healthy = [db('R1 R1'), budget(1, 2), tied];
+    const status = await givenBack(healthy, healthy.with(0, db('p R1')));
+    for (const layout of ['p R1', 's1 R1', 'R1 R1'])
+      expect(await decided(healthy.with(0, db(layout)), status)).toMatchObject({
+        kind: 'blocked',
+        message: expect.stringMatching(/db-1 is held by PodDisruptionBudget db.*db-0 cannot be scheduled/),
+      });
+    expect(stepOf(await decided([db('R1 R1'), tied], status))).toBe('cordon');
+    expect(stepOf(await decided(healthy, status, { generation: 2 }))).toBe('cordon');
+  });
+
+  it('twice for the same cause waits for the owner', async () => {
+    const [before, during] = [
+      [db('R1'), tied],
+      [db('u2'), tied],
+    ];
+    const status = await givenBack(before, during, await givenBack(before, during));
+    expect((await decided([db('R2'), tied], status)).kind).toBe('blocked');
+    expect(stepOf(await decided([db('R2'), tied], status, { generation: 2 }))).toBe('cordon');
+  });
+
+  it('readmits the storage before the uncordon', async () => {
+    const drainStall = { machine: 'cp1', message: '', causes: [], generation: 1 };
+    const evacuation = { machine: 'cp1', call: 'evacuate', since: ago(400) };
+    const status = { etcdDraining: 'cp1', drainStartedAt: ago(400), drainStall, evacuation };
+    expect(stepOf(await decided([tied], status, { spec: { evacuationHook: '/hook' } }))).toBe('readmit');
   });
 });
 
@@ -90,6 +232,10 @@ describe('before the cordon', () => {
     ['the unready replica is on this node', [db('u1 R2 R3')], 'cordon'],
     ['a replica of five is down', [db('R1 R2 R2 R3 u3')], 'cordon'],
     ['a stateless replica is down', [db('R1 R2 u3', { owner: { kind: 'ReplicaSet' } })], 'cordon'],
+    ['an ordered set would not create its pod again', [db('u2 R1', { policy: 'OrderedReady' })], 'blocked'],
+    ['the earlier pod of an ordered set is on this node too', [db('u1 R1', { policy: 'OrderedReady' })], 'blocked'],
+    ['the earlier pod of an ordered set is starting', [db('s2 R1', { policy: 'OrderedReady' })], 'wait'],
+    ['only a later pod of an ordered set is down', [db('R1 u2', { policy: 'OrderedReady' })], 'cordon'],
     ['a budget counts a failed pod', [db('R1 F2'), budget(1, 2)], 'blocked'],
     ['a sick replica has used up a budget', [db('R1 u2'), budget(1, 2)], 'blocked'],
     ['the sick replica under a budget is on this node', [db('u1 R2'), budget(1, 2)], 'cordon'],
@@ -105,6 +251,11 @@ describe('before the cordon', () => {
   ])('if %s, only a skip or a leak changes the step', async (_what, parts, step) => {
     const decisions = await Promise.all([{}, SKIP, LEAK].map((spec) => beforeCordon(parts, spec)));
     expect(decisions.map(stepOf)).toEqual([step, 'cordon', 'cordon']);
+  });
+
+  it('the offer to skip an ordered set says what stays down', async () => {
+    const { remedies } = await beforeCordon([db('u2 R1 R3', { policy: 'OrderedReady' })]);
+    expect(remedies[1].description).toMatch(/stay down .*: default\/db-1\. So do the later pods/);
   });
 
   it("nothing overrides a storage daemon's used-up budget", async () => {
@@ -140,6 +291,18 @@ describe.each([
   ])('with a volume of %s is listed under %s', async (driver, list) => {
     const { effect } = await inDrain(cluster(driver), undefined, { spec });
     expect(effect).toEqual({ kind: 'drain', machine: 'cp1', [list]: ['default/db-0'] });
+  });
+
+  it.each([
+    ['block-if-contains-last-replica', 'blocked'],
+    ['allow-if-replica-is-stopped', 'cordon'],
+  ])('and whose volume has its last replica on the node, under %s: %s', async (value, step) => {
+    const replica = (volumeName, nodeID) => ({ spec: { volumeName, nodeID, healthyAt: ago(60) } });
+    const replicas = [replica('lone', 'cp1'), replica('pair', 'cp1'), replica('pair', 'cp2')];
+    const longhorn = { replicas, settings: [{ metadata: aMeta('node-drain-policy'), value }] };
+    const decision = await beforeCordon([...cluster('driver.longhorn.io'), longhorn], spec);
+    expect(stepOf(decision)).toBe(step);
+    expect(/replica of lone\).*node-drain-policy/.test(JSON.stringify(decision))).toBe(step === 'blocked');
   });
 
   it('blocks before the cordon if its claim is being deleted', async () => {

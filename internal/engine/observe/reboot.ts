@@ -1,29 +1,26 @@
 import type { CaRotationStatus, OperationSpec } from '../../../api/v1alpha1/index.ts';
 import type { KubeClient } from '../../../pkg/kube/index.ts';
-import {
-  type ComebackCache,
-  hasUnplacedPods,
-  readPodsAtStake,
-  type StakeOptions,
-} from '../../../pkg/kube/nodes/drain-workloads.ts';
+import { readPodsAtStake, type StakeCache, type StakeOptions } from '../../../pkg/kube/nodes/drain-workloads.ts';
 import { readOutages, readReadiness } from '../../../pkg/kube/nodes/readiness.ts';
 import { createMemberReader } from '../../../pkg/kube/workloads/members.ts';
 import type { Observation } from '../../rotation/observation.ts';
 import { rebootsNext } from '../../rotation/reboot/clearance.ts';
+import { drainsNodes } from '../../rotation/reboot/drain-policy.ts';
 import type { RebootObservation, RebootWorkloads } from '../../rotation/reboot/model.ts';
 import { awaitsWorkloads } from '../../rotation/reboot/readiness.ts';
+import { isUrgent } from '../../rotation/workloads/restart.ts';
 import { lastStopped } from '../workloads/last-stopped.ts';
 import { readStorageReports } from '../workloads/reporters.ts';
 import { viaAny } from './kubernetes.ts';
 import type { Memory, Observed, ObserveInput } from './observe.ts';
 
-/** How long the check that a pod can come back is reused. It takes several calls, and runs admission webhooks. */
-const COMEBACK_VALID_MS = 25_000;
+/** How long the checks of a pod are reused. They take several calls, and run admission webhooks. */
+const CHECKS_VALID_MS = 25_000;
 
 /** For this long after an operation's last reboot, the storage may still be recovering from it. */
 const RECOVERING_MS = 3_600_000;
 
-const caches = new WeakMap<Memory, { readonly at: number; readonly pods: ComebackCache }>();
+const caches = new WeakMap<Memory, { readonly at: number; readonly pods: StakeCache }>();
 
 /** Adds storage and workloads to an observation, while a node is being prepared for its reboot. */
 export async function observeReboot(input: ObserveInput, observed: Observed): Promise<Observed> {
@@ -38,7 +35,12 @@ async function readReboot(input: ObserveInput, { operation, machines, now }: Obs
   const ask = machines.filter(({ apiServer }) => apiServer?.known && apiServer.value.ready);
   const servers = { session: input.session, ask };
   const stoppedWorkload = lastStopped(operation, input.session.restarts) && status.stoppedWorkload;
-  const options = { spec: operation.spec, now, cache: cacheOf(input), isOnlyNode: machines.length === 1 };
+  const options = {
+    spec: operation.spec,
+    now,
+    cache: cacheOf(input, drainsNodes({ operation, machines }) && !isUrgent(operation)),
+    isOnlyNode: machines.length === 1,
+  };
   const [storage, workloads] = await Promise.all([
     node !== undefined && status.etcdDraining === undefined
       ? viaAny(servers, (client) => readStorageReports(client, operation, input.ports.store))
@@ -56,34 +58,29 @@ async function readReboot(input: ObserveInput, { operation, machines, now }: Obs
 export async function readRebootWorkloads(
   client: KubeClient,
   node: string | undefined,
-  { takenDown = [], readyBefore = [], drainStartedAt, drainCutoff, stoppedWorkload }: Partial<CaRotationStatus>,
-  { spec, now, ...options }: StakeOptions & { readonly spec?: OperationSpec; readonly now?: number } = {},
+  { takenDown = [], readyBefore = [], drainStartedAt, stoppedWorkload }: Partial<CaRotationStatus>,
+  { spec, ...options }: StakeOptions & { readonly spec?: OperationSpec },
 ): Promise<RebootWorkloads> {
   const isDraining = drainStartedAt !== undefined;
   const emptied = [...takenDown, stoppedWorkload].flatMap((each) => (each ? { owner: each.owner, ready: 1 } : []));
-  const stopped = new Map([...emptied, ...(isDraining ? [] : readyBefore)].map((each) => [each.owner, each]));
-  const membersIn = createMemberReader(client);
-  const [pods, readiness, down] = await Promise.all([
-    node === undefined || spec?.drain === 'Never' ? [] : readPodsAtStake(client, [node], { ...options, membersIn }),
+  const stopped = new Map([...emptied, ...readyBefore].map((each) => [each.owner, each]));
+  const [{ now }, membersIn] = [options, createMemberReader(client)];
+  const [readiness, down] = await Promise.all([
     node === undefined || isDraining ? undefined : readReadiness(client, node, membersIn, now),
     readOutages(client, [...stopped.values()], { excluded: spec?.excludeNodes, membersIn, now }),
   ]);
-  const moving = readyBefore.filter(({ owner }) => isDraining && pods.some((each) => each.owner === owner));
-  const short = await readOutages(client, moving, { excluded: spec?.excludeNodes, membersIn, now });
-  const isAsked = drainCutoff !== undefined && down.some(({ state }) => state === 'starting');
-  return {
-    pods,
-    ...readiness,
-    down,
-    short,
-    awaitsNode: isAsked && (await hasUnplacedPods(client, Date.parse(drainCutoff))),
-  };
+  const unplaced = isDraining ? down.filter(({ state }) => state === 'unplaced').map(({ owner }) => owner) : undefined;
+  const isRead = node !== undefined && spec?.drain !== 'Never';
+  const pods = isRead ? await readPodsAtStake(client, [node], { ...options, unplaced, membersIn }) : [];
+  return { pods, ...readiness, down };
 }
 
-function cacheOf({ memory, ports }: ObserveInput): ComebackCache {
+/** With `asksEveryPod`, the dry run of an eviction is not limited to pods that have a budget. */
+function cacheOf({ memory, ports }: ObserveInput, asksEveryPod: boolean): StakeCache {
   const at = ports.clock.monotonic();
   const known = caches.get(memory);
-  const cache = known !== undefined && at - known.at < COMEBACK_VALID_MS ? known : { at, pods: new Map() };
-  caches.set(memory, cache);
-  return cache.pods;
+  if (known !== undefined && at - known.at < CHECKS_VALID_MS) return known.pods;
+  const pods: StakeCache = { comebacks: new Map(), volumes: new Map(), ...(asksEveryPod && { evictable: new Set() }) };
+  caches.set(memory, { at, pods });
+  return pods;
 }

@@ -69,7 +69,8 @@ export function statusOf(input: StatusInput): OperationStatus {
  * exists in `status.keyRotation`, a key rotation stores it only there.
  */
 function rolloutAfter({ operation: { spec, status }, patch, stage, now }: StatusUpdate): CaRotationStatus {
-  const entered = stage === status.stage ? {} : { stageStartedAt: now, etcdRestarted: [] };
+  const ended = { drainStall: undefined, ...(stage === 'Done' && { drainBatch: undefined }) };
+  const entered = stage === status.stage ? {} : { stageStartedAt: now, etcdRestarted: [], ...ended };
   const fields = Object.entries(partOf({ ...entered, ...patch }, CA_STATUS) ?? {});
   const own = fields.filter(([field]) => !(field in KEPT_ELSEWHERE[spec.type]));
   return own.length === 0 ? status.caRotation : patched(status.caRotation, Object.fromEntries(own));

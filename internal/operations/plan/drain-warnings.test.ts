@@ -1,5 +1,4 @@
 import { expect, it } from 'vitest';
-import { KubeError } from '../../../pkg/kube/index.ts';
 import { aMeta } from '../../../test/builders/kube-objects.ts';
 import { budgetFor, clientOf, replicasOf } from '../../../test/builders/replicas.ts';
 import { anObservation } from '../../../test/builders/rotation.ts';
@@ -25,7 +24,10 @@ async function warned(parts, spec = {}, nodes = Infinity) {
     machines: machines.slice(0, nodes),
     operation: { ...operation, spec: { ...operation.spec, ...spec } },
   };
-  const all = await drainWarnings({ session: { anyKube: (_, work) => work(clientOf(...parts)) } }, observation);
+  const { notes: all } = await drainWarnings(
+    { session: { anyKube: (_, work) => work(clientOf(...parts)) } },
+    observation,
+  );
   return all
     .filter(({ rank }) => rank !== 'background')
     .map(noteText)
@@ -38,7 +40,7 @@ it.each([
   [
     'a lone CloudNativePG instance',
     [db('R1', { owner: CLUSTER }), STRICT],
-    /cannot finish.*enablePDB: false.*run on one node.*default\/Cluster\/db/,
+    /cannot finish.*enablePDB: false.*Down while they start.*default\/Cluster\/db/,
   ],
   [
     "an operator's pod",
@@ -51,7 +53,17 @@ it.each([
     /^A reboot would take the majority from \S+db \(2 of 3 ready\), so .* block/,
   ],
   ['a majority that cannot move', [db('R1 R1 R2', PINNED)], /^These workloads have no majority.*db/],
-  ['replicas that cannot move', [db('R1 R1', PINNED)], /run on one node.*db/],
+  ['replicas that cannot move', [db('R1 R1', PINNED)], /^Down for a whole reboot of their node: \S+db\.$/],
+  [
+    'single replicas that can and cannot move',
+    [db('R1'), replicasOf('dns', 'R1', PINNED)],
+    /^Down for a whole reboot of their node: \S+dns\. Down while they start on another node: \S+db\.$/,
+  ],
+  [
+    'a pod that its StatefulSet would not create',
+    [db('u2 R1', { policy: 'OrderedReady' })],
+    /will block.*db-0 is not ready/,
+  ],
   ['data in an emptyDir', [db('R1 R2', { spec: { volumes: [{ name: 'data', emptyDir: {} }] } })], /emptyDir.*db-0/],
 ])('a rotation plan warns of %s', async (_what, parts, text) => {
   expect(await warned(parts)).toMatch(text);
@@ -81,6 +93,7 @@ it.each([
   ['replicas that can move in turn', [db('R1 R1')]],
   ['scratch space', [db('R1 R2', { spec: scratch })]],
   ['the budget of a Pending pod, which the eviction API ignores', [db('p1'), STRICT]],
+  ['the budget of a pod that is down, which stays', [db('u1'), STRICT]],
 ])('a rotation plan says nothing of %s', async (_what, parts) => {
   expect(await warned(parts)).toBe('');
 });
@@ -95,7 +108,7 @@ it('a rotation plan announces no block for a skipped workload, but its outage', 
   const spec = { skipWorkloads: ['default/db'] };
   expect(await warned([db('R1'), STRICT], spec)).toMatch(/^These PodDisruptionBudgets .* stop with the node/);
   expect(await warned([db('R1 R2 u3')], spec)).toMatch(/^These workloads have no majority/);
-  expect(await warned([db('R1 R1')], spec)).toMatch(/^These workloads run on one node/);
+  expect(await warned([db('R1 R1')], spec)).toMatch(/^Down while they start/);
 });
 
 it('a rotation plan warns about storage daemons even with `--drain never`, unless an evacuation hook is set', async () => {
@@ -110,13 +123,26 @@ it('a rotation plan says that reboots seal Vault, and wait for it unless there i
   expect(await warned(parts, {}, 1)).toMatch(/^Reboots seal.*unseal each new pod\.$/);
 });
 
+it('the estimate counts the batches of single replicas, the turns of others, and the start of a tied pod', async () => {
+  const { machines, ...rest } = anObservation({});
+  const perRound = async (...parts) => {
+    const session = { anyKube: (_, work) => work(clientOf(...parts)) };
+    return 3 * (await drainWarnings({ session }, { ...rest, machines })).drainMs;
+  };
+  const spec = { containers: [{ readinessProbe: { initialDelaySeconds: 25 } }] };
+  const singles = (count) => Array.from({ length: count }, (_, index) => replicasOf(`app${index}`, 'R1', { spec }));
+
+  expect(await perRound(...singles(3))).toBe(2 * 30_000);
+  expect(await perRound(...singles(15))).toBe(4 * 30_000);
+  expect(await perRound(...singles(1), db('R1 R1 R1', { spec }))).toBe(3 * 30_000);
+  expect(await perRound(...singles(1), db('R1', { spec: { ...spec, ...PINNED.spec } }))).toBe(2 * 30_000);
+});
+
 it.each([
   ['R1 R2', 0],
   ['R1', 1],
 ])('a dry run counts the refused eviction of a primary among %s as %d findings', async (layout, count) => {
-  const reads = clientOf(db(layout, { owner: CLUSTER }), STRICT);
-  const refusal = new KubeError({ kind: 'too-many-requests', status: 429, server: 'cp1', doing: '', found: '' });
-  const request = (call) => (call.path.endsWith('/eviction') ? Promise.reject(refusal) : reads.request(call));
+  const { request } = clientOf(db(layout, { owner: CLUSTER }), STRICT);
   const view = { controlPlanes: async () => [{ name: 'cp1' }], session: { anyKube: (_, work) => work({ request }) } };
 
   const results = await checkKubernetes({ view, request: { targets: ['etcd'] }, plan: { podsToRestart: [] }, now: 0 });

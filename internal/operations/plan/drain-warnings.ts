@@ -6,12 +6,13 @@ import { readStorageReports } from '../../engine/workloads/reporters.ts';
 import { someNames } from '../../rotation/names.ts';
 import { type Draft, type Note, notes } from '../../rotation/notes.ts';
 import type { Observation } from '../../rotation/observation.ts';
-import { isLeakResponse } from '../../rotation/queue.ts';
 import { drainsNodes } from '../../rotation/reboot/drain-policy.ts';
 import type { DrainedPod, StorageReading } from '../../rotation/reboot/model.ts';
+import { movesMs } from '../../rotation/reboot/moves.ts';
 import { costOf, readyText } from '../../rotation/reboot/replicas.ts';
 import { cutOffText } from '../../rotation/reboot/storage.ts';
-import { isStuck, undeletableText } from '../../rotation/reboot/stuck-pods.ts';
+import { lastCopiesText, undeletableText } from '../../rotation/reboot/stuck-pods.ts';
+import { isStuck, wayOf } from '../../rotation/reboot/ways.ts';
 import { isExpendable, lostText } from '../../rotation/reboot/workloads.ts';
 import { shownName } from '../../rotation/workloads/names.ts';
 import type { ClusterStore } from '../../store/index.ts';
@@ -19,18 +20,18 @@ import type { ClusterView } from '../cluster-view.ts';
 
 /**
  * Warns about the nodes that will reboot: their storage, workloads that would not come back, pods and data that a drain
- * would destroy, and PodDisruptionBudgets that would block it.
+ * would destroy, and PodDisruptionBudgets that would block it. `drainMs` is what the workloads add to each reboot.
  */
 export async function drainWarnings(
   { session, store }: Pick<ClusterView, 'session'> & { readonly store: ClusterStore },
   observation: Observation,
   rebootsWorkers = false,
-): Promise<Note[]> {
-  const { machines, operation } = observation;
+): Promise<{ readonly notes: Note[]; readonly drainMs: number }> {
+  const { machines, operation, now } = observation;
   const planes = machines.filter(({ role }) => role === 'controlplane');
   const nodes = (rebootsWorkers ? machines : planes).map(({ name }) => name);
   const servers = { session, ask: planes.filter(({ talos }) => talos.known) };
-  const options = { isOnlyNode: machines.length === 1 };
+  const options = { now, isOnlyNode: machines.length === 1 };
   const [risks, pods, storage] = await Promise.all([
     viaAny(servers, (client) => readDrainRisks(client, nodes, options)),
     viaAny(servers, (client) => readPodsAtStake(client, nodes, options)),
@@ -38,10 +39,17 @@ export async function drainWarnings(
       ? undefined
       : viaAny(servers, (client) => readStorageReports(client, operation, store)),
   ]);
-  if (!risks.known) return notes('risk', `The pods that a drain would evict could not be listed: ${risks.message}`);
+  if (!risks.known)
+    return {
+      notes: notes('risk', `The pods that a drain would evict could not be listed: ${risks.message}`),
+      drainMs: 0,
+    };
   const systems = storage?.known ? storage.value : [];
   const faults = systems.flatMap((system) => system.faults.flatMap(({ text, isMuted }) => (isMuted ? [] : text)));
-  const atStake = pods.known ? pods.value : [];
+  // Without a drain, every pod is down until its node is back.
+  const atStake = (pods.known ? pods.value : []).map((pod) =>
+    drainsNodes(observation) ? pod : { ...pod, isTied: true },
+  );
   const warnings = notes(
     'risk',
     ...(pods.known
@@ -51,12 +59,13 @@ export async function drainWarnings(
     ...systems.map((system) => system.cutOff && `Reboots may block: ${cutOffText(system)}`),
     faults.length > 0 && `Storage is already unhealthy, and reboots do not wait for this: ${someNames(faults, 3)}.`,
   );
-  return [
+  const all = [
     ...warnings,
     ...(drainsNodes(observation) ? evictionNotes(operation, risks.value, atStake) : []),
     ...storageNotes(observation, risks.value, systems),
     ...outageNotes(observation, atStake),
   ];
+  return { notes: all, drainMs: machines.length > 1 ? Math.round(movesMs(operation, atStake) / nodes.length) : 0 };
 }
 
 function owners(pods: readonly DrainedPod[]): string {
@@ -72,6 +81,9 @@ function outageNotes({ machines, operation }: Observation, pods: readonly Draine
       const cost = costOf(pod, isGuarded(pod)) ?? (costOf(pod, false) ? 'turns' : 'none');
       return cost === 'degraded' && !isGuarded(pod) ? 'majority' : cost;
     },
+  );
+  const { moving, waiting } = Object.groupBy(outage ?? [], (pod) =>
+    wayOf(operation, pod) === 'moves' ? 'moving' : 'waiting',
   );
   const sealed = pods.filter(({ product }) => product.startsSealed);
   const waits = sealed.some(isAwaited) ? ' The next reboot waits until it is ready.' : '';
@@ -91,8 +103,8 @@ function outageNotes({ machines, operation }: Observation, pods: readonly Draine
     ),
     ...notes(
       'interruption',
-      outage &&
-        `These workloads run on one node, and are down from its drain or reboot until a new pod is ready: ${owners(outage)}.`,
+      waiting && `Down for a whole reboot of their node: ${owners(waiting)}.`,
+      moving && `Down while they start on another node: ${owners(moving)}.`,
     ),
     ...notes(
       'background',
@@ -139,12 +151,20 @@ function storageNotes(
   ]);
 }
 
+function budgetsOf(pods: readonly DrainedPod[]): string[] {
+  return [...new Set(pods.flatMap((pod) => pod.budgets.map(({ name }) => name + lastCopiesText(pod))))];
+}
+
 function evictionNotes(operation: TalosOperation, risks: DrainRisks, pods: readonly DrainedPod[]): Note[] {
-  const { barePods, emptyDirPods, impossibleBudgets, operatedBudgets } = risks;
+  const { barePods, emptyDirPods } = risks;
   const isHeld = ({ owner, servesVolumes }: DrainedPod): boolean => servesVolumes || !isExpendable(operation, owner);
   const { impossible = [], exhausted = [], operated = [] } = Object.groupBy(pods, ({ budget }) => budget ?? 'none');
-  const isPassed = isLeakResponse(operation) || (impossible.length > 0 && !impossible.some(isHeld));
-  const steps = new Set(impossible.filter(isHeld).flatMap(({ product }) => product.needsStandby ?? []));
+  const refused = operated.filter(({ refusal }) => refusal !== undefined);
+  const [impossibleBudgets, operatedBudgets] = [budgetsOf(impossible), budgetsOf(refused)];
+  const isPassed = !impossible.some(isHeld);
+  const steps = new Set(
+    impossible.filter(isHeld).flatMap(({ product }) => product.needsStandby ?? product.releasesLastCopy ?? []),
+  );
   const hopeless: Draft = isPassed
     ? `These PodDisruptionBudgets allow no eviction, so their pods stop with the node: ${impossibleBudgets.join(', ')}.`
     : [
@@ -152,11 +172,12 @@ function evictionNotes(operation: TalosOperation, risks: DrainRisks, pods: reado
           `The drain cannot finish unless these PodDisruptionBudgets change, so the rotation will block before it: ${impossibleBudgets.join(', ')}.`,
           ...steps,
         ].join(' '),
-        'To let their pods stop with the node, use --skip-workload.',
+        impossible.every(({ servesVolumes }) => servesVolumes)
+          ? 'No skip overrides the budget of a storage daemon.'
+          : 'To let their pods stop with the node, use --skip-workload.',
       ];
   const sick = exhausted.filter((each) => isHeld(each) && costOf(each) !== 'degraded');
-  const isSwitchover =
-    operated.length > 0 && operated.every(({ isRefused, product }) => !isRefused || product.needsStandby);
+  const isSwitchover = refused.every(({ product }) => product.needsStandby);
   return [
     ...notes(
       'risk',

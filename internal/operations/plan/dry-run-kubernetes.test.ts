@@ -28,7 +28,8 @@ function answer({ method, path, query, body }: SeenRequest): Answer {
   }
   if (path.endsWith('/web-1-b/eviction')) return { status: 201, json: { kind: 'Status', status: 'Success' } };
   if (path === '/api/v1/pods') {
-    const pods = ['web-1-a', 'web-1-b'].map((name) => aPod(name, { owner: WEB }));
+    const status = { conditions: [{ type: 'Ready', status: 'True' }] };
+    const pods = ['web-1-a', 'web-1-b'].map((name) => aPod(name, { owner: WEB, status }));
     return { json: { items: query.get('fieldSelector') === 'spec.nodeName=cp1' ? pods : [] } };
   }
   if (path === '/apis/apps/v1/deployments')

@@ -63,7 +63,7 @@ async function checkAll(
   for (const { name, node } of mayReboot(targets) && !plan.skipsDrain ? planes : []) {
     const object = node?.name ?? name;
     results.push({ change: 'cordon', object, found: await answered(() => cordon(client, object)) });
-    results.push({ change: 'drain', object, found: await answered(() => drain(client, object)) });
+    results.push({ change: 'drain', object, found: await answered(() => drain(client, object, now)) });
   }
   if (targets.some(({ settle }) => settle.Finalizing?.includes(authenticationReset))) {
     const found = await answered(() => reset(client));
@@ -94,11 +94,11 @@ async function cordon(client: KubeClient, node: string): Promise<string[]> {
   return result === 'cordoned' ? [] : ['already cordoned; it stays cordoned after its reboot'];
 }
 
-async function drain(client: KubeClient, node: string): Promise<string[]> {
+async function drain(client: KubeClient, node: string, now: number): Promise<string[]> {
   const left = await drainRound(client, node);
-  const pods = left.some(({ why }) => why === 'budget') ? await readPodsAtStake(client, [node]) : [];
-  // An operator frees its pod only after a real cordon, so this refusal is expected.
-  const expected = pods.filter(({ budget }) => budget === 'operated').map(({ pod }) => pod);
+  const pods = left.some(({ why }) => why === 'budget') ? await readPodsAtStake(client, [node], { now }) : [];
+  // An operator frees its pod only after a real cordon, and a pod that is down is not evicted.
+  const expected = pods.filter(({ budget, state }) => budget === 'operated' || state === 'down').map(({ pod }) => pod);
   return left.flatMap(({ namespace, name, why, budget, detail }) =>
     why === 'leaving' || (why === 'budget' && expected.includes(`${namespace}/${name}`))
       ? []

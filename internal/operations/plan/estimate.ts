@@ -19,6 +19,8 @@ export interface Estimate {
   readonly costs: StorageCosts | undefined;
   /** What the wait for pods to reread `ca.crt` adds. */
   readonly rereadMs?: number;
+  /** What moving the workloads, and waiting for them, adds to each reboot. */
+  readonly drainMs?: number;
   readonly addedMs: number;
   /** The bytes of the snapshots, the plan's included, and of the rewrites and observations. 0 without a scan. */
   readonly transferBytes: number;

@@ -153,6 +153,7 @@ async function planFrom(
     notes: found,
     lastBackupAt,
     rereadMs,
+    drainMs,
     ...rest
   } = await findingsFor(facts, {
     plan,
@@ -163,7 +164,12 @@ async function planFrom(
     search: refusal ? undefined : search,
     preview,
   });
-  const estimate = { ...ofLink, rereadMs, addedMs: ofLink.addedMs + rereadMs };
+  const estimate = {
+    ...ofLink,
+    rereadMs,
+    drainMs,
+    addedMs: ofLink.addedMs + rereadMs + plan.reboots.atLeast * drainMs,
+  };
 
   const refused = startBlocker(observation, settings) === undefined ? [] : refusedTargets(observation, settings);
   const problem = storage?.problem;
@@ -203,7 +209,7 @@ interface Planned extends Pick<RotationPlan, 'observation' | 'source'> {
 }
 
 type Findings = Pick<RotationPlan, 'copies' | 'clients' | 'podsToRestart' | 'workloads'> &
-  Pick<RotationPlan['value'], 'notes' | 'lastBackupAt'> & { readonly rereadMs: number };
+  Pick<RotationPlan['value'], 'notes' | 'lastBackupAt'> & { readonly rereadMs: number; readonly drainMs: number };
 
 /** The notes of a plan, and what Ichor reads for them beyond the observation. */
 async function findingsFor(
@@ -233,6 +239,9 @@ async function findingsFor(
   // Detect machines that may boot slowly. A hidden STATE partition means Talos is on a disk, not in a container.
   const isMetal = machines.some(({ talos }) => talos.known && talos.value.hidesState);
   const reboots = plan.reboots.atMost > 0;
+  const drains = reboots
+    ? await drainWarnings({ session: view.session, store }, observation, plan.rebootsWorkers)
+    : undefined;
   const { bundle } = await store.readState();
   const lastBackupAt = (await readBackups(store)).at(-1)?.takenAt ?? null;
   const found = [
@@ -247,7 +256,7 @@ async function findingsFor(
     ...(await policyNotes(store, operation)),
     ...plan.notes,
     ...notes('risk', ...newerTalosWarnings(observation), ...(storage?.warnings ?? [])),
-    ...(reboots ? await drainWarnings({ session: view.session, store }, observation, plan.rebootsWorkers) : []),
+    ...(drains?.notes ?? []),
     ...restarts,
     ...reread.notes,
     ...dependents.notes,
@@ -260,6 +269,7 @@ async function findingsFor(
     notes: ranked(found),
     lastBackupAt,
     rereadMs: reread.addedMs,
+    drainMs: drains?.drainMs ?? 0,
     copies,
     clients,
     podsToRestart: dependents.pods ?? [],

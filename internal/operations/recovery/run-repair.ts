@@ -8,7 +8,7 @@ import { repairOf } from '../../rotation/repair/model.ts';
 import { createSilentLogger } from '../../telemetry/index.ts';
 import { ownerOf } from '../claim.ts';
 import { OperationError } from '../error.ts';
-import { changeSpec } from '../operations.ts';
+import { resumeWithSpec } from '../operations.ts';
 import { driveOperation } from '../run.ts';
 import { startOperation } from '../start.ts';
 import { rotationToCurrentKey } from './current-key.ts';
@@ -61,7 +61,7 @@ async function repair(
   const retired = request.trustRetiredCa ? await store.readArchive() : [];
   const { repair: settings, excludeNodes } = spec;
   const operation = await (underWay
-    ? changeSpec(store, underWay.metadata.name, {
+    ? resumeWithSpec(store, underWay, {
         ...request.spec,
         repair: settings,
         ...(excludeNodes && { excludeNodes }),

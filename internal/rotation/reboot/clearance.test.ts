@@ -122,7 +122,15 @@ describe('storage before a reboot', () => {
 });
 
 const owner = (name) => `apps/Deployment/${name}`;
-const pod = (name, rest = {}) => ({ pod: `apps/${name}`, owner: owner(name), isLast: true, product: {}, ...rest });
+const pod = (name, rest = {}) => ({
+  pod: `apps/${name}`,
+  owner: owner(name),
+  state: 'ready',
+  budgets: [],
+  replicas: { size: 1, ready: 1, here: [] },
+  product: {},
+  ...rest,
+});
 const REFUSED = pod('a', { cannotReturn: { kind: 'admission', text: 'refused' } });
 const down = (state) => [{ owner: owner('z'), state, text: state }];
 const workloads = (pods, rest = {}) => ({ workloads: known({ pods, down: [], ...rest }) });
@@ -138,7 +146,7 @@ describe('workloads before a reboot', () => {
   });
 
   it('block before the cordon if a budget would never let the drain end', () => {
-    const stuck = workloads([pod('a', { budget: 'impossible' })]);
+    const stuck = workloads([pod('a', { budget: 'impossible', budgets: [{}] })]);
     expect(decided(stuck)).toMatchObject({
       kind: 'blocked',
       advice: expect.stringContaining(`--skip-workload ${owner('a')}`),
@@ -200,49 +208,49 @@ describe('a drain', () => {
     const takenDown = tried.map((name) => ({ owner: owner(name), at: ago(seconds) }));
     return decided(workloads(pods, rest), {
       spec,
-      status: { etcdDraining: 'cp1', drainStartedAt: ago(900), drainTriedAt: ago(10), takenDown },
+      status: { etcdDraining: 'cp1', drainStartedAt: ago(seconds), drainTriedAt: ago(10), takenDown },
       except: { cp1: { node: { cordoned: true, cordonedByUs: true } } },
       kubernetes: { draining: known(pods) },
     });
   }
 
-  it('takes down one workload at a time, and records it first', () => {
-    expect(draining(10, [pod('a'), pod('b'), pod('c', { isLast: false })])).toMatchObject({
+  it('records a batch before it takes it down', () => {
+    expect(draining(10, [pod('a'), pod('b'), pod('c', { replicas: undefined })])).toMatchObject({
       effect: { kind: 'drain', spare: ['apps/b'] },
-      mark: { takenDown: [{ owner: owner('z') }, { owner: owner('a') }] },
+      mark: { takenDown: [{ owner: owner('z') }, { owner: owner('a') }], drainBatch: 2 },
     });
   });
 
   it.each([
-    ['starting', 100, false, 'wait'],
-    ['starting', 301, false, 'blocked'],
-    ['starting', 100, true, 'act'],
-    ['broken', 100, true, 'wait'],
-    ['unplaced', 1, true, 'act'],
-  ])('with a workload %s for %d s (a pod awaits the node: %s) decides: %s', (state, seconds, awaitsNode, kind) => {
-    expect(draining(seconds, [pod('a')], { down: down(state), awaitsNode }).kind).toBe(kind);
+    ['starting', 100, 'wait'],
+    ['starting', 301, 'update-status'],
+    ['broken', 100, 'wait'],
+    ['unplaced', 1, 'drain'],
+  ])('with a workload %s for %d s decides: %s', (state, seconds, step) => {
+    const { kind, effect } = draining(seconds, [pod('a')], { down: down(state) });
+    expect(effect?.kind ?? kind).toBe(step);
   });
 
-  it('retries the pods that a budget has held in turn, and never beside another outage', () => {
-    const pods = [pod('a'), pod('b')];
+  it('starts no batch beside a pod that a budget holds, and moves the free pods first', () => {
+    const held = pod('a', { heldBy: 'a budget', refusal: { isByBudget: true } });
 
-    expect(draining(10, pods, { tried: ['a'] }).effect.spare).toEqual(['apps/a']);
-    expect(draining(10, pods, { tried: ['a', 'b'] })).toMatchObject({
-      effect: { spare: ['apps/b'] },
-      mark: { takenDown: [{ owner: owner('b') }, { owner: owner('a'), at: ago(10) }] },
-    });
-    expect(draining(10, pods, { tried: ['a', 'b', 'z'], down: down('starting') }).kind).toBe('wait');
-    expect(draining(301, pods, { tried: ['a', 'b'] }).kind).toBe('blocked');
+    expect(draining(10, [held, pod('b')]).effect.spare).toEqual(['apps/a']);
+    expect(draining(10, [held, pod('b')], { tried: ['a'] }).effect.spare).toEqual(['apps/b']);
+    expect(draining(301, [held, pod('b')], { tried: ['a'] }).mark.drainStall.message).toBe(
+      'apps/a is held by a budget',
+    );
   });
 
   it('never evicts a pod that cannot come back', () => {
-    expect(draining(10, [REFUSED]).kind).toBe('blocked');
+    expect(draining(10, [REFUSED]).mark.drainStall.message).toContain('cannot come back');
     expect(draining(10, [REFUSED, pod('b'), pod('c')], { spec: LEAK }).effect.spare).toEqual(['apps/a']);
   });
 
   it("neither overrides an operator's budget for a skipped workload nor advises it", () => {
-    const held = pod('a', { isLast: false, budget: 'operated' });
-    const { kind, advice } = draining(301, [held], { spec: { skipWorkloads: ['apps/a'] } });
+    const pods = [pod('a', { budget: 'operated', budgets: [{}], heldBy: 'a budget' })];
+    const spec = { skipWorkloads: ['apps/a'] };
+    const drainStall = { ...draining(301, pods, { spec }).mark.drainStall, releasedAt: ago(0) };
+    const { kind, advice } = decided(workloads(pods), { spec, status: { drainStall } });
     expect(kind).toBe('blocked');
     expect(advice).not.toMatch(/--drain|--skip/);
   });

@@ -1,26 +1,19 @@
 import { type Context, elapsedSince, timestamp } from '../context.ts';
-import { act, BLOCKED_RECHECK_MS, type Blocker, blockedBy, type Decision, waitFor } from '../decision.ts';
+import { act, BLOCKED_RECHECK_MS, type Blocker, blockedBy, type Decision, type Effect, waitFor } from '../decision.ts';
 import { unreadable } from '../hold.ts';
 import { someNames } from '../names.ts';
 import { isUrgent } from '../workloads/restart.ts';
-import type { DrainedPod, RebootWorkloads } from './model.ts';
-import { costOf, turnsOf } from './replicas.ts';
-import { holdsStorageForGood, isStuck, remediesFor } from './stuck-pods.ts';
+import type { DrainedPod, Outage } from './model.ts';
+import { nextMoves, type Round, returning } from './moves.ts';
+import { stall } from './stall.ts';
+import { heldText, holdsStorageForGood, remediesFor } from './stuck-pods.ts';
+import { type Way, wayOf } from './ways.ts';
 import { isExpendable, isLostForGood, notBack, wouldBeLost } from './workloads.ts';
 
-/** The interval between eviction requests. */
+/** The interval between evictions that were refused. */
 const DRAIN_RETRY_MS = 5_000;
 
-/** How long a drain waits for a workload that may depend on a pod which only the drained node can run. */
-const DEPENDENT_MS = 60_000;
-
-const NO_WORKLOADS: RebootWorkloads = { pods: [], down: [], awaitsNode: false };
-
-interface Remaining {
-  readonly pod: string;
-  readonly createdAt?: number;
-  readonly heldBy?: string;
-}
+type Ways = Partial<Record<Way, readonly DrainedPod[]>>;
 
 /** Empties a cordoned node. */
 export function drain(context: Context, name: string): Decision | undefined {
@@ -30,134 +23,118 @@ export function drain(context: Context, name: string): Decision | undefined {
   if (!draining.known) return unreadable(context, `pods of ${name}`, draining);
   if (draining.value.length === 0) return undefined;
   if (reboot?.workloads?.known === false) return unreadable(context, `workloads of ${name}`, reboot.workloads);
-  const workloads = reboot?.workloads?.value ?? NO_WORKLOADS;
-  const pods = workloads.pods.filter((each) => draining.value.some(({ pod }) => pod === each.pod));
+  const { pods: known = [], down = [] } = reboot?.workloads?.value ?? {};
+  const pods = draining.value.map((each) => ({
+    ...(known.find(({ pod }) => pod === each.pod) ?? unexamined(each.pod, name)),
+    ...each,
+  }));
   const lost = pods.filter((each) => isLostForGood(each) && !isExpendable(operation, each.owner));
   if (lost.length > 0) return blockedBy(wouldBeLost(context, name, lost));
 
-  const staying = pods.filter((each) => stopsWithNode(context, each, workloads));
-  const leaving = pods.filter((each) => !staying.includes(each));
-  const remaining = draining.value.filter(({ pod }) => !staying.some((each) => each.pod === pod));
-  if (remaining.length === 0) return undefined;
-  return holdsStorageForGood(name, staying) ?? nextRound(context, name, { remaining, leaving, staying }, workloads);
+  const recovering = down.filter(({ state }) => state !== 'unplaced').map(({ owner }) => owner);
+  const progress = { isLate: sinceProgress(context) > context.settings.drainDeadlineMs, recovering };
+  const ways: Ways = Object.groupBy(pods, (pod) => wayOf(operation, pod, progress));
+  if (ways.stays?.length === pods.length) return undefined;
+  return holdsStorageForGood(name, ways.stays ?? []) ?? evict(context, name, ways, down);
 }
 
-interface OnNode {
-  readonly remaining: readonly Remaining[];
-  readonly leaving: readonly DrainedPod[];
-  readonly staying: readonly DrainedPod[];
+/** A pod that only the node's listing shows, because it came or went between two reads. */
+function unexamined(pod: string, node: string): DrainedPod {
+  return {
+    pod,
+    node,
+    owner: pod,
+    state: 'ready',
+    isTied: false,
+    startMs: 0,
+    servesVolumes: false,
+    budgets: [],
+    product: {},
+  };
 }
 
-/** Replicas take turns first. Then the workloads that have no ready pod elsewhere go down, one at a time. */
-function nextRound(context: Context, name: string, onNode: OnNode, workloads: RebootWorkloads): Decision {
-  const { operation } = context.observation;
-  const { leaving, staying } = onNode;
-  const wait = (down: RebootWorkloads['down']): Decision =>
-    (isLate(context) ? blockedBy : waitFor)(notBack(context, down));
-  const { moving, later, awaited } = turnsOf(
-    context,
-    leaving.filter(({ owner }) => !isExpendable(operation, owner)),
-    workloads,
-  );
-  if (later.length > 0) {
-    // A replacement may need one of these to start, and they would be down for as long as the turns take.
-    const sole = leaving.filter((each) => (each.isLast || costOf(each) === 'outage') && !moving.includes(each));
-    const spare = [...new Set([...staying, ...later, ...sole])];
-    const isIdle = leaving.every((each) => spare.includes(each));
-    if (awaited.length > 0 && moving.length === 0 && (isIdle || isLate(context))) return wait(awaited);
-    return evict(context, name, { ...onNode, moving, spare });
-  }
-  const { takenDown = [] } = context.status;
-  // Pods that a budget has held take turns after the others, so that no round can stop two workloads.
-  const turnOf = ({ owner }: DrainedPod): number => takenDown.findIndex((each) => each.owner === owner);
-  const [next, ...queue] = leaving
-    .filter(({ isLast }) => isLast && !isUrgent(operation))
-    .sort((a, b) => turnOf(a) - turnOf(b));
-  const down = next === undefined ? [] : awaitedOf(context, workloads);
-  if (down.length > 0) return wait(down);
-  // Deleting a pod overrides its budget, so it comes last.
-  const force = leaving.every(({ servesVolumes }) => servesVolumes)
-    ? staying.filter(({ holdsDaemon }) => holdsDaemon)
-    : [];
-  const spare = [...staying.filter((each) => !force.includes(each)), ...queue];
-  return evict(context, name, { ...onNode, moving, next, spare, force });
-}
-
+/** A leak response counts from the start of the drain, so that no pod can prolong it. */
 function sinceProgress(context: Context): number {
-  const { drainStartedAt, takenDown = [] } = context.status;
-  return Math.min(elapsedSince(context, drainStartedAt), ...takenDown.map(({ at }) => elapsedSince(context, at)));
+  const { drainStartedAt, drainProgressAt = drainStartedAt } = context.status;
+  return elapsedSince(context, isUrgent(context.observation.operation) ? drainStartedAt : drainProgressAt);
 }
 
-function isLate(context: Context): boolean {
-  return sinceProgress(context) > context.settings.drainDeadlineMs;
-}
-
-/** Whether the node reboots with this pod on it. A storage daemon never stays, because its budget protects data. */
-function stopsWithNode(context: Context, pod: DrainedPod, { short = [] }: RebootWorkloads): boolean {
+/** The order of a drain. Nothing that needs the node stops until the rest have moved, and are back. */
+function nextRound(context: Context, { moves = [], last = [], storage = [] }: Ways, down: readonly Outage[]): Round {
   const { operation } = context.observation;
-  if (pod.servesVolumes || !isExpendable(operation, pod.owner)) return false;
-  if (isStuck(pod)) return true;
-  if (isUrgent(operation)) return isLate(context);
-  // A budget that this drain has used up allows the next eviction once the replacement is ready.
-  const isReplacing = short.some(({ owner, state }) => owner === pod.owner && state !== 'unplaced');
-  return pod.budget === 'exhausted' && (!isReplacing || isLate(context));
+  if (isUrgent(operation)) return { going: [...moves, ...last, ...storage] };
+  if (moves.length > 0) return nextMoves(context, moves, down);
+  const awaited = returning(context, down);
+  if (awaited.length > 0) return { going: [], awaited };
+  // From here on nothing is awaited, because a workload that has moved may need one that is about to stop.
+  const mark = { takenDown: undefined };
+  if (last.length === 0) return { going: storage, mark };
+  const mustWait = ({ owner, refusal, budget, cannotReturn }: DrainedPod): boolean =>
+    (refusal?.isByBudget && budget !== 'operated') || (cannotReturn !== undefined && !isExpendable(operation, owner));
+  if (last.some(mustWait)) return { going: [] };
+  // An operator may need a real request before it frees its pod.
+  const refused = last.filter(({ refusal }) => refusal !== undefined);
+  return refused.length > 0 ? { going: refused } : { going: last, mark };
 }
 
-/** The workloads that must come back before the next is taken down. */
-function awaitedOf(context: Context, { down, awaitsNode }: RebootWorkloads): RebootWorkloads['down'] {
-  return down.filter(({ owner, state }) => {
-    if (state === 'unplaced' || isExpendable(context.observation.operation, owner)) return false;
-    const at = context.status.takenDown?.find((each) => each.owner === owner)?.at;
-    return state === 'broken' || !awaitsNode || elapsedSince(context, at) < DEPENDENT_MS;
+/** Takes the next round, waits, or ends a drain that has stalled. */
+function evict(context: Context, name: string, ways: Ways, down: readonly Outage[]): Decision {
+  const { moves = [], last = [], storage = [], stays = [] } = ways;
+  const { going, awaited = [], mark } = nextRound(context, ways, down);
+  const leaving = [...moves, ...last, ...storage];
+  // Deleting a pod overrides its budget, so it comes last.
+  const force = leaving.length === storage.length ? stays.filter(({ holdsDaemon }) => holdsDaemon) : [];
+  const asked = [...going.filter(({ state }) => state !== 'terminating'), ...force];
+  const current = [moves, last, storage].find((pods) => pods.length > 0) ?? [];
+  const held = current.filter((pod) => heldText(pod) !== undefined);
+
+  const isLeak = isUrgent(context.observation.operation);
+  const isRepeat = asked.every(({ heldBy }) => heldBy !== undefined);
+  // A leak response frees the volumes only at the deadline, and the storage daemons need time after that.
+  const isOverdue = isRepeat && sinceProgress(context) > context.settings.drainDeadlineMs * (isLeak ? 2 : 1);
+  if (isOverdue && !isLeak)
+    return stall(context, name, { held: held.length + awaited.length > 0 ? held : current, awaited, down });
+
+  const text =
+    asked.length === 0 && awaited.length > 0
+      ? notBack(context, awaited).message
+      : `${name}: ${roundText(leaving, held[0] ?? going[0], force)}`;
+  const message = isOverdue ? `${text}; expected it to be empty by now` : text;
+  const blocker: Blocker = { reason: 'DrainingControlPlane', message, ...remediesFor(context, leaving) };
+  const pauseMs = isOverdue ? BLOCKED_RECHECK_MS : DRAIN_RETRY_MS;
+  if (asked.length === 0 || (isRepeat && elapsedSince(context, context.status.drainTriedAt) < pauseMs))
+    return (isOverdue ? blockedBy : waitFor)(blocker);
+
+  const pods = [...leaving, ...stays];
+  const effect = drainEffect(
+    name,
+    pods.filter((pod) => !asked.includes(pod)),
+    force,
+  );
+  return act(effect, blocker.reason, message, {
+    mark: { ...mark, drainTriedAt: timestamp(context), drainCutoff: context.status.drainCutoff ?? cutoffOf(pods) },
+    ...(isOverdue && { isRetry: true }),
   });
 }
 
-interface Round extends OnNode {
-  /** The replicas whose turn it is. */
-  readonly moving: readonly DrainedPod[];
-  /** The pod whose workload goes down in this round. */
-  readonly next?: DrainedPod | undefined;
-  readonly spare: readonly DrainedPod[];
-  /** The pods to delete, because their volumes keep a storage daemon on the node. */
-  readonly force?: readonly DrainedPod[];
-}
-
-function evict(context: Context, name: string, round: Round): Decision {
-  const { remaining, leaving, moving, next, spare, force = [] } = round;
-  const { takenDown = [] } = context.status;
-  const tried = takenDown.find(({ owner }) => owner === next?.owner);
-  const moved = moving.filter((each) => !remaining.some(({ pod, heldBy }) => pod === each.pod && heldBy));
-  const isRepeat = moved.length === 0 && (next === undefined || tried !== undefined);
-  // A leak response frees the volumes only at the deadline, and the storage daemons need time after that.
-  const limitMs = context.settings.drainDeadlineMs * (isUrgent(context.observation.operation) ? 2 : 1);
-  const isOverdue = isRepeat && sinceProgress(context) > limitMs;
-  const message = `${name}: ${roundText(round)}${isOverdue ? '; expected it to be empty by now' : ''}`;
-  const blocker: Blocker = { reason: 'DrainingControlPlane', message, ...remediesFor(context, leaving) };
-  // Retry the evictions at intervals, because a disruption budget that refuses one now may allow it later.
-  const pauseMs = isOverdue ? BLOCKED_RECHECK_MS : DRAIN_RETRY_MS;
-  if (isRepeat && elapsedSince(context, context.status.drainTriedAt) < pauseMs)
-    return isOverdue ? blockedBy(blocker) : waitFor(blocker);
-  // Limit the drain to the pods that exist at its first attempt. The cutoff is one second after the newest was created,
-  // because creation times have only whole seconds.
-  const newest = Math.max(...remaining.map(({ createdAt = 0 }) => createdAt));
-  const { drainCutoff = new Date(newest + 1_000).toISOString() } = context.status;
-  const at = timestamp(context);
-  const begun = [...moved.map(({ owner }) => ({ owner, at })), ...(next ? [tried ?? { owner: next.owner, at }] : [])];
-  const earlier = takenDown.filter(({ owner }) => !begun.some((each) => each.owner === owner));
-  const mark = { drainTriedAt: at, drainCutoff, ...(begun.length > 0 && { takenDown: [...earlier, ...begun] }) };
-  const effect = {
+function drainEffect(machine: string, spare: readonly DrainedPod[], force: readonly DrainedPod[]): Effect {
+  return {
     kind: 'drain',
-    machine: name,
-    ...(spare.length > 0 && { spare: spare.map(({ pod }) => pod) }),
+    machine,
+    ...(spare.length > 0 && { spare: spare.map(({ pod }) => pod).sort() }),
     ...(force.length > 0 && { force: force.map(({ pod }) => pod) }),
-  } as const;
-  return act(effect, blocker.reason, message, { mark, ...(isOverdue && { isRetry: true }) });
+  };
 }
 
-function roundText({ remaining, moving, next = moving[0], force = [] }: Round): string {
-  const named = remaining.find(({ pod, heldBy }) => (next ? pod === next.pod : heldBy !== undefined)) ?? remaining[0];
+/** Limits the drain to the pods that exist at its first round. Creation times have only whole seconds. */
+function cutoffOf(pods: readonly DrainedPod[]): string {
+  return new Date(Math.max(...pods.map(({ createdAt = 0 }) => createdAt)) + 1_000).toISOString();
+}
+
+function roundText(leaving: readonly DrainedPod[], named = leaving[0], force: readonly DrainedPod[] = []): string {
   if (force.length > 0)
     return `deleting ${someNames(force.map(({ pod }) => pod))}, whose volumes keep ${named?.pod} on the node`;
-  const pods = remaining.length === 1 ? '1 pod' : `${remaining.length} pods`;
-  return `${pods} to evict, including ${named?.pod}${named?.heldBy === undefined ? '' : `, held by ${named.heldBy}`}`;
+  const pods = leaving.length === 1 ? '1 pod' : `${leaving.length} pods`;
+  const cause = named && heldText(named);
+  return `${pods} to evict, including ${named?.pod}${cause ? `, ${cause}` : ''}`;
 }

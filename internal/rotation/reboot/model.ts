@@ -21,18 +21,27 @@ export interface StorageReading {
   }[];
 }
 
-/** A pod that a drain evicts; see `pkg/kube/nodes/drain-workloads.ts`. */
+/** A pod that a drain concerns; see `pkg/kube/nodes/drain-workloads.ts`. */
 export interface DrainedPod {
   readonly pod: string;
+  readonly node: string;
   readonly owner: string;
-  readonly isLast: boolean;
-  readonly cannotReturn: { readonly kind: string; readonly text: string } | undefined;
+  readonly state: 'ready' | 'starting' | 'down' | 'terminating';
+  readonly isTied: boolean;
+  readonly startMs: number;
+  readonly cannotReturn?: { readonly kind: string; readonly text: string } | undefined;
   readonly servesVolumes: boolean;
-  readonly budget: 'operated' | 'impossible' | 'exhausted' | undefined;
-  readonly isRefused: boolean;
-  readonly holdsDaemon: { readonly loss: string | undefined } | undefined;
-  readonly replicas: Replicas | undefined;
+  readonly budget?: 'operated' | 'impossible' | 'exhausted' | undefined;
+  readonly budgets: readonly { readonly name: string; readonly rule: string }[];
+  /** Why a dry run of its eviction was refused. */
+  readonly refusal?: { readonly isByBudget: boolean; readonly text: string } | undefined;
+  readonly lastCopies?: { readonly volumes: readonly string[] } | undefined;
+  readonly holdsDaemon?: { readonly loss: string | undefined } | undefined;
+  readonly replicas?: Replicas | undefined;
   readonly product: Traits;
+  /** Known only during a drain: when it was created, and what refused its eviction in the last round. */
+  readonly createdAt?: number;
+  readonly heldBy?: string;
 }
 
 /** The pods of a workload, seen from one node; see `pkg/kube/nodes/replicas.ts`. */
@@ -41,11 +50,16 @@ export interface Replicas {
   readonly ready: number;
   readonly isStateful: boolean;
   readonly unreadySince: number | undefined;
-  readonly here: readonly {
-    readonly pod: string;
-    readonly isReady: boolean;
-    readonly tie: 'node' | 'peer' | undefined;
-  }[];
+  readonly startingSince: number | undefined;
+  readonly unreadyElsewhere: number;
+  readonly here: readonly { readonly isReady: boolean; readonly isTied: boolean }[];
+}
+
+/** A workload that is less ready than before; see `pkg/kube/nodes/readiness.ts`. */
+export interface Outage {
+  readonly owner: string;
+  readonly state: 'unplaced' | 'broken' | 'starting';
+  readonly text: string;
 }
 
 /** The workloads that a node's reboot concerns. */
@@ -54,16 +68,8 @@ export interface RebootWorkloads {
   /** Read until the drain begins; see `pkg/kube/nodes/readiness.ts`. */
   readonly serving?: Readonly<CaRotationStatus['readyBefore']>;
   readonly lapses?: readonly { readonly pod: string; readonly since: number }[];
-  /** Those that are less ready than before a reboot. During a drain, those that it has left without a ready pod. */
-  readonly down: readonly {
-    readonly owner: string;
-    readonly state: 'unplaced' | 'broken' | 'starting';
-    readonly text: string;
-  }[];
-  /** During a drain, those that still have a pod on the node, and are less ready than before it. */
-  readonly short?: RebootWorkloads['down'];
-  /** A pod is waiting for the drained node, so others that depend on it cannot become ready either. */
-  readonly awaitsNode: boolean;
+  /** Those that are less ready than before the latest drain or reboot. */
+  readonly down: readonly Outage[];
 }
 
 /** What Ichor reads while it prepares a reboot. Empty at other times. */

@@ -19,6 +19,8 @@ const GONE = {
   drainStartedAt: undefined,
   drainCutoff: undefined,
   drainTriedAt: undefined,
+  drainProgressAt: undefined,
+  drainStall: undefined,
   etcdForfeited: undefined,
 };
 /** The status fields that are cleared once the node's storage is readmitted too. */

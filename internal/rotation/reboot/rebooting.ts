@@ -18,7 +18,8 @@ import { isServing } from '../restart.ts';
 import { withoutCutOff } from '../track.ts';
 import { drainsNodes } from './drain-policy.ts';
 import { readmit } from './evacuation.ts';
-import { NOT_DRAINING, rebootEffect, releaseEffect } from './roll.ts';
+import { NOT_DRAINING, releaseEffect } from './release.ts';
+import { rebootEffect } from './roll.ts';
 
 const MARKER_GONE: StatusPatch = {
   ...NOT_DRAINING,

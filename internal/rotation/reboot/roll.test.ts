@@ -29,6 +29,14 @@ function draining(seconds: number, options: ObservationOptions = {}) {
   return toRoll({ ...options, except: { cp1: OURS, ...options.except }, status });
 }
 
+/** The decision after Ichor has stopped the drain of `cp1`, and uncordoned it. */
+function afterUncordon(seconds: number, options: ObservationOptions = {}) {
+  const { mark } = decide(draining(seconds, options));
+  const { effect, after } = decide(draining(seconds, { ...options, status: { ...options.status, ...mark } }));
+  expect(effect).toEqual({ kind: 'uncordon', machine: 'cp1' });
+  return decide(toRoll({ ...options, status: { ...options.status, ...after } }));
+}
+
 function pods(...value: { pod: string; heldBy?: string }[]): ObservationOptions['kubernetes'] & object {
   return { draining: { known: true, value } };
 }
@@ -230,8 +238,8 @@ describe('the gates before a control plane reboots', () => {
     ],
   ];
 
-  it.each(inTheWay)('block the reboot of an already drained node given %s', (_what, options, reason, message) => {
-    expect(withoutSubject(decide(draining(10, options)))).toEqual({
+  it.each(inTheWay)('give a drained node back, and block, given %s', (_what, options, reason, message) => {
+    expect(withoutSubject(afterUncordon(10, options))).toEqual({
       kind: 'blocked',
       reason,
       message,
@@ -251,7 +259,7 @@ describe('the gates before a control plane reboots', () => {
   });
 
   it('block the reboot if the kube-apiserver of another control plane is not ready', () => {
-    expect(decide(draining(10, cp3({ apiServer: 'failing: etcd' })))).toMatchObject({
+    expect(afterUncordon(10, cp3({ apiServer: 'failing: etcd' }))).toMatchObject({
       kind: 'blocked',
       reason: 'ProvingMachine',
       message: 'cp3: its kube-apiserver does not answer /readyz: failing: etcd',
@@ -259,7 +267,7 @@ describe('the gates before a control plane reboots', () => {
   });
 
   it('block the reboot if another control plane still has the etcd CAs of the previous stage', () => {
-    expect(decide(draining(10, cp3({ runs: 'Before' })))).toMatchObject({
+    expect(afterUncordon(10, cp3({ runs: 'Before' }))).toMatchObject({
       kind: 'blocked',
       reason: 'ProvingMachine',
       message:
@@ -288,12 +296,11 @@ describe('the drain of a control plane before its reboot', () => {
     expect(decide(draining(10, { kubernetes })).message).toBe('cp1: 2 pods to evict, including default/web-1');
   });
 
-  it('blocks if the pods cannot be listed', () => {
+  it('stops if the pods cannot be listed', () => {
     const kubernetes = { draining: { known: false, why: 'failed', message: '503' } } as const;
 
-    expect(decide(draining(10, { kubernetes }))).toMatchObject({
-      kind: 'blocked',
-      reason: 'KubernetesUnknown',
+    expect(decide(draining(10, { kubernetes })).mark.drainStall).toMatchObject({
+      causes: ['KubernetesUnknown'],
       message: 'pods of cp1: 503',
     });
   });
@@ -310,26 +317,26 @@ describe('the drain of a control plane before its reboot', () => {
     expect(decide(draining(300, { kubernetes: held, ...tried(5) }))).toMatchObject({ effect: { kind: 'drain' } });
   });
 
-  it('blocks after five minutes, naming the pod that cannot be evicted and its PodDisruptionBudget', () => {
-    expect(decide(draining(301, { kubernetes: held, ...tried(29) }))).toEqual({
-      kind: 'blocked',
-      reason: 'DrainingControlPlane',
-      message:
-        'cp1: 1 pod to evict, including default/db-0, held by PodDisruptionBudget db; expected it to be empty by now',
-      recheckAfterMs: 30_000,
+  it('stops after five minutes, naming the pod that cannot be evicted and its PodDisruptionBudget', () => {
+    expect(decide(draining(301, { kubernetes: held, ...tried(4) }))).toMatchObject({
+      effect: { kind: 'update-status' },
+      message: 'cp1: stopping its drain: default/db-0 is held by PodDisruptionBudget db',
     });
   });
 
-  it('retries evictions every thirty seconds while a PodDisruptionBudget blocks them', () => {
-    expect(decide(draining(3000, { kubernetes: held, ...tried(30) }))).toEqual({
-      kind: 'act',
-      effect: { kind: 'drain', machine: 'cp1' },
-      reason: 'DrainingControlPlane',
-      message:
-        'cp1: 1 pod to evict, including default/db-0, held by PodDisruptionBudget db; expected it to be empty by now',
-      isRetry: true,
-      mark: { drainTriedAt: '2026-11-05T12:00:00.000Z', drainCutoff: expect.any(String) },
-    });
+  it('asks once more after the deadline if this process has not seen the refusal', () => {
+    const kubernetes = pods({ pod: 'default/db-0' });
+
+    expect(decide(draining(3000, { kubernetes, ...tried(2000) })).effect.kind).toBe('drain');
+  });
+
+  it('leaves the node cordoned while the operation is paused', () => {
+    const drainStall = { machine: 'cp1', message: '', causes: [], generation: 1 };
+    const { operation, ...rest } = draining(301, { kubernetes: held, status: { drainStall } });
+
+    expect(decide({ ...rest, operation: { ...operation, spec: { ...operation.spec, paused: true } } }).kind).toBe(
+      'wait',
+    );
   });
 
   it('ends with an uncordon if the node reboots by itself during the drain', () => {
@@ -346,6 +353,8 @@ describe('the drain of a control plane before its reboot', () => {
         drainStartedAt: undefined,
         drainCutoff: undefined,
         drainTriedAt: undefined,
+        drainProgressAt: undefined,
+        drainStall: undefined,
         etcdForfeited: undefined,
         evacuation: undefined,
       },

@@ -1,18 +1,8 @@
 import { caImpact } from '../ca/behind.ts';
-import {
-  type Context,
-  controlPlanes,
-  firstOf,
-  isCordonedByUs,
-  isKnown,
-  isLeader,
-  type KnownMachine,
-  timestamp,
-} from '../context.ts';
-import { act, type Decision, type Effect, type StatusPatch, updateStatus } from '../decision.ts';
+import { type Context, controlPlanes, firstOf, isKnown, isLeader, type KnownMachine, timestamp } from '../context.ts';
+import { act, type Decision, type Effect, updateStatus } from '../decision.ts';
 import { BEFORE_REBOOT } from '../gates/index.ts';
 import { hold } from '../hold.ts';
-import type { MachineObservation } from '../observation.ts';
 import { remember } from '../pass.ts';
 import { appliedTo, awaitsReboot, startedTooEarly } from '../proof.ts';
 import { bootChangeFor, withoutCutOff } from '../track.ts';
@@ -23,16 +13,9 @@ import { drainsNodes } from './drain-policy.ts';
 import { evacuate, readmit } from './evacuation.ts';
 import { gatherEvidence, loadsByReboot } from './evidence.ts';
 import { lastRebootUndone, withReadiness } from './readiness.ts';
+import { NOT_DRAINING, releaseEffect } from './release.ts';
+import { stalled } from './stall.ts';
 import { drainCanEnd } from './stuck-pods.ts';
-
-/** Clears what the status records about the preparation of a reboot. */
-export const NOT_DRAINING: StatusPatch = {
-  etcdDraining: undefined,
-  drainStartedAt: undefined,
-  drainCutoff: undefined,
-  drainTriedAt: undefined,
-  etcdForfeited: undefined,
-};
 
 /**
  * Reboots nodes one at a time: evacuate, cordon, drain, give up leadership, record the reboot in the status, reboot.
@@ -55,14 +38,14 @@ function rebootNext(context: Context): Decision | undefined {
     );
   const release = releaseDrained(context, waiting);
   if (release !== undefined) return release;
-  const { etcdDraining } = context.status;
+  const { etcdDraining, evacuation, drainStall } = context.status;
   const next =
     // Only one node is cordoned at a time.
     waiting.find((machine) => machine.name === etcdDraining) ??
     waiting.find((machine) => bootChangeFor(context, machine)?.isDown) ??
     // An etcd that started with outdated CAs refuses some members, so rebooting another node first would lose quorum.
     waiting.find((machine) => machines.includes(machine) && startedTooEarly(context, machine)) ??
-    waiting.find((machine) => machine.name === context.status.evacuation?.machine) ??
+    waiting.find((machine) => machine.name === (evacuation ?? drainStall)?.machine) ??
     // Workers reboot while the remaining control planes still accept their old token.
     waiting.find((machine) => machine.role === 'worker') ??
     // The etcd leader reboots last, so that the reboots cause only one election.
@@ -74,6 +57,8 @@ function rebootNext(context: Context): Decision | undefined {
   const gated = change?.isDown ? withoutCutOff(context) : context;
   const blocker = change?.blocker ?? firstOf(BEFORE_REBOOT, { ...gated, rebooted: next.name });
   if (blocker !== undefined) return hold(context, blocker);
+  const stall = stalled(context, next.name);
+  if (stall !== undefined) return stall;
   const step = prepare(context, next) ?? reboot(context, next);
   // A node that is down until it reboots may be the reason why storage and workloads are unhealthy.
   return change?.isDown ? step : (clearance(context, next) ?? withReadiness(context, step));
@@ -100,11 +85,6 @@ function releaseDrained(context: Context, waiting: readonly KnownMachine[]): Dec
   return readmit(context) ?? act(effect, 'RollingControlPlanes', message, { after });
 }
 
-/** Uncordons a node, unless someone else cordoned it. */
-export function releaseEffect(machine: MachineObservation | undefined): Effect {
-  return machine && isCordonedByUs(machine) ? { kind: 'uncordon', machine: machine.name } : { kind: 'update-status' };
-}
-
 function prepare(context: Context, machine: KnownMachine): Decision | undefined {
   const { name } = machine;
   // Run the hook that moves storage off the node before draining it, even if someone else cordoned the node.
@@ -117,7 +97,12 @@ function prepare(context: Context, machine: KnownMachine): Decision | undefined 
   const endless = isDown ? undefined : drainCanEnd(context, name);
   if (endless !== undefined) return endless;
   const node = machine.node.known ? machine.node.value : undefined;
-  const mark = { etcdDraining: name, drainStartedAt: timestamp(context), drainCutoff: undefined };
+  const mark = {
+    etcdDraining: name,
+    drainStartedAt: timestamp(context),
+    drainCutoff: undefined,
+    drainProgressAt: undefined,
+  };
   if (node !== undefined && !node.cordoned)
     return act({ kind: 'cordon', machine: name }, 'CordoningControlPlane', `${name}: cordoning it before its reboot`, {
       mark,

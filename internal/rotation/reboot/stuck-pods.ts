@@ -5,12 +5,8 @@ import { someNames } from '../names.ts';
 import { fix } from '../remedies/remedy.ts';
 import type { DrainedPod } from './model.ts';
 import { readyText } from './replicas.ts';
-import { awaitRecovery, isExpendable, isLostForGood, skipping } from './workloads.ts';
-
-/** Whether a drain cannot evict this pod, or must not. It stops with its node if its workload is expendable. */
-export function isStuck(pod: DrainedPod): boolean {
-  return !pod.servesVolumes && (pod.budget === 'impossible' || (isLostForGood(pod) && pod.budget !== 'operated'));
-}
+import { isStuck, wayOf } from './ways.ts';
+import { awaitRecovery, isExpendable, skipping } from './workloads.ts';
 
 /** Blocks before a drain that could not end, which would keep the node's other workloads down for nothing. */
 export function drainCanEnd(context: Context, name: string): Decision | undefined {
@@ -18,7 +14,9 @@ export function drainCanEnd(context: Context, name: string): Decision | undefine
   if (context.status.drainStartedAt !== undefined || !reboot?.workloads?.known) return undefined;
   const { pods } = reboot.workloads.value;
   const mayStay = ({ owner, servesVolumes }: DrainedPod): boolean => !servesVolumes && isExpendable(operation, owner);
-  const staying = pods.filter((each) => isStuck(each) || (each.budget === 'exhausted' && mayStay(each)));
+  const staying = pods.filter(
+    (each) => isStuck(each) || wayOf(operation, each) === 'stays' || (each.budget === 'exhausted' && mayStay(each)),
+  );
   const held = holdsStorageForGood(name, staying);
   if (held !== undefined) return held;
   const { impossible, exhausted } = Object.groupBy(
@@ -30,7 +28,8 @@ export function drainCanEnd(context: Context, name: string): Decision | undefine
     message: `${name}: its drain could not finish, because a PodDisruptionBudget allows no eviction of ${names}`,
     ...remediesFor(context, stuck),
   });
-  if (impossible) return blockedBy(blocker(impossible, someNames(impossible.map(({ pod }) => pod))));
+  if (impossible)
+    return blockedBy(blocker(impossible, someNames(impossible.map((each) => each.pod + lastCopiesText(each)))));
   return exhausted && awaitRecovery(context, blocker(exhausted, readyText(exhausted)), exhausted);
 }
 
@@ -50,21 +49,36 @@ export function undeletableText(pods: readonly DrainedPod[]): string {
   return someNames(pods.flatMap(({ pod, holdsDaemon }) => (holdsDaemon?.loss ? `${pod} (${holdsDaemon.loss})` : [])));
 }
 
+/** Says what keeps a pod on its node, worded to follow "is". */
+export function heldText(pod: DrainedPod): string | undefined {
+  const { heldBy = pod.refusal?.text, cannotReturn, state } = pod;
+  if (state === 'terminating') return 'still terminating';
+  if (heldBy !== undefined) return `held by ${heldBy}${lastCopiesText(pod)}`;
+  return cannotReturn && `waiting, because ${cannotReturn.text}`;
+}
+
+/** Names the volumes whose only copy a storage daemon protects, as an addition to the pod's name. */
+export function lastCopiesText({ lastCopies }: DrainedPod): string {
+  return lastCopies ? ` (its node has the last healthy replica of ${someNames(lastCopies.volumes)})` : '';
+}
+
 const OPERATOR_DECIDES =
   'An operator protects a pod on this node, which may hold the only good copy of some data. Its log says why. Restore or add a replica on another node, and the operator releases the pod.';
 
 /** Replaces the general remedies, which include a reboot without a drain, for pods that a budget holds. */
 export function remediesFor(context: Context, pods: readonly DrainedPod[]): { remedies?: Remedies } {
-  const stuck = pods.filter(({ budget, servesVolumes }) => budget && budget !== 'operated' && !servesVolumes);
-  if (stuck.length === 0)
-    return pods.some(({ budget, servesVolumes }) => budget || servesVolumes)
-      ? { remedies: [fix(OPERATOR_DECIDES)] }
-      : {};
+  const stuck = pods.filter(
+    ({ budgets, budget, servesVolumes }) => budgets.length > 0 && budget !== 'operated' && !servesVolumes,
+  );
+  if (stuck.length === 0) {
+    const advice = pods.find(({ lastCopies }) => lastCopies)?.product.releasesLastCopy ?? OPERATOR_DECIDES;
+    return pods.some(({ budget, servesVolumes }) => budget || servesVolumes) ? { remedies: [fix(advice)] } : {};
+  }
   const steps = stuck.map(({ budget, product }) =>
-    budget === 'exhausted'
-      ? 'Repair the pods that are not ready, or change the PodDisruptionBudget so that it allows an eviction.'
-      : (product.needsStandby ??
-        'Add a replica on another node, or change the PodDisruptionBudget so that it allows an eviction.'),
+    budget === 'impossible'
+      ? (product.needsStandby ??
+        'Add a replica on another node, or change the PodDisruptionBudget so that it allows an eviction.')
+      : `${budget ? 'Repair the pods that are not ready' : 'Make room on another node'}, or change the PodDisruptionBudget so that it allows an eviction.`,
   );
   const skip = skipping(context, 'Let these pods stop with the node, despite their budget.', stuck);
   return { remedies: [fix([...new Set(steps)].join(' ')), skip] };

@@ -51,14 +51,14 @@ export function awaitRecovery(context: Context, blocker: Blocker, pods: readonly
   return waitAtMost(context, blocker, { limitMs: context.settings.drainDeadlineMs, recheckAfterMs: RECHECK_MS });
 }
 
-/** A webhook that is down may return by itself. No other cause does. */
+/** A webhook that is down may return by itself, and a pod that is starting may become ready. No other cause passes. */
 export function isLostForGood({ cannotReturn }: DrainedPod): boolean {
-  return cannotReturn !== undefined && cannotReturn.kind !== 'webhook';
+  return cannotReturn !== undefined && cannotReturn.kind !== 'webhook' && cannotReturn.kind !== 'turn';
 }
 
 /** Names each workload that would not come back, with the cause. */
 export function lostText(pods: readonly DrainedPod[]): string {
-  return someNames(pods.map(({ owner, cannotReturn }) => `${shownName(owner)} (${cannotReturn?.text})`));
+  return someNames([...new Set(pods.map(({ owner, cannotReturn }) => `${shownName(owner)} (${cannotReturn?.text})`))]);
 }
 
 /** The block for pods that must not be stopped. */
@@ -69,11 +69,16 @@ export function wouldBeLost(context: Context, node: string, pods: readonly Drain
     message: `${node}: its reboot would stop workloads that cannot come back: ${lostText(pods)}`,
     remedies: [
       fix('Fix the cause that the message names. If a claim is being deleted, save its data first.'),
-      ...(mayStay.length > 0
-        ? [skipping(context, 'Reboot anyway. These pods stop with the node, and may not start again.', mayStay)]
-        : []),
+      ...(mayStay.length > 0 ? [skipping(context, `Reboot anyway. ${skipCost(mayStay)}`, mayStay)] : []),
     ],
   };
+}
+
+function skipCost(pods: readonly DrainedPod[]): string {
+  const stop = `These pods stop with the node, and stay down until the cause is fixed: ${someNames(pods.map(({ pod }) => pod))}.`;
+  return pods.some(({ cannotReturn }) => cannotReturn?.kind === 'order')
+    ? `${stop} So do the later pods of a StatefulSet at the next reboots, which can leave it with no ready pod.`
+    : stop;
 }
 
 /** The wait for workloads that a drain or a reboot stopped. */

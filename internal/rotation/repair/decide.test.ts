@@ -102,6 +102,13 @@ describe('a repair', () => {
     expect(decide(nodes, given)).toMatchObject({ effect: { kind, machine } });
   });
 
+  it('stops the drain of a node whose reboot would cost quorum', () => {
+    expect(decide({ cp1: cordoned, cp2: NO_LEADER }, { record, status: drained })).toMatchObject({
+      effect: { kind: 'update-status' },
+      mark: { drainStall: { machine: 'cp1', message: expect.stringContaining('cp2') } },
+    });
+  });
+
   it.each([
     ['another API server is down', { cp1: ACCEPTS, cp2: { apiServer: 'failing' } }, {}, 'cp2'],
     ['a node is unreachable', { cp1: ACCEPTS, w1: { unknown: 'unreachable' } }, {}, 'w1'],
@@ -113,7 +120,6 @@ describe('a repair', () => {
       sent(500, 'old'),
       'still container old',
     ],
-    ['a reboot would cost quorum', { cp1: cordoned, cp2: NO_LEADER }, { record, status: drained }, 'cp2'],
     ['a reboot may still arrive', { cp1: cordoned }, { record, status: rebooting }, 'still reports boot'],
   ])('changes no node while %s', (_name, nodes, given, message) => {
     expect(decide(nodes, given)).toMatchObject({

@@ -1,7 +1,10 @@
 import type { DisruptionBudgetObject, PodObject } from '../objects.ts';
 import { selects } from '../selectors.ts';
 import { type KubeClient, pathOf } from '../transport/client.ts';
+import { withDryRun } from '../transport/dry-run.ts';
+import { isKubeError } from '../transport/errors.ts';
 import { listAll } from '../transport/lists.ts';
+import { evictPod } from '../workloads/evict.ts';
 import { createMemberReader, type MemberReader } from '../workloads/members.ts';
 import { isServing } from '../workloads/pod-trouble.ts';
 import { controllerOf, isFinished, scanPods } from '../workloads/pods.ts';
@@ -16,11 +19,20 @@ import { createTieReader, type TieReader } from './ties.ts';
  */
 export type BudgetKind = 'operated' | 'impossible' | 'exhausted';
 
-/** What the budgets that cover a pod mean for a drain. */
+/** Why the API server refused an eviction in a dry run. */
+export interface Refusal {
+  /** Otherwise admission refused it, as an operator's webhook does until a real request has made it move the pod. */
+  readonly isByBudget: boolean;
+  /** Worded to follow "held by". */
+  readonly text: string;
+}
+
+/** Whether a pod may leave, now and during a drain. */
 export interface BudgetVerdict {
   readonly kind: BudgetKind | undefined;
-  /** The budgets that refuse it, as `namespace/name`. An operator's budget may refuse it only later. */
-  readonly refusing: readonly string[];
+  readonly refusal: Refusal | undefined;
+  /** The budgets that cover it, each with its `namespace/name` and what it demands. */
+  readonly budgets: readonly { readonly name: string; readonly rule: string }[];
 }
 
 /** Options for `readBudgets`. */
@@ -28,17 +40,26 @@ export interface BudgetOptions {
   /** An evicted pod cannot start elsewhere. */
   readonly isOnlyNode?: boolean;
   readonly membersIn?: MemberReader;
-  readonly tiesOf?: TieReader;
+  readonly isTied?: TieReader;
+  /** If set, pods without a budget are asked about too, except those whose UIDs it has collected. */
+  readonly evictable?: Set<string> | undefined;
 }
 
-/** Lists the PodDisruptionBudgets, and returns a function that judges a pod by them. */
+/** Lists the PodDisruptionBudgets, and returns a function that asks the API server whether a pod may leave. */
 export async function readBudgets(
   client: KubeClient,
-  { isOnlyNode = false, membersIn = createMemberReader(client), tiesOf = createTieReader(client) }: BudgetOptions = {},
+  {
+    isOnlyNode = false,
+    membersIn = createMemberReader(client),
+    isTied = createTieReader(client, membersIn),
+    evictable,
+  }: BudgetOptions = {},
 ): Promise<(pod: PodObject) => Promise<BudgetVerdict>> {
   const path = pathOf('apis', 'policy', 'v1', 'poddisruptionbudgets');
   const { items } = await listAll<DisruptionBudgetObject>(client, { path, doing: 'list the PodDisruptionBudgets' });
   const leftovers = new Map<string, Promise<readonly PodObject[]>>();
+  const tiedAmong = async (pods: readonly PodObject[]): Promise<number> =>
+    (await Promise.all(pods.map(isTied))).filter(Boolean).length;
 
   /** With a number as `minAvailable`, Kubernetes expects every pod that the budget selects, finished ones too. */
   async function countLeftovers(budget: DisruptionBudgetObject): Promise<number> {
@@ -50,21 +71,17 @@ export async function readBudgets(
     return (await pods).filter((pod) => covers(budget, pod)).length;
   }
 
-  async function refusalOf(budget: DisruptionBudgetObject, pod: PodObject): Promise<BudgetKind | undefined> {
-    const { desiredHealthy = 0, expectedPods = Infinity } = budget.status ?? {};
-    if (isExempt(budget, pod)) return undefined;
-    // Kubernetes allows nothing while it cannot count the pods, as for `maxUnavailable` on an owner without a scale.
-    if (desiredHealthy === 0) return expectedPods === 0 ? 'exhausted' : undefined;
-    if (isOnlyNode) return 'impossible';
-    // The budget's own count of healthy pods lags behind them.
+  /** Adds what a dry run cannot tell: whether a refusal can pass, and whether several tied pods can all leave. */
+  async function kindOf(budget: DisruptionBudgetObject, pod: PodObject, isRefused: boolean) {
+    const { desiredHealthy = 0, expectedPods = 0 } = budget.status ?? {};
     const pods = (await membersIn(pod.metadata.namespace ?? '')).flatMap((each) => each.pods);
     const healthy = pods.filter((each) => covers(budget, each) && isServing(each));
-    const here = isServing(pod) ? healthy.filter((each) => sharesNode(each, pod)) : [];
-    if (healthy.length - here.length >= desiredHealthy) return undefined;
-    const downAtOnce = Math.max(1, (await tiesOf(here)).size);
-    if (healthy.length - downAtOnce >= desiredHealthy) return undefined;
-    const spare = expectedPods - downAtOnce - desiredHealthy;
-    return spare < 0 || spare < (await countLeftovers(budget)) ? 'impossible' : 'exhausted';
+    const here = healthy.filter((each) => sharesNode(each, pod));
+    const downAtOnce = Math.max(1, isOnlyNode ? here.length : await tiedAmong(here));
+    if (!isRefused && (downAtOnce === 1 || healthy.length - downAtOnce >= desiredHealthy)) return undefined;
+    // Kubernetes allows nothing while it cannot count the pods, as for `maxUnavailable` on an owner without a scale.
+    if (expectedPods === 0) return 'exhausted';
+    return expectedPods - downAtOnce - desiredHealthy < (await countLeftovers(budget)) ? 'impossible' : 'exhausted';
   }
 
   /** A switchover waits until every standby is ready on another node. */
@@ -72,22 +89,44 @@ export async function readBudgets(
     const { namespace = '', uid } = primary.metadata;
     const { pods = [] } =
       (await membersIn(namespace)).find((each) => each.pods.some(({ metadata }) => metadata.uid === uid)) ?? {};
-    const ties = await tiesOf(pods.filter((each) => sharesNode(each, primary)));
-    if (pods.length < 2 || [...ties.keys()].some((each) => each !== uid)) return 'impossible';
+    const beside = pods.filter((each) => each.metadata.uid !== uid && sharesNode(each, primary));
+    if (pods.length < 2 || (await tiedAmong(beside)) > 0) return 'impossible';
     return pods.every(isServing) ? 'operated' : 'exhausted';
   }
 
   return async (pod) => {
-    // The eviction API ignores the budgets of a pod that does not run, and refuses a pod that has more than one.
-    const isRunning = !isFinished(pod) && pod.status?.phase !== 'Pending' && !pod.metadata.deletionTimestamp;
-    const covering = isRunning ? items.filter((budget) => covers(budget, pod)) : [];
-    if (covering[0] === undefined) return { kind: undefined, refusing: [] };
-    const refusal = covering.length > 1 ? 'impossible' : await refusalOf(covering[0], pod);
-    const refusing = refusal ? covering.map(({ metadata }) => `${metadata.namespace}/${metadata.name}`) : [];
-    if (refusal === 'exhausted' || !covering.some((budget) => isOperated(budget, pod)))
-      return { kind: refusal, refusing };
-    return { kind: refusal && productOf(pod).needsStandby ? await switchoverOf(pod) : 'operated', refusing };
+    const covering = items.filter((budget) => covers(budget, pod));
+    const budgets = covering.map(({ metadata, spec }) => ({
+      name: `${metadata.namespace}/${metadata.name}`,
+      rule: `minAvailable ${spec.minAvailable ?? '-'}, maxUnavailable ${spec.maxUnavailable ?? '-'}`,
+    }));
+    const isAsked = covering.length > 0 || evictable?.has(pod.metadata.uid) === false;
+    const refusal = isAsked ? await askToEvict(client, pod, covering) : undefined;
+    if (refusal === undefined) evictable?.add(pod.metadata.uid);
+    if (covering[0] === undefined) return { kind: undefined, refusal, budgets };
+    const isRefused = refusal?.isByBudget === true;
+    const kind = covering.length > 1 && isRefused ? 'impossible' : await kindOf(covering[0], pod, isRefused);
+    if (kind === 'exhausted' || !covering.some((budget) => isOperated(budget, pod))) return { kind, refusal, budgets };
+    return { kind: kind && productOf(pod).needsStandby ? await switchoverOf(pod) : 'operated', refusal, budgets };
   };
+}
+
+async function askToEvict(
+  client: KubeClient,
+  { metadata: { namespace = '', name, uid } }: PodObject,
+  covering: readonly DisruptionBudgetObject[],
+): Promise<Refusal | undefined> {
+  try {
+    const result = await evictPod(withDryRun(client), { namespace, name, uid });
+    if (result.kind !== 'held') return undefined;
+    // The server names the budget, unless there are several. Any other 429 is from a webhook, or throttling.
+    const isByBudget = result.budget !== undefined || covering.length > 1;
+    const names = covering.map(({ metadata }) => metadata.name).join(' and ');
+    return { isByBudget, text: isByBudget ? `PodDisruptionBudget ${names || result.budget}` : result.why };
+  } catch (error) {
+    if (!isKubeError(error, 'forbidden', 'invalid', 'webhook', 'server-error', 'timeout')) throw error;
+    return { isByBudget: false, text: error.found };
+  }
 }
 
 /** Whether an operator manages the budget: it owns the budget, or the one pod that the budget protects. */
@@ -98,10 +137,6 @@ function isOperated({ metadata, status }: DisruptionBudgetObject, pod: PodObject
     (status?.expectedPods ?? 0) <= 1 ? controllerOf(pod) : undefined,
   ];
   return hasOperatedBudget ?? servesVolumes ?? owners.some(isCustomOwner);
-}
-
-function isExempt({ spec }: DisruptionBudgetObject, pod: PodObject): boolean {
-  return spec.unhealthyPodEvictionPolicy === 'AlwaysAllow' && !isServing(pod);
 }
 
 function covers({ metadata, spec }: DisruptionBudgetObject, pod: PodObject): boolean {

@@ -1,5 +1,6 @@
 import type { PodObject } from '../objects.ts';
 import type { KubeClient } from '../transport/client.ts';
+import { isServing } from '../workloads/pod-trouble.ts';
 import { isFinished, podsOnNode } from '../workloads/pods.ts';
 import { productOf } from '../workloads/signs.ts';
 import { type BudgetKind, readBudgets } from './budgets.ts';
@@ -32,9 +33,14 @@ export async function readDrainRisks(
     .filter((pod) => !isFinished(pod));
   const evict = planDrain(pods).evict.filter(({ leaving }) => !leaving);
   const evicted = pods.filter(({ metadata }) => evict.some(({ uid }) => uid === metadata.uid));
-  const verdicts = await Promise.all(evicted.map(await readBudgets(client, { isOnlyNode })));
+  const asked = evicted.filter((pod) => isServing(pod) || productOf(pod).servesVolumes);
+  const verdicts = await Promise.all(asked.map(await readBudgets(client, { isOnlyNode })));
   const budgetsOf = (kind: BudgetKind): string[] => [
-    ...new Set(verdicts.flatMap((each) => (each.kind === kind ? each.refusing : []))),
+    ...new Set(
+      verdicts
+        .filter((each) => each.kind === kind && (kind !== 'operated' || each.refusal))
+        .flatMap(({ budgets }) => budgets.map(({ name }) => name)),
+    ),
   ];
   return {
     barePods: evict.filter(({ unmanaged }) => unmanaged).map(nameOf),

@@ -4,32 +4,39 @@ import type { KubeClient } from '../transport/client.ts';
 import { isKubeError } from '../transport/errors.ts';
 import { type NoComeback, whyPodCannotReturn } from '../workloads/comeback.ts';
 import { createMemberReader, isKeptRunning, type MemberReader, type Members } from '../workloads/members.ts';
+import { earlierPodHolds } from '../workloads/ordered-sets.ts';
+import { type PodState, startMsOf, stateOf } from '../workloads/pod-start.ts';
 import { cannotStart, isServing, troubleOf } from '../workloads/pod-trouble.ts';
 import { podsOnNode } from '../workloads/pods.ts';
 import { productOf } from '../workloads/signs.ts';
-import { type BudgetKind, readBudgets } from './budgets.ts';
+import { type BudgetVerdict, readBudgets } from './budgets.ts';
 import { planDrain } from './drain-plan.ts';
 import { holdsStorage } from './drain-risks.ts';
 import { type Replicas, readReplicas } from './replicas.ts';
-import { createTieReader } from './ties.ts';
-import { readVolumes } from './volumes.ts';
+import { type LastCopies, readLastCopies } from './storage-health.ts';
+import { createTieReader, type TieReader } from './ties.ts';
+import { type PodVolume, readVolumes } from './volumes.ts';
 
-/** A pod that a drain evicts, and what that means for its workload. */
-export interface PodAtStake {
+/** A pod on a node that is to be drained, and what stopping it means for its workload. */
+export interface PodAtStake extends Omit<BudgetVerdict, 'kind'> {
   /** `namespace/name` */
   readonly pod: string;
-  /** `namespace/Kind/name`. A terminating pod stands for itself. */
+  readonly node: string;
+  /** `namespace/Kind/name`. A terminating or finished pod stands for itself. */
   readonly owner: string;
-  /** It is the last ready pod of a Deployment or StatefulSet to leave, so its eviction takes the workload down. */
-  readonly isLast: boolean;
-  /** Set if stopping the pod would lose the workload or a volume. */
-  readonly cannotReturn: NoComeback | undefined;
+  readonly state: PodState;
+  /** No other node would run it. That is also true of a pod without a controller. */
+  readonly isTied: boolean;
+  /** How long it took to become ready. */
+  readonly startMs: number;
+  /** Set if stopping the pod would lose the workload, a replica or a volume. */
+  readonly cannotReturn?: NoComeback | undefined;
   readonly servesVolumes: boolean;
-  readonly budget: BudgetKind | undefined;
-  /** A budget refuses it, even after the other pods have left. */
-  readonly isRefused: boolean;
+  readonly budget: BudgetVerdict['kind'];
+  /** Set for a storage daemon whose budget protects the only copy of some volumes. */
+  readonly lastCopies: LastCopies | undefined;
   /** Set if it may have to stay, and its volume would then keep a storage daemon's budget in place. */
-  readonly holdsDaemon:
+  readonly holdsDaemon?:
     | {
         /** Why it could not return after a deletion. */
         readonly loss: string | undefined;
@@ -40,72 +47,117 @@ export interface PodAtStake {
   readonly product: Traits;
 }
 
-/** The results of the costly check of each pod, by UID. The caller decides how long to keep them. */
-export type ComebackCache = Map<string, NoComeback | undefined>;
+/** The results of the costly checks of each pod, by UID. The caller decides how long to keep them. */
+export interface StakeCache {
+  readonly comebacks: Map<string, NoComeback | undefined>;
+  readonly volumes: Map<string, PodVolume[]>;
+  /** See `BudgetOptions`. */
+  readonly evictable?: Set<string>;
+}
 
 /** Options for `readPodsAtStake`. */
 export interface StakeOptions {
+  /** In ms since the epoch. */
+  readonly now: number;
   /** An evicted pod cannot start elsewhere. */
   readonly isOnlyNode?: boolean;
-  readonly cache?: ComebackCache;
+  /** Set during a drain: the workloads whose new pods find no node. Their other pods would find none either. */
+  readonly unplaced?: readonly string[] | undefined;
+  readonly cache?: StakeCache;
   readonly membersIn?: MemberReader;
 }
 
-/** The pods that draining all of `nodes` would evict. */
+const NOT_ASKED: BudgetVerdict = { kind: undefined, refusal: undefined, budgets: [] };
+
+const NAMESPACES_AT_ONCE = 8;
+
+/** The pods that a drain of each of `nodes` concerns. */
 export async function readPodsAtStake(
   client: KubeClient,
   nodes: readonly string[],
-  { isOnlyNode = false, cache = new Map(), membersIn = createMemberReader(client) }: StakeOptions = {},
+  options: StakeOptions,
 ): Promise<PodAtStake[]> {
+  const { now, isOnlyNode = false, unplaced, membersIn = createMemberReader(client) } = options;
+  const { comebacks, volumes, evictable }: StakeCache = options.cache ?? { comebacks: new Map(), volumes: new Map() };
   const all = (await Promise.all(nodes.map((node) => podsOnNode(client, node)))).flat();
   const evicted = new Set(planDrain(all).evict.map(({ uid }) => uid));
   const pods = all.filter((pod) => evicted.has(pod.metadata.uid));
   if (pods.length === 0) return [];
-  const tiesOf = createTieReader(client);
-  const budgetOf = await readBudgets(client, { isOnlyNode, membersIn, tiesOf });
+  const tieOf = createTieReader(client, membersIn, volumes);
+  const ask = await readBudgets(client, { isOnlyNode, membersIn, isTied: tieOf, evictable });
   const guards = pods.filter((pod) => productOf(pod).guardsVolumesOf);
+  const verdicts = new Map<PodObject, Promise<BudgetVerdict>>();
   const counted = new Map<string, Replicas>();
 
-  async function replicasOf(group: Members, node: string | undefined): Promise<Replicas> {
+  function verdictOf(pod: PodObject): Promise<BudgetVerdict> {
+    const state = stateOf(pod, now);
+    const mayLeave = state !== 'terminating' && (state !== 'down' || productOf(pod).servesVolumes);
+    const verdict = verdicts.get(pod) ?? (mayLeave ? ask(pod) : Promise.resolve(NOT_ASKED));
+    verdicts.set(pod, verdict);
+    return verdict;
+  }
+
+  function tiesIn(group: Members): TieReader {
+    return async (pod) => unplaced?.includes(group.owner) || group.kind === 'Pod' || (await tieOf(pod));
+  }
+
+  async function replicasOf(group: Members, node: string): Promise<Replicas> {
     const key = `${node} ${group.owner}`;
-    const replicas = counted.get(key) ?? (await readReplicas(client, group, node, tiesOf));
+    const replicas = counted.get(key) ?? (await readReplicas(client, group, { node, now, isTied: tiesIn(group) }));
     counted.set(key, replicas);
     return replicas;
   }
 
   async function holdsDaemon(pod: PodObject): Promise<boolean> {
     for (const guard of guards.filter(({ spec }) => spec.nodeName === pod.spec.nodeName)) {
-      const volumes = (await budgetOf(guard)).refusing.length > 0 ? await readVolumes(client, pod) : [];
-      if (volumes.some(({ driver }) => driver === undefined || driver === productOf(guard).guardsVolumesOf))
-        return true;
+      const own = (await verdictOf(guard)).refusal?.isByBudget ? await readVolumes(client, pod) : [];
+      if (own.some(({ driver }) => driver === undefined || driver === productOf(guard).guardsVolumesOf)) return true;
     }
     return false;
   }
 
+  /** What would keep a new pod from starting. It costs several calls, so only pods that would be missed are checked. */
   async function comebackOf(pod: PodObject, group: Members): Promise<NoComeback | undefined> {
     const { uid } = pod.metadata;
-    if (!cache.has(uid)) cache.set(uid, await whyPodCannotReturn(client, pod).catch(unchecked));
-    return cache.get(uid) ?? failedTwin(pod, group.pods);
+    if (!comebacks.has(uid)) comebacks.set(uid, await whyPodCannotReturn(client, pod).catch(unchecked));
+    return comebacks.get(uid) ?? failedTwin(pod, group.pods);
+  }
+
+  async function lossesOf(pod: PodObject, group: Members): Promise<Pick<PodAtStake, 'cannotReturn' | 'holdsDaemon'>> {
+    const ready = group.pods.filter(isServing);
+    const isLast =
+      ready.at(-1)?.metadata.uid === pod.metadata.uid && ready.every(({ metadata }) => evicted.has(metadata.uid));
+    const isReplaced = group.kind !== 'Pod' && group.kind !== 'Job';
+    const found = isReplaced && (isLast || holdsStorage(pod)) ? await comebackOf(pod, group) : undefined;
+    const lost = isLast || found?.kind === 'claim' ? found : undefined;
+    const cannotReturn =
+      lost ?? (await earlierPodHolds(client, pod, group, { now, isDraining: unplaced !== undefined }));
+    const isDown = stateOf(pod, now) === 'down';
+    const mayStay = isDown || ((await verdictOf(pod)).kind ?? found ?? cannotReturn) !== undefined;
+    const isHolding = mayStay && (await holdsDaemon(pod));
+    return { cannotReturn, holdsDaemon: isHolding ? { loss: lossOf(isReplaced || isDown, found) } : undefined };
   }
 
   async function stakeOf(pod: PodObject, group: Members | undefined): Promise<PodAtStake> {
-    const { namespace, name, uid } = pod.metadata;
-    const ready = group?.pods.filter(isServing) ?? [];
-    const isLast = ready.at(-1)?.metadata.uid === uid && ready.every(({ metadata }) => evicted.has(metadata.uid));
-    const isReplaced = group !== undefined && group.kind !== 'Pod' && group.kind !== 'Job';
-    const found = isReplaced && (isLast || holdsStorage(pod)) ? await comebackOf(pod, group) : undefined;
-    const { kind: budget, refusing } = await budgetOf(pod);
+    const { namespace = '', name } = pod.metadata;
+    const { nodeName: node = '' } = pod.spec;
+    const { kind, refusal, budgets } = await verdictOf(pod);
     const product = productOf(pod);
+    const lastCopies = product.guardsVolumesOf && refusal ? await readLastCopies(client, namespace, node) : undefined;
     return {
       pod: `${namespace}/${name}`,
+      node,
       owner: group?.owner ?? `${namespace}/Pod/${name}`,
-      isLast: isLast && group?.restartable === true,
-      cannotReturn: isLast || found?.kind === 'claim' ? found : undefined,
+      state: stateOf(pod, now),
+      isTied: group !== undefined && (await tiesIn(group)(pod)),
+      startMs: startMsOf(pod),
+      ...(group && (await lossesOf(pod, group))),
       servesVolumes: product.servesVolumes === true,
-      budget,
-      isRefused: refusing.length > 0,
-      holdsDaemon: (budget ?? found) && (await holdsDaemon(pod)) ? { loss: lossOf(isReplaced, found) } : undefined,
-      replicas: group && isKeptRunning(group) ? await replicasOf(group, pod.spec.nodeName) : undefined,
+      budget: lastCopies?.areKept ? 'impossible' : kind,
+      refusal,
+      budgets,
+      lastCopies,
+      replicas: group && isKeptRunning(group) ? await replicasOf(group, node) : undefined,
       product,
     };
   }
@@ -123,10 +175,8 @@ export async function readPodsAtStake(
   return stakes.sort((a, b) => (a.pod < b.pod ? -1 : 1));
 }
 
-const NAMESPACES_AT_ONCE = 8;
-
-function lossOf(isReplaced: boolean, found: NoComeback | undefined): string | undefined {
-  if (!isReplaced) return 'nothing keeps it running';
+function lossOf(mayBeDeleted: boolean, found: NoComeback | undefined): string | undefined {
+  if (!mayBeDeleted) return 'nothing keeps it running';
   return found?.kind === 'webhook' ? undefined : found?.text;
 }
 
@@ -141,11 +191,4 @@ function failedTwin(pod: PodObject, members: readonly PodObject[]): NoComeback |
   const ownerOf = ({ metadata }: PodObject): string | undefined => metadata.ownerReferences?.[0]?.uid;
   const twin = members.find((each) => ownerOf(each) === ownerOf(pod) && cannotStart(each));
   return twin && { kind: 'missing', text: `its pod ${twin.metadata.name} ${troubleOf(twin)?.text}` };
-}
-
-/** Whether a pod that was created at or after `since` finds no node. */
-export async function hasUnplacedPods(client: KubeClient, since: number): Promise<boolean> {
-  return (await podsOnNode(client, '')).some(
-    (pod) => troubleOf(pod)?.kind === 'unschedulable' && Date.parse(pod.metadata.creationTimestamp) >= since,
-  );
 }

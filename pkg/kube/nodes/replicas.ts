@@ -1,9 +1,12 @@
+import type { PodObject } from '../objects.ts';
+import { parseTime } from '../times.ts';
 import type { KubeClient } from '../transport/client.ts';
 import type { Members } from '../workloads/members.ts';
+import { stateOf } from '../workloads/pod-start.ts';
 import { isServing, troubleOf } from '../workloads/pod-trouble.ts';
 import { controllerOf } from '../workloads/pods.ts';
 import { readScale } from './readiness.ts';
-import type { Tie, TieReader } from './ties.ts';
+import type { TieReader } from './ties.ts';
 
 /** The pods of a workload, seen from one node. */
 export interface Replicas {
@@ -14,32 +17,38 @@ export interface Replicas {
   readonly isStateful: boolean;
   /** When the latest of its unready pods turned so, in ms since the epoch. */
   readonly unreadySince: number | undefined;
-  /** Those on the node, each as `namespace/name`. */
-  readonly here: readonly { readonly pod: string; readonly isReady: boolean; readonly tie: Tie | undefined }[];
+  /** When the latest of its starting pods was created. */
+  readonly startingSince: number | undefined;
+  /** How many of its pods are on other nodes, and not ready. */
+  readonly unreadyElsewhere: number;
+  /** Those on the node. */
+  readonly here: readonly { readonly isReady: boolean; readonly isTied: boolean }[];
 }
 
 /** Counts the pods of a workload. */
 export async function readReplicas(
   client: KubeClient,
   { owner, kind, restartable, pods }: Members,
-  node: string | undefined,
-  tiesOf: TieReader,
+  { node, now, isTied }: { readonly node: string | undefined; readonly now: number; readonly isTied: TieReader },
 ): Promise<Replicas> {
   const isStateful = kind === 'StatefulSet' || kind === 'Other';
   const apiVersion = restartable ? undefined : pods.map(controllerOf)[0]?.apiVersion;
   // A replica that is down may have no pod at all.
   const scale = isStateful ? await readScale(client, { owner, apiVersion }) : 0;
-  const here = pods.filter(({ spec }) => spec.nodeName === node);
-  const ties = await tiesOf(here);
   const troubles = pods.flatMap((pod) => troubleOf(pod)?.since ?? []);
+  const starting = pods.filter((pod) => stateOf(pod, now) === 'starting');
+  const placeOf = async (pod: PodObject) => ({ isReady: isServing(pod), isTied: await isTied(pod) });
   return {
     size: scale > 0 && Number.isFinite(scale) ? scale : pods.length,
     ready: pods.length - troubles.length,
     isStateful,
-    unreadySince: troubles.length > 0 ? Math.max(...troubles) : undefined,
-    here: here.map((pod) => {
-      const { namespace, name, uid } = pod.metadata;
-      return { pod: `${namespace}/${name}`, isReady: isServing(pod), tie: ties.get(uid) };
-    }),
+    unreadySince: latest(troubles),
+    startingSince: latest(starting.flatMap(({ metadata }) => parseTime(metadata.creationTimestamp) ?? [])),
+    unreadyElsewhere: pods.filter((pod) => (pod.spec.nodeName ?? node) !== node && !isServing(pod)).length,
+    here: await Promise.all(pods.filter(({ spec }) => spec.nodeName === node).map(placeOf)),
   };
+}
+
+function latest(times: readonly number[]): number | undefined {
+  return times.length > 0 ? Math.max(...times) : undefined;
 }

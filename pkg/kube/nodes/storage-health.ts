@@ -1,6 +1,7 @@
 import type { KubeObject } from '../objects.ts';
 import type { PRODUCTS } from '../products/table.ts';
-import type { KubeClient } from '../transport/client.ts';
+import { type KubeClient, pathOf } from '../transport/client.ts';
+import { unlessMissing } from '../transport/errors.ts';
 import { listIfServed } from '../transport/lists.ts';
 
 /** A Ceph health check that fails, or a Longhorn volume that lacks replicas. */
@@ -85,7 +86,12 @@ interface LonghornVolume extends KubeObject {
 }
 
 interface LonghornReplica {
-  readonly spec?: { readonly volumeName?: string; readonly healthyAt?: string; readonly failedAt?: string };
+  readonly spec?: {
+    readonly volumeName?: string;
+    readonly nodeID?: string;
+    readonly healthyAt?: string;
+    readonly failedAt?: string;
+  };
 }
 
 const LONGHORN = ['longhorn.io', 'v1beta2'];
@@ -99,14 +105,44 @@ async function readLonghorn(client: KubeClient): Promise<StorageSystem[]> {
   const system = { name: 'Longhorn', reporter: 'longhorn-manager' } as const;
   if (doubtful.length === 0) return [{ ...system, faults: [] }];
   // `degraded` does not say how many replicas are left.
-  const replicas = await listIfServed(client, [...LONGHORN, 'replicas'], ({ spec }: LonghornReplica) =>
-    spec?.healthyAt && !spec.failedAt ? spec.volumeName : undefined,
-  );
-  const healthy = Map.groupBy(replicas, (volume) => volume);
+  const healthy = await readHealthyReplicas(client);
   const faults = doubtful.flatMap(
     (volume) => volumeFault(volume, healthy.get(volume.metadata.name)?.length ?? 0) ?? [],
   );
   return [{ ...system, faults }];
+}
+
+/** The healthy replicas of each volume. */
+async function readHealthyReplicas(client: KubeClient): Promise<Map<string, NonNullable<LonghornReplica['spec']>[]>> {
+  const replicas = await listIfServed(client, [...LONGHORN, 'replicas'], ({ spec }: LonghornReplica) =>
+    spec?.healthyAt && !spec.failedAt ? spec : undefined,
+  );
+  return Map.groupBy(replicas, ({ volumeName = '' }) => volumeName);
+}
+
+/** The Longhorn volumes that have healthy replicas on only one node. */
+export interface LastCopies {
+  readonly volumes: readonly string[];
+  /** Longhorn's `node-drain-policy` keeps the node's budget for as long as that lasts. */
+  readonly areKept: boolean;
+}
+
+/** The last copies on a node, if it has any. `namespace` is Longhorn's. */
+export async function readLastCopies(
+  client: KubeClient,
+  namespace: string,
+  node: string,
+): Promise<LastCopies | undefined> {
+  const healthy = [...(await readHealthyReplicas(client))];
+  const volumes = healthy.flatMap(([volume, replicas]) =>
+    replicas.every(({ nodeID }) => nodeID === node) ? volume : [],
+  );
+  if (volumes.length === 0) return undefined;
+  const path = pathOf('apis', ...LONGHORN, 'namespaces', namespace, 'settings', 'node-drain-policy');
+  const setting = await client
+    .request<{ readonly value?: string }>({ method: 'GET', path, doing: "read Longhorn's node-drain-policy" })
+    .catch(unlessMissing);
+  return { volumes: volumes.sort(), areKept: setting?.value === 'block-if-contains-last-replica' };
 }
 
 function volumeFault({ metadata, spec, status }: LonghornVolume, healthy: number): StorageFault | undefined {

@@ -1,45 +1,72 @@
-import type { NodeObject, PodObject } from '../objects.ts';
+import type { NodeObject, PodAffinityTerm, PodObject } from '../objects.ts';
+import { selects } from '../selectors.ts';
 import { type KubeClient, pathOf } from '../transport/client.ts';
 import { listAll } from '../transport/lists.ts';
-import { fits, isAmong } from '../workloads/placement.ts';
+import type { MemberReader } from '../workloads/members.ts';
+import { fits, hostPortsOf, isAmong } from '../workloads/placement.ts';
 import { traitsOf } from '../workloads/pod-traits.ts';
 import { isPinned } from './drain-plan.ts';
 import { type PodVolume, readVolumes } from './volumes.ts';
 
 /**
- * What keeps a pod's replacement from starting on another node.
- * - `node`: no other node suits the pod and its volumes. Resources are not considered.
- * - `peer`: another of the pods holds a volume that it needs, so they can only move together.
+ * Whether no other node could run a pod's replacement, because of a selector, a volume, a host port or a rule about
+ * other pods. This is a prediction: it ignores resources, and the pods of other namespaces.
  */
-export type Tie = 'node' | 'peer';
+export type TieReader = (pod: PodObject) => Promise<boolean>;
 
-/** Finds the tied ones among pods that share a node, by UID. One pod alone is not examined: it stops either way. */
-export type TieReader = (pods: readonly PodObject[]) => Promise<ReadonlyMap<string, Tie>>;
+/** Creates a reader for one observation. `known` holds the volumes of pods by UID, and may outlive it. */
+export function createTieReader(
+  client: KubeClient,
+  membersIn: MemberReader,
+  known: Map<string, PodVolume[]> = new Map(),
+): TieReader {
+  let listing: Promise<{ readonly items: readonly NodeObject[] }> | undefined;
 
-/** Creates a reader for one observation. */
-export function createTieReader(client: KubeClient): TieReader {
-  let nodes: Promise<{ readonly items: readonly NodeObject[] }> | undefined;
-  const known = new Map<string, PodVolume[]>();
-
-  async function tieOf(pod: PodObject, peers: readonly PodObject[]): Promise<Tie | undefined> {
-    const volumes = known.get(pod.metadata.uid) ?? (await readVolumes(client, pod));
-    known.set(pod.metadata.uid, volumes);
-    const isShared = (claim: string): boolean =>
-      peers.some((each) => each !== pod && traitsOf(each).claims.includes(claim));
-    if (volumes.some(({ claim, isExclusive }) => isExclusive && isShared(claim))) return 'peer';
-    nodes ??= listAll<NodeObject>(client, { path: pathOf('api', 'v1', 'nodes'), doing: 'list the Nodes' });
+  return async (pod) => {
+    const { namespace = '', uid } = pod.metadata;
     const { nodeName, ...spec } = pod.spec;
-    const suits = (node: NodeObject): boolean =>
-      node.metadata.name !== nodeName && fits(spec, node) && volumes.every((each) => isAmong(each.nodes, node));
-    return isPinned(pod) || !(await nodes).items.some(suits) ? 'node' : undefined;
-  }
+    const volumes = known.get(uid) ?? (await readVolumes(client, pod));
+    known.set(uid, volumes);
+    const others = (await membersIn(namespace)).flatMap(({ pods }) => pods).filter((each) => each.metadata.uid !== uid);
+    const neighbours = others.filter((each) => each.spec.nodeName === nodeName);
+    const isShared = ({ claim, isExclusive }: PodVolume): boolean =>
+      isExclusive && neighbours.some((each) => traitsOf(each).claims.includes(claim));
+    if (isPinned(pod) || volumes.some(isShared)) return true;
 
-  return async (pods) => {
-    const ties = new Map<string, Tie>();
-    for (const pod of pods.length > 1 ? pods : []) {
-      const tie = await tieOf(pod, pods);
-      if (tie !== undefined) ties.set(pod.metadata.uid, tie);
-    }
-    return ties;
+    listing ??= listAll<NodeObject>(client, { path: pathOf('api', 'v1', 'nodes'), doing: 'list the Nodes' });
+    const { items: nodes } = await listing;
+    const suitsOthers = rulesAbout(others, pod, nodes);
+    return !nodes.some(
+      (node) =>
+        node.metadata.name !== nodeName &&
+        !node.spec.unschedulable &&
+        fits(spec, node) &&
+        volumes.every((each) => isAmong(each.nodes, node)) &&
+        suitsOthers(node),
+    );
   };
+}
+
+/** Builds the test of a node against a pod's host ports, and its required affinity and anti-affinity. */
+function rulesAbout(
+  others: readonly PodObject[],
+  { spec }: PodObject,
+  nodes: readonly NodeObject[],
+): (node: NodeObject) => boolean {
+  const nodesOf = (pods: readonly PodObject[]): NodeObject[] =>
+    pods.flatMap((pod) => nodes.find(({ metadata }) => metadata.name === pod.spec.nodeName) ?? []);
+  const domainsOf = ({ labelSelector, topologyKey }: PodAffinityTerm) => {
+    const selected = nodesOf(others.filter(({ metadata }) => selects(labelSelector, metadata.labels ?? {})));
+    const domainOf = ({ metadata }: NodeObject): string => metadata.labels?.[topologyKey] ?? metadata.name;
+    const domains = new Set(selected.map(domainOf));
+    return { isEmpty: domains.size === 0, has: (node: NodeObject): boolean => domains.has(domainOf(node)) };
+  };
+  const ports = hostPortsOf(spec);
+  const taken = nodesOf(others.filter((each) => ports.some((port) => hostPortsOf(each.spec).includes(port))));
+  const near = spec.affinity?.podAffinity?.requiredDuringSchedulingIgnoredDuringExecution?.map(domainsOf) ?? [];
+  const apart = spec.affinity?.podAntiAffinity?.requiredDuringSchedulingIgnoredDuringExecution?.map(domainsOf) ?? [];
+  return (node) =>
+    !taken.includes(node) &&
+    near.every((domains) => domains.isEmpty || domains.has(node)) &&
+    !apart.some((domains) => domains.has(node));
 }

@@ -26,6 +26,8 @@ export interface Traits {
   readonly reportedBy?: string;
   /** Its budget stays while a volume of this CSI driver is attached to its node. */
   readonly guardsVolumesOf?: string;
+  /** How the owner frees a node that has the last copy of one of those volumes. */
+  readonly releasesLastCopy?: string;
   /** It only serves data. It does not call the API on demand, so a silent audit log clears it. */
   readonly isOnDataPath?: true;
   /** An operator lifts its budget after a cordon, although it owns neither the budget nor the pod. */

@@ -95,6 +95,8 @@ export const PRODUCTS = {
       isOnDataPath: true,
       reportedBy: 'longhorn-manager',
       guardsVolumesOf: 'driver.longhorn.io',
+      releasesLastCopy:
+        "Add a replica of each volume on another node. Or set Longhorn's node-drain-policy to allow-if-replica-is-stopped, which a strict-local volume needs; the volume is then unavailable until the node is back.",
     },
   },
   'longhorn-engine': { matches: labelled('longhorn.io/component', 'engine-image'), traits: { isOnDataPath: true } },

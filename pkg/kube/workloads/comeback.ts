@@ -14,8 +14,10 @@ export interface NoComeback {
    * - `missing`: a Secret, a ConfigMap or a key that the pod needs is gone.
    * - `admission`: the API server refuses the new pod.
    * - `webhook`: an admission webhook is down, which may pass by itself.
+   * - `order`: its StatefulSet creates pods in order, and an earlier one is down.
+   * - `turn`: the same, but the earlier pod is starting.
    */
-  readonly kind: 'claim' | 'missing' | 'admission' | 'webhook';
+  readonly kind: 'claim' | 'missing' | 'admission' | 'webhook' | 'order' | 'turn';
   /** One clause. */
   readonly text: string;
 }

@@ -69,9 +69,15 @@ function mostUnavailable({ spec: { strategy, replicas = 1 } }: WorkloadObject): 
   return Number.parseInt(String(maxSurge), 10) === 0 ? Math.max(1, count) : count;
 }
 
-/** Whether the pod uses a host port. On the host network, every declared port is one. */
-function usesHostPort({ hostNetwork, containers = [] }: PodSpec): boolean {
-  return containers.some(({ ports = [] }) => ports.some(({ hostPort = 0 }) => hostNetwork === true || hostPort > 0));
+/** The ports of its node that a pod takes. On the host network, every declared port is one. */
+export function hostPortsOf({ hostNetwork, containers = [] }: PodSpec): number[] {
+  return containers
+    .flatMap(({ ports = [] }) => ports)
+    .flatMap(({ hostPort, containerPort = 0 }) => hostPort || (hostNetwork ? containerPort : []));
+}
+
+function usesHostPort(pod: PodSpec): boolean {
+  return hostPortsOf(pod).length > 0;
 }
 
 /**

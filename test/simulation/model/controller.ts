@@ -34,7 +34,9 @@ export function decisions(state: State, model: Model): readonly Decision[] {
   const noted = state.machines.findIndex(({ note }) => note !== NOTE.none);
   if (noted >= 0) return isQuiet(state, noted, model) ? [decide(DOING.forget, noted)] : [];
   if (state.marker !== NOBODY && model.rules.oneAtATime) return rebooting(state, model);
-  return ofStage(state, model);
+  // A drain that stalls, or that anything blocks, gives its node back.
+  const stalled = state.draining === NOBODY ? [] : [{ ...decide(DOING.release, state.draining), isFault: true }];
+  return [...ofStage(state, model), ...stalled];
 }
 
 function decide(doing: State['doing'], target: number = NOBODY): Decision {

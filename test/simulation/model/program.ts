@@ -54,7 +54,7 @@ function looks(state: State, model: Model): Step[] {
   return decisions(state, model)
     .filter(({ isFault }) => isFault !== true || state.calls > 0)
     .map(({ doing, target, isFault = false }) => {
-      const decided = { act: nameOf(doing), what: isFault ? 'decided, because a probe failed' : 'decided' };
+      const decided = { act: nameOf(doing), what: isFault ? 'decided, because a probe or a drain failed' : 'decided' };
       // An eviction changes no state here: the pods leave in a separate step, and Ichor repeats the eviction until
       // then.
       if (doing === DOING.drain) return { ...decided, machine: target, isFault, effect: EFFECTS[doing], to: state };

@@ -1,0 +1,110 @@
+import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
+import type { Context } from '../context.ts';
+import type { StatusPatch } from '../decision.ts';
+import type { DrainedPod, Outage } from './model.ts';
+import { majorityOf } from './replicas.ts';
+import { wayOf } from './ways.ts';
+import { isExpendable } from './workloads.ts';
+
+/** One round of a drain. */
+export interface Round {
+  /** The pods to evict now. */
+  readonly going: readonly DrainedPod[];
+  /** The workloads that other pods wait for. */
+  readonly awaited?: readonly Outage[];
+  readonly mark?: StatusPatch;
+}
+
+/** What a start may take beyond the one that a ready pod shows, before its workload's turn passes over it. */
+const START_MARGIN_MS = 30_000;
+
+/** The time to stop a pod, and to notice that its replacement is ready. */
+const MOVE_MS = 5_000;
+
+/** Chooses among the pods that move. A workload's replicas take turns, and single replicas go in growing batches. */
+export function nextMoves(context: Context, pods: readonly DrainedPod[], down: readonly Outage[]): Round {
+  const { takenDown = [], readyBefore, drainBatch = 1 } = context.status;
+  const { operation, now } = context.observation;
+  const { skipped = [], guarded = [] } = Object.groupBy(pods, ({ owner }) =>
+    isExpendable(operation, owner) ? 'skipped' : 'guarded',
+  );
+  const turns = [...Map.groupBy(guarded, ({ owner }) => owner).values()].map((own) => turnOf(context, own, down));
+  const { singles = [], others = [] } = Object.groupBy(
+    turns.flatMap(({ going }) => going).filter(({ cannotReturn }) => cannotReturn === undefined),
+    (pod) => (isSingle(pod) ? 'singles' : 'others'),
+  );
+
+  const wasTaken = ({ owner }: { readonly owner: string }): boolean => takenDown.some((each) => each.owner === owner);
+  const readyOf = (owner: string): number | undefined => readyBefore?.find((each) => each.owner === owner)?.ready;
+  const missed = returning(context, down).filter(
+    ({ owner, state }) => state === 'broken' || (readyOf(owner) ?? 1) === 1,
+  );
+  // A batch is over once all its pods have left and are back.
+  const begun = singles.filter(wasTaken);
+  const batch = begun.length > 0 || missed.length > 0 ? [] : refusedLast(singles).slice(0, drainBatch);
+
+  const leaving = [...others, ...begun, ...batch];
+  const added = leaving.filter((pod) => pod.replicas && !wasTaken(pod) && (!readyBefore || readyOf(pod.owner)));
+  const at = new Date(now).toISOString();
+  const taken = [...new Set(added.map(({ owner }) => owner))].map((owner) => ({ owner, at }));
+  return {
+    going: [...skipped, ...leaving],
+    awaited: [...new Set([...turns.flatMap(({ awaited = [] }) => awaited), ...(singles.length > 0 ? missed : [])])],
+    mark: {
+      ...(taken.length > 0 && { takenDown: [...takenDown, ...taken] }),
+      ...(batch.length > 0 && { drainBatch: drainBatch + batch.length }),
+    },
+  };
+}
+
+/** The workloads that this drain has moved, and that can come back without the node. */
+export function returning({ status, observation }: Context, down: readonly Outage[]): Outage[] {
+  return down.filter(
+    ({ owner, state }) =>
+      state !== 'unplaced' &&
+      status.takenDown?.some((each) => each.owner === owner) &&
+      !isExpendable(observation.operation, owner),
+  );
+}
+
+/** Lets a workload's pods leave one at a time, unless the rest are a majority. A Deployment may need one too. */
+function turnOf({ status, observation }: Context, pods: readonly DrainedPod[], down: readonly Outage[]): Round {
+  const ready = refusedLast(pods.filter(({ state }) => state === 'ready'));
+  const [first] = ready;
+  if (first?.replicas === undefined) return { going: pods };
+  const { owner, replicas, startMs } = first;
+  const size = Math.max(replicas.size, status.readyBefore?.find((each) => each.owner === owner)?.ready ?? 0);
+  if (replicas.ready - ready.length >= majorityOf(size)) return { going: pods };
+  const awaited = down.filter((each) => each.owner === owner && each.state !== 'unplaced');
+  const isStarting = observation.now - (replicas.startingSince ?? 0) < 2 * startMs + START_MARGIN_MS;
+  return awaited.length > 0 || isStarting ? { going: [], awaited } : { going: [first] };
+}
+
+/** Whether its eviction takes its workload down. */
+function isSingle({ state, replicas }: DrainedPod): boolean {
+  return state === 'ready' && replicas?.ready === 1;
+}
+
+/** An operator frees a primary only once the other pods have moved. */
+function refusedLast(pods: readonly DrainedPod[]): DrainedPod[] {
+  return pods.toSorted((a, b) => Number(a.refusal !== undefined) - Number(b.refusal !== undefined));
+}
+
+/** Estimates what the pods on all these nodes add to a round of reboots. It cannot tell where a moved pod lands. */
+export function movesMs(operation: TalosOperation, pods: readonly DrainedPod[]): number {
+  const awaited = pods.filter((pod) => pod.replicas && pod.state === 'ready' && !isExpendable(operation, pod.owner));
+  const slowest = (some: readonly DrainedPod[]): number => Math.max(0, ...some.map(({ startMs }) => startMs + MOVE_MS));
+  let [totalMs, size] = [0, 1];
+  for (const onNode of Map.groupBy(awaited, ({ node }) => node).values()) {
+    const { moves = [], ...tied } = Object.groupBy(onNode, (pod) => wayOf(operation, pod));
+    let batchesMs = 0;
+    for (const queue = moves.filter(isSingle); queue.length > 0; ) {
+      const batch = queue.splice(0, size);
+      size += batch.length;
+      batchesMs += slowest(batch);
+    }
+    const turnsMs = [...Map.groupBy(moves, ({ owner }) => owner).values()].map((own) => own.length * slowest(own));
+    totalMs += Math.max(batchesMs, ...turnsMs) + slowest(Object.values(tied).flat());
+  }
+  return totalMs;
+}
