@@ -1,7 +1,7 @@
 import { aScenario, CA, KEY, POLL, REBOOTS, WATCH } from './builders.ts';
 import type { Scenario } from './scenario.ts';
 
-/** The fixed failures that `npm test` repeats. */
+/** The fixed failures that `npm run test:full` repeats. */
 export const SAMPLE: Readonly<Record<string, Scenario>> = {
   'a watcher is cut off beside a scrape that works': aScenario('1+0', CA, {
     containers: [[{ ...WATCH, ca: 'never' }, POLL]],
