@@ -17,7 +17,7 @@ import type { OldTokens, TokenFile, TokenHolder } from '../../rotation/keys/obse
 import type { PodToEvict } from '../../rotation/workloads/model.ts';
 import { lastStopped } from '../workloads/last-stopped.ts';
 import type { RestartRequests } from '../workloads/requests.ts';
-import { type Entry, entryOf, readRollouts } from '../workloads/rollouts.ts';
+import { type Entry, entryOf, readRollouts, restartsWithoutOutage } from '../workloads/rollouts.ts';
 import { Survey, type SurveyQuery } from '../workloads/survey.ts';
 
 interface OldTokenOptions {
@@ -70,21 +70,25 @@ export async function readOldTokens(
   const changedAt = (): number => parseTime(convergedAt) ?? Number.POSITIVE_INFINITY;
   // The certain restarts go first.
   entries.sort((a, b) => Number('tokenHabit' in a.workload) - Number('tokenHabit' in b.workload));
-  const holders = await readRollouts(
-    client,
-    {
-      policy,
-      now,
-      changedAt,
-      requests,
-      excluded: spec.excludeNodes,
-      skipped: spec.skipWorkloads,
-      stopped: lastStopped(operation, requests),
-      leavesUnready: true,
-      operation,
-    },
-    entries,
-  );
+  const query = {
+    policy,
+    now,
+    changedAt,
+    requests,
+    excluded: spec.excludeNodes,
+    skipped: spec.skipWorkloads,
+    stopped: lastStopped(operation, requests),
+    leavesUnready: true,
+    operation,
+  };
+  // A restart that costs nothing is not worth a wait for the logs.
+  for (const entry of entries.filter(({ workload }) => workload.tokenHabit === 'may-reread')) {
+    const { tokenHabit: _habit, ...withoutHabit } = entry.workload;
+    const isFree = survey.freeRestarts.get(withoutHabit.owner) ?? (await restartsWithoutOutage(client, query, entry));
+    survey.freeRestarts.set(withoutHabit.owner, isFree);
+    if (isFree) entry.workload = withoutHabit;
+  }
+  const holders = await readRollouts(client, query, entries);
   return {
     holders: holders.map((holder) => ({ lifetimes: [], ...holder })),
     secrets: secrets

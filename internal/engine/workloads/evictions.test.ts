@@ -8,6 +8,8 @@ const unready = (at) => ({ type: 'Ready', status: 'False', lastTransitionTime: a
 const STATES = {
   ready: () => ({ conditions: [{ type: 'Ready', status: 'True' }] }),
   starting: (at) => ({ conditions: [unready(at)] }),
+  idle: (at) => ({ conditions: [unready(at)], containerStatuses: [{ state: { running: { startedAt: at } } }] }),
+  lapsed: (at) => ({ conditions: [unready(time(-900))], containerStatuses: [{ state: { running: { startedAt: at } } }] }),
   pending: () => ({
     phase: 'Pending',
     conditions: [{ type: 'PodScheduled', status: 'False', message: '1 Insufficient cpu. preemption: not helpful' }],
@@ -23,6 +25,11 @@ const claim = (claimName) => ({ volumes: [{ persistentVolumeClaim: { claimName }
 const apart = (more = {}) => {
   const term = { labelSelector: {}, topologyKey: 'kubernetes.io/hostname', ...more };
   return { affinity: { podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [term] } } };
+};
+const NEEDS_ONE = {
+  metadata: aMeta('app'),
+  spec: { selector: {}, minAvailable: 1 },
+  status: { observedGeneration: 99, disruptionsAllowed: 0, currentHealthy: 1, desiredHealthy: 1, expectedPods: 2 },
 };
 const TOLERANT = { tolerations: [{ key: 'control-plane', operator: 'Exists' }] };
 
@@ -243,5 +250,38 @@ describe('a reporter of storage', () => {
     expect(await read(['ready'], { labels: { app: 'rook-ceph-operator' }, lists, operation: operationWith() })).toMatch(
       expected,
     );
+  });
+});
+
+describe('a workload of which only the leader is ready', () => {
+  const parallel = { kind: 'StatefulSet', spec: { podManagementPolicy: 'Parallel' } };
+
+  it.each([
+    ['a Deployment', ['ready', 'idle', 'idle'], {}, 'evict idle-1'],
+    ['a parallel StatefulSet', ['idle', 'ready'], parallel, 'evict idle-0'],
+    ['an ordered StatefulSet that could lose its leader for good', ['idle', 'ready'], { kind: 'StatefulSet' }, 'held'],
+    ['one whose other pod has only just started', ['ready', 'idle -20'], {}, 'wait'],
+    ['one whose other pod used to be ready', ['ready', 'lapsed'], {}, 'held'],
+    ['one whose other pod may be a failed replacement', ['ready', 'idle -600'], {}, 'held'],
+    ['one with a pod that crashes', ['ready', 'idle', 'crashing'], {}, 'held'],
+    ['one in the middle of an update', ['ready', 'idle'], { status: { updatedReplicas: 1 } }, 'held'],
+    ['one whose budget needs the leader', ['ready', 'idle'], { budgets: [NEEDS_ONE] }, 'held'],
+  ])('begins with a standby, if that is safe: %s', async (_what, states, options, step) => {
+    expect(await read(states, options)).toMatch(new RegExp(`^${step}`));
+  });
+
+  it.each([
+    ['another standby is old', ['ready', 'idle 1', 'idle'], 10, 'evict idle-2'],
+    ['a new standby may still become ready', ['ready', 'idle 1'], 140, 'wait'],
+    ['it has not', ['ready', 'idle 1'], 160, 'evict ready-0'],
+    ['it has', ['ready', 'ready 1'], 20, 'evict ready-0'],
+    ['it crashes', ['ready', 'crashing 1'], 160, 'held: its pod crashing-1 is in CrashLoopBackOff'],
+    ['no pod has taken over', ['idle 160', 'idle 1'], 170, 'wait'],
+    ['one has', ['idle 160', 'ready 1'], 170, 'done'],
+  ])('loses its leader last: %s', async (_what, states, seconds, step) => {
+    const pods = new Set(['ready-0', 'idle-2']);
+    const request = { at: NOW, generation: 0, pods, ready: 1, hasStandbys: true };
+
+    expect(await read(states, { request, seconds })).toBe(step);
   });
 });

@@ -13,6 +13,7 @@ import { productTraits } from '../../../pkg/kube/products/table.ts';
 import type { StaleWorkload } from '../../rotation/workloads/model.ts';
 import type { RestartRequest } from './requests.ts';
 import { failedPods, mayHaveStalled, stuckPods, troubleText, whyNoPods, whyStalled } from './stalls.ts';
+import { beforeLeader, ONLY_LEADER, standbysOf } from './standbys.ts';
 
 // A workload whose rollout could not finish is restarted by evicting its pods one at a time. No rollout is requested for
 // it, because an evicted pod's own ReplicaSet would then compete with the new one for the place that became free.
@@ -65,6 +66,11 @@ export async function firstRestartStep(subject: Subject): Promise<EvictionProgre
   const contended = await placement.contendedBy(name, object);
   if (rollout.done && contended === undefined && !isAlwaysEvicted(object)) return {};
   const pods = await listWorkloadPods(client, name, object);
+  const [standby] = standbysOf(subject, pods);
+  if (standby !== undefined) {
+    const evict = { name: standby.name, uid: standby.uid, why: ONLY_LEADER, isFirst: true, hasStandbys: true };
+    return heldBefore(await whyNoPlace(subject, pods)) ?? { evict };
+  }
   const stuck = stuckPods(pods, now);
   const [first] = stuck;
   const waiting = { restart: { message: rollout.done ? 'a pod is being replaced' : rollout.message } };
@@ -147,10 +153,11 @@ function nextToEvict(pods: readonly WorkloadPod[]): WorkloadPod | undefined {
  * after `changedAt` would seem to predate the new CA or key, so it gets the restart annotation.
  */
 export async function nextRestartStep(
-  { client, name, object, now, changedAt }: Subject,
+  subject: Subject,
   request: RestartRequest,
   skewMs: number | undefined,
 ): Promise<EvictionProgress | 'replaced'> {
+  const { client, name, object, now, changedAt } = subject;
   const pods = await listWorkloadPods(client, name, object);
   const old = pods.filter(({ uid }) => request.pods.has(uid));
   const since = request.evictedAt ?? request.at;
@@ -162,10 +169,13 @@ export async function nextRestartStep(
       ? { heldBy, stalled: 'by-restart' }
       : { restart: { message: `${ready} of ${wanted} pods are ready`, since } };
   }
+  const ofStandbys = request.hasStandbys && beforeLeader(subject, request, pods);
+  if (ofStandbys) return ofStandbys;
   // Evict every pod that predates the restart. One restart serves both a new CA and a new service-account key, and the
   // two may affect different pods.
   const next = nextToEvict(old);
-  const why = isAlwaysEvicted(object) ? ALL_AT_ONCE : 'a rollout could not finish';
+  const noRollout = request.hasStandbys ? ONLY_LEADER : 'a rollout could not finish';
+  const why = isAlwaysEvicted(object) ? ALL_AT_ONCE : noRollout;
   if (next !== undefined) return { evict: { name: next.name, uid: next.uid, why } };
   const young = pods.filter((pod) => !old.includes(pod) && skewMs !== undefined && pod.createdAt < changedAt + skewMs);
   if (request.isMarked || young.length === 0) return 'replaced';

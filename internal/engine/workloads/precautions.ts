@@ -50,7 +50,8 @@ export async function checkStep(
   const { client, name, object } = subject;
   const budgets = evict ? covering : budgetsOfRollout(name, object, covering);
   const heldBy = heldByBudget(budgets);
-  const strict = budgets.find((each) => each.strict)?.strict;
+  // A budget counts only ready pods, so no wait lets the leader go if its standbys never are.
+  const strict = budgets.find((each) => each.strict)?.strict ?? (evict?.hasStandbys ? 'plain' : undefined);
   if (heldBy !== undefined && strict === undefined) return { heldBy };
   const storage = await heldByStorage(subject, evict);
   if (storage !== undefined) return storage;

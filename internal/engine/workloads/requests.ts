@@ -11,6 +11,8 @@ export interface RestartRequest {
   readonly system: StaleWorkload['system'];
   /** For a restart by evictions: how many pods were ready before it, and must be ready again after each eviction. */
   readonly ready?: number;
+  /** Whether only its leader was ready. */
+  hasStandbys?: boolean;
   evictedAt?: number;
   /** Whether the pods that replaced the evicted ones have been given the restart annotation. */
   isMarked?: boolean;

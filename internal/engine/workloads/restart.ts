@@ -37,6 +37,7 @@ export async function restartOwner(actor: Actor, { owner, evict, replacements, f
     restarts.set(owner, await viaPlanes(actor, (client) => requestRestart(client, owner, at)));
   } else {
     if (evict.isFirst) restarts.set(owner, await viaPlanes(actor, (client) => beginEvictions(client, owner, at)));
+    if (evict.hasStandbys) note({ hasStandbys: true });
     await viaPlanes(actor, (client) => evictOne(client, owner, evict));
     note({ evictedAt: at, replacedAt: undefined });
   }

@@ -85,6 +85,15 @@ export async function readRollouts(
   return all.flatMap(({ workload, rollout }) => (rollout === 'replaced' ? [] : [{ ...workload, ...rollout }]));
 }
 
+/** Whether Ichor can restart a workload now without leaving it with no ready pod. */
+export async function restartsWithoutOutage(client: KubeClient, query: RolloutQuery, entry: Entry): Promise<boolean> {
+  if (!isRestartedBy(query.policy, entry.workload)) return false;
+  const rollout = await readRollout(client, createPlacement(client), query, entry);
+  if (rollout === 'replaced') return true;
+  const { goesDown, heldBy, restart, evict, ready } = rollout;
+  return !goesDown && heldBy === undefined && restart === undefined && !(evict && ready === 1);
+}
+
 /** Lets a workload go down only after the last one is back. A failed application does not hold a system workload. */
 async function inTurn(
   client: KubeClient,

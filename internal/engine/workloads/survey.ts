@@ -33,6 +33,8 @@ export class Survey {
   readonly callers: Callers = new Callers();
   /** The control planes whose audit log is filtered, or could not be read in full. */
   unreadLogs: readonly string[] = [];
+  /** By owner, whether a restart causes no outage. Finding out takes dry runs, so it is done once. */
+  readonly freeRestarts: Map<string, boolean> = new Map();
   readonly #session: Pick<Session, 'talos'> | undefined;
   #logs: Promise<void> | undefined;
   #last: { readonly evidence: Evidence; readonly parts: readonly string[]; usedSince?: number } | undefined;

@@ -45,6 +45,8 @@ export interface Eviction extends PodToEvict {
   readonly why?: string;
   /** Whether this is the first eviction of the restart. */
   readonly isFirst?: boolean;
+  /** Whether only the workload's leader is ready, so that it goes last. */
+  readonly hasStandbys?: boolean;
 }
 
 /** An unfinished rollout. */

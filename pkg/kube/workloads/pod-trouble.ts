@@ -77,6 +77,15 @@ export function isReady(pod: PodObject, now: number): boolean {
   return troubleAt(pod, now) === undefined;
 }
 
+/** Since when all containers of a pod have been running steadily, if it has not been ready in that time. */
+export function idleSince(pod: PodObject): number | undefined {
+  const trouble = troubleOf(pod);
+  const starts = pod.status?.containerStatuses?.map(({ state }) => parseTime(state?.running?.startedAt) ?? Infinity);
+  const last = Math.max(...(starts ?? []));
+  const isIdle = trouble?.kind === 'unready' && Number.isFinite(last) && trouble.since <= last + STABLE_MS;
+  return isIdle ? Math.max(last, unstableUntil(pod)) : undefined;
+}
+
 const START_FAILURES = /Image|^CreateContainer/;
 
 /** Whether one of the pod's containers cannot be created. */

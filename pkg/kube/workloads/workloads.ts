@@ -4,7 +4,7 @@ import { parseTime, toTime } from '../times.ts';
 import { type CallOptions, type KubeClient, pathOf } from '../transport/client.ts';
 import { takenBack } from '../transport/errors.ts';
 import { listAll, listSome } from '../transport/lists.ts';
-import { type PodTrouble, troubleOf } from './pod-trouble.ts';
+import { idleSince, type PodTrouble, troubleOf } from './pod-trouble.ts';
 import { controllerOf, isFinished, scanPods } from './pods.ts';
 import { type SystemRole, systemRoleOf } from './system-role.ts';
 
@@ -238,6 +238,8 @@ export interface WorkloadPod {
   readonly createdAt: number;
   /** Why the pod is not ready, or `undefined` if it is. */
   readonly trouble: PodTrouble | undefined;
+  /** Since when it has been running without ever being ready, as a standby may. */
+  readonly idleSince?: number;
 }
 
 /** What `pick` returns for each pod of a workload that has not finished, terminating ones included. */
@@ -262,6 +264,7 @@ export async function listWorkloadPods(
   return await podsOfWorkload(client, of, workload, (pod) => {
     const { name, uid, creationTimestamp } = pod.metadata;
     const trouble = troubleOf(pod);
+    const idle = idleSince(pod);
     return {
       name,
       uid,
@@ -270,6 +273,7 @@ export async function listWorkloadPods(
       system: systemRoleOf(pod),
       createdAt: parseTime(creationTimestamp) ?? 0,
       trouble,
+      ...(idle !== undefined && { idleSince: idle }),
     };
   });
 }
