@@ -66,6 +66,8 @@ export const ClientsStatus = z.strictObject({
   /** The time of the last request from any client that was left out because the limit on callers was reached. */
   unlistedUseAt: Timestamp.optional(),
   limits: z.array(z.string()),
+  /** The limits that complete logs would not have. */
+  gaps: z.array(z.string()).optional(),
   /** The limit that says why a log could not be read. */
   problem: z.string().optional(),
 });

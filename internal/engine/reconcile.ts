@@ -80,6 +80,7 @@ async function reconcile(shell: Shell, name: string, isRepeat: boolean = false):
   requireUnderstood(stored);
   const operation = (await shell.ports.withOptions?.(stored)) ?? stored;
   const { waiting } = shell;
+  shell.clients.share(shell, operation);
   const still = waiting && (await stillWaiting(waiting, { ...shell, operation, observe: observeOperation }));
   shell.waiting = still?.waiting;
   if (still !== undefined) return rest(shell, operation, still);

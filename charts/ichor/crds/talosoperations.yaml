@@ -1885,6 +1885,10 @@ spec:
                       type: array
                       items:
                         type: string
+                    gaps:
+                      type: array
+                      items:
+                        type: string
                     problem:
                       type: string
                 history:

@@ -2,7 +2,6 @@ import type { ClientStatus } from '../../../api/v1alpha1/clients.ts';
 import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
 import type { ClientList } from '../../operations/clients/list.ts';
 import { type AccessList, itemText } from '../../rotation/access/model.ts';
-import { gapsIn } from '../../rotation/clients/limits.ts';
 import { isWaived } from '../../rotation/clients/model.ts';
 import { printable } from '../../rotation/clients/printable.ts';
 import { AFTER_LEAK_ADVICE } from '../../rotation/clients/report.ts';
@@ -24,7 +23,11 @@ export function accessLines({ items, unread }: AccessList): string[] {
 }
 
 /** The lines of a plan that list the clients that will lose API access unless they get new credentials. */
-export function previewLines({ clients, complete, limits }: ClientList, verbose: boolean, command: string): string[] {
+export function previewLines(
+  { clients, complete, limits, gaps }: ClientList,
+  verbose: boolean,
+  command: string,
+): string[] {
   const none = complete
     ? 'The logs show no client that this rotation cuts off.'
     : `The clients that this rotation cuts off are unknown. To read the logs in full, run: ${command}`;
@@ -32,7 +35,7 @@ export function previewLines({ clients, complete, limits }: ClientList, verbose:
   const heading = `These clients will be cut off unless they get new credentials${legend}:`;
   return [
     clients.length === 0 ? none : heading,
-    ...indented([...tableOf(clients, clients.length), ...(verbose ? limits : gapsIn(limits))]),
+    ...indented([...tableOf(clients, clients.length), ...(verbose ? limits : gaps)]),
   ];
 }
 

@@ -1,6 +1,5 @@
 import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { operationAbandonable } from '../../../api/v1alpha1/index.ts';
-import { gapsIn } from '../../rotation/clients/limits.ts';
 import { printable } from '../../rotation/clients/printable.ts';
 import { type HandOff, stepsBeforeSwitch } from '../../rotation/owner-steps/before-switch.ts';
 import { clientLines } from '../clients/text.ts';
@@ -31,7 +30,7 @@ export function handOffLines(
     return isAtHand ? `${step.text}.` : followUpLines(invocation, target, [step]);
   });
   const written = `New credentials verified and written to ${target.files.path('talosconfig')}.new and ${target.files.path('kubeconfig')}.new`;
-  const gaps = gapsIn(operation.status.clients?.limits ?? []).map((line) => printable(line, 2_000));
+  const gaps = (operation.status.clients?.gaps ?? []).map((line) => printable(line, 2_000));
   return [
     ...(credentials === 'offered' ? [written] : []),
     ...(isSwitched || operation.spec.rotation?.compromised ? [] : [WAITING]),

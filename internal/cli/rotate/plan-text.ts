@@ -2,7 +2,6 @@ import { TARGETS } from '../../../api/v1alpha1/index.ts';
 import type { ClientList } from '../../operations/clients/list.ts';
 import type { RotationPlan } from '../../operations/plan/plan.ts';
 import { COPIES_ELSEWHERE } from '../../operations/stale-copies.ts';
-import { gapsIn } from '../../rotation/clients/limits.ts';
 import { someNames } from '../../rotation/names.ts';
 import { type Note, noteText, type Rank } from '../../rotation/notes.ts';
 import type { Plan } from '../../rotation/plan.ts';
@@ -138,7 +137,7 @@ function backupLine(takenAt: string | null, now: number, command: string): strin
 
 function clientLines({ clients, verbose }: PlanExtras, command: string): string[] {
   if (clients === undefined) return [];
-  const hasNews = !clients.complete || clients.clients.length + gapsIn(clients.limits).length > 0;
+  const hasNews = !clients.complete || clients.clients.length + clients.gaps.length > 0;
   return verbose || hasNews ? indented(previewLines(clients, verbose, command)) : [];
 }
 

@@ -4,6 +4,7 @@ import { createClusterView } from '../../operations/cluster-view.ts';
 import { assessCluster } from '../../operations/status/read-assessment.ts';
 import type { Invocation } from '../command.ts';
 import { type OpenedTarget, remedyCommands } from '../open-target.ts';
+import { announceActivity } from '../progress/activity.ts';
 import { withShellLines } from '../workloads-text.ts';
 
 const LABELS: Partial<Record<Finding['kind'], string>> = { Exposed: 'EXPOSED: ', Drift: 'Drift: ' };
@@ -53,7 +54,8 @@ export async function closingAssessment({ environment }: Invocation, { store }: 
   try {
     const ports = { store, connections: await environment.connections(), clock: environment.clock };
     using view = createClusterView(ports);
-    return (await assessCluster(ports, view)).assessment;
+    using display = announceActivity(environment);
+    return (await assessCluster({ ...ports, onActivity: display.onActivity }, view)).assessment;
   } catch (error) {
     return {
       findings: [{ kind: 'Unreadable', message: `the cluster could not be checked: ${messageOf(error)}` }],

@@ -9,6 +9,7 @@ import { type ClusterStatus, clusterStatus } from '../../operations/status/statu
 import type { Invocation } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
 import { expectedName, locationOf, openTarget } from '../open-target.ts';
+import { announceActivity } from '../progress/activity.ts';
 import { storeCommandFor } from '../rotate/suggest.ts';
 import { outcomeLines } from '../workloads-text.ts';
 import { expiryLimit } from './check.ts';
@@ -28,7 +29,8 @@ export async function showStatus(invocation: Invocation): Promise<ExitName> {
   const { store } = cluster;
   const ports = { store, connections: await environment.connections(), clock };
   using view = createClusterView(ports);
-  const live = await clusterStatus({ ...ports, view });
+  using display = announceActivity(environment);
+  const live = await clusterStatus({ ...ports, view, onActivity: display.onActivity });
   if (live.cluster !== null)
     checkClusterName(expectedName(cluster, invocation), [{ name: live.cluster, by: 'its control planes' }]);
   const reported = cluster.kind === 'controller' ? believedStatus(cluster.resource, clock.now()) : undefined;

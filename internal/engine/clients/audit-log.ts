@@ -22,8 +22,19 @@ export interface Backfill {
   readonly signal: AbortSignal;
 }
 
+/** How an audit log is read. */
+export interface AuditLogOptions {
+  readonly backfill?: Backfill;
+  /** Creates a test for the lines of one log that are worth parsing, which is what takes the time. */
+  readonly createFilter?: () => (line: Buffer) => boolean;
+  /** Receives the size of each part that has arrived. */
+  readonly onBytes?: (bytes: number) => void;
+}
+
 /** The audit log of one API server: the current file and the rotated ones, back to `since`. */
-export function createAuditLog(ledger: Ledger, since: number, node: string, backfill?: Backfill): NodeLog {
+export function createAuditLog(ledger: Ledger, since: number, node: string, options: AuditLogOptions = {}): NodeLog {
+  const { backfill, onBytes } = options;
+  const isWanted = options.createFilter?.();
   /** Bytes read of each file, by the digest of its first line: rotation renames a file. */
   const offsets = new Map<string, number>();
   const finished = new Set<string>();
@@ -35,7 +46,7 @@ export function createAuditLog(ledger: Ledger, since: number, node: string, back
   let span: { from: number; to: number } | undefined;
 
   function take(line: Buffer | undefined, isBackfill: boolean): void {
-    if (line?.length === 0) return;
+    if (line !== undefined && (line.length === 0 || isWanted?.(line) === false)) return;
     const event = line && parseAuditEvent(line.toString(), node);
     if (event === undefined) {
       skippedLines += 1;
@@ -56,9 +67,11 @@ export function createAuditLog(ledger: Ledger, since: number, node: string, back
     signal.throwIfAborted();
     const chunks = logs.file(`${DIRECTORY}/${name}`, { signal, deadlineMs: FILE_DEADLINE_MS });
     let id: string | undefined;
-    let offset = 0;
+    let [offset, received] = [0, 0];
     try {
       await forEachLine(name.endsWith('.gz') ? gunzipped(chunks) : chunks, (line, end) => {
+        onBytes?.(end - received);
+        received = end;
         if (id === undefined) {
           id = createHash('sha256')
             .update(line ?? `${end}`)

@@ -9,7 +9,7 @@ import type { ListedMachine } from '../machines.ts';
 import { createLimiter } from '../reach/limit.ts';
 import type { Session } from '../session.ts';
 import { createApidLog } from './apid-log.ts';
-import { type Backfill, createAuditLog } from './audit-log.ts';
+import { type AuditLogOptions, createAuditLog } from './audit-log.ts';
 import { Ledger, type LedgerOptions } from './ledger.ts';
 import { usedElsewhere } from './node-identity.ts';
 import type { NodeLog } from './node-log.ts';
@@ -26,13 +26,12 @@ export interface ActivityReader {
   read(nodes: readonly Node[], signal: AbortSignal, auditReuseMs?: number): Promise<Activity>;
 }
 
-export interface ReaderOptions extends LedgerOptions {
+export interface ReaderOptions extends LedgerOptions, AuditLogOptions {
   readonly session: Pick<Session, 'talos'>;
   readonly clock: Pick<Clock, 'now'>;
   readonly apis: readonly ClientApi[];
   /** How far back to read, if that is further than `since`. */
   readonly readSince?: number | undefined;
-  readonly backfill?: Backfill;
 }
 
 const NODES_AT_ONCE = 16;
@@ -48,7 +47,7 @@ export function createActivityReader(options: ReaderOptions): ActivityReader {
     const key = `${api} ${node.name}`;
     const log =
       logs.get(key) ??
-      (api === 'talos' ? createApidLog(ledger, since) : createAuditLog(ledger, since, node.name, options.backfill));
+      (api === 'talos' ? createApidLog(ledger, since) : createAuditLog(ledger, since, node.name, options));
     logs.set(key, log);
     return log;
   }
@@ -68,7 +67,10 @@ export function createActivityReader(options: ReaderOptions): ActivityReader {
       completedAt.set(log, now);
       return undefined;
     } catch (error) {
-      if (signal.aborted) return 'reading was stopped before the end';
+      if (signal.aborted)
+        return signal.reason?.name === 'TimeoutError'
+          ? 'it was too slow to read'
+          : 'reading was stopped before the end';
       return printable(isTalosError(error) ? error.detail : messageOf(error));
     } finally {
       done.abort();

@@ -40,6 +40,8 @@ interface Run {
   readonly reader: ActivityReader;
   readonly stop: AbortController;
   activity?: Activity;
+  /** Whether `session` has credentials yet. Until then, the reader uses the engine's session. */
+  isConnected?: boolean;
   reading?: Promise<void> | undefined;
   /** When the last read ended, by the monotonic clock. */
   readAt: number;
@@ -54,13 +56,20 @@ interface Run {
 export class ClientWatch {
   #run: Run | undefined;
 
+  /** Lets the survey of workloads use this reader, so that the next observation does not download the logs again. */
+  share(input: Input, operation: TalosOperation): void {
+    const run = this.#runOf(input, operation);
+    const isShared = run !== undefined && apisOf(targetsOfOperation(operation)).includes('kubernetes');
+    surveyOf(input.session).sharedLogs = isShared ? (planes) => firstCoverage(run, planes) : undefined;
+  }
+
   /** Adds the API clients found so far to an observation, and starts another read of the logs if one is due. */
   observe(input: Input, observed: Observed): Observed {
     const { operation } = observed.observation;
     const run = this.#runOf(input, operation);
-    if (run === undefined) return observed;
+    if (run === undefined || input.memory.machines.length === 0) return observed;
     if (input.ports.clock.monotonic() - run.readAt >= pauseMs(operation, run))
-      void read(run, input, observed, auditReuseMs(operation));
+      void read(run, input, observed, run.isConnected ? auditReuseMs(operation) : PAUSE_MS.usual);
     return withClients(observed, run);
   }
 
@@ -73,7 +82,7 @@ export class ClientWatch {
     if (stage !== 'Done') return observed;
     const isAfterLeak = checksAccess(operation);
     const run = this.#runOf(input, operation);
-    if (run !== undefined) {
+    if (run !== undefined && input.memory.machines.length > 0) {
       const isAsked = isAfterLeak || Boolean(operation.spec.waitForClientsSeconds);
       const timer = setTimeout(() => run.stop.abort(), LAST_READ_MS[isAsked ? 'asked' : 'usual']);
       await run.reading;
@@ -92,25 +101,25 @@ export class ClientWatch {
     this.#run = undefined;
   }
 
-  #runOf({ ports, memory, session: shared }: Input, operation: TalosOperation): Run | undefined {
+  #runOf({ ports, session: shared }: Input, operation: TalosOperation): Run | undefined {
     const { metadata, spec, status } = operation;
     const apis = apisOf(targetsOfOperation(operation));
     const isRunning = status.stage !== 'Pending' && status.stage !== 'Done';
     if (!isRunning || this.#run?.uid !== metadata.uid) this.close();
-    if (!isRunning || apis.length === 0 || memory.machines.length === 0) return undefined;
+    if (!isRunning || apis.length === 0) return undefined;
     if (this.#run !== undefined) return this.#run;
     const session = createSession(ports);
     const lookbackMs = Math.max(LOOKBACK_MS, (spec.waitForClientsSeconds ?? 0) * 1_000);
     const since = Date.parse(metadata.creationTimestamp) - lookbackMs;
     const { callers } = surveyOf(shared);
     const reader = createActivityReader({
-      session,
+      session: { talos: (node, work) => (run.isConnected ? session : shared).talos(node, work) },
       clock: ports.clock,
       apis,
       since,
       onRequest: (each) => callers.add(each),
     });
-    this.#run = {
+    const run: Run = {
       uid: metadata.uid,
       session,
       reader,
@@ -118,8 +127,23 @@ export class ClientWatch {
       readAt: Number.NEGATIVE_INFINITY,
       tookMs: 0,
     };
-    return this.#run;
+    this.#run = run;
+    return run;
   }
+}
+
+/** What the first read has covered. A process that resumes an operation needs that before it has observed the nodes. */
+async function firstCoverage(
+  run: Run,
+  planes: Parameters<ActivityReader['read']>[0],
+): Promise<Activity['coverage'] | undefined> {
+  if (run.activity === undefined) await run.reading;
+  if (run.activity !== undefined) return run.activity.coverage;
+  const reading = run.reader.read(planes, run.stop.signal);
+  run.reading = reading.then(() => {
+    run.reading = undefined;
+  });
+  return (await reading).coverage;
 }
 
 function read(
@@ -135,6 +159,7 @@ function read(
     run.session.network.nodes = session.network.nodes;
     run.session.network.givenEndpoints = session.network.givenEndpoints;
     run.session.use(await identities.talos(state, isAtLeast(observation.operation.status.stage, 'Issuing')));
+    run.isConnected = true;
     run.activity = await run.reader.read(machines, run.stop.signal, reuseMs);
     surveyOf(session).callers.noteCoverage(run.activity.coverage);
     for (const machine of machines) run.session.forget(machine);

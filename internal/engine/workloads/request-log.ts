@@ -1,9 +1,12 @@
 import type { Clock } from '../../../pkg/clock/index.ts';
 import { readServerMetrics } from '../../../pkg/kube/index.ts';
+import { someNames } from '../../rotation/names.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
 import type { RequestLog } from '../../rotation/workloads/request-log.ts';
+import type { OnActivity } from '../activity.ts';
 import type { Request } from '../clients/ledger.ts';
 import { createActivityReader } from '../clients/reader.ts';
+import { createWorkloadFilter } from '../clients/workload-lines.ts';
 import { onOwnServer } from '../keys/own-server.ts';
 import type { Session } from '../session.ts';
 import { Callers } from './callers.ts';
@@ -23,9 +26,11 @@ export interface Requests extends RequestLog {
 
 const DEADLINE_MS = 45_000;
 
+const REPORTED_BYTES = 1_000_000;
+
 /** Reads the audit logs for the requests of pods. A log that cannot be read only makes the result incomplete. */
 export async function readRequestLog(
-  ports: { readonly session: Session; readonly clock: Clock },
+  ports: { readonly session: Session; readonly clock: Clock; readonly onActivity?: OnActivity | undefined },
   planes: readonly MachineObservation[],
   query: RequestQuery,
 ): Promise<Requests> {
@@ -36,14 +41,32 @@ export async function readRequestLog(
     callers.add(request);
     uptime.add(request);
   }
+  let [bytes, reported] = [0, -Infinity];
+  function onBytes(more: number): void {
+    bytes += more;
+    if (bytes - reported < REPORTED_BYTES) return;
+    reported = bytes;
+    ports.onActivity?.({ doing: 'reading the audit logs', bytes });
+  }
+  onBytes(0);
   const reachable = planes.filter(({ talos }) => talos.known);
-  const reader = createActivityReader({ ...ports, apis: ['kubernetes'], since, onRequest });
+  const reader = createActivityReader({
+    ...ports,
+    apis: ['kubernetes'],
+    since,
+    onRequest,
+    onBytes,
+    createFilter: createWorkloadFilter,
+  });
   const [{ coverage }, starts] = await Promise.all([
     reader.read(reachable, AbortSignal.timeout(DEADLINE_MS)),
     Promise.all(reachable.map((plane) => startOf(ports.session, plane))),
   ]);
+  ports.onActivity?.(undefined);
   const startedAt = new Map(starts.flat());
-  const hasFailed = startedAt.size < planes.length || coverage.some(({ problem }) => problem !== undefined);
+  const cause = coverage.find(({ problem }) => problem !== undefined)?.problem;
+  const failed = coverage.filter(({ problem }) => problem === cause).map(({ node }) => node);
+  const hasFailed = startedAt.size < planes.length || cause !== undefined;
   if (!hasFailed) callers.noteCoverage(coverage);
   return {
     callers,
@@ -52,6 +75,7 @@ export async function readRequestLog(
     endsAt: callers.endsAt,
     ...uptime.since(since),
     hasFailed,
+    problem: cause && `the audit log of ${someNames(failed)} is unread (${cause})`,
   };
 }
 

@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import {
   isKubeError,
   type KubeClient,
@@ -22,6 +23,8 @@ const FRESH_MS = 60_000;
 const LOOKBACK_MS = 3_600_000;
 const LOG_DEADLINE_MS = 120_000;
 
+type Plane = MachineRef & { readonly role: 'controlplane' };
+
 /** What a survey needs besides the pods. */
 export interface SurveyQuery extends Question {
   /** The control planes whose audit logs are read. */
@@ -35,6 +38,8 @@ export class Survey {
   unreadLogs: readonly string[] = [];
   /** By owner, whether a restart causes no outage. Finding out takes dry runs, so it is done once. */
   readonly freeRestarts: Map<string, boolean> = new Map();
+  /** Set while another reader adds the requests to `callers`. It resolves once that one has read these logs. */
+  sharedLogs: ((planes: readonly Plane[]) => Promise<readonly Coverage[] | undefined>) | undefined;
   readonly #session: Pick<Session, 'talos'> | undefined;
   #logs: Promise<void> | undefined;
   #last: { readonly evidence: Evidence; readonly parts: readonly string[]; usedSince?: number } | undefined;
@@ -100,10 +105,16 @@ export class Survey {
     return evidence;
   }
 
-  /** Reads the logs once. During a rotation, the reader of its clients adds the later requests. */
+  /** Reads the logs once, unless the reader of a rotation's clients does. That one also adds the later requests. */
   async #readLogs({ operation, now, planes = [] }: SurveyQuery): Promise<void> {
     if (this.#session === undefined) return;
     const since = Date.parse(operation.metadata.creationTimestamp) - LOOKBACK_MS;
+    const nodes = planes.map((each) => ({ ...each, role: 'controlplane' as const }));
+    const deadline = AbortSignal.timeout(LOG_DEADLINE_MS);
+    if (this.sharedLogs !== undefined) {
+      const late = once(deadline, 'abort').then(() => undefined);
+      return this.adoptLogs((await Promise.race([this.sharedLogs(nodes), late])) ?? [], since);
+    }
     const reader = createActivityReader({
       session: this.#session,
       clock: { now: () => now },
@@ -111,8 +122,7 @@ export class Survey {
       since,
       onRequest: (request) => this.callers.add(request),
     });
-    const nodes = planes.map((each) => ({ ...each, role: 'controlplane' as const }));
-    const { coverage } = await reader.read(nodes, AbortSignal.timeout(LOG_DEADLINE_MS));
+    const { coverage } = await reader.read(nodes, deadline);
     this.adoptLogs(coverage, since);
   }
 }

@@ -3,7 +3,7 @@ import { createActivityReader } from '../../engine/clients/reader.ts';
 import { LOOKBACK_MS } from '../../engine/clients/watch.ts';
 import type { Timeline } from '../../rotation/clients/classify.ts';
 import { type Client, clientsOf } from '../../rotation/clients/clients.ts';
-import { limitsOf } from '../../rotation/clients/limits.ts';
+import { gapsOf, limitsOf } from '../../rotation/clients/limits.ts';
 import type { Activity, Coverage } from '../../rotation/clients/model.ts';
 import type { ClusterContext } from '../cluster-view.ts';
 
@@ -15,6 +15,8 @@ export interface ClientList {
   readonly logs: readonly ListedLog[];
   /** What the logs cover and what they may have missed, one sentence each. */
   readonly limits: readonly string[];
+  /** The limits that complete logs would not have. */
+  readonly gaps: readonly string[];
 }
 
 export interface ListedClient extends Omit<Client, 'firstSeen' | 'lastSeen' | 'lastOldUse'> {
@@ -70,6 +72,7 @@ export function clientListOf(activity: Activity, since: number, timeline: Timeli
       to: span === undefined ? null : iso(span.to),
     })),
     limits: limitsOf({ coverage, overflow: activity.overflow }),
+    gaps: gapsOf(activity),
   };
 }
 

@@ -65,7 +65,7 @@ export async function previewClients(
     return { ...list, clients: list.clients.filter(({ state }) => state !== undefined) };
   } catch (error) {
     const limit = `The logs could not be read, so the clients are unknown: ${printable(messageOf(error))}`;
-    return { complete: false, clients: [], logs: [], limits: [limit] };
+    return { complete: false, clients: [], logs: [], limits: [limit], gaps: [limit] };
   }
 }
 

@@ -1,4 +1,5 @@
 import type { Assessment, TalosOperation } from '../../../api/v1alpha1/index.ts';
+import type { OnActivity } from '../../engine/activity.ts';
 import { unrepairedDrift } from '../../engine/history/unrepaired-drift.ts';
 import { type Exposure, readExposure } from '../../engine/leaks/exposure.ts';
 import { type SecretDriftReport, secretDrift } from '../../engine/observe/secret-drift.ts';
@@ -42,6 +43,7 @@ export interface Assessed {
 /** What an assessment needs. Without `logPace`, it reads the audit logs whenever a workload is unresolved. */
 export interface AssessmentPorts extends ConfigPorts {
   readonly logPace?: LogPace | undefined;
+  readonly onActivity?: OnActivity | undefined;
 }
 
 /** Reads the store and all the nodes, and assesses them. It stores only the outcomes of workloads. */

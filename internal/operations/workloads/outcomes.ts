@@ -5,6 +5,7 @@ import {
   MAX_WORKLOAD_RECORDS,
   type TalosOperation,
 } from '../../../api/v1alpha1/index.ts';
+import type { OnActivity } from '../../engine/activity.ts';
 import { viaAny } from '../../engine/observe/kubernetes.ts';
 import { type Requests, readRequestLog } from '../../engine/workloads/request-log.ts';
 import { readWorkloadStates } from '../../engine/workloads/states.ts';
@@ -20,6 +21,7 @@ import type { LogPace } from './log-pace.ts';
 export interface OutcomeContext extends ClusterContext {
   readonly machines: readonly MachineObservation[];
   readonly logPace?: LogPace | undefined;
+  readonly onActivity?: OnActivity | undefined;
   /** Whether the store is outdated, so that nothing may be written to it. */
   readonly isOutdated: boolean;
 }
@@ -93,14 +95,14 @@ function isUnresolved(operation: TalosOperation): boolean {
 }
 
 async function readLog(
-  { view, clock, machines, logPace }: OutcomeContext,
+  { view, clock, machines, logPace, onActivity }: OutcomeContext,
   operations: readonly TalosOperation[],
 ): Promise<Requests | undefined> {
   const now = clock.now();
   if (logPace?.take('logs', operations, now) === false) return undefined;
   const unjudged = operations.filter((each) => judgedOf(each) !== 'Logs');
   const planes = machines.filter(({ role }) => role === 'controlplane');
-  return readRequestLog({ session: view.session, clock }, planes, {
+  return readRequestLog({ session: view.session, clock, onActivity }, planes, {
     since: Math.min(now, ...unjudged.map((each) => switchOf(each, 'ca').from ?? now)) - LOOKBACK_MS,
     until: Math.max(...operations.map((each) => endOf(each))),
   });

@@ -21,26 +21,38 @@ export function commonSpan(coverage: readonly Coverage[]): Coverage['span'] {
   return from <= to ? { from, to } : undefined;
 }
 
+type Logs = Pick<Activity, 'coverage' | 'overflow'>;
+
 /** What the logs cover and what they may have missed, one sentence each. */
-export function limitsOf({ coverage, overflow }: Pick<Activity, 'coverage' | 'overflow'>): string[] {
-  const limits = ClientApi.options.flatMap((api) =>
-    limitsOfLog(
+export function limitsOf(logs: Logs): string[] {
+  return [
+    ...byApi(logs, (api, coverage) => [...spanOf(api, coverage), ...gapsOfLog(api, coverage)]),
+    ...generalGaps(logs),
+    GENERAL_LIMIT,
+  ];
+}
+
+/** The limits that complete logs would not have. */
+export function gapsOf(logs: Logs): string[] {
+  return [...byApi(logs, gapsOfLog), ...generalGaps(logs)];
+}
+
+function byApi({ coverage }: Logs, describe: (api: ClientApi, coverage: readonly Coverage[]) => string[]): string[] {
+  return ClientApi.options.flatMap((api) =>
+    describe(
       api,
       coverage.filter((each) => each.api === api),
     ),
   );
-  if (coverage.length === 0) limits.push('No log was read, so the clients are unknown.');
-  if (overflow !== undefined) {
-    limits.push(
-      `The limit of ${MAX_CALLERS} callers was reached. ${overflow.requests} requests of others are not listed.`,
-    );
-  }
-  return [...limits, GENERAL_LIMIT];
 }
 
-/** The limits that complete logs would not have. An operation stores no other sign of a filtered log. */
-export function gapsIn(limits: readonly string[]): string[] {
-  return limits.filter((limit) => limit !== GENERAL_LIMIT && !/ covers \S+Z to \S+Z\.$/.test(limit));
+function generalGaps({ coverage, overflow }: Logs): string[] {
+  return [
+    ...(coverage.length === 0 ? ['No log was read, so the clients are unknown.'] : []),
+    ...(overflow
+      ? [`The limit of ${MAX_CALLERS} callers was reached. ${overflow.requests} requests of others are not listed.`]
+      : []),
+  ];
 }
 
 /** Why a log could not be read in full, for the first API that has such a log. */
@@ -51,12 +63,15 @@ export function readProblem(coverage: readonly Coverage[]): string | undefined {
   return `The ${LOG_NAMES[first.api]} of ${nodesOf(failed)} could not be read in full, so clients may be missing: ${first.problem}.`;
 }
 
-function limitsOfLog(api: ClientApi, coverage: readonly Coverage[]): string[] {
-  const log = `The ${LOG_NAMES[api]}`;
-  const limits: string[] = [];
+function spanOf(api: ClientApi, coverage: readonly Coverage[]): string[] {
   const read = coverage.filter(({ span }) => span !== undefined);
   const span = commonSpan(read);
-  if (span !== undefined) limits.push(`${log} of ${nodesOf(read)} covers ${timeOf(span.from)} to ${timeOf(span.to)}.`);
+  return span ? [`The ${LOG_NAMES[api]} of ${nodesOf(read)} covers ${timeOf(span.from)} to ${timeOf(span.to)}.`] : [];
+}
+
+function gapsOfLog(api: ClientApi, coverage: readonly Coverage[]): string[] {
+  const log = `The ${LOG_NAMES[api]}`;
+  const limits: string[] = [];
   const problem = readProblem(coverage);
   if (problem !== undefined) limits.push(problem);
   const filtered = coverage.filter(({ isFiltered }) => isFiltered);

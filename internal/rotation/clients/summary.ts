@@ -2,7 +2,7 @@ import { type ClientStatus, type ClientsStatus, MAX_NAMED_CLIENTS } from '../../
 import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { timelineOf } from './classify.ts';
 import { clientsOf } from './clients.ts';
-import { commonSpan, limitsOf, readProblem } from './limits.ts';
+import { commonSpan, gapsOf, limitsOf, readProblem } from './limits.ts';
 import { type Activity, isWaived } from './model.ts';
 
 /**
@@ -27,6 +27,7 @@ export function summarize(activity: Activity, operation: TalosOperation): Client
     .map(({ client }) => client);
   const covered = coveredOf(activity, earlier);
   const problem = readProblem(activity.coverage);
+  const gaps = gapsOf(activity);
   return {
     ...(covered && { covered }),
     ...optional('issuingAt', timeline.issuingAt),
@@ -34,6 +35,7 @@ export function summarize(activity: Activity, operation: TalosOperation): Client
     list,
     ...optional('unlistedUseAt', activity.overflow?.lastSeen || undefined),
     limits: limitsOf(activity),
+    ...(gaps.length > 0 && { gaps }),
     ...(problem && { problem }),
   };
 }
