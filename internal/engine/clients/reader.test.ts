@@ -1,7 +1,7 @@
 import { gzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
 import { aNodeWithLogs, anApidLine, anAuditLine, T0 } from '../../../test/builders/logs.ts';
-import { limitsOf } from '../../rotation/clients/limits.ts';
+import { gapsOf, limitsOf } from '../../rotation/clients/limits.ts';
 import { MAX_CALLERS } from '../../rotation/clients/model.ts';
 import { Ledger } from './ledger.ts';
 import { createActivityReader } from './reader.ts';
@@ -128,8 +128,10 @@ describe('the audit log reader', () => {
     node.policy = 'rules: [{level: None}]';
     node.audit.set(CURRENT, anAuditLine({ id: '' }));
 
-    expect(limitsOf(await read()).join()).toMatch(/custom audit policy on cp1.*Kubernetes before 1\.32/);
+    expect(gapsOf(await read()).join()).toMatch(/^A custom audit policy on cp1.*Kubernetes before 1\.32/);
     expect((await read(AbortSignal.abort())).coverage[0]?.problem).toBe('reading was stopped before the end');
+    const late = AbortSignal.abort(new DOMException('', 'TimeoutError'));
+    expect((await read(late)).coverage[0]?.problem).toBe('it was too slow to read');
   });
 });
 

@@ -3,7 +3,7 @@ import { Uptime } from './uptime.ts';
 
 function uptimeOf(requests: object[]) {
   const uptime = new Uptime();
-  for (const request of requests) uptime.add({ isOwn: true, ...request });
+  for (const request of requests) uptime.add({ user: 'system:apiserver', ...request });
   return uptime.since(0);
 }
 
@@ -19,9 +19,9 @@ it('finds a stop of one server, and an outage only while all are silent', () => 
 });
 
 it.each([
-  ['the watches of many components', ends(20), [12_000]],
+  ['many of its own watches', ends(20), [12_000]],
   ['a few of them', ends(5), []],
-  ['the watches of an application that exits', ends(50, { isOwn: false }), []],
+  ['the watches of a controller that exits', ends(50, { user: 'system:kube-controller-manager' }), []],
 ])('judges a quick restart by the end of %s', (_what, requests, stops) => {
   expect(uptimeOf([...leases('cp1', 0, 10, 20), ...requests]).stops.get('cp1')).toEqual(stops);
 });

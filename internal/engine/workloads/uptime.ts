@@ -4,21 +4,24 @@ import type { Request } from '../clients/ledger.ts';
 /** An API server that runs logs the renewal of its own Lease every ten seconds. */
 const HEARTBEAT_MS = 15_000;
 
-/** A server that shuts down ends the watches of every component at once. So many rarely end together otherwise. */
+/** A server that shuts down ends all of its own watches at once. Otherwise they time out at random. */
 const WATCHES_AT_SHUTDOWN = 20;
 
 /** Finds in the audit logs when the API servers were not running. */
 export class Uptime {
-  /** By node, the seconds in which it logged something, and how many watches of components ended in each. */
+  /** By node, the seconds in which it logged something, and how many watches of its own ended in each. */
   readonly #seconds = new Map<string, Map<number, number>>();
 
-  add({ node = '', time, endedAt, isWatch, isOwn }: Request): void {
+  add({ node = '', time, endedAt, isWatch, user }: Request): void {
     const seconds = this.#seconds.get(node) ?? new Map<number, number>();
     this.#seconds.set(node, seconds);
     const loggedAt = endedAt ?? time;
     const [first, last] = [time - (time % 1_000), loggedAt - (loggedAt % 1_000)];
     if (!isWatch && !seconds.has(first)) seconds.set(first, 0);
-    seconds.set(last, (seconds.get(last) ?? 0) + Number(isWatch === true && isOwn && endedAt !== undefined));
+    seconds.set(
+      last,
+      (seconds.get(last) ?? 0) + Number(isWatch === true && user === 'system:apiserver' && endedAt !== undefined),
+    );
   }
 
   /** The stops of each server, and the periods without any, since a time. */

@@ -143,6 +143,12 @@ describe('a workload with a pod from before the change', () => {
     expect(judge(STEADY, { pods: [{}, { secret: 'key' }] }).reason).toContain('since the rotation');
   });
 
+  it('says why a log was not read, while it waits and afterwards', () => {
+    const log = { ...FAILED, problem: 'the audit log of cp1 is unread (it was too slow to read)' };
+
+    for (const now of [100, 900]) expect(judge([], { log, now }).reason).toContain('too slow to read');
+  });
+
   it('says that a filtered log turns the alarm off', () => {
     expect(judge(STEADY, { log: { completeSince: Infinity } }).reason).toContain('no alarm is possible');
   });

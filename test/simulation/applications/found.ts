@@ -14,6 +14,7 @@ export const SAMPLE: Readonly<Record<string, Scenario>> = {
   ),
   'a rare caller caches its token beside a sidecar': aScenario('1+0', KEY, {
     past: 'young',
+    strategy: 'Recreate',
     containers: [[{ ...POLL, every: 2_400, token: 'never' }], [POLL]],
   }),
   'two of three replicas share a node': aScenario('1+1', REBOOTS, { kind: 'StatefulSet', replicas: 3 }, { seed: 28 }),
@@ -110,6 +111,11 @@ export const FOUND: Readonly<Record<string, Scenario>> = {
     mishap: { what: 'failed-repair', stage: 'Done', seconds: 73 },
     onBlock: 'skip',
   },
+  'a workload of which only the leader is ready must restart': aScenario('1+0', `${CA} --restart-policy needed`, {
+    replicas: 2,
+    readiness: 'leader',
+    strategy: 'Recreate',
+  }),
   'a workload on a single node does not return': aScenario(
     '1+0',
     REBOOTS,

@@ -20,19 +20,13 @@ const told = ({ story }: Finding, text: string): boolean => story.some((line) =>
 
 const PINS: Readonly<Record<string, Pin>> = {
   'a rare caller caches its token under the user agent of one that rereads': {
-    scenario: aScenario('1+0', KEY, { past: 'young', containers: [[POLL, { ...POLL, every: 2_400, token: 'never' }]] }),
+    scenario: aScenario('1+0', KEY, {
+      past: 'young',
+      strategy: 'Recreate',
+      containers: [[POLL, { ...POLL, every: 2_400, token: 'never' }]],
+    }),
     rules: ['W2 working means connected', 'W2 a spared workload keeps the API'],
     when: ({ message }) => /\((poll 2400|demand \d+) s; rereads its token never/.test(message),
-  },
-  'a workload of which only the leader is ready must restart': {
-    scenario: aScenario('1+0', `${CA} --restart-policy needed`, {
-      replicas: 2,
-      readiness: 'leader',
-      strategy: 'Recreate',
-    }),
-    rules: ['W4 a healthy workload blocks nothing'],
-    when: ({ apps, message }) =>
-      apps.every(({ readiness }) => readiness === 'leader') && apps.length > 0 && /restart/i.test(message),
   },
   'a drained pod does not return, and the owner aborts and starts again': {
     scenario: aScenario(

@@ -65,6 +65,23 @@ it.each([
   expect(log.reads).toBe(0);
 });
 
+it('downloads the log once for the clients and the workloads of a resumed rotation, and once for a status', async () => {
+  const { ichor, log, world } = await aLoggedCluster();
+  log.calls = (at) => at < world.clock.now() - 300_000;
+  await ichor('cluster rotate --only kubernetes --yes --settle 1s');
+  const stop = new AbortController();
+  void world.clock.sleep(5_000).then(() => stop.abort());
+
+  log.reads = 0;
+  await ichor('cluster rotate --follow --settle 1s', stop.signal);
+  expect(log.reads).toBe(1);
+
+  exited(await ichor(`cluster rotate ${RUN}`));
+  log.reads = 0;
+  exited(await ichor('cluster status'));
+  expect(log.reads).toBe(1);
+});
+
 /** A cluster on which every new web pod crashes until `repair` is called. Its first old pod goes before a new one starts. */
 async function aFragileCluster() {
   const cluster = await aLoggedCluster();
