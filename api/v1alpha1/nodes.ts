@@ -99,7 +99,8 @@ export const NODE_DESCRIPTIONS = {
   'status.caRotation.nextReboot': 'The latest node whose storage and workloads were checked before its reboot.',
   'status.caRotation.storageFaults': 'The faults that Ceph and Longhorn have had since before the first reboot.',
   'status.caRotation.takenDown': 'The workloads that the current drain has moved, and waits for.',
-  'status.caRotation.drainProgressAt': 'When the drain last evicted a pod. Its deadline counts from then.',
+  'status.caRotation.drainProgressAt':
+    'When the drain last evicted a pod, or saw one return. Its deadline counts from then.',
   'status.caRotation.drainBatch': 'How many single replicas the next batch of a drain moves.',
   'status.caRotation.drainStall':
     'The latest drain that Ichor stopped. It is tried again when its causes or the generation have changed.',

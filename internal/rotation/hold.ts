@@ -47,15 +47,22 @@ export function unreadable(context: Context, what: string, { message }: { readon
   return hold(context, { reason: 'KubernetesUnknown', message: `${what}: ${message}` });
 }
 
+/** How long to wait, and how often to look. A wait whose `progress` has a new value starts again. */
+interface Patience {
+  readonly limitMs: number;
+  readonly recheckAfterMs: number;
+  readonly progress?: readonly string[];
+}
+
 /** Waits until the same reason has been reported for the same nodes for `limitMs`, and then blocks. */
 export function waitAtMost(
   context: Context,
   blocker: Blocker,
-  { limitMs, recheckAfterMs }: { readonly limitMs: number; readonly recheckAfterMs: number },
+  { limitMs, recheckAfterMs, progress = [] }: Patience,
 ): Decision {
   const { now } = context.observation;
   const { waits } = context.status;
-  const cause = [blocker.reason, ...(blocker.machines ?? [])].join(' ');
+  const cause = [blocker.reason, ...(blocker.machines ?? []), ...progress].join(' ');
   // Earlier releases stored no causes, and timed every wait from the last change.
   const start = waits === undefined ? now - sinceLastChange(context) : now;
   const stored = waits?.find((each) => each.cause === cause);

@@ -7,6 +7,10 @@ const LONG_AGO = '2020-01-01T00:00:00Z';
 const STATES = {
   R: { conditions: [{ type: 'Ready', status: 'True' }] },
   u: { conditions: [{ type: 'Ready', status: 'False', lastTransitionTime: LONG_AGO }] },
+  c: {
+    conditions: [{ type: 'Ready', status: 'True' }],
+    containerStatuses: [{ restartCount: 30, state: { running: { startedAt: ago(5) } } }],
+  },
   s: { conditions: [{ type: 'Ready', status: 'False', lastTransitionTime: ago(5) }] },
   p: { phase: 'Pending', conditions: [{ type: 'PodScheduled', status: 'False' }] },
   F: { phase: 'Failed' },
@@ -14,7 +18,7 @@ const STATES = {
 
 /**
  * A StatefulSet and its pods. Each word of `layout` is a state and the number of a control plane, as in `R1 u2 p -`:
- * ready, unready, starting, pending, failed (`F`), or missing.
+ * ready, unready, between two crashes, starting, pending, failed (`F`), or missing.
  */
 export function replicasOf(
   name: string,

@@ -916,7 +916,7 @@ spec:
                             type: string
                             format: date-time
                     drainProgressAt:
-                      description: When the drain last evicted a pod. Its deadline counts from then.
+                      description: When the drain last evicted a pod, or saw one return. Its deadline counts from then.
                       type: string
                       format: date-time
                     drainBatch:

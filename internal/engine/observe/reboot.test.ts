@@ -144,7 +144,8 @@ describe('the order of a drain', () => {
     const status = {};
     const sizes = [];
     for (let count = 0; count < names.length; count = status.takenDown.length) {
-      if (count > 0) expect((await inDrain(moved(0), moved(count, 's2'), { status })).kind).toBe('wait');
+      if (count > 0)
+        expect((await inDrain(moved(0), moved(count, 's2'), { status })).message).toMatch(/^waiting for stopped/);
       const { effect, mark } = await inDrain(moved(0), moved(count), { status });
       sizes.push(names.length - count - (effect.spare?.length ?? 0));
       Object.assign(status, mark);
@@ -225,6 +226,7 @@ describe('before the cordon', () => {
   it.each([
     ['a replica of three is down', [db('R1 R2 u3')], 'blocked'],
     ["an operator's replica is down", [db('R1 R2 u3', POSTGRES)], 'blocked'],
+    ['a replica is only between two crashes', [db('R1 R2 c3')], 'wait'],
     ['a replica has no pod yet', [db('R1 R2 -')], 'wait'],
     ['the two that are left could move', [db('R1 R1 u3')], 'blocked'],
     ['the majority would be lost even when healthy', [db('R1 R1 u3', PINNED)], 'cordon'],

@@ -132,7 +132,7 @@ const pod = (name, rest = {}) => ({
   ...rest,
 });
 const REFUSED = pod('a', { cannotReturn: { kind: 'admission', text: 'refused' } });
-const down = (state) => [{ owner: owner('z'), state, text: state }];
+const down = (state) => [{ owner: owner('z'), state, text: state, missing: 1 }];
 const workloads = (pods, rest = {}) => ({ workloads: known({ pods, down: [], ...rest }) });
 
 describe('workloads before a reboot', () => {
@@ -172,7 +172,12 @@ describe('workloads before a reboot', () => {
   });
 
   it('must be back from the last reboot, or be skipped and stay on record', () => {
-    const status = { ...stopped, waits: [{ cause: 'DrainingControlPlane', until: ago(0) }] };
+    const overdue = (count) => ({
+      ...stopped,
+      waits: [{ cause: `DrainingControlPlane with ${count} pods missing`, until: ago(0) }],
+    });
+    const status = overdue(1);
+    expect(decided(short, { status: overdue(2) }).kind).toBe('wait');
     expect(decided(short, { status: stopped }).kind).toBe('wait');
     expect(decided(short, { status })).toMatchObject({
       kind: 'blocked',
@@ -229,6 +234,13 @@ describe('a drain', () => {
   ])('with a workload %s for %d s decides: %s', (state, seconds, step) => {
     const { kind, effect } = draining(seconds, [pod('a')], { down: down(state) });
     expect(effect?.kind ?? kind).toBe(step);
+  });
+
+  it('counts the return of one workload of a batch as progress', () => {
+    expect(draining(301, [pod('a')], { tried: ['y', 'z'], down: down('starting') }).mark).toEqual({
+      takenDown: [{ owner: owner('z'), at: ago(301) }],
+      drainProgressAt: ago(0),
+    });
   });
 
   it('starts no batch beside a pod that a budget holds, and moves the free pods first', () => {

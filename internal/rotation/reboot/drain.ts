@@ -1,5 +1,14 @@
 import { type Context, elapsedSince, timestamp } from '../context.ts';
-import { act, BLOCKED_RECHECK_MS, type Blocker, blockedBy, type Decision, type Effect, waitFor } from '../decision.ts';
+import {
+  act,
+  BLOCKED_RECHECK_MS,
+  type Blocker,
+  blockedBy,
+  type Decision,
+  type Effect,
+  updateStatus,
+  waitFor,
+} from '../decision.ts';
 import { unreadable } from '../hold.ts';
 import { someNames } from '../names.ts';
 import { isUrgent } from '../workloads/restart.ts';
@@ -35,7 +44,19 @@ export function drain(context: Context, name: string): Decision | undefined {
   const progress = { isLate: sinceProgress(context) > context.settings.drainDeadlineMs, recovering };
   const ways: Ways = Object.groupBy(pods, (pod) => wayOf(operation, pod, progress));
   if (ways.stays?.length === pods.length) return undefined;
-  return holdsStorageForGood(name, ways.stays ?? []) ?? evict(context, name, ways, down);
+  return (
+    holdsStorageForGood(name, ways.stays ?? []) ?? noteReturns(context, pods, down) ?? evict(context, name, ways, down)
+  );
+}
+
+/** A workload that is back is progress, because those that are still awaited may have needed it to start. */
+function noteReturns(context: Context, pods: readonly DrainedPod[], down: readonly Outage[]): Decision | undefined {
+  const { takenDown = [] } = context.status;
+  const open = takenDown.filter(({ owner }) => [...pods, ...down].some((each) => each.owner === owner));
+  const awaited = returning(context, down);
+  if (open.length === takenDown.length || awaited.length === 0) return undefined;
+  const { reason, message } = notBack(context, awaited);
+  return updateStatus(reason, message, { takenDown: open, drainProgressAt: timestamp(context) });
 }
 
 /** A pod that only the node's listing shows, because it came or went between two reads. */

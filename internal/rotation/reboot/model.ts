@@ -60,6 +60,7 @@ export interface Outage {
   readonly owner: string;
   readonly state: 'unplaced' | 'broken' | 'starting';
   readonly text: string;
+  readonly missing: number;
 }
 
 /** The workloads that a node's reboot concerns. */

@@ -32,7 +32,9 @@ export function workloadsReturned(context: Context): Decision | undefined {
   const blocker = notBack(context, down);
   if (isUrgent(operation))
     return elapsedSince(context, status.etcdRebootEndedAt) < URGENT_MS ? waitFor(blocker) : undefined;
-  return waitAtMost(context, blocker, { limitMs: settings.drainDeadlineMs, recheckAfterMs: RECHECK_MS });
+  // Pods may start one after another, as those of an ordered StatefulSet do, so each gets the whole deadline.
+  const progress = [`with ${down.reduce((sum, { missing }) => sum + missing, 0)} pods missing`];
+  return waitAtMost(context, blocker, { limitMs: settings.drainDeadlineMs, recheckAfterMs: RECHECK_MS, progress });
 }
 
 /** Gives pods that have only just become unready a moment, so that they are not taken for unhealthy ones. */

@@ -70,6 +70,8 @@ export interface Outage {
    */
   readonly state: 'unplaced' | 'broken' | 'starting';
   readonly text: string;
+  /** How many more pods must become ready. */
+  readonly missing: number;
 }
 
 /** Options for `readOutages`. */
@@ -101,10 +103,11 @@ export async function readOutages(
       (each) => (troubleOf(each)?.kind === 'unschedulable' ? 'unplaced' : 'placed'),
     );
     const [pod] = ready + unplaced.length >= wanted ? unplaced : [...placed, ...unplaced];
-    if (pod === undefined) return [{ owner, state: 'starting', text: `${count}it has no new pod` }];
+    if (pod === undefined)
+      return [{ owner, missing: wanted - ready, state: 'starting', text: `${count}it has no new pod` }];
     const trouble = troubleAt(pod, now);
     const state = trouble?.kind === 'unschedulable' ? 'unplaced' : cannotStart(pod) ? 'broken' : 'starting';
-    return [{ owner, state, text: `${count}its pod ${pod.metadata.name} ${trouble?.text}` }];
+    return [{ owner, missing: wanted - ready, state, text: `${count}its pod ${pod.metadata.name} ${trouble?.text}` }];
   });
   return (await Promise.all(outages)).flat();
 }

@@ -3,7 +3,7 @@ import { parseTime } from '../times.ts';
 import type { KubeClient } from '../transport/client.ts';
 import type { Members } from '../workloads/members.ts';
 import { stateOf } from '../workloads/pod-start.ts';
-import { isServing, troubleOf } from '../workloads/pod-trouble.ts';
+import { isReady, troubleAt } from '../workloads/pod-trouble.ts';
 import { controllerOf } from '../workloads/pods.ts';
 import { readScale } from './readiness.ts';
 import type { TieReader } from './ties.ts';
@@ -35,16 +35,16 @@ export async function readReplicas(
   const apiVersion = restartable ? undefined : pods.map(controllerOf)[0]?.apiVersion;
   // A replica that is down may have no pod at all.
   const scale = isStateful ? await readScale(client, { owner, apiVersion }) : 0;
-  const troubles = pods.flatMap((pod) => troubleOf(pod)?.since ?? []);
+  const troubles = pods.flatMap((pod) => troubleAt(pod, now)?.since ?? []);
   const starting = pods.filter((pod) => stateOf(pod, now) === 'starting');
-  const placeOf = async (pod: PodObject) => ({ isReady: isServing(pod), isTied: await isTied(pod) });
+  const placeOf = async (pod: PodObject) => ({ isReady: isReady(pod, now), isTied: await isTied(pod) });
   return {
     size: scale > 0 && Number.isFinite(scale) ? scale : pods.length,
     ready: pods.length - troubles.length,
     isStateful,
     unreadySince: latest(troubles),
     startingSince: latest(starting.flatMap(({ metadata }) => parseTime(metadata.creationTimestamp) ?? [])),
-    unreadyElsewhere: pods.filter((pod) => (pod.spec.nodeName ?? node) !== node && !isServing(pod)).length,
+    unreadyElsewhere: pods.filter((pod) => (pod.spec.nodeName ?? node) !== node && !isReady(pod, now)).length,
     here: await Promise.all(pods.filter(({ spec }) => spec.nodeName === node).map(placeOf)),
   };
 }
