@@ -10,6 +10,7 @@ import { createWorkloadFilter } from '../clients/workload-lines.ts';
 import { onOwnServer } from '../keys/own-server.ts';
 import type { Session } from '../session.ts';
 import { Callers } from './callers.ts';
+import { surveyOf } from './survey.ts';
 import { Uptime } from './uptime.ts';
 
 /** Which requests to collect. Times are in ms since the epoch. */
@@ -26,6 +27,7 @@ export interface Requests extends RequestLog {
 
 const DEADLINE_MS = 45_000;
 
+const DOING = 'reading the audit logs';
 const REPORTED_BYTES = 1_000_000;
 
 /** Reads the audit logs for the requests of pods. A log that cannot be read only makes the result incomplete. */
@@ -36,19 +38,22 @@ export async function readRequestLog(
 ): Promise<Requests> {
   const { since } = query;
   const callers = new Callers(query);
+  // A status also surveys the workloads of a running operation, which must not download the logs again.
+  const survey = surveyOf(ports.session);
   const uptime = new Uptime();
   function onRequest(request: Request): void {
     callers.add(request);
+    survey.callers.add(request);
     uptime.add(request);
   }
-  let [bytes, reported] = [0, -Infinity];
+  let [bytes, reported] = [0, 0];
   function onBytes(more: number): void {
     bytes += more;
     if (bytes - reported < REPORTED_BYTES) return;
     reported = bytes;
-    ports.onActivity?.({ doing: 'reading the audit logs', bytes });
+    ports.onActivity?.({ doing: DOING, bytes });
   }
-  onBytes(0);
+  ports.onActivity?.({ doing: DOING });
   const reachable = planes.filter(({ talos }) => talos.known);
   const reader = createActivityReader({
     ...ports,
@@ -63,6 +68,7 @@ export async function readRequestLog(
     Promise.all(reachable.map((plane) => startOf(ports.session, plane))),
   ]);
   ports.onActivity?.(undefined);
+  survey.adoptLogs(coverage, since);
   const startedAt = new Map(starts.flat());
   const cause = coverage.find(({ problem }) => problem !== undefined)?.problem;
   const failed = coverage.filter(({ problem }) => problem === cause).map(({ node }) => node);

@@ -58,18 +58,22 @@ it.each([
   ['has not yet outlasted its last run', 100, 90, false],
   ['has outlasted it by a minute', 70, 3, true],
   ['has just restarted after a day', 5, 86_400, true],
-])('the baseline and the recovery agree on a container that %s', async (_what, runningFor, ranFor, isReady) => {
-  const now = Date.UTC(2026, 0, 1);
-  const ago = (seconds) => new Date(now - seconds * 1_000).toISOString();
-  const lastState = { terminated: { startedAt: ago(400 + ranFor), finishedAt: ago(400) } };
-  const container = { name: 'main', restartCount: 2, state: { running: { startedAt: ago(runningFor) } }, lastState };
-  const client = cluster('R', SET, { db: { spec: { replicas: 1 } } }, {}, [container]);
+  ['has not outlasted the back-off of its long crash loop', 70, 3, false, 900],
+])(
+  'the baseline and the recovery agree on a container that %s',
+  async (_what, runningFor, ranFor, isReady, restartCount = 2) => {
+    const now = Date.UTC(2026, 0, 1);
+    const ago = (seconds) => new Date(now - seconds * 1_000).toISOString();
+    const lastState = { terminated: { startedAt: ago(400 + ranFor), finishedAt: ago(400) } };
+    const container = { name: 'main', restartCount, state: { running: { startedAt: ago(runningFor) } }, lastState };
+    const client = cluster('R', SET, { db: { spec: { replicas: 1 } } }, {}, [container]);
 
-  const { serving } = await readReadiness(client, 'cp1', createMemberReader(client), now);
-  const outages = await readOutages(client, [{ owner: 'default/StatefulSet/db', ready: 1 }], { now });
+    const { serving } = await readReadiness(client, 'cp1', createMemberReader(client), now);
+    const outages = await readOutages(client, [{ owner: 'default/StatefulSet/db', ready: 1 }], { now });
 
-  expect([serving.length, outages.length]).toEqual(isReady ? [1, 0] : [0, 1]);
-});
+    expect([serving.length, outages.length]).toEqual(isReady ? [1, 0] : [0, 1]);
+  },
+);
 
 const plain = { resources: [{ name: 'clusters', kind: 'Cluster', namespaced: true }] };
 const scalable = { resources: [...plain.resources, { name: 'clusters/scale', kind: 'Scale' }] };

@@ -52,6 +52,9 @@ const BACKOFF_RESET_MS = 600_000;
 /** By how much a container must outlast its previous run before its crash loop counts as over. */
 const STABLE_MS = 60_000;
 
+/** After this many restarts, it must also outlast its last back-off, which is at most this long. */
+const LONG_LOOP = { restarts: 20, pauseMs: 300_000 };
+
 /** Until when a pod may only be between two crashes. Without a readiness probe, Kubernetes calls it ready then. */
 export function unstableUntil({ status }: PodObject): number {
   const containers = [...(status?.initContainerStatuses ?? []), ...(status?.containerStatuses ?? [])];
@@ -61,7 +64,8 @@ export function unstableUntil({ status }: PodObject): number {
     if (startedAt === undefined || restartCount < (last ? 1 : 5)) return [];
     const [from, to] = [parseTime(last?.startedAt ?? undefined), parseTime(last?.finishedAt ?? undefined)];
     const ranMs = from && to ? to - from : 0;
-    return ranMs < BACKOFF_RESET_MS ? startedAt + ranMs + STABLE_MS : [];
+    const pausedMs = to && restartCount >= LONG_LOOP.restarts ? Math.min(startedAt - to, LONG_LOOP.pauseMs) : 0;
+    return ranMs < BACKOFF_RESET_MS ? startedAt + Math.max(ranMs + STABLE_MS, pausedMs) : [];
   });
   return Math.max(...ends);
 }

@@ -65,21 +65,23 @@ it.each([
   expect(log.reads).toBe(0);
 });
 
-it('downloads the log once for the clients and the workloads of a resumed rotation, and once for a status', async () => {
+it('shares one download of the log between the clients, the survey and the outcomes', async () => {
   const { ichor, log, world } = await aLoggedCluster();
-  log.calls = (at) => at < world.clock.now() - 300_000;
-  await ichor('cluster rotate --only kubernetes --yes --settle 1s');
-  const stop = new AbortController();
-  void world.clock.sleep(5_000).then(() => stop.abort());
+  const startedAt = world.clock.now();
+  log.calls = (at) => at < startedAt - 300_000;
+  async function readsOf(line: string): Promise<number> {
+    log.reads = 0;
+    await ichor(line);
+    return log.reads;
+  }
+  const untilHandOff = 'cluster rotate --only kubernetes --yes --settle 1s';
 
-  log.reads = 0;
-  await ichor('cluster rotate --follow --settle 1s', stop.signal);
-  expect(log.reads).toBe(1);
-
+  // One for the plan, and one for the running operation.
+  expect(await readsOf(untilHandOff)).toBe(2);
   exited(await ichor(`cluster rotate ${RUN}`));
-  log.reads = 0;
-  exited(await ichor('cluster status'));
-  expect(log.reads).toBe(1);
+  expect(await readsOf('cluster status')).toBe(1);
+  await ichor(untilHandOff);
+  expect(await readsOf('cluster status')).toBe(1);
 });
 
 /** A cluster on which every new web pod crashes until `repair` is called. Its first old pod goes before a new one starts. */
