@@ -305,7 +305,7 @@ describeReal(
         )
         .map(({ stage, message }) => `${stage} ${/Deployment\/(\w+)/.exec(message)?.[1]}`);
 
-      expect(printed).toMatch(/down for a moment at each restart, one at a time: (\S+, )*\S+crowded, \S+single/);
+      expect(printed).toMatch(/down for a moment at each restart, one at a time: .*\bcrowded, single\b/);
       expect(evictions.sort()).toEqual(
         ['Accepting', 'Rewriting'].flatMap((stage) => ['crowded', 'crowded', 'single'].map((app) => `${stage} ${app}`)),
       );

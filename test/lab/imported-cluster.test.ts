@@ -57,13 +57,16 @@ describeReal('a cluster imported from Terraform', { loopback: true }, () => {
     await sh(suggested(plan, 'cluster credentials'));
     const summary = await sh('ichor cluster rotate-ca --dir "$DIR" --yes --follow');
     expect(plan).toMatch(/Will be stale: The Terraform state.*Will be stale.*controlplane\.yaml/s);
-    expect(summary).toMatch(/The Terraform state.*controlplane\.yaml.*autoscaler/s);
+    expect(summary).toMatch(/The Terraform state.*controlplane\.yaml.*Replace every copy/s);
 
     const exported = await sh(
       suggested(summary.slice(summary.indexOf('The Terraform state')), 'cluster bundle-export'),
     );
     await sh(exported.slice(exported.indexOf('# Run this')));
-    const [resource, file] = ['module.talos.talos_machine_secrets.this["prod"]', at(DIRECTORY, 'export.yaml')];
+    const [resource, file] = [
+      'module.talos.talos_machine_secrets.this["prod"]',
+      /^Exported to (.*) \(/m.exec(exported)[1],
+    ];
     expect(readFileSync(at('terraform.log'), 'utf8')).toBe(
       `state|pull|state|rm|${resource}|import|${resource}|${file}|plan|`,
     );

@@ -1,5 +1,6 @@
 /** The programs whose commands appear in messages. */
-const PROGRAM = /^[("`]?(ichor|talosctl|kubectl|helm|sops|terraform|tofu|etcdctl|git|npm|sudo|echo|vault|bao)$/;
+const PROGRAM =
+  /^[("`]?(ichor|talosctl|kubectl|helm|sops|terraform|tofu|etcdctl|git|npm|sudo|echo|vault|bao|ansible-vault|talm|cd)$/;
 
 /** English words that appear in no command, and so show where a command that is quoted in a sentence ends. */
 const PROSE = new Set(
@@ -10,13 +11,14 @@ const PROSE = new Set(
 
 /** Splits at spaces, except inside a word in shell quotes. An apostrophe inside a word opens no quote. */
 export function wordsOf(text: string): string[] {
-  return text.match(/'[^']*'(?:\\''[^']*')*[^ ]*|[^ ]+/g) ?? [];
+  return text.match(/(?:[A-Z_]+=)?'[^']*'(?:\\''[^']*')*[^ ]*|[^ ]+/g) ?? [];
 }
 
 /** How many of these words, counted from the first, form a command. 0 if they do not start with one. */
 export function commandLength(words: readonly string[]): number {
   if (words[0] === 'for' && words.at(-1) === 'done' && words.includes('do')) return words.length;
   if (words[0] === 'export' && words[1]?.includes('=')) return 2;
+  if (/^[A-Z_]+=/.test(words[0] ?? '') && PROGRAM.test(words[1] ?? '')) return 1 + commandLength(words.slice(1));
   if (!PROGRAM.test(words[0] ?? '')) return 0;
   const end = words.findIndex((word, index) => {
     const previous = words[index - 1];

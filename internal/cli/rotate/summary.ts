@@ -90,7 +90,7 @@ export async function summaryOf(
   const text = [
     verdictLine(completion, verbose),
     ...resultLines(secrets, verbose),
-    ...(verbose ? detailLines(operation, completion, evidence) : []),
+    ...(verbose ? detailLines(operation, completion) : []),
     ...(evidence ? limitLines(operation, evidence, assessment) : [message]),
     ...workloads.facts,
     ...(evidence ? afterLeakLines(evidence, verbose) : []),
@@ -101,7 +101,7 @@ export async function summaryOf(
       ...(lost ? [lost.step] : []),
       ...steps(({ restoresAccess }) => restoresAccess === true),
       ...failureLines(invocation, assessment),
-      ...nextLines(invocation, cluster, assessment),
+      ...nextLines(invocation, cluster, assessment).map((text) => text.replaceAll('\n', '\n    ')),
       ...workloads.steps,
       ...readers.steps,
       ...stale,
@@ -147,15 +147,9 @@ function resultLines(secrets: readonly SecretRow[], verbose: boolean): string[] 
   ];
 }
 
-/** The indirect checks, fingerprints and key details, which the report has too. */
-function detailLines(
-  { spec, status: { caRotation, keyRotation } }: TalosOperation,
-  completion: Completion,
-  evidence: Evidence | undefined,
-): string[] {
-  const indirect = indirectChecks(evidence?.probes);
+/** The fingerprints and key details, which the report has too. */
+function detailLines({ spec, status: { caRotation, keyRotation } }: TalosOperation, completion: Completion): string[] {
   return [
-    ...(indirect === undefined ? [] : [indirect]),
     ...fingerprintLines(completion),
     ...(keyRotation ? keyFacts(keyRotation).map(([label, value]) => `  ${label.padEnd(12)}${value}`) : []),
     ...(caRotation.rootCaBundle && !spec.rotation?.compromised
@@ -164,10 +158,11 @@ function detailLines(
   ];
 }
 
-/** Caveats to the result table: incomplete checks, failed apid restarts, and the nodes that were left out. */
+/** Caveats to the result table: indirect and incomplete checks, failed apid restarts, and the nodes that were left out. */
 function limitLines(operation: TalosOperation, { probes }: Evidence, { next }: Assessment): string[] {
   const leftOut = leftOutNote(operation);
   return [
+    indirectChecks(probes),
     unverifiedChecks(probes),
     apidFailures(operation.status.caRotation.apidRestarts),
     leftOut !== undefined && next?.intent?.kind !== 'rejoin' && leftOut,

@@ -55,10 +55,12 @@ export async function showStatus(invocation: Invocation): Promise<ExitName> {
   // Print each finding once: drift in its own section, or with --check every finding as a failed check.
   const drift = failed ? [] : shown.filter(({ kind }) => kind === 'Drift').map(({ message }) => message);
   const findings = failed ? [] : status.findings.filter(({ kind }) => kind !== 'Drift' && kind !== 'WorkloadFailing');
+  // During an operation, only its hand-off issues credentials. An outdated bundle issues none that work.
+  const mayRenew =
+    live.cluster !== null && status.operation === null && !status.findings.some(({ kind }) => kind === 'StoreOutdated');
   const lines = [
     statusText(status, { location: locationOf(cluster), drift, verbose: output.verbose }),
-    // During an operation, only its hand-off issues credentials.
-    ...(status.operation === null ? await renewalLines(invocation, cluster, status.credentials) : []),
+    ...(mayRenew ? await renewalLines(invocation, cluster, status.credentials) : []),
     ...(status.bundleBackupStale
       ? [`A rotation changed the bundle. To back it up, run: ${storeCommandFor(invocation, cluster, EXPORT)}`]
       : []),

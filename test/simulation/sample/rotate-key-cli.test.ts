@@ -103,7 +103,7 @@ describe('ichor cluster rotate-key', () => {
     const run = await ichor('cluster rotate-key --key service-account --restart-workloads --yes');
 
     expect(exited(run)).toMatch(/Warning: skipped workloads .*default\/ReplicaSet\/broken/);
-    expect(run.stdout).toMatch(/- These workloads have no ready pod.*default\/ReplicaSet\/broken/);
+    expect(run.stdout).toMatch(/- These workloads have no ready pod.*default\/broken/);
     expect(world.clock.now() - startedAt).toBeLessThan(300_000);
   });
 
@@ -122,7 +122,7 @@ describe('ichor cluster rotate-key', () => {
     const { ichor } = await aCluster(1);
     exited(await ichor('cluster rotate-key --yes --kms vault=unix:///@vault'));
 
-    const summary = exited(await ichor('cluster rotate-key --yes')).split('stage Done')[1];
+    const summary = exited(await ichor('cluster rotate-key --yes --verbose')).split('stage Done')[1];
 
     expect(summary).toContain('Warning: no object was re-encrypted');
     expect(summary).toMatch(/Rewritten:? +0 of/);
