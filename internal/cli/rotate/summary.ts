@@ -162,7 +162,8 @@ function detailLines({ spec, status: { caRotation, keyRotation } }: TalosOperati
 function limitLines(operation: TalosOperation, { probes }: Evidence, { next }: Assessment): string[] {
   const leftOut = leftOutNote(operation);
   return [
-    indirectChecks(probes),
+    // The cluster identity has no port to probe, and its row says so.
+    indirectChecks(probes.filter(({ target }) => target !== 'cluster-identity')),
     unverifiedChecks(probes),
     apidFailures(operation.status.caRotation.apidRestarts),
     leftOut !== undefined && next?.intent?.kind !== 'rejoin' && leftOut,
