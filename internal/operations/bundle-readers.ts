@@ -30,7 +30,7 @@ export interface Readers {
   readonly encrypt?: string;
 }
 
-/** The readers as notes of a plan. The step follows the first warning, so that a full screen has both. */
+/** The readers as notes of a plan. The step follows the first warning. */
 export async function readerNotes(store: BundleStore, spec: Pick<OperationSpec, 'rotation'>): Promise<Note[]> {
   const { found, step } = await readReaders(store, spec);
   return found.toSpliced(1, 0, ...notes('risk', step));
@@ -71,7 +71,6 @@ export async function readReaders(
   return isLeak || missing.length > 0 ? { found, step: removalStep(document, unlisted.length > 0, reseal) } : { found };
 }
 
-/** In a plan it is short, because a full screen shows only two rows of each note. */
 function removalStep({ path, encryption }: BundleDocument, isUnlisted: boolean, reseal: string | undefined): string {
   const when = reseal === undefined ? 'first' : 'before you commit or export';
   if (encryption === 'age') {

@@ -18,7 +18,7 @@ import {
 import { gitTopOf, readLimited } from '../../pkg/files/index.ts';
 import { documentPath } from '../store/directory/document-files.ts';
 import { ownFiles } from '../store/directory/layout.ts';
-import { bundleNames, type EmbeddedStore, ENCRYPTION_PATCH_DOCUMENT } from '../store/index.ts';
+import { bundleNames, type ClusterStore, type EmbeddedStore, ENCRYPTION_PATCH_DOCUMENT } from '../store/index.ts';
 import { type EncryptedCopy, encryptedCopiesOf } from './encrypted-copies.ts';
 import { type Origin, readOrigin } from './import/origin.ts';
 import { findFiles, secretsMatcher } from './stale-files.ts';
@@ -110,16 +110,23 @@ export async function staleCopiesOf(store: EmbeddedStore, rotation?: Rotation): 
       refresh: `If it is this cluster's, encrypt the new ${basename(document.path)} into it.`,
       source: path,
     });
-  if (document.encryption === 'sops') {
-    const patch = documentPath(directory, ENCRYPTION_PATCH_DOCUMENT);
-    const more = (await store.listDocuments()).includes(ENCRYPTION_PATCH_DOCUMENT) ? `, and ${patch}` : '';
-    copies.push({
-      what: `Other checkouts of ${basename(document.path)}`,
+  return [...copies, ...(await otherCheckouts(store))];
+}
+
+/** The copies of a directory's SOPS bundle that follow from a push. */
+export async function otherCheckouts(store: ClusterStore): Promise<StaleCopy[]> {
+  if (store.directory === undefined) return [];
+  const { encryption, path } = await store.readBundle();
+  if (encryption !== 'sops') return [];
+  const patch = documentPath(store.directory, ENCRYPTION_PATCH_DOCUMENT);
+  const more = (await store.listDocuments()).includes(ENCRYPTION_PATCH_DOCUMENT) ? `, and ${patch}` : '';
+  return [
+    {
+      what: `Other checkouts of ${basename(path)}`,
       refresh: `Commit and push the updated file${more}, if its recipients are right.`,
-      step: `Commit and push ${basename(document.path)}${more}, if its recipients are right. Until then, only this checkout has the new keys.`,
-    });
-  }
-  return copies;
+      step: `Commit and push ${basename(path)}${more}, if its recipients are right. Until then, only this checkout has the new keys.`,
+    },
+  ];
 }
 
 /** A talosconfig or a kubeconfig becomes stale only with its CA. */

@@ -2,12 +2,16 @@ import { create } from '@bufbuild/protobuf';
 import { isRepair, type TalosOperation } from '../../api/v1alpha1/index.ts';
 import { type Result, ResultSchema } from '../../proto/generated/ichor/v1/operation_pb.ts';
 import { staleWorkloadsGap } from '../engine/report/evidence.ts';
+import { readReaders } from '../operations/bundle-readers.ts';
 import type { FleetCluster } from '../operations/fleet/fleet.ts';
 import { secretRows } from '../operations/report/secret-rows.ts';
+import { otherCheckouts } from '../operations/stale-copies.ts';
+import { noteText } from '../rotation/notes.ts';
+import type { OwnerStep } from '../rotation/owner-steps/step.ts';
 import { outcomesOf } from '../rotation/workloads/rows.ts';
 import { readEvidence } from '../store/evidence.ts';
 import { readStepsAfterwards } from '../store/owner-steps.ts';
-import { stepMessage } from './steps.ts';
+import { commandWords, stepMessage } from './steps.ts';
 
 /**
  * The result for each secret of a completed rotation, and the next steps. `undefined` if its verification results were
@@ -24,10 +28,29 @@ export async function resultOf(
   const outdated = outcomesOf(operation) && staleWorkloadsGap(operation);
   return create(ResultSchema, {
     secrets: secretRows(evidence),
-    nextSteps: (await readStepsAfterwards(store, operation))
+    nextSteps: [
+      ...(await custodySteps({ store, selection }, operation)),
+      ...(await readStepsAfterwards(store, operation)),
+    ]
       .filter(({ topic }) => topic !== 'leak')
       .map((step) => stepMessage(step, selection)),
     leftToUser: evidence.leftToUser ?? [],
     gaps: evidence.gaps.filter((gap) => gap !== outdated),
   });
+}
+
+/** The steps for an encrypted bundle: check who can open it, and get the new keys into it and into its repository. */
+async function custodySteps(
+  { store, selection }: Pick<FleetCluster, 'store' | 'selection'>,
+  { spec }: TalosOperation,
+): Promise<OwnerStep[]> {
+  try {
+    const { found, step, encrypt } = await readReaders(store, spec, `ichor ${commandWords('config apply', selection)}`);
+    const warnings = found.filter(({ rank }) => rank === 'risk').map(noteText);
+    const pushes = (await otherCheckouts(store)).map((each) => each.step);
+    return [[...warnings, step ?? encrypt ?? []].flat().join(' '), ...pushes].flatMap((text) => (text ? { text } : []));
+  } catch {
+    // The cluster's page reports a bundle that cannot be read.
+    return [];
+  }
 }

@@ -1,6 +1,8 @@
 import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
+import { resultOf } from '../../../internal/server/result.ts';
+import { openEmbeddedStore } from '../../../internal/store/index.ts';
 import { createEnvelope } from '../../../pkg/bundle/index.ts';
 import { aCaCluster } from '../../simulation/sample/ca-cluster.ts';
 import { exited } from '../../simulation/sample/cli-cluster.ts';
@@ -101,6 +103,17 @@ describeReal('the key of an administrator who has left', { programs: ['sops', 'g
     const screen = said.split('\n').slice(-24).join('\n');
     expect(screen).toContain(short(departed));
     expect(screen).toMatch(/Next steps:.*sops updatekeys .* config\s+apply.*Commit and push/s);
+  });
+
+  it("is named in the web UI's next steps, before the push", async () => {
+    const { run, at } = await aRepository();
+    const { operation } = JSON.parse(exited(await run(`${TOKEN} --compromised --yes -o json`)));
+    const store = await openEmbeddedStore({ directory: at('prod'), credentials: { env: owner.env } });
+
+    const { nextSteps } = await resultOf({ store, selection: [] }, operation);
+
+    expect(nextSteps[0].text).toMatch(new RegExp(`${short(departed)}.*sops updatekeys`));
+    expect(nextSteps[1].text).toMatch(/^Commit and push secrets\.sops\.yaml/);
   });
 
   it('is named by an abort that keeps new join secrets, before the advice to export or push', async () => {

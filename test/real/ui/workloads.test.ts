@@ -99,7 +99,7 @@ async function checkResult(tab: Tab): Promise<void> {
   await tab.inspect('workloads-result');
   expect(await page.locator('.notice.danger').textContent()).toMatch(/Workloads: 1 down, 54 working\.$/);
   expect(await table.getByRole('rowheader').allInnerTexts()).toEqual([BROKEN]);
-  expect(await bottomOf(table)).toBeLessThan(900);
+  expect(await bottomOf(page.getByRole('region', { name: 'Next steps' }).getByText(BROKEN))).toBeLessThan(900);
   await page.context().grantPermissions(['clipboard-read', 'clipboard-write']);
   await table
     .getByRole('row', { name: /Restarted.*Down/ })
