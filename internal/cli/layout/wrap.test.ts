@@ -53,9 +53,9 @@ describe('a command in wrapped text', () => {
   it.each([
     'ichor operation resume --restart-policy never',
     'ichor cluster bundle-export first -n on --to FILE',
-    "SOPS_EDITOR='cp /prod/secrets.yaml' sops edit secrets.enc.yaml && sops rotate -i secrets.enc.yaml",
+    "SOPS_EDITOR='cp /a  b' sops edit e && sops rotate -i e",
     '(cd /prod && talm init --encrypt)',
-    'ansible-vault encrypt --output /prod/secrets.vault.yaml /prod/secrets.yaml',
+    'ansible-vault encrypt --output vault.yaml secrets.yaml',
     'talosctl etcd alarm disarm',
     `kubectl -n kube-system patch pod a -p '{"b": "c, and  d"}'`,
     "ichor config apply --dir '/it'\\''s  here'",

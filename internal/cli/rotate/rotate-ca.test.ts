@@ -197,7 +197,7 @@ describe('ichor cluster rotate-ca', () => {
     assert.match(paused.stdout, /^operation \S+: it is paused; resume it with ichor operation resume rotate-ca-/m);
     assert.equal(taken.code, 0, taken.stderr);
     assert.match(taken.stdout, /^operation \S+: no process is running it, so run ichor cluster rotate --dir \S+\n$/m);
-    assert.match(taken.stdout, /^Switched to .*\nThe apid log of cp1 could not be read in full/);
+    assert.match(taken.stdout, /^Hand-off complete\. .*\nThe apid log of cp1 could not be read in full/);
     // The hand-off ran twice. The kubeconfig from the first one must not be saved as the pre-rotation kubeconfig.
     assert.deepEqual(kept, { 'kubeconfig.old': 0, 'talosconfig.old': size });
     assert.equal(done.code, 0, done.stderr);

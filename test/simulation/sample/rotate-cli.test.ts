@@ -170,7 +170,7 @@ describe('a rotation of the service-account key before Talos 1.14', () => {
     const cluster = await aCluster(3, OLD_TALOS);
     const rotate = 'cluster rotate --only service-account --compromised --yes';
     const plan = exited(await cluster.ichor(`${rotate} --dry-run`));
-    expect(plan).toMatch(/invalidates every token.*there is an outage.*restarts: 3 times.*About 45 s/s);
+    expect(plan).toMatch(/invalidates every token.*About 45 s.*restarts: 3 times.*there is an outage/s);
     expect(plan).not.toMatch(/Do not roll back|for reading/);
 
     await cluster.interrupted(

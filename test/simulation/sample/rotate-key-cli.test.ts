@@ -78,7 +78,7 @@ describe('ichor cluster rotate-key', () => {
 
     const plan = exited(await ichor('cluster rotate-key --key service-account --dry-run --verbose'));
     expect(plan).toMatch(
-      /tokens that a workload requests itself.*workloads restart.*kube-proxy, kube-system\/Deployment\/coredns\./s,
+      /tokens that a workload requests itself.*Ichor restarts, at most twice: kube-system\/\{kube-proxy, coredns\}\./s,
     );
     expect(plan).toContain('kube-system/DaemonSet/kube-proxy: can be restarted');
     expect(plan).toContain('kube-system/Deployment/coredns: can be restarted');
