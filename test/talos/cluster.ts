@@ -169,7 +169,7 @@ function openRecord(record: ClusterRecord, cgroups: CgroupVersion, milestones: M
 }
 
 function readSize({ controlPlanes, workers, vm, talos }: ClusterOptions): { controlPlanes: number; workers: number } {
-  if (vm && (controlPlanes !== 1 || workers !== 0 || talos === '1.13')) {
+  if (vm && (controlPlanes !== 1 || workers !== 0 || (talos ?? '1.14') !== '1.14')) {
     throw new Error('the VM is one control plane with Talos 1.14, and no workers');
   }
   if (!(Number.isInteger(controlPlanes) && controlPlanes >= 1 && controlPlanes <= 5)) {
@@ -235,7 +235,7 @@ async function makeNetwork(
     directory,
     controlPlanes: options.controlPlanes,
     workers: options.workers,
-    contract: options.contract ?? `v${options.talos ?? '1.14'}`,
+    contract: options.contract ?? (options.talos === '1.13' ? 'v1.13' : 'v1.14'),
     kubernetes: parts.kubernetes,
     endpoint:
       options.endpoint?.(index) ?? `${(options.virtualIp ? virtualIpOf : gatewayOf)(network)}:${PORTS.kubernetes}`,

@@ -5,8 +5,8 @@ import { PACKAGED_KUBERNETES, PACKAGED_VERSION, usesKubernetesSource } from '../
 import { pinnedVersion } from '../tools/pins.ts';
 import { ensureTools, toolPath } from '../tools/tools.ts';
 
-/** The Talos versions that the test cluster runs. */
-export type TalosVersion = '1.13' | '1.14';
+/** The Talos versions that the test cluster runs. The last is 1.14 with the edits of `talos-etcd-restart.ts`. */
+export type TalosVersion = '1.13' | '1.14' | '1.14-etcd-restart';
 
 /** One Talos version, with an etcd and a Kubernetes that it supports. */
 export interface Release {
@@ -28,10 +28,17 @@ const PARTS_1_13: Readonly<Record<string, string>> = { machined: 'machined-1.13'
 
 /** Builds or fetches the programs that differ from the default ones. */
 export async function ensureRelease(talos: TalosVersion, say: Say): Promise<Release> {
-  if (talos === '1.14') {
+  if (talos !== '1.13') {
+    const machined = talos === '1.14' ? 'machined' : 'machined-etcd-restart';
+    if (talos !== '1.14') await ensureTools([machined], say);
     const newest = pinnedVersion(ROOT, 'test/tools/kubernetes', 'k8s.io/kubernetes').slice(1);
     const kubernetes = usesKubernetesSource() ? newest : PACKAGED_VERSION;
-    return { talos, pins: 'test/tools/talos', kubernetes, program: toolPath };
+    return {
+      talos,
+      pins: 'test/tools/talos',
+      kubernetes,
+      program: (name) => toolPath(name === 'machined' ? machined : name),
+    };
   }
   await ensureTools(Object.values(PARTS_1_13), say);
   const packaged = await ensureArtefact(cacheDirectory(), PACKAGED_KUBERNETES);

@@ -14,6 +14,8 @@ export interface Part {
   readonly tags?: string;
   /** Whether the program is built from the edited copy of the Talos source (`talos-source.ts`). */
   readonly fromTalosSource?: boolean;
+  /** Whether that copy also has the edits of `talos-etcd-restart.ts`. */
+  readonly restartsEtcd?: boolean;
   /** Whether the program comes from conda-forge's Kubernetes package. `ICHOR_KUBERNETES=source` overrides this. */
   readonly packaged?: boolean;
   /** Runs on Linux only, as a part of the cluster in `test/talos`. */
@@ -115,6 +117,7 @@ const NIGHTLY_PARTS: readonly Part[] = [
   },
   withTalos('talos-init', `${TALOS}/internal/app/init`, { linuxOnly: true }),
   { ...MACHINED, name: 'machined-1.13', module: 'test/tools/talos-1.13' },
+  { ...MACHINED, name: 'machined-etcd-restart', restartsEtcd: true },
   { name: 'etcd-3.6', module: 'test/tools/etcd-3.6', package: 'go.etcd.io/etcd/server/v3' },
 ];
 

@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import type { Part } from './parts.ts';
+import { ETCD_RESTART_EDITS, ETCD_RESTART_FILES } from './talos-etcd-restart.ts';
 import { editsFor, GO_ENV } from './talos-source.ts';
 
 /** The linker flags of a program, with its pinned version filled in. */
@@ -30,14 +31,17 @@ export function pinnedVersion(root: string, folder: string, module: string): str
 
 /** The cache key of a built program. It changes with the Go version, the platform, any pinned version and any flag. */
 export function partKey(root: string, part: Part, goVersion: string): string {
-  const source = part.fromTalosSource ? talosSourceKey(root, part.module) : hashTree(join(root, part.module));
+  const source = part.fromTalosSource
+    ? talosSourceKey(root, part.module, part.restartsEtcd)
+    : hashTree(join(root, part.module));
   return hash(goVersion, process.platform, process.arch, source, part.package, ldflagsOf(root, part), part.tags ?? '');
 }
 
 /** The cache key of the edited Talos source. */
-export function talosSourceKey(root: string, module: string): string {
+export function talosSourceKey(root: string, module: string, restartsEtcd = false): string {
   const pins = join(root, module);
-  return hash(hashTree(pins), hashTree(`${pins}-source`), JSON.stringify(editsFor(module)));
+  const variant = restartsEtcd ? [hashTree(ETCD_RESTART_FILES), JSON.stringify(ETCD_RESTART_EDITS)] : [];
+  return hash(hashTree(pins), hashTree(`${pins}-source`), JSON.stringify(editsFor(module)), ...variant);
 }
 
 /** Caches the Go version of each folder. It does not change during a run, and querying it is the slowest step. */

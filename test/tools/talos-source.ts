@@ -47,16 +47,18 @@ export const GO_ENV = { CGO_ENABLED: '0', GOWORK: 'off', GOFLAGS: '-buildvcs=fal
 
 /** Copies `folder`, whose go.mod pins Talos, to `out`, and puts an edited copy of that Talos source in `out/talos`. */
 export async function copyTalosSource(folder: string, out: string): Promise<void> {
-  const pins = `${folder}-source`;
-  const module = 'github.com/siderolabs/talos';
-  // Download the Talos module. The go command verifies it against go.sum.
-  await output('go', ['mod', 'download', module], { cwd: pins, env: GO_ENV });
-  const source = (await output('go', ['list', '-m', '-f', '{{.Dir}}', module], { cwd: pins, env: GO_ENV })).trim();
   await cp(folder, out, { recursive: true });
   await cp(join(folder, '../talos/ethtool'), join(out, 'ethtool'), { recursive: true });
-  await cp(source, join(out, 'talos'), { recursive: true });
-  await makeWritable(join(out, 'talos'));
+  await copyModule(`${folder}-source`, 'github.com/siderolabs/talos', join(out, 'talos'));
   for (const edit of editsFor(folder)) await applyEdit(join(out, 'talos'), edit);
+}
+
+/** Makes a writable copy of a module that the folder `pins` requires. The go command verifies it against go.sum. */
+export async function copyModule(pins: string, module: string, out: string): Promise<void> {
+  await output('go', ['mod', 'download', module], { cwd: pins, env: GO_ENV });
+  const source = (await output('go', ['list', '-m', '-f', '{{.Dir}}', module], { cwd: pins, env: GO_ENV })).trim();
+  await cp(source, out, { recursive: true });
+  await makeWritable(out);
 }
 
 /** Applies one edit. Throws unless the old text occurs exactly once, so that a partly edited Talos is never built. */

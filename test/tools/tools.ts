@@ -8,6 +8,7 @@ import { run, tail } from '../support/run.ts';
 import { PACKAGED_KUBERNETES, usesKubernetesSource } from './packaged-kubernetes.ts';
 import { type Part, partNamed } from './parts.ts';
 import { goVersionIn, ldflagsOf, partKey, talosSourceKey } from './pins.ts';
+import { copyEtcdRestartSource } from './talos-etcd-restart.ts';
 import { copyTalosSource, GO_ENV } from './talos-source.ts';
 
 const ROOT = join(import.meta.dirname, '..', '..');
@@ -88,7 +89,9 @@ function fromSource(part: Part): Supply | { reason: string } {
   return {
     path: join(artefactPath(cacheDirectory(), artefact), part.name),
     async obtain(say) {
-      const folder = part.fromTalosSource ? await ensureTalosSource(part.module, say) : join(ROOT, part.module);
+      const folder = part.fromTalosSource
+        ? await ensureTalosSource(part.module, say, part.restartsEtcd)
+        : join(ROOT, part.module);
       await ensure({ ...artefact, make: (out) => goBuild(part, folder, out) }, say);
     },
   };
@@ -101,10 +104,10 @@ function ensure(artefact: Artefact, say: Say): Promise<string> {
 }
 
 /** Prepares the folder in which Talos is built. It holds the pinned go.mod, and the edited source in `talos`. */
-export function ensureTalosSource(module: string, say: Say = sayOnStderr): Promise<string> {
-  const name = `source/${basename(module)}`;
-  const make = (out: string) => copyTalosSource(join(ROOT, module), out);
-  return ensure({ name, key: talosSourceKey(ROOT, module), make }, say);
+export function ensureTalosSource(module: string, say: Say = sayOnStderr, restartsEtcd = false): Promise<string> {
+  const name = `source/${basename(module)}${restartsEtcd ? '-etcd-restart' : ''}`;
+  const make = (out: string) => (restartsEtcd ? copyEtcdRestartSource : copyTalosSource)(join(ROOT, module), out);
+  return ensure({ name, key: talosSourceKey(ROOT, module, restartsEtcd), make }, say);
 }
 
 /**

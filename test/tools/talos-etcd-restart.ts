@@ -1,0 +1,87 @@
+import { copyFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { output } from '../support/run.ts';
+import { applyEdit, copyModule, copyTalosSource, type Edit, GO_ENV } from './talos-source.ts';
+
+// A variant of Talos 1.14.1 that handles a change of the etcd CAs as the source for 1.15 does. It restarts the etcd
+// service and kube-apiserver, and names the CAs in the same three resources.
+
+/** The Go files that the variant adds. */
+export const ETCD_RESTART_FILES = join(import.meta.dirname, 'talos-etcd-restart');
+
+const MACHINERY = 'github.com/siderolabs/talos/pkg/machinery';
+const MACHINED = 'talos/internal/app/machined';
+const CONTROLLERS = `${MACHINED}/pkg/controllers`;
+
+function after(file: string, old: string, added: string, why: string): Edit {
+  return { file, old, new: `${old}\n${added}`, why };
+}
+
+export const ETCD_RESTART_EDITS: readonly Edit[] = [
+  after(
+    'machinery/resources/etcd/pki_status.go',
+    'type PKIStatusSpec struct {',
+    'CAs string `yaml:"caFingerprint" protobuf:"3"`',
+    "PKIStatus names the CAs in etcd's files.",
+  ),
+  after(
+    `${CONTROLLERS}/etcd/pki.go`,
+    'status.TypedSpec().Ready = true',
+    'status.TypedSpec().CAs = etcd.NameOfCAs(rootScrts.TypedSpec().EtcdCA.Crt)',
+    'It is set once they are written.',
+  ),
+  after(
+    'machinery/resources/k8s/secrets_status.go',
+    'type SecretsStatusSpec struct {',
+    'EtcdCAs string `yaml:"etcdCAFingerprint" protobuf:"3"`',
+    "SecretsStatus names the etcd CAs in kube-apiserver's files.",
+  ),
+  after(
+    `${CONTROLLERS}/k8s/render_secrets_static_pod.go`,
+    'r.TypedSpec().Ready = true',
+    'r.TypedSpec().EtcdCAs = etcd.NameOfCAs(rootEtcdSecrets.EtcdCA.Crt)',
+    'It is set once they are written.',
+  ),
+  after(
+    `${CONTROLLERS}/k8s/render_secrets_static_pod.go`,
+    `"${MACHINERY}/constants"`,
+    `"${MACHINERY}/resources/etcd"`,
+    'The previous edit needs this import.',
+  ),
+  {
+    file: `${CONTROLLERS}/k8s/control_plane_static_pod.go`,
+    old: 'pod, err := k8stemplates.APIServerPod(configResource, secretsVersion, configVersion)',
+    new: `files, err := safe.ReaderGetByID[*k8s.SecretsStatus](ctx, r, k8s.StaticPodSecretsStaticPodID)
+if err != nil { return err }
+pod, err := k8stemplates.APIServerPod(configResource, secretsVersion+"-"+files.TypedSpec().EtcdCAs, configVersion)`,
+    why: 'An annotation of the kube-apiserver pod changes with the etcd CAs, so the kubelet replaces the pod.',
+  },
+  after(
+    `${MACHINED}/pkg/runtime/v1alpha2/v1alpha2_state.go`,
+    '&etcd.PKIStatus{},',
+    '&etcd.Started{},',
+    'The API serves the resource in started.go.',
+  ),
+  after(
+    `${MACHINED}/pkg/runtime/v1alpha2/v1alpha2_controller.go`,
+    '&etcd.PKIController{},',
+    '&etcd.RestartController{},',
+    'The controller in restart.go runs.',
+  ),
+  {
+    file: `${MACHINED}/internal/server/v1alpha1/v1alpha1_server.go`,
+    old: 'version.NewVersion(),',
+    new: 'func() *machine.VersionInfo { info := version.NewVersion(); info.Tag = "v1.15.0"; return info }(),',
+    why: 'Ichor looks for those resources only on nodes that report 1.15 or later.',
+  },
+];
+
+/** Like `copyTalosSource`, for this variant. Talos's resources are in a second module, which is copied too. */
+export async function copyEtcdRestartSource(folder: string, out: string): Promise<void> {
+  await copyTalosSource(folder, out);
+  await copyModule(out, MACHINERY, join(out, 'machinery'));
+  await output('go', ['mod', 'edit', `-replace=${MACHINERY}=./machinery`], { cwd: out, env: GO_ENV });
+  await copyFile(join(ETCD_RESTART_FILES, 'started.go'), join(out, 'machinery/resources/etcd/started.go'));
+  await copyFile(join(ETCD_RESTART_FILES, 'restart.go'), join(out, CONTROLLERS, 'etcd/restart.go'));
+  for (const edit of ETCD_RESTART_EDITS) await applyEdit(out, edit);
+}
