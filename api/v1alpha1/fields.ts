@@ -33,6 +33,8 @@ export const Applied = z.strictObject({
   configDigest: z.string().optional(),
   /** The node had already rebooted with this stage's CAs. */
   rebooted: z.boolean().optional(),
+  /** Talos restarted etcd and kube-apiserver with this stage's CAs, so the node is not rebooted for them. */
+  spared: z.boolean().optional(),
   appliedAt: Timestamp,
 });
 

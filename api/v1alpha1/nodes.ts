@@ -39,6 +39,7 @@ export type RetiredNode = z.infer<typeof RetiredNode>;
 
 /** Spec fields about the nodes themselves. All can be changed while the operation runs. */
 export const NODE_SPEC_FIELDS = {
+  reboots: z.enum(['Always', 'Needed']).optional(),
   rebootMode: z.enum(['Default', 'PowerCycle']).optional(),
   ignoreStorage: z.array(z.string().min(1).max(400)).max(500).optional(),
   excludeNodes: z.array(z.string().min(1).max(253)).max(500).optional(),
@@ -83,6 +84,8 @@ export const REBOOT_STATUS_FIELDS = {
 
 /** CRD descriptions of the fields about nodes. */
 export const NODE_DESCRIPTIONS = {
+  'spec.reboots':
+    '`Always` (the default) reboots control planes for a new etcd CA. `Needed` spares one on which Talos, from 1.15, is verified to have restarted etcd itself. It is untested on a real Talos 1.15.',
   'spec.rebootMode':
     '`PowerCycle` reboots through the firmware, for machines that hang after kexec. `Default` lets Talos use kexec.',
   'spec.ignoreStorage':

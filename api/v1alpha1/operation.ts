@@ -78,7 +78,7 @@ const CaRotationStatus = z.strictObject({
   stageStartedAt: Timestamp.optional(),
   applied: z.array(Applied),
   inFlight: z.array(InFlight),
-  /** Control planes rebooted in this stage. */
+  /** Control planes whose etcd has restarted in this stage, by a reboot or without one. */
   etcdRestarted: z.array(z.string()),
   /** When the running reboot was requested. */
   etcdRestartedAt: Timestamp.optional(),

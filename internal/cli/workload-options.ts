@@ -11,6 +11,7 @@ const RESTART_POLICIES = {
 } as const;
 const BUNDLE_CHOICES = { publish: 'Publish', skip: 'Skip' } as const;
 const DRAIN_CHOICES = { auto: 'Auto', always: 'Always', never: 'Never' } as const;
+const REBOOT_CHOICES = { always: 'Always', needed: 'Needed' } as const;
 const REBOOT_MODES = { default: 'Default', powercycle: 'PowerCycle' } as const;
 
 /** The option that excludes a node, shared by all rotate commands. */
@@ -26,6 +27,14 @@ export const SKIP_WORKLOAD_OPTION: OptionSpec = {
   flags: '--skip-workload <names>',
   summary: 'workloads that Ichor does not restart or wait for, as NAMESPACE/KIND/NAME or NAMESPACE/NAME',
   isList: true,
+};
+
+/** The option that spares control planes their reboots, shared with `cluster verify`. */
+export const REBOOTS_OPTION: OptionSpec = {
+  flags: '--reboots <when>',
+  summary:
+    'when to reboot control planes for a new etcd CA; needed spares those on which Talos restarts etcd itself (1.15, untested there), and a new rotation uses always',
+  choices: Object.keys(REBOOT_CHOICES),
 };
 
 /** Options that decide what a CA rotation does to pods and nodes. They can be changed while it runs. */
@@ -47,6 +56,7 @@ export const WORKLOAD_OPTIONS: NonNullable<Command['options']> = [
     summary: 'drain a control plane before its reboot; a new rotation uses auto (not on a single node)',
     choices: Object.keys(DRAIN_CHOICES),
   },
+  REBOOTS_OPTION,
   {
     flags: '--reboot-mode <mode>',
     summary: 'how to reboot control planes; powercycle goes through the firmware instead of kexec',
@@ -66,7 +76,14 @@ export function workloadOptionsOf(
 ): Partial<
   Pick<
     OperationSpec,
-    'restartWorkloads' | 'skipWorkloads' | 'rootCaBundle' | 'drain' | 'rebootMode' | 'ignoreStorage' | 'excludeNodes'
+    | 'restartWorkloads'
+    | 'skipWorkloads'
+    | 'rootCaBundle'
+    | 'drain'
+    | 'reboots'
+    | 'rebootMode'
+    | 'ignoreStorage'
+    | 'excludeNodes'
   >
 > {
   const choice = <T>(name: string, choices: Readonly<Record<string, T>>): T | undefined =>
@@ -78,6 +95,7 @@ export function workloadOptionsOf(
   }
   const rootCaBundle = choice('rootCaBundle', BUNDLE_CHOICES);
   const drain = choice('drain', DRAIN_CHOICES);
+  const reboots = choice('reboots', REBOOT_CHOICES);
   const rebootMode = choice('rebootMode', REBOOT_MODES);
   const ignoreStorage = list(options, 'ignoreStorage');
   const malformed = ignoreStorage?.find((name) => !/^(all|[^/]+\/[^/]+)$/.test(name));
@@ -89,6 +107,7 @@ export function workloadOptionsOf(
     ...skipsOf(options),
     ...(rootCaBundle && { rootCaBundle }),
     ...(drain && { drain }),
+    ...(reboots && { reboots }),
     ...(rebootMode && { rebootMode }),
     ...(ignoreStorage && { ignoreStorage: [...ignoreStorage] }),
     ...(excluded && { excludeNodes: [...new Set(excluded)] }),

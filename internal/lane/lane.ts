@@ -28,7 +28,7 @@ export interface LaneTarget extends Pick<LaneContext, 'audit' | 'bundle' | 'chan
 
 /** The options for one run of the lane, which is the series of test rotations behind `ichor cluster verify`. */
 export interface LaneRun
-  extends Pick<LaneContext, 'reports' | 'ask' | 'say' | 'clock' | 'interrupted'>,
+  extends Pick<LaneContext, 'reports' | 'ask' | 'say' | 'clock' | 'interrupted' | 'reboots'>,
     Pick<LaneOptions, 'yes' | 'only' | 'powerOff' | 'powerOn'> {
   readonly cluster: LaneCluster;
   /** The command that starts the `ichor` under test. */
@@ -60,6 +60,7 @@ export async function laneOn(
     audit,
     bundle,
     changeEndpoints,
+    reboots: run.reboots,
     power: powerOf(run),
     ask,
     say,

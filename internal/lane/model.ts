@@ -84,6 +84,8 @@ export interface LaneContext {
   audit(): Promise<readonly AuditLine[]>;
   /** Reads the current bundle, or another bundle file that is encrypted in the same way. */
   bundle(path?: string): Promise<SecretsBundle>;
+  /** The value of `--reboots` for the steps `etcd` and `all`. */
+  readonly reboots?: string | undefined;
   readonly power: Power | undefined;
   /** Asks the user a question. Absent if there is no terminal. */
   readonly ask: ((question: string) => Promise<boolean>) | undefined;

@@ -22,6 +22,11 @@ export function rotateArgs(targets: readonly Target[]): readonly string[] {
   return ['cluster', 'rotate', '--only', targets.join(','), '--yes', '--follow'];
 }
 
+/** The user's choice of `--reboots`, as arguments. */
+export function rebootArgs({ reboots }: LaneContext): readonly string[] {
+  return reboots === undefined ? [] : ['--reboots', reboots];
+}
+
 /** Runs a rotation while watching the cluster. `during` runs concurrently with it. */
 export async function rotate(
   context: LaneContext,

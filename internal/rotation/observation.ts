@@ -73,6 +73,20 @@ export interface EtcdRestartReading {
   /** Its controllers have not caught up with the CAs in its config, so a restart of etcd may still come. */
   readonly isDue: boolean;
   readonly restartsApiServer: boolean;
+  /** The fingerprints for etcd's files, its service and kube-apiserver's files are all those of the configured CAs. */
+  readonly isConfirmed?: true;
+}
+
+/** What shows that a control plane has loaded its etcd CAs. Times are by its own clock, in ms since the epoch. */
+export interface EtcdLoadedReading {
+  /** When Talos took the etcd CAs from the config. */
+  readonly casAt: number | undefined;
+  readonly apiServerFilesAt: number | undefined;
+  /** When the running kube-apiserver started. Absent until the kubelet has reported that container. */
+  readonly apiServerStartedAt: number | undefined;
+  /** What etcd's client port answers to a certificate of each CA. The old one is tried only once it is dropped. */
+  readonly newCa: 'accepted' | 'refused';
+  readonly oldCa: 'accepted' | 'refused' | undefined;
 }
 
 /** etcd as one machine sees it. Member IDs are sixteen hexadecimal digits. */
@@ -201,6 +215,8 @@ export interface MachineObservation {
    * whether a reboot is needed.
    */
   readonly etcdServed?: Reading<{ readonly client: Fingerprint | undefined; readonly peer: Fingerprint | undefined }>;
+  /** Read while it can spare the node its reboot. */
+  readonly etcdLoaded?: Reading<EtcdLoadedReading>;
 }
 
 /** A machine that discovery lists but that has no Node. */
@@ -355,6 +371,8 @@ export interface Observation extends ClientObservation {
 /** Which expensive reads the next observation of the cluster must include. */
 export interface Needs {
   readonly etcdServed: boolean;
+  /** The nodes that have this stage's config, and may be spared their reboot. */
+  readonly etcdLoaded?: readonly string[];
   readonly rebootRisks: boolean;
   readonly authentication: boolean;
   readonly rootCa: boolean;

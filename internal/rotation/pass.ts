@@ -198,6 +198,7 @@ export function remember(
     ...(impact.changesCas && tracksOf(context.observation.operation.spec).length === 1 ? {} : { configDigest }),
     // A key change can follow this stage's reboot. Keep the fact that the node has rebooted for its CAs.
     ...(!impact.changesCas && hasRebooted(context, machine) && { rebooted: true }),
+    ...(!impact.changesCas && appliedTo(context, machine)?.spared && { spared: true }),
     appliedAt: timestamp(context),
   };
   return [...applied.filter((each) => each.machine !== machine.name), entry];

@@ -24,6 +24,7 @@ import { setAsideWarnings } from './membership/exclusions.ts';
 import { concernsWorkers } from './membership/participation.ts';
 import { type Note, notes } from './notes.ts';
 import type { Observation } from './observation.ts';
+import { mayReboot } from './reboot/need.ts';
 import { type SourceFacts, sourceFacts } from './source/plan.ts';
 import { stagesFor } from './stages.ts';
 import { stageSummary } from './summaries.ts';
@@ -145,6 +146,7 @@ function commonNotes({ observation, setAside = [], settings, targets: cas }: Con
       cas.length > 0 &&
         store.material !== undefined &&
         `rotation.yaml holds an unfinished rotation of ${cas.map(({ name }) => name).join(', ')}. Ichor resumes it with the same CAs and generates no new ones.`,
+      spec.reboots === 'Needed' && !mayReboot(cas) && '--reboots has no effect, because the etcd CA is not rotated.',
       ...idleOptionWarnings({ ...spec, restartWorkloads }, effects),
       {
         text: 'Do not apply saved machine configs, add nodes from them or upgrade until the rotation is complete.',

@@ -41,10 +41,19 @@ export function requestOf(request: Request, settleMs: number | undefined): Rotat
   return {
     command: (targets && 'rotate') ?? (keys && 'rotate-key') ?? 'rotate-ca',
     targets: targets ?? keys ?? cas,
-    given: restartsOf(request),
+    given: { ...restartsOf(request), ...rebootsOf(request) },
     rotation: compromised ? { compromised } : {},
     settleMs,
   };
+}
+
+function rebootsOf({ reboots }: Request): NonNullable<RotationRequest['given']> {
+  if (!reboots) return {};
+  const { options } = TalosOperation.shape.spec.shape.reboots.unwrap();
+  const known = options.find((each) => each.toLowerCase() === reboots.toLowerCase());
+  if (known !== undefined) return { reboots: known };
+  const found = JSON.stringify(reboots.slice(0, 64));
+  throw new OperationError('usage', `reboots: unknown value ${found}`, `Use ${options.join(' or ')}.`);
 }
 
 function restartsOf({

@@ -20,3 +20,9 @@ it.each([
 ])('refuses the API request %j', (fields, message) => {
   expect(() => given(fields)).toThrow(message);
 });
+
+it('passes the choice of reboots to the spec, only if there is one', () => {
+  expect(given({ reboots: '' })).toEqual({});
+  expect(given({ reboots: 'needed' })).toEqual({ reboots: 'Needed' });
+  expect(() => given({ reboots: 'never' })).toThrow('reboots: unknown value "never"');
+});

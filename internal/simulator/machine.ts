@@ -164,6 +164,8 @@ export interface SimMachine {
   meshJoinedAt: number;
   /** The versions of the node's Talos resources, by type. They are reset at every boot. */
   readonly versions: Map<string, bigint>;
+  /** When a resource last changed in this boot, by type. Kept only where Ichor compares it with a process's start. */
+  readonly updatedAt: Map<string, number>;
   /** A counter that increases whenever the version of any Talos resource on this node changes. */
   revision: number;
   readonly kubelet: Kubelet;
@@ -240,6 +242,7 @@ export function createMachine(seed: MachineSeed): SimMachine {
     join: joinOf(config),
     meshJoinedAt: Number.NEGATIVE_INFINITY,
     versions: new Map(),
+    updatedAt: new Map(),
     revision: 0,
     kubelet: {
       ...running(),

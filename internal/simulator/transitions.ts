@@ -1,5 +1,5 @@
 import type { Fingerprint } from '../../pkg/pki/index.ts';
-import { caSetFingerprint } from '../../pkg/talos/index.ts';
+import { caSetFingerprint, ETCD_ROOT, SECRET_STATUS } from '../../pkg/talos/index.ts';
 import { applyBootstrapManifest, hasBootstrapSecret } from './bootstrap-tokens.ts';
 import { hasSyncedSecrets, storageKeysOf, storageRulesOf, writeSecret } from './encryption.ts';
 import { restartEtcdIfStale, writtenEtcdCas } from './etcd-restart.ts';
@@ -115,6 +115,7 @@ export function takeUp(world: World, machine: SimMachine): void {
     before.kubernetesKey !== next.kubernetesKey
   ) {
     bump(machine, 'KubernetesRoot', 'KubernetesSecrets', 'KubernetesDynamicCerts', 'SecretStatus');
+    machine.updatedAt.set(SECRET_STATUS.type, world.clock.now());
     applyBootstrapManifest(world, machine);
     restartStaticPods(world, machine);
   }
@@ -122,6 +123,7 @@ export function takeUp(world: World, machine: SimMachine): void {
   if (before.apiServerPort !== next.apiServerPort) restartStaticPods(world, machine);
   if (etcdKey(before) !== etcdKey(next)) {
     bump(machine, 'EtcdRoot');
+    machine.updatedAt.set(ETCD_ROOT.type, world.clock.now());
     // If the CA's certificate and key do not match, no new certificates are issued and the old ones stay.
     if (next.etcd?.signer !== undefined) {
       bump(machine, 'EtcdSecrets', 'PKIStatus');
@@ -134,6 +136,7 @@ export function takeUp(world: World, machine: SimMachine): void {
 
 function restartForEtcdCas(world: World, machine: SimMachine, before: SimMachine['taken']): void {
   if ([undefined, caSetFingerprint(prints(before.etcd?.bundle ?? []))].includes(writtenEtcdCas(machine))) return;
+  machine.updatedAt.set(SECRET_STATUS.type, world.clock.now());
   restartEtcdIfStale(world, machine);
   restartStaticPods(world, machine);
 }
@@ -405,6 +408,7 @@ export function powerOn(world: World, machine: SimMachine): void {
   machine.config = machine.persistent;
   machine.view = viewOf(machine.config, machine.name);
   machine.versions.clear();
+  for (const { type } of [ETCD_ROOT, SECRET_STATUS]) machine.updatedAt.set(type, world.clock.now());
   machine.taken = materialOf(machine.view, minorOf(machine));
   machine.others = world.mint.otherInputs?.(machine.config);
   loadJoin(world, machine);

@@ -13,13 +13,14 @@ import { shrink } from './shrink.ts';
 import { storyOf } from './story.ts';
 import { limitOf, Tally } from './tally.ts';
 import { failuresOf } from './verdict.ts';
-import { nextTalosSwarm } from './version-scenarios.ts';
+import { neededRebootsSwarm, nextTalosSwarm } from './version-scenarios.ts';
 
 const SWARMS: Readonly<Record<string, (seed: number) => Scenario>> = {
   ca: swarm,
   keys: keySwarm,
   combined: rotationSwarm,
   'talos-1.15': nextTalosSwarm,
+  'reboots-needed': neededRebootsSwarm,
   nodes: nodeSwarm,
   'aimed-restarts': aimedAtRestarts,
   'aimed-aborts': aimedAtAborts,

@@ -25,3 +25,12 @@ export function nextTalosSwarm(seed: number): Scenario {
     ),
   };
 }
+
+/** Like `nextTalosSwarm`, with `--reboots needed`. Some nodes start on Talos 1.14, and may be upgraded meanwhile. */
+export function neededRebootsSwarm(seed: number): Scenario {
+  const random = createRandom(seed, 'swarm/reboots-needed');
+  const base = nextTalosSwarm(seed);
+  const isUpgraded = base.shape !== 'typed-etcd' && base.happenings?.some(({ what }) => what === 'upgrade');
+  const talosVersion = random.chance(0.7) ? NEXT_TALOS.restarting : base.talosVersion;
+  return { ...base, talosVersion: isUpgraded ? '1.14.1' : talosVersion, spec: { ...base.spec, reboots: 'Needed' } };
+}

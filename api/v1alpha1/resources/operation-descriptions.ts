@@ -70,7 +70,7 @@ export const OPERATION_DESCRIPTIONS: Readonly<Record<string, string>> = {
   'status.caRotation.stageStartedAt': 'When the current stage started.',
   'status.caRotation.applied': 'The state of each node just before its config was last applied.',
   'status.caRotation.inFlight': 'Calls to nodes whose outcome is not known yet.',
-  'status.caRotation.etcdRestarted': 'Control planes rebooted in this stage.',
+  'status.caRotation.etcdRestarted': 'Control planes that were rebooted in this stage, or verified to need no reboot.',
   'status.caRotation.etcdRestartedAt': 'When the latest reboot was requested.',
   'status.caRotation.etcdRebooting': 'The control plane that is rebooting. Written before the reboot call.',
   'status.caRotation.etcdRebootBootID': "That node's boot ID before the reboot.",

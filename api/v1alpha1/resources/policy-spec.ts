@@ -120,6 +120,7 @@ export const RotationPolicySpec = z.object({
   restartWorkloads: OperationResourceSpec.shape.restartWorkloads.describe(
     'Passed to CA and service-account rotations.',
   ),
+  reboots: OperationResourceSpec.shape.reboots.describe('Passed to CA rotations.'),
   windows: z
     .array(
       z.object({

@@ -388,6 +388,12 @@ spec:
                     - System
                     - Wait
                     - Needed
+                reboots:
+                  description: Passed to CA rotations.
+                  type: string
+                  enum:
+                    - Always
+                    - Needed
                 windows:
                   description: "When rotations may start. A rotation continues after its window closes. Default: any time."
                   maxItems: 16

@@ -391,6 +391,12 @@ spec:
                   type: string
                   maxLength: 4096
                   pattern: ^\/\P{C}*$
+                reboots:
+                  description: "`Always` (the default) reboots control planes for a new etcd CA. `Needed` spares one on which Talos, from 1.15, is verified to have restarted etcd itself. It is untested on a real Talos 1.15."
+                  type: string
+                  enum:
+                    - Always
+                    - Needed
                 rebootMode:
                   description: "`PowerCycle` reboots through the firmware, for machines that hang after kexec. `Default` lets Talos use kexec."
                   type: string
@@ -728,6 +734,8 @@ spec:
                             type: string
                           rebooted:
                             type: boolean
+                          spared:
+                            type: boolean
                           appliedAt:
                             type: string
                             format: date-time
@@ -757,7 +765,7 @@ spec:
                           via:
                             type: string
                     etcdRestarted:
-                      description: Control planes rebooted in this stage.
+                      description: Control planes that were rebooted in this stage, or verified to need no reboot.
                       type: array
                       items:
                         type: string
@@ -1276,6 +1284,8 @@ spec:
                           configDigest:
                             type: string
                           rebooted:
+                            type: boolean
+                          spared:
                             type: boolean
                           appliedAt:
                             type: string

@@ -1,4 +1,5 @@
 import { BUNDLE_OPTIONS, type Command, OUTPUT_OPTION, TARGET_OPTIONS } from '../command.ts';
+import { REBOOTS_OPTION } from '../workload-options.ts';
 
 /** `ichor cluster verify` */
 export const clusterVerify: Command = {
@@ -29,6 +30,7 @@ Steps: before, etcd, etcd-after, aggregator, interrupted, hand-off, machine-off,
       flags: '--kill-controller <command>',
       summary: 'shell command that kills the controller, for the step "interrupted"',
     },
+    { ...REBOOTS_OPTION, summary: 'passed to the rotations of the steps "etcd" and "all" (default: always)' },
     ...BUNDLE_OPTIONS,
     OUTPUT_OPTION,
   ],

@@ -156,7 +156,7 @@ function standsAt(
     if (found.stage === 'Foreign') return 'foreign';
     if (found.stage !== 'NotConcerned' && CONFIG_STAGES.indexOf(found.stage) < wanted) return 'todo';
   }
-  if (rebootNeed({ targets }, machine, column) !== 'none')
+  if (rebootNeed({ cas: descriptorsOf(targets) }, machine, column) !== 'none')
     return etcdRestarted.includes(machine.name) ? 'done' : 'told';
   // Nodes get the config and are verified one at a time, so only the most recent one can still be unverified.
   return applied.at(-1)?.machine === machine.name && !AFTER_PASS.has(reason) ? 'told' : 'done';

@@ -20,11 +20,16 @@ export function stepLines(stage: PlanStage): string[] {
     ...(stage.reboots.length === 0
       ? []
       : [
-          `    then reboot one at a time: ${stage.reboots.join(', ')}${stage.reboots.length > 1 ? '; the etcd leader last' : ''}${stage.rebootsSkippable ? ' (skipped for a node that already serves the new certificate)' : ''}`,
+          `    then reboot one at a time: ${stage.reboots.join(', ')}${stage.reboots.length > 1 ? '; the etcd leader last' : ''}${skipText(stage)}`,
         ]),
     ...(stage.aroundReboot === undefined ? [] : [`    each reboot: ${stage.aroundReboot.join(', ')}`]),
     ...stage.waits.map((wait) => `    wait until ${wait}`),
   ];
+}
+
+function skipText({ rebootsSkippable, mayBeSpared }: PlanStage): string {
+  if (mayBeSpared !== undefined) return ` (skipped for ${mayBeSpared.join(', ')} if Talos has restarted etcd)`;
+  return rebootsSkippable ? ' (skipped for a node that already serves the new certificate)' : '';
 }
 
 function orderText(machines: readonly (readonly string[])[]): string {

@@ -51,6 +51,7 @@ export async function runVerification(invocation: Invocation): Promise<LaneRepor
     cluster,
     interrupted,
     yes: flag(options, 'yes'),
+    reboots: text(options, 'reboots'),
     killController: text(options, 'killController'),
     reports: resolve(workingDirectory, text(options, 'reports') ?? join(target.directory, `lane-${stamp}`)),
     command: [program, ...args],

@@ -98,13 +98,14 @@ function newSeed(
 }
 
 async function operationSpec(store: DocumentStore, observed: ObservedPolicy, target: RunTarget): Promise<object> {
-  const { certificateAuthorities, restartWorkloads } = observed.policy.spec;
+  const { certificateAuthorities, restartWorkloads, reboots } = observed.policy.spec;
   switch (target.run.kind) {
     case 'certificateAuthorities':
       return {
         type: 'ca-rotation',
         caRotation: { targets: [...new Set(certificateAuthorities?.targets)] },
         restartWorkloads,
+        ...(reboots && { reboots }),
       };
     case 'serviceAccount':
       return { type: 'key-rotation', keyRotation: { targets: ['service-account'] }, restartWorkloads };

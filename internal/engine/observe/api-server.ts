@@ -63,17 +63,27 @@ async function readMirrorPod(client: KubeClient, node: string): Promise<PodRepor
   };
 }
 
+/** The kubelet's report on this kube-apiserver container, if it has made one. */
+export async function readCurrentPod(
+  session: Session,
+  machine: MachineRef,
+  container: string,
+): Promise<PodReport | undefined> {
+  // The pod's status lags in both Talos and Kubernetes, and may still describe the previous container.
+  const isCurrent = (pod: PodReport | undefined): boolean => pod?.containerId.includes(container) === true;
+  const ofTalos = await session.talos(machine, (client) => readStaticPodStatus(client, machine.name));
+  const pod = isCurrent(ofTalos)
+    ? ofTalos
+    : await session.anyKube(session.network.controlPlanes(), (client) => readMirrorPod(client, machine.name));
+  return isCurrent(pod) ? pod : undefined;
+}
+
 async function isReportedReady({ session, machine, running, now }: ApiServerInput): Promise<boolean> {
   const [container, ...others] = running;
   if (container === undefined || others.length > 0) return false;
   const planes = session.network.controlPlanes();
-  // The pod's status lags in both Talos and Kubernetes, and may still describe the previous container.
-  const isCurrent = (pod: PodReport | undefined): pod is PodReport => pod?.containerId.includes(container) === true;
-  const ofTalos = await session.talos(machine, (client) => readStaticPodStatus(client, machine.name));
-  const pod = isCurrent(ofTalos)
-    ? ofTalos
-    : await session.anyKube(planes, (client) => readMirrorPod(client, machine.name));
-  if (!isCurrent(pod) || !pod.ready || now - (pod.startedAt ?? now) < ENDPOINT_LEASE_MS) return false;
+  const pod = await readCurrentPod(session, machine, container);
+  if (!pod?.ready || now - (pod.startedAt ?? now) < ENDPOINT_LEASE_MS) return false;
   // A pod without a readiness probe is Ready at once. An API server joins the Service only when it is ready.
   const serving = await session.anyKube(planes, readServiceAddresses);
   const listed = planes.filter(({ address, otherAddresses = [] }) =>

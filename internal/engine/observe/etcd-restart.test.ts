@@ -5,6 +5,7 @@ import {
   ETCD_ROOT,
   ETCD_SERVICE_SPEC,
   PKI_STATUS,
+  SECRET_STATUS,
 } from '../../../pkg/talos/index.ts';
 import { readEtcdRestart } from './etcd-restart.ts';
 
@@ -24,15 +25,19 @@ it.each([
   ["the files' field holds something else", 'other', CURRENT, '2', 60, false],
 ])(
   'decides whether Talos has yet to restart etcd for the configured CAs (%s)',
-  async (_name, written, started, version, ageSeconds, isDue) => {
+  async (name, written, started, version, ageSeconds, isDue) => {
     const resources = new Map([
       [PKI_STATUS, { metadata: { updated: 0 }, spec: { etcdCas: written, version } }],
       [ETCD_SERVICE_SPEC, { spec: { etcdCas: started } }],
+      [SECRET_STATUS, { spec: { etcdCas: CURRENT } }],
       [ETCD_ROOT, { spec: { accepted: CAS.map((fingerprint) => ({ fingerprint })) } }],
       [ETCD_CERTIFICATES, { metadata: { version: 2n } }],
     ]);
     const client = { get: async (kind) => resources.get(kind), time: async () => ({ remote: ageSeconds * 1_000 }) };
 
-    expect(await readEtcdRestart(client, CAS)).toMatchObject({ isDue });
+    const { isConfirmed = false, ...reading } = await readEtcdRestart(client, CAS);
+
+    expect(reading).toMatchObject({ isDue });
+    expect(isConfirmed).toBe(name === 'both fingerprints are current');
   },
 );

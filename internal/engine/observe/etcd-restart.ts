@@ -34,6 +34,8 @@ export async function readEtcdRestart(
   const wanted = caSetFingerprint(configured);
   const restartsApiServer = apiServerFiles?.spec.etcdCas !== undefined;
   const [written, started] = [files?.spec.etcdCas, service?.spec.etcdCas];
+  if ([written, started, apiServerFiles?.spec.etcdCas].every((each) => each === wanted))
+    return { restartsApiServer, isDue: false, isConfirmed: true };
   if (written === wanted && FINGERPRINT.test(started ?? '')) return { restartsApiServer, isDue: started !== wanted };
   const [root, leaves] = await Promise.all([client.get(ETCD_ROOT), client.get(ETCD_CERTIFICATES)]);
   const loaded = (root?.spec.accepted ?? root?.spec.ca?.certificates ?? []).map(({ fingerprint }) => fingerprint);

@@ -3,12 +3,13 @@ import { isAtLeast, tracksOf } from '../../../api/v1alpha1/index.ts';
 import type { SecretsBundle } from '../../../pkg/bundle/index.ts';
 import type { Clock } from '../../../pkg/clock/index.ts';
 import { needsOf } from '../../rotation/ca/needs.ts';
-import type { KnownMachine } from '../../rotation/context.ts';
+import { isKnown, type KnownMachine } from '../../rotation/context.ts';
 import { hasDroppedOldCas } from '../../rotation/membership/exclusions.ts';
 import { isDispensable, type StrayNode, withValidExclusions } from '../../rotation/membership/participation.ts';
 import { blockingStrays, describeStrays } from '../../rotation/membership/strays.ts';
 import type { MachineObservation, Needs, Observation } from '../../rotation/observation.ts';
 import { blocksNothing } from '../../rotation/queue.ts';
+import { isServing } from '../../rotation/restart.ts';
 import { readRecordOwner } from '../../store/key-record.ts';
 import { withExpiry } from '../expired-cas.ts';
 import { authoritiesOf, type Identities } from '../identities.ts';
@@ -18,6 +19,7 @@ import { clockErrorMs, createOperationTime, type OperationTime } from '../operat
 import type { ClusterState, Ports } from '../ports.ts';
 import type { Session } from '../session.ts';
 import { createSparingReader, type SparingReader } from './absent-workers.ts';
+import { observeEtcdLoaded } from './etcd-loaded.ts';
 import { observeEtcdServed } from './etcd-served.ts';
 import { createHeartbeats, type Heartbeats } from './heartbeats.ts';
 import { observeKubernetes } from './kubernetes.ts';
@@ -128,6 +130,11 @@ export async function observe(input: ObserveInput, scope?: Scope): Promise<Obser
   const allowIndirect = operation.spec.unreachableEndpoints !== 'Hold';
   async function lookAt(machine: ListedMachine): Promise<MachineObservation> {
     const seen = await observeMachine({ session, state, machine, configs, replaced, heartbeats, now, owners, risks });
+    const change = needs.etcdLoaded?.includes(machine.name) && changesOf(state).find(({ target }) => target === 'etcd');
+    if (change && isKnown(seen) && seen.talos.value.etcdRestart?.isConfirmed && isServing(seen)) {
+      const loaded = { session, machine: seen, change, issueLeaf: input.identities.issue, now: ports.clock.now() };
+      return { ...seen, etcdLoaded: await observeEtcdLoaded(loaded) };
+    }
     if (!needs.etcdServed || machine.role !== 'controlplane') return seen;
     const authorities = authoritiesOf(state, 'etcd');
     return { ...seen, etcdServed: await observeEtcdServed({ session, machine: seen, authorities, allowIndirect }) };

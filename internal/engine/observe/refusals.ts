@@ -299,11 +299,16 @@ function proofOf({ change, clock }: Attempt, { what, outcome, refusal }: Handsha
     // The name is verified last, so a name mismatch means that the CA was accepted.
     return { what, outcome: 'accepted', message: `it serves a certificate of the old CA (${detail})` };
   }
-  // Go and OpenSSL may check the validity period before the CA. With a wrong clock, such a rejection says nothing about
-  // trust.
-  const isForItsTime =
-    (reason === 'expired' || reason === 'not-yet-valid') && clock.now() < change.old.certificate.notAfter;
-  if (verdict === refusal && !isForItsTime) return { what, outcome: 'refused', message: detail };
+  if (verdict === refusal && !isForItsTime(outcome, change, clock.now()))
+    return { what, outcome: 'refused', message: detail };
   const kind = isUnreachable(outcome) ? 'unreachable' : 'unknown';
   return { what, outcome: kind, message: `${verdict}: ${detail}` };
+}
+
+/**
+ * Whether a certificate was rejected for its validity period. Go and OpenSSL may check that before the CA, so with a
+ * wrong clock the rejection says nothing about trust.
+ */
+export function isForItsTime({ reason }: TlsProbe, change: CaChange, now: number): boolean {
+  return (reason === 'expired' || reason === 'not-yet-valid') && now < change.old.certificate.notAfter;
 }

@@ -77,7 +77,7 @@ export function createResourceStore(facts: BootFacts): ResourceStore {
       id: made.id,
       version: made.version ?? (before === undefined ? 1n : before.resource.version + 1n),
       created: before?.resource.created ?? facts.startedAt,
-      updated: before === undefined ? facts.startedAt : now,
+      updated: facts.machine.updatedAt.get(kind.type) ?? (before === undefined ? facts.startedAt : now),
       proto: Buffer.from(made.proto),
       yaml: typeof made.yaml === 'string' ? made.yaml : stringify(made.yaml, { lineWidth: 0 }),
       annotations: made.annotations ?? {},

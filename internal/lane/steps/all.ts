@@ -7,7 +7,7 @@ import { untilAudit } from '../audit.ts';
 import type { Checks } from '../checks.ts';
 import { lastLine } from '../ichor.ts';
 import type { LaneContext, Step } from '../model.ts';
-import { checkEnd, rotate, rotateArgs } from '../rotate.ts';
+import { checkEnd, rebootArgs, rotate, rotateArgs } from '../rotate.ts';
 import { checkRoll, checkTrustFiles } from './etcd.ts';
 import { watchOldSecrets } from './old-secrets.ts';
 
@@ -26,7 +26,7 @@ export const all: Step = {
     const command = targets === TARGETS ? ['cluster', 'rotate', '--all', '--yes', '--follow'] : rotateArgs(targets);
     const rotated = await rotate(
       context,
-      [...command, '--compromised', '--accept-mesh-interruption'],
+      [...command, '--compromised', '--accept-mesh-interruption', ...rebootArgs(context)],
       async (run, seen) => {
         const { audit, clock, ichor } = context;
         const isDropping = ({ stage, phase }: { stage: string; phase: string }) =>

@@ -2,7 +2,7 @@ import { messageOf } from '../../../pkg/errors/index.ts';
 import { shortFingerprint } from '../../../pkg/pki/index.ts';
 import type { Checks } from '../checks.ts';
 import type { LaneContext, Step } from '../model.ts';
-import { checkEnd, isSent, planesOf, type Rotated, rotate, rotateArgs } from '../rotate.ts';
+import { checkEnd, isSent, planesOf, type Rotated, rebootArgs, rotate, rotateArgs } from '../rotate.ts';
 import { collectSnapshot, openSnapshot } from '../snapshot.ts';
 import type { Watched } from '../tally.ts';
 
@@ -17,7 +17,7 @@ export const etcd: Step = {
   disturbs: 'reboots every control plane twice, one at a time, each after a drain',
   needs: ['before'],
   async run(context, checks) {
-    const rotated = await rotate(context, rotateArgs(['etcd']));
+    const rotated = await rotate(context, [...rotateArgs(['etcd']), ...rebootArgs(context)]);
     checks.that(
       'no credentials are handed over (AwaitingCredentials is skipped)',
       !rotated.trail.some((line) => line.stage === 'AwaitingCredentials'),
@@ -53,14 +53,19 @@ export function checkRoll(context: LaneContext, checks: Checks, { watched, trail
     watched.lostMembers.length === 0,
     watched.lostMembers.join(', ') || `${watched.looks} samples, none lost`,
   );
+  const isSparing = context.reboots === 'needed';
   for (const { name } of planesOf(context)) {
     const asked = trail.filter((line) => line.machine === name && isSent(line, 'reboot')).length;
     const seen = watched.boots[name] ?? 0;
     checks.that(
-      `${name} rebooted exactly as often as requested, two or three times`,
-      seen === asked && asked >= 2 && asked <= 3,
+      `${name} rebooted exactly as often as requested, ${isSparing ? 'at most' : 'two or'} three times`,
+      seen === asked && (isSparing || asked >= 2) && asked <= 3,
       `${asked} requested, ${seen} observed`,
     );
+  }
+  if (isSparing) {
+    const spared = planesOf(context).filter(({ name }) => (watched.boots[name] ?? 0) === 0);
+    checks.figure('spared by --reboots needed', spared.map(({ name }) => name).join(', ') || 'none');
   }
   const workers = context.machines.filter(({ role }) => role === 'worker').map(({ name }) => name);
   const rebooted = workers.filter((name) => (watched.boots[name] ?? 0) > 0);

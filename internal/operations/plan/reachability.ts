@@ -58,16 +58,21 @@ async function closedPorts(
   view: ClusterView,
   machines: Machines,
   targets: readonly CaTarget[],
-  { unreachableEndpoints }: OperationSpec,
+  { unreachableEndpoints, reboots }: OperationSpec,
 ): Promise<string[]> {
   const found = await view.unreachableEndpoints(machines.map(locate), targets);
   if (found.length === 0) return [];
   const places = found.map(({ text }) => text.replace(/\): .*/s, ')'));
   const closed = `This host cannot reach ${someNames(places, NAMED)}.`;
-  if (unreachableEndpoints !== 'Hold') return [`${closed} These are verified indirectly, from what each node reports.`];
+  const unspared =
+    reboots === 'Needed' && found.some(({ port }) => port === 2379)
+      ? ' A control plane whose port 2379 is closed reboots despite --reboots needed.'
+      : '';
+  if (unreachableEndpoints !== 'Hold')
+    return [`${closed} These are verified indirectly, from what each node reports.${unspared}`];
   const isEtcdHidden = found.some(({ port }) => port === 2379 || port === 2380);
   return [
-    `${closed} With --unreachable-endpoints hold, the rotation blocks in Finalizing until these ports are open.`,
+    `${closed} With --unreachable-endpoints hold, the rotation blocks in Finalizing until these ports are open.${unspared}`,
     ...(isEtcdHidden
       ? ['Without a direct check of etcd, each control plane reboots three times instead of twice.']
       : []),

@@ -43,7 +43,15 @@ export async function asHurried(store: Operations, operation: TalosOperation): P
 function inherited(spec: OperationSpec, given: OperationSpec): Partial<OperationSpec> {
   const { excludeNodes, drain, rebootMode, unreachableEndpoints, evacuationHook, workerBatchSize, ignoreStorage } =
     given;
-  const choices = { drain, rebootMode, unreachableEndpoints, evacuationHook, workerBatchSize, ignoreStorage };
+  const choices = {
+    drain,
+    reboots: given.reboots,
+    rebootMode,
+    unreachableEndpoints,
+    evacuationHook,
+    workerBatchSize,
+    ignoreStorage,
+  };
   return {
     paused: false,
     previousBundle: 'Remove',

@@ -151,7 +151,7 @@ function currentCells({ spec, status }: TalosOperation, nodes: readonly NodeName
     applied.map(({ machine, appliedAt }) => [machine, appliedAt === unverifiedAt ? 'applied' : 'done']),
   );
   for (const { name, role } of nodes) {
-    if (rebootNeed({ targets }, { role }, status.stage) !== 'none' && cells.has(name))
+    if (rebootNeed({ cas: descriptorsOf(targets) }, { role }, status.stage) !== 'none' && cells.has(name))
       cells.set(name, etcdRestarted.includes(name) ? 'done' : 'applied');
   }
   if (etcdDraining !== undefined) cells.set(etcdDraining, 'draining');

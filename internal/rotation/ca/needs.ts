@@ -1,5 +1,5 @@
 import { type CaTarget, caTargetsOf, sortCaTargets, tracksOf } from '../../../api/v1alpha1/index.ts';
-import type { Needs, Observation } from '../observation.ts';
+import { configStageOf, type Needs, type Observation } from '../observation.ts';
 import { mayReboot } from '../reboot/need.ts';
 import type { ReadingName } from './targets/descriptor.ts';
 import { descriptorsOf } from './targets/index.ts';
@@ -24,6 +24,7 @@ export function needsOf({ operation, store }: Pick<Observation, 'operation' | 's
   const isAsked = (part: ReadingName) => targets.some(({ needs }) => needs[stage]?.includes(part));
   return {
     etcdServed: isAsked('etcdServed'),
+    ...(mayReboot(targets) && operation.spec.reboots === 'Needed' && { etcdLoaded: unspared(operation) }),
     rebootRisks: stage !== 'Done' && mayReboot(targets),
     authentication: isAsked('authentication') || (isRollingBack && targets.some(({ published }) => published)),
     rootCa: isAsked('rootCa'),
@@ -38,4 +39,13 @@ export function needsOf({ operation, store }: Pick<Observation, 'operation' | 's
     controlPlanePods: hasJoin || targets.length > 0 ? stage !== 'Done' : stage === 'Pending' || stage === 'Finalizing',
     refusals: targets.length > 0 && stage === 'Finalizing' && store.bundleReplaced,
   };
+}
+
+function unspared({ status }: Observation['operation']): string[] {
+  const config = configStageOf(status.stage);
+  if (config === 'Before' || config === 'Issuing') return [];
+  return status.caRotation.applied
+    .filter((each) => configStageOf(each.stage) === config && !each.spared && !each.rebooted)
+    .map(({ machine }) => machine)
+    .filter((name) => !status.caRotation.etcdRestarted.includes(name));
 }

@@ -2,7 +2,7 @@ import { CA_STAGES, type CaStage } from '../../../api/v1alpha1/index.ts';
 import { workerBatchSize } from '../batch-size.ts';
 import { anyTarget, type Context, controlPlanes, workers } from '../context.ts';
 import type { MachineObservation } from '../observation.ts';
-import { rebootNeedOf } from '../reboot/need.ts';
+import { rebootNeedOf, reportsEtcdCas } from '../reboot/need.ts';
 import { droppedFirstByWorkers } from './behind.ts';
 import type { PlanStage } from './plan.ts';
 
@@ -26,8 +26,8 @@ export function certainReboots(context: Context, stage: CaStage): string[] {
 }
 
 /** Whether the CAs of a stage make Talos restart this control plane's kube-apiserver. */
-export function restartsApiServer(context: Context, { talos }: MachineObservation, stage: CaStage): boolean {
-  const followsEtcd = stage !== 'Issuing' && talos.known && talos.value.etcdRestart?.restartsApiServer === true;
+export function restartsApiServer(context: Context, machine: MachineObservation, stage: CaStage): boolean {
+  const followsEtcd = stage !== 'Issuing' && reportsEtcdCas(machine);
   return anyTarget(context, (target) => target.restartsApiServer || (target.readAtStart && followsEtcd));
 }
 

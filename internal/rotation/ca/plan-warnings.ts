@@ -1,9 +1,11 @@
 import type { Fingerprint } from '../../../pkg/pki/index.ts';
 import { anyTarget, type Context, controlPlanes, isKnown } from '../context.ts';
+import { someNames } from '../names.ts';
 import { type Note, notes } from '../notes.ts';
 import { drainsNodes } from '../reboot/drain-policy.ts';
-import { mayReboot } from '../reboot/need.ts';
+import { mayReboot, reportsEtcdCas } from '../reboot/need.ts';
 import { nodeNotes } from './plan-nodes.ts';
+import { certainReboots, restartsApiServer } from './plan-order.ts';
 import { podNotes } from './plan-pods.ts';
 import { short, type TargetDescriptor } from './targets/descriptor.ts';
 
@@ -16,9 +18,32 @@ export function caNotes(context: Context): Note[] {
     ...context.targets.flatMap((target) => target.notes),
     ...notes('risk', ...context.targets.flatMap((target) => ownersCas(context, target))),
     ...nodeNotes(context),
+    ...rebootNotes(context),
     ...notes('check', ...idleHook(context)),
     ...notes('risk', ...context.observation.store.problems),
   ];
+}
+
+/** What `--reboots needed` does, or would do, on this cluster. */
+function rebootNotes(context: Context): Note[] {
+  if (!mayReboot(context.targets)) return [];
+  const planes = controlPlanes(context);
+  const able = planes.filter(reportsEtcdCas);
+  const names = (nodes: typeof planes): string => someNames(nodes.map(({ name }) => name));
+  const restarts = `Talos restarts etcd itself on ${names(able)}`;
+  const untested = 'That is untested on a real Talos 1.15.';
+  if (context.observation.operation.spec.reboots !== 'Needed')
+    return notes(
+      'check',
+      able.length > 0 && [`${restarts}, so the reboots can be skipped. ${untested}`, 'Use --reboots needed.'],
+    );
+  const others = planes.filter((each) => !able.includes(each));
+  return notes(
+    'check',
+    able.length > 0 && `${restarts}. Such a node reboots only if Ichor cannot verify the restart. ${untested}`,
+    others.length > 0 &&
+      `These control planes still reboot, because their Talos does not restart etcd: ${names(others)}.`,
+  );
 }
 
 function idleHook(context: Context): string[] {
@@ -30,12 +55,12 @@ function idleHook(context: Context): string[] {
 function singleControlPlane(context: Context): string[] {
   const [machine, ...others] = controlPlanes(context);
   if (machine === undefined || others.length > 0) return [];
-  if (mayReboot(context.targets)) {
+  if (certainReboots(context, 'Accepting').length > 0) {
     return [
       `${machine.name} is the only control plane: the Kubernetes API is unavailable while it reboots${drainsNodes(context.observation) ? ', and its drain evicts what runs on it' : ''}.`,
     ];
   }
-  if (!anyTarget(context, (target) => target.restartsApiServer)) return [];
+  if (!restartsApiServer(context, machine, 'Accepting')) return [];
   return [
     `${machine.name} is the only control plane: the Kubernetes API is unavailable while its kube-apiserver restarts.`,
   ];

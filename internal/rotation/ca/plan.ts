@@ -24,7 +24,7 @@ import { rebootNeedOf } from '../reboot/need.ts';
 import { stageSummary } from '../summaries.ts';
 import { contextOf } from '../tracks.ts';
 import { type Durations, durationsOf, outagesOf, type PlanOutage } from './plan-durations.ts';
-import { isPass, orderOf, plannedStages } from './plan-order.ts';
+import { certainReboots, isPass, orderOf, plannedStages } from './plan-order.ts';
 import { waitsOf } from './plan-settles.ts';
 import { caNotes } from './plan-warnings.ts';
 import { bundleInUse } from './stages/root-ca-bundle.ts';
@@ -48,6 +48,8 @@ export interface PlanStage {
   readonly reboots: readonly string[];
   /** Whether each of the reboots in `reboots` is skipped if a probe shows that it is not needed. */
   readonly rebootsSkippable: boolean;
+  /** Those in `reboots` that are spared if Talos is verified to have restarted their etcd. */
+  readonly mayBeSpared?: readonly string[];
   /**
    * The steps around each reboot, in order, if an evacuation hook is set. NODE is a placeholder for the Node's name.
    */
@@ -119,6 +121,8 @@ export function planOf(
 function planStage(context: Context, name: Exclude<CaStage, 'Done'>, durations: Durations): PlanStage {
   const { toldFirst, told } = orderOf(context, name);
   const reboots = controlPlanes(context).filter((each) => isPass(name) && rebootNeedOf(context, each, name) !== 'none');
+  const certain = certainReboots(context, name);
+  const mayBeSpared = reboots.map((machine) => machine.name).filter((each) => !certain.includes(each));
   return {
     name,
     summary: stageSummary(context.observation.operation.spec, name),
@@ -129,7 +133,8 @@ function planStage(context: Context, name: Exclude<CaStage, 'Done'>, durations: 
       ? { last: 'the kube-controller-manager leader' }
       : {}),
     reboots: reboots.map((machine) => machine.name),
-    rebootsSkippable: name === 'Issuing',
+    rebootsSkippable: name === 'Issuing' || (reboots.length > 0 && certain.length === 0),
+    ...(name !== 'Issuing' && mayBeSpared.length > 0 && { mayBeSpared }),
     ...(reboots.length === 0 ? {} : aroundReboot(context)),
     waits: waitsOf(context, name).map((wait) => wait.text),
     ...(name === 'AwaitingCredentials' ? {} : { aboutMs: timeOf([workOf(context, name)], costsOf(durations)) }),

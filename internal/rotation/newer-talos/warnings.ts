@@ -23,7 +23,7 @@ export function newerTalosWarnings({ operation, machines }: Pick<Observation, 'o
     assumed.length > 0 &&
       `Ichor knows Talos up to 1.${known}, and these nodes run a newer version: ${namesOf(unknown)}. Upgrade Ichor, or rotate a test cluster first. These targets rest on assumptions. ${assumed.join('; ')}.`,
     targetsOn(newer).includes(RESTARTS_ETCD) &&
-      'From Talos 1.15, a change of the etcd CAs may restart etcd and kube-apiserver on that node, in Accepting and in Dropping. Ichor treats it as a restart: one node at a time, and only while etcd is healthy. The reboots follow all the same.',
+      'From Talos 1.15, a change of the etcd CAs may restart etcd and kube-apiserver on that node, in Accepting and in Dropping. Ichor treats it as a restart: one node at a time, and only while etcd is healthy.',
   ].filter((warning) => warning !== false);
 }
 

@@ -1,4 +1,5 @@
-import type { CaTarget, OperationStage } from '../../../api/v1alpha1/index.ts';
+import type { OperationSpec, OperationStage } from '../../../api/v1alpha1/index.ts';
+import type { TargetDescriptor } from '../ca/targets/descriptor.ts';
 import type { Context } from '../context.ts';
 import { configStageOf, type MachineObservation } from '../observation.ts';
 
@@ -10,14 +11,14 @@ export type RebootNeed = 'none' | 'unless-verified' | 'certain';
  * Talos loads only at boot has its own reboot: see `Track.bootChange`.
  */
 export function rebootNeed(
-  { targets }: { readonly targets: readonly CaTarget[] },
-  { role }: { readonly role: string },
+  { cas, reboots }: { readonly cas: readonly TargetDescriptor[] } & Pick<OperationSpec, 'reboots'>,
+  { role, restartsEtcd = false }: { readonly role: string; readonly restartsEtcd?: boolean },
   stage: OperationStage,
 ): RebootNeed {
   const config = configStageOf(stage);
-  if (role !== 'controlplane' || config === 'Before' || !targets.includes('etcd')) return 'none';
+  if (role !== 'controlplane' || config === 'Before' || !cas.some(({ readAtStart }) => readAtStart)) return 'none';
   // Issuing changes only etcd's own certificates, which it loads at every handshake.
-  return config === 'Issuing' ? 'unless-verified' : 'certain';
+  return config === 'Issuing' || (reboots === 'Needed' && restartsEtcd) ? 'unless-verified' : 'certain';
 }
 
 /** `rebootNeed` for an observed node. */
@@ -26,10 +27,22 @@ export function rebootNeedOf(
   machine: MachineObservation,
   stage: OperationStage = context.stage,
 ): RebootNeed {
-  return rebootNeed({ targets: context.targets.map(({ name }) => name) }, machine, stage);
+  const { targets, observation, status } = context;
+  // A spared node stays spared while it cannot be read.
+  const wasSpared = status.applied.some((each) => each.machine === machine.name && each.spared);
+  return rebootNeed(
+    { cas: targets, reboots: observation.operation.spec.reboots },
+    { role: machine.role, restartsEtcd: wasSpared || reportsEtcdCas(machine) },
+    stage,
+  );
+}
+
+/** Whether the node's Talos reports fingerprints of the etcd CAs, as a release does that restarts etcd for them. */
+export function reportsEtcdCas({ talos }: MachineObservation): boolean {
+  return talos.known && talos.value.etcdRestart?.restartsApiServer === true;
 }
 
 /** Whether a rotation of these CAs may reboot control planes. */
-export function mayReboot(cas: readonly { readonly name: CaTarget }[]): boolean {
-  return rebootNeed({ targets: cas.map(({ name }) => name) }, { role: 'controlplane' }, 'Accepting') !== 'none';
+export function mayReboot(cas: readonly TargetDescriptor[]): boolean {
+  return rebootNeed({ cas }, { role: 'controlplane' }, 'Accepting') !== 'none';
 }

@@ -11,7 +11,8 @@ import { clearance } from './clearance.ts';
 import { drain } from './drain.ts';
 import { drainsNodes } from './drain-policy.ts';
 import { evacuate, readmit } from './evacuation.ts';
-import { gatherEvidence, loadsByReboot } from './evidence.ts';
+import { gatherEvidence, loadsByReboot, whyNotSpared } from './evidence.ts';
+import { rebootNeedOf } from './need.ts';
 import { lastRebootUndone, withReadiness } from './readiness.ts';
 import { NOT_DRAINING, releaseEffect } from './release.ts';
 import { stalled } from './stall.ts';
@@ -69,7 +70,7 @@ function rebootNext(context: Context): Decision | undefined {
  * unknown when the node got the config, so only another boot proves that etcd has loaded it.
  */
 function markUnmarked(context: Context, machine: KnownMachine): Decision {
-  const message = `${machine.name} has the config for this stage, but no reboot is recorded; it will be rebooted`;
+  const message = `${machine.name} has the config for this stage, but no reboot is recorded; it ${rebootNeedOf(context, machine) === 'certain' ? 'will' : 'may'} be rebooted`;
   const impact = { ...caImpact(context, machine), restartsApiServer: false };
   const applied = remember(context, context.status.applied, machine, impact);
   return updateStatus('RollingControlPlanes', message, { applied });
@@ -135,7 +136,7 @@ function reboot(context: Context, machine: KnownMachine): Decision {
   const change = bootChangeFor(context, machine);
   const why = change
     ? `to load ${change.what}`
-    : `so that etcd and kube-apiserver load the certificates for ${context.stage}`;
+    : `so that etcd and kube-apiserver load the certificates for ${context.stage}${whyNotSpared(context, machine)}`;
   const mark = {
     ...change?.mark,
     etcdRebooting: machine.name,

@@ -68,7 +68,7 @@ function makeResource(world: World, machine: SimMachine, asked: ResourceAsked): 
       phase: 'running',
       owner: 'simulator',
       created: now,
-      updated: now,
+      updated: machine.updatedAt.get(asked.type) ?? now,
       finalizers: [],
       labels: {},
       annotations: {},

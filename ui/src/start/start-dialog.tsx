@@ -30,6 +30,7 @@ interface Reviewed {
     compromised: boolean;
     sourceSecret: string;
     restartPolicy: string;
+    reboots: string;
     skipWorkloads: string[];
   };
   readonly response: PlanOperationResponse;
@@ -61,6 +62,7 @@ function Steps({ target, isLeakOnly }: Required<StartProps>): ReactNode {
   const [targets, setTargets] = useState<string[]>(isLeakOnly ? ALL : [...DEFAULT_CA_TARGETS]);
   const [compromised, setCompromised] = useState(isLeakOnly);
   const [restartPolicy, setRestartPolicy] = useState('Needed');
+  const [sparesReboots, setSparesReboots] = useState(false);
   const [skipped, setSkipped] = useState('');
   const [sourceSecret, setSourceSecret] = useState('');
   const [reviewed, setReviewed] = useState<Reviewed>();
@@ -74,6 +76,7 @@ function Steps({ target, isLeakOnly }: Required<StartProps>): ReactNode {
       compromised,
       sourceSecret: sourceSecret.trim(),
       restartPolicy: affectsPods ? restartPolicy : '',
+      reboots: targets.includes('etcd') && sparesReboots ? 'Needed' : '',
       skipWorkloads: affectsPods ? skipped.split(/[\s,]+/).filter(Boolean) : [],
     };
     setReviewed({ request, response: await api.planOperation(request) });
@@ -107,6 +110,14 @@ function Steps({ target, isLeakOnly }: Required<StartProps>): ReactNode {
         <Notice tone="warning" title="Some secrets are not selected">
           <p>A leaked secret that stays in place may give access to the new ones.</p>
         </Notice>
+      )}
+      {targets.includes('etcd') && (
+        <Checkbox
+          title="Reboot only where needed"
+          description="Spares a control plane on which Talos restarts etcd itself, as 1.15 can. Untested on a real Talos 1.15."
+          isSelected={sparesReboots}
+          onChange={setSparesReboots}
+        />
       )}
       {affectsPods && (
         <>

@@ -108,7 +108,7 @@ export type Operation = Message<"ichor.v1.Operation"> & {
   nodes: NodeProgress[];
 
   /**
-   * The etcd members that were rebooted in this stage.
+   * The etcd members that were rebooted in this stage, or verified to need no reboot.
    *
    * @generated from field: repeated string etcd_restarted = 17;
    */

@@ -1,0 +1,44 @@
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { runCli } from '../../../internal/cli/run-cli.ts';
+import { createConnections } from '../../../internal/engine/index.ts';
+import { startLab } from '../../../internal/lab/index.ts';
+import { createSystemClock } from '../../../pkg/clock/index.ts';
+import { aCliEnvironment, aFolder } from '../../builders/cli.ts';
+
+describe('ichor cluster rotate --all --reboots needed', () => {
+  it.for([
+    ['1.15.0', 0, /0 to 9 reboots.*reboots only if Ichor cannot verify/],
+    ['1.15.0-beta.1', 2, /6 to 9 reboots.*still reboot, because their Talos does not restart etcd/],
+    ['1.14.1', 2, /6 to 9 reboots.*still reboot, because their Talos does not restart etcd/],
+  ])('on a lab of Talos %s reboots each control plane %i times', async ([talosVersion, reboots, planned], context) => {
+    const home = aFolder();
+    const lab = await startLab({ directory: home.path, controlPlanes: 3, workers: 1, talosVersion, bootSeconds: 1 });
+    const imported = aFolder();
+    context.onTestFinished(async () => {
+      await lab.close();
+      for (const folder of [home, imported]) folder[Symbol.dispose]();
+    });
+    async function ichor(line) {
+      const { environment, printed } = aCliEnvironment({
+        directory: imported.path,
+        connections: createConnections({}),
+      });
+      const args = [...line.split(' '), '--dir', imported.path];
+      const code = await runCli(args, { ...environment, clock: createSystemClock() });
+      expect(code, `${printed.stdout}${printed.stderr}`.slice(-3_000)).toBe(0);
+      return printed.stdout.replaceAll(/\s+/g, ' ');
+    }
+    const { world } = lab;
+    const old = world.bundle.etcd.certificate.fingerprint;
+    const before = world.machines().map(({ boot }) => boot);
+    await ichor(`cluster import --talosconfig ${join(home.path, 'talosconfig')}`);
+
+    const printed = await ichor('cluster rotate --all --reboots needed --yes --follow --settle 1s');
+
+    expect(printed).toMatch(planned);
+    expect(world.machines().map(({ boot }, index) => boot - before[index])).toEqual([reboots, reboots, reboots, 0]);
+    for (const { plane } of world.planes()) expect(plane.etcd.pool).not.toContain(old);
+    await ichor('cluster status --check --expiry-days 0');
+  });
+});

@@ -1,0 +1,61 @@
+import { describe, expect, it } from 'vitest';
+import { CHECKERS, run } from '../harness/index.ts';
+import { shortened } from '../scenarios.ts';
+import { failuresOf } from '../verdict.ts';
+import { aCluster, exited, mint } from './cli-cluster.ts';
+
+const NEXT = { talosVersion: '1.15.0', shape: 'typed-etcd' };
+const rebootsIn = (world) => world.machines().map(({ boot }) => boot - 1);
+
+describe('a rotation with --reboots needed', () => {
+  it.each([
+    ['on Talos 1.15', NEXT, 0],
+    ['on Talos 1.15 with signed kubelet certificates', { ...NEXT, serverTlsBootstrap: true }, 0],
+    ['on 1.15.0-beta.1', { ...NEXT, talosVersion: '1.15.0-beta.1' }, 2],
+    ['through a firewall', { ...NEXT, closedPorts: [2379, 2380] }, 2],
+  ])('keeps every invariant %s', async (_name, more, reboots) => {
+    const targets = ['talos', 'kubernetes', 'etcd'];
+    const scenario = shortened({ seed: 1, controlPlanes: 3, workers: 0, targets, spec: { reboots: 'Needed' }, ...more });
+
+    const result = await run(scenario, { mint, checkers: CHECKERS });
+
+    expect(failuresOf(scenario, result)).toEqual([]);
+    expect(rebootsIn(result.world)).toEqual([reboots, reboots, reboots]);
+  });
+
+  it('ends the connections of leaked credentials by restarting apid', async () => {
+    const cluster = await aCluster(1, NEXT);
+
+    exited(await cluster.ichor('cluster rotate --all --compromised --reboots needed --yes --follow'));
+
+    expect(cluster.world.machines().map(({ boot, apid }) => [boot, apid.restarts])).toEqual([[1, 1]]);
+  });
+
+  it('reboots only the control plane that has not been upgraded', async () => {
+    const cluster = await aCluster(3, { talosVersion: '1.15.0', shape: 'typed' });
+    cluster.world.find('cp2').version = '1.14.1';
+
+    const printed = exited(await cluster.ichor('cluster rotate --only etcd --reboots needed --yes'));
+
+    expect(rebootsIn(cluster.world)).toEqual([0, 2, 0]);
+    expect(printed).toContain('2 to 9 reboots');
+  });
+
+  it('still reboots for a token that an older node loads only at boot', async () => {
+    const cluster = await aCluster(1, { talosVersion: '1.15.0', shape: 'legacy', workers: 1 });
+    cluster.world.find('w1').version = '1.13.9';
+
+    exited(await cluster.ichor('cluster rotate --only etcd,talos-token --reboots needed --yes'));
+
+    expect(rebootsIn(cluster.world)).toEqual([1, 1]);
+  });
+
+  it('stores no new field unless it is asked for', async () => {
+    const cluster = await aCluster(1, NEXT);
+
+    exited(await cluster.ichor('cluster rotate --only etcd --yes'));
+
+    expect(rebootsIn(cluster.world)).toEqual([2]);
+    expect(exited(await cluster.ichor('operation get -o json'))).not.toMatch(/"(reboots|spared)":/);
+  });
+});
