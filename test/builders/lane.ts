@@ -197,7 +197,7 @@ function eagerClock(): LaneContext['clock'] {
 /**
  * Acts out a correct etcd CA rotation: each trust file goes through every stage, and each control plane reboots twice.
  */
-export async function rotateEtcdWell(world: LaneWorld, run: ScriptRun): Promise<void> {
+export async function rotateEtcdWell(world: LaneWorld, run: ScriptRun, reboots = true): Promise<void> {
   const planes = world.machines.filter((machine) => machine.role === 'controlplane').map(({ name }) => name);
   const old = world.trust.cp1?.[0] ?? '';
   const incoming = `${old}+1`;
@@ -211,7 +211,7 @@ export async function rotateEtcdWell(world: LaneWorld, run: ScriptRun): Promise<
     await run.alive();
   };
   const roll = async (stage: string) => {
-    for (const machine of planes) await rebootWell(world, run, stage, machine);
+    for (const machine of reboots ? planes : []) await rebootWell(world, run, stage, machine);
   };
   await world.looks();
   await tell('Accepting', [old, incoming]);

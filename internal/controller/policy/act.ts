@@ -97,7 +97,8 @@ function newSeed(
   });
 }
 
-async function operationSpec(store: DocumentStore, observed: ObservedPolicy, target: RunTarget): Promise<object> {
+/** The spec of the operation that a policy starts, without its cluster. */
+export async function operationSpec(store: DocumentStore, observed: ObservedPolicy, target: RunTarget): Promise<object> {
   const { certificateAuthorities, restartWorkloads, reboots } = observed.policy.spec;
   switch (target.run.kind) {
     case 'certificateAuthorities':

@@ -54,6 +54,21 @@ describe('the `ichor cluster verify` step that rotates the etcd CA', () => {
     assert.deepEqual(await failures(etcd, context), []);
   });
 
+  it('passes --reboots on, and accepts a rotation without reboots only for needed', async () => {
+    async function outcome(reboots) {
+      const checks = createChecks();
+      const { context } = aLane(async (args, world, run) => {
+        await rotateEtcdWell(world, run, false);
+        return args.join(' ').endsWith(`--reboots ${reboots}`) ? 0 : 2;
+      });
+      await etcd.run({ ...context, reboots }, checks);
+      return [checks.list.filter(({ ok }) => !ok).length, checks.figures['spared by --reboots needed']];
+    }
+
+    assert.deepEqual(await outcome('needed'), [0, 'cp1, cp2, cp3']);
+    assert.deepEqual(await outcome('always'), [3, undefined]);
+  });
+
   const wrong: readonly [string, (world: LaneWorld) => void, RegExp][] = [
     [
       'two Nodes that are cordoned at once',

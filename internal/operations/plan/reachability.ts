@@ -66,7 +66,7 @@ async function closedPorts(
   const closed = `This host cannot reach ${someNames(places, NAMED)}.`;
   const unspared =
     reboots === 'Needed' && found.some(({ port }) => port === 2379)
-      ? ' A control plane whose port 2379 is closed reboots despite --reboots needed.'
+      ? ' A control plane whose port 2379 is closed cannot be spared its reboots.'
       : '';
   if (unreachableEndpoints !== 'Hold')
     return [`${closed} These are verified indirectly, from what each node reports.${unspared}`];

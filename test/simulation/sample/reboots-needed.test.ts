@@ -2,7 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { CHECKERS, run } from '../harness/index.ts';
 import { shortened } from '../scenarios.ts';
 import { failuresOf } from '../verdict.ts';
-import { aCluster, exited, mint } from './cli-cluster.ts';
+import { aCaCluster } from './ca-cluster.ts';
+import { exited, mint } from './cli-cluster.ts';
 
 const NEXT = { talosVersion: '1.15.0', shape: 'typed-etcd' };
 const rebootsIn = (world) => world.machines().map(({ boot }) => boot - 1);
@@ -24,38 +25,38 @@ describe('a rotation with --reboots needed', () => {
   });
 
   it('ends the connections of leaked credentials by restarting apid', async () => {
-    const cluster = await aCluster(1, NEXT);
+    const cluster = await aCaCluster(1, NEXT);
 
-    exited(await cluster.ichor('cluster rotate --all --compromised --reboots needed --yes --follow'));
+    exited(await cluster.run('cluster rotate --all --compromised --reboots needed --yes --follow --settle 1s'));
 
     expect(cluster.world.machines().map(({ boot, apid }) => [boot, apid.restarts])).toEqual([[1, 1]]);
   });
 
   it('reboots only the control plane that has not been upgraded', async () => {
-    const cluster = await aCluster(3, { talosVersion: '1.15.0', shape: 'typed' });
+    const cluster = await aCaCluster(3, { talosVersion: '1.15.0', shape: 'typed' });
     cluster.world.find('cp2').version = '1.14.1';
 
-    const printed = exited(await cluster.ichor('cluster rotate --only etcd --reboots needed --yes'));
+    const printed = exited(await cluster.run('cluster rotate --only etcd --reboots needed --yes'));
 
     expect(rebootsIn(cluster.world)).toEqual([0, 2, 0]);
     expect(printed).toContain('2 to 9 reboots');
   });
 
   it('still reboots for a token that an older node loads only at boot', async () => {
-    const cluster = await aCluster(1, { talosVersion: '1.15.0', shape: 'legacy', workers: 1 });
+    const cluster = await aCaCluster(1, { talosVersion: '1.15.0', shape: 'legacy', workers: 1 });
     cluster.world.find('w1').version = '1.13.9';
 
-    exited(await cluster.ichor('cluster rotate --only etcd,talos-token --reboots needed --yes'));
+    exited(await cluster.run('cluster rotate --only etcd,talos-token --reboots needed --yes'));
 
     expect(rebootsIn(cluster.world)).toEqual([1, 1]);
   });
 
   it('stores no new field unless it is asked for', async () => {
-    const cluster = await aCluster(1, NEXT);
+    const cluster = await aCaCluster(1, NEXT);
 
-    exited(await cluster.ichor('cluster rotate --only etcd --yes'));
+    exited(await cluster.run('cluster rotate --only etcd --yes'));
 
     expect(rebootsIn(cluster.world)).toEqual([2]);
-    expect(exited(await cluster.ichor('operation get -o json'))).not.toMatch(/"(reboots|spared)":/);
+    expect(exited(await cluster.run('operation get -o json'))).not.toMatch(/"(reboots|spared)":/);
   });
 });
