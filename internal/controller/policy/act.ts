@@ -98,7 +98,11 @@ function newSeed(
 }
 
 /** The spec of the operation that a policy starts, without its cluster. */
-export async function operationSpec(store: DocumentStore, observed: ObservedPolicy, target: RunTarget): Promise<object> {
+export async function operationSpec(
+  store: DocumentStore,
+  observed: ObservedPolicy,
+  target: RunTarget,
+): Promise<object> {
   const { certificateAuthorities, restartWorkloads, reboots } = observed.policy.spec;
   switch (target.run.kind) {
     case 'certificateAuthorities':

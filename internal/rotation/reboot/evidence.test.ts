@@ -14,7 +14,13 @@ const RESTARTED = {
   etcdRestart: { ...RESTARTS, isConfirmed: true },
   etcdService: { running: true, healthy: true, startedAt: 2_000 },
 };
-const LOADED = { casAt: 1_000, apiServerFilesAt: 1_100, apiServerStartedAt: 3_000, newCa: 'accepted', oldCa: 'refused' };
+const LOADED = {
+  casAt: 1_000,
+  apiServerFilesAt: 1_100,
+  apiServerStartedAt: 3_000,
+  newCa: 'accepted',
+  oldCa: 'refused',
+};
 
 /** Talos has restarted etcd on every control plane, and none has rebooted. `cp1` holds what differs on that node. */
 function restarted({ stage = 'Dropping', reboots = 'Needed', spared = ['cp2', 'cp3'], ...cp1 } = {}) {
@@ -73,10 +79,13 @@ describe('with --reboots needed, a control plane', () => {
   });
 
   it('gets three minutes from its apply for the evidence to arrive', () => {
-    const after = (seconds) => decide(restarted({ reading: FIREWALLED, applied: { appliedAt: ago(seconds) } }));
+    const decidedAt = (seconds) => decide(restarted({ reading: FIREWALLED, applied: { appliedAt: ago(seconds) } }));
 
-    expect(after(179)).toMatchObject({ kind: 'wait', message: 'cp1 will reboot unless this passes: port 2379 is closed' });
-    expect(after(180)).toMatchObject(CORDONS_CP1);
+    expect(decidedAt(179)).toMatchObject({
+      kind: 'wait',
+      message: 'cp1 will reboot unless this passes: port 2379 is closed',
+    });
+    expect(decidedAt(180)).toMatchObject(CORDONS_CP1);
   });
 
   it('stays spared without further probes', () => {

@@ -83,7 +83,9 @@ describeReal('ichor ui in Chromium', { programs: ['chromium'] }, () => {
 
     await page.getByText('Reboot only where needed').click();
     await tab.press('Review plan');
-    await expect.poll(() => page.getByRole('dialog').textContent(), { timeout: 60_000 }).toContain('Talos does not restart etcd');
+    await expect
+      .poll(() => page.getByRole('dialog').textContent(), { timeout: 60_000 })
+      .toContain('Talos does not restart etcd');
     await tab.press('Back');
     await page.getByText('Reboot only where needed').click();
 

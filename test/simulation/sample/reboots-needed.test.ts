@@ -16,7 +16,14 @@ describe('a rotation with --reboots needed', () => {
     ['through a firewall', { ...NEXT, closedPorts: [2379, 2380] }, 2],
   ])('keeps every invariant %s', async (_name, more, reboots) => {
     const targets = ['talos', 'kubernetes', 'etcd'];
-    const scenario = shortened({ seed: 1, controlPlanes: 3, workers: 0, targets, spec: { reboots: 'Needed' }, ...more });
+    const scenario = shortened({
+      seed: 1,
+      controlPlanes: 3,
+      workers: 0,
+      targets,
+      spec: { reboots: 'Needed' },
+      ...more,
+    });
 
     const result = await run(scenario, { mint, checkers: CHECKERS });
 
