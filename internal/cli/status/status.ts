@@ -5,6 +5,7 @@ import { createClusterView } from '../../operations/cluster-view.ts';
 import { isBundleBackupStale } from '../../operations/export/directory.ts';
 import { failedChecks } from '../../operations/status/check.ts';
 import { driftLines } from '../../operations/status/drift.ts';
+import { otherCaLines } from '../../operations/status/other-cas.ts';
 import { type ClusterStatus, clusterStatus } from '../../operations/status/status.ts';
 import type { Invocation } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
@@ -122,6 +123,7 @@ function statusText(status: Status, { location, drift, verbose }: Shown): string
           drift,
           machines.map(({ name, problem }) => ({ name, isKnown: problem === null })),
         )),
+    ...otherCaLines(status),
     operation === null
       ? 'no operation is in progress'
       : `operation ${operation.name}: ${operationState(operation)}${hasNotice ? '' : `: ${operation.message}`}`,

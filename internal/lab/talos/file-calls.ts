@@ -1,9 +1,11 @@
 import { gzipSync } from 'node:zlib';
 import { kubernetesAdminProfile } from '../../../pkg/pki/index.ts';
 import { CONTROLLER_LOG } from '../../../pkg/talos/index.ts';
+import { stringAt } from '../../../pkg/yaml/index.ts';
 import { MachineServiceService } from '../../../proto/generated/talos/machine.ts';
 import { controllerLogOf } from '../../simulator/controller-log.ts';
 import { planeOf } from '../../simulator/index.ts';
+import { readFullConfiguration } from '../configuration.ts';
 import { kubeconfigText } from '../credentials.ts';
 import { apidCallsOf } from '../request-logs.ts';
 import type { Boot } from './boot.ts';
@@ -66,12 +68,24 @@ function logOf(boot: Boot, id: string): string[] | undefined {
     ?.events.map(({ at, state, message }) => `${new Date(at).toISOString()} ${state}: ${message}`);
 }
 
+const UNIT_MS: Readonly<Record<string, number>> = { h: 3_600_000, m: 60_000, s: 1_000 };
+
+/** The lifetime that `cluster.adminKubeconfig.certLifetime` sets, as in Talos's pkg/kubeconfig. */
+function adminLifetimeOf(config: string): { validityMs?: number } {
+  const text = stringAt(readFullConfiguration(config).cluster, 'adminKubeconfig', 'certLifetime') ?? '';
+  const parts = [...text.matchAll(/([\d.]+)([hms])/g)].map(
+    ([, count, unit = '']) => Number(count) * (UNIT_MS[unit] ?? 0),
+  );
+  const validityMs = parts.reduce((sum, each) => sum + each, 0);
+  return validityMs > 0 ? { validityMs } : {};
+}
+
 /** Builds a kubeconfig with a newly issued admin certificate. */
 async function kubeconfigOf(boot: Boot): Promise<Buffer> {
   const { lab, machine } = boot;
   const ca = machine.taken.kubernetes;
   if (ca === undefined) throw new GrpcError(CODE.failedPrecondition, 'k8s API server CA config is not set');
-  const profile = kubernetesAdminProfile({ now: lab.world.clock.now() });
+  const profile = kubernetesAdminProfile({ now: lab.world.clock.now(), ...adminLifetimeOf(machine.config) });
   const { certificate, key } = await lab.certificates.issue(ca.issuing.fingerprint, profile);
   const clusterName = machine.view.clusterName ?? '';
   const server = apiServerOf(boot);

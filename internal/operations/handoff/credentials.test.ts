@@ -44,6 +44,18 @@ describe('makeCredentials, which issues the admin credentials for a hand-off', (
     assert.equal(kube.credentials.certificate.subject, 'O=system:masters, CN=admin');
   });
 
+  it.each([
+    [0, false],
+    [364, true],
+  ])('compares its kubeconfig with one from Talos that ends %i days earlier', async (days, outlivesSetting) => {
+    const state = await aState({ kubernetes: await aNewCa('kubernetes') });
+    const issuedKubeconfig = await aKubeconfig(state.bundle.kubernetes, NOW);
+
+    const made = await makeCredentials({ state, now: NOW + days * 86_400_000, context: CONTEXT, issuedKubeconfig });
+
+    assert.equal(made.outlivesSetting, outlivesSetting);
+  });
+
   it('keeps the endpoints, nodes and extra fields of the existing talosconfig context', async () => {
     const state = await aState({ talos: await aNewCa('talos') });
 

@@ -5,12 +5,13 @@ import {
   type CertificateAndKey,
   issueLeaf,
   kubernetesAdminProfile,
+  parseCertificate,
   talosAdminProfile,
 } from '../../../pkg/pki/index.ts';
 import type { TalosContext } from '../../../pkg/talos/index.ts';
 import type { ClusterState } from '../../engine/index.ts';
 import { talosMark } from '../../rotation/clients/model.ts';
-import { type KubeconfigText, withMaterial } from './kubeconfig-text.ts';
+import { issuedAccess, type KubeconfigText, withMaterial } from './kubeconfig-text.ts';
 
 /** The administrator's credentials of one cluster, as they are handed over. */
 export interface AdminCredentials {
@@ -19,6 +20,8 @@ export interface AdminCredentials {
   readonly kubeconfig: KubeconfigText;
   /** The fingerprint of the kubeconfig's client certificate, if Ichor issued it from a new CA. */
   readonly kubernetesFingerprint?: string;
+  /** Whether that certificate lasts longer than those that Talos issues. */
+  readonly outlivesSetting?: boolean;
 }
 
 /** The CAs that a client needs for one target. During a rotation they include the old and the new CA. */
@@ -65,7 +68,10 @@ export async function makeCredentials(options: MakeOptions): Promise<AdminCreden
   const mark = state.record?.targets.talos === undefined ? [] : [talosMark(talos.issuing.certificate.fingerprint)];
   const leaf = isRotated ? await issueLeaf(kubernetes.issuing, kubernetesAdminProfile({ now })) : undefined;
   return {
-    ...(leaf && { kubernetesFingerprint: leaf.certificate.fingerprint }),
+    ...(leaf && {
+      kubernetesFingerprint: leaf.certificate.fingerprint,
+      outlivesSetting: outlives(leaf.certificate, options.issuedKubeconfig),
+    }),
     talos: {
       ...context,
       trust: talos.trust,
@@ -76,4 +82,10 @@ export async function makeCredentials(options: MakeOptions): Promise<AdminCreden
       ? await withMaterial(options.issuedKubeconfig, { trust: kubernetes.trust, credentials: leaf })
       : options.issuedKubeconfig,
   };
+}
+
+/** Whether a certificate ends over a day after that of a kubeconfig that Talos has just issued. */
+function outlives({ notAfter }: Certificate, issued: KubeconfigText): boolean {
+  const pem = Buffer.from(String(issuedAccess(issued).user.fields['client-certificate-data']), 'base64').toString();
+  return notAfter - parseCertificate(pem, 'the kubeconfig that the node issued').notAfter > 86_400_000;
 }

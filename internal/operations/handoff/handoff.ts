@@ -93,6 +93,12 @@ export async function issueCredentials(
       options.say(`warning: cannot record the new kubeconfig, so its users will be listed as old: ${messageOf(error)}`),
     );
   }
+  // Ichor does not shorten the certificate, because it must last until the end of the rotation, however late that is.
+  if (credentials.outlivesSetting) {
+    options.say(
+      'note: the new kubeconfig is valid for a year, which exceeds cluster.adminKubeconfig.certLifetime. After the rotation, delete it and run: talosctl kubeconfig',
+    );
+  }
   const texts = {
     talosconfig: updateTalosconfig(talosconfig, { ...context, ...credentials.talos }).text,
     kubeconfig: updateKubeconfig(kubeconfig, withUserRoute(issuedAccess(credentials.kubeconfig), route)).text,

@@ -90,6 +90,18 @@ describe('a cluster with older or custom settings', () => {
     exited(await ichor('cluster status --dir new --check'));
   });
 
+  it('has a status that names a CA which only a node trusts, and that passes its check', async () => {
+    const { certificate } = mint.ca('talos', 1);
+    const accepted = `$&    acceptedCAs:\n        - crt: ${btoa(certificate.pem)}\n`;
+    const { ichor } = await aClusterWith((config, node) =>
+      node === 'cp1' ? config.replace('    certSANs: []\n', accepted) : config,
+    );
+
+    expect(exited(await ichor('cluster status --check')).match(/^Also trusted.*?,/gm)).toEqual([
+      `Also trusted by cp1: the talos CA ${certificate.fingerprint.slice(0, 16)},`,
+    ]);
+  });
+
   it('still accepts the CAs and keys that its owner had added, and no others, after an abort', async () => {
     const [talos, kubernetes] = [mint.ca('talos', 1), mint.ca('kubernetes', 1)];
     const serviceAccount = await createServiceAccountKey({ algorithm: 'ecdsa-p256' });
