@@ -176,7 +176,7 @@ async function failed(
       ? { kind: 'blocked', reason: what.failure.reason, message, ...about, recheckAfterMs }
       : { kind, reason: 'CallFailed', message, ...about, recheckAfterMs };
   const stored = await write(shell, observation, operation, { decision, patch });
-  return { decision, observation, operation: stored, recheckAfterMs };
+  return { decision, observation, operation: stored, recheckAfterMs, failure: messageOf(what.failure) };
 }
 
 /**

@@ -78,7 +78,7 @@ export async function rehearseStart({
     }
     if (!REHEARSED.has(effect.kind)) return undefined;
     const result = await perform(acting, await prepare(acting, observed, decision));
-    if (result.decision.kind === 'blocked') return refusalOf(result.decision, effect);
+    if (result.decision.kind === 'blocked') return refusalOf(result.decision, effect, result.failure);
     operation = result.operation;
     if (operation.status.stage === 'Accepting') return unrenderable(shell, observed);
     if (operation.status.stage !== 'Pending') return undefined;
@@ -87,10 +87,15 @@ export async function rehearseStart({
 }
 
 /** Rewords the error of a failed call for a plan. The usual advice promises a retry, and a plan does not retry. */
-function refusalOf(blocker: Blocker, { kind }: Effect): Blocker {
+function refusalOf(blocker: Blocker, { kind }: Effect, failure: string | undefined): Blocker {
   if (blocker.reason !== 'CallFailed') return blocker;
-  const message = blocker.message.replace(`${kind}: `, kind === 'write-fixture' ? 'cannot create a test Secret: ' : '');
-  return { reason: blocker.reason, message, remedies: [fix('Fix that, and try again. Nothing was changed.')] };
+  // The message of a call to one node keeps the name of that node.
+  const cause = blocker.subject?.node === undefined ? failure : undefined;
+  const message =
+    cause === undefined
+      ? blocker.message
+      : `${kind === 'write-fixture' ? 'cannot create a test Secret: ' : ''}${cause}`;
+  return { reason: blocker.reason, message, remedies: [fix('Fix that, and try again.')] };
 }
 
 function dryRunSession(session: Session): Session {

@@ -23,6 +23,8 @@ export interface Reconciled {
   readonly operation: TalosOperation;
   /** How soon to reconcile again; `undefined` if the operation has ended. */
   readonly recheckAfterMs: number | undefined;
+  /** The error of the effect, if it failed. */
+  readonly failure?: string;
 }
 
 /** What an engine keeps between reconciles. */

@@ -302,6 +302,10 @@ export interface RefusalProof {
   readonly target?: Target;
   /** For example `talos client certificate at 10.0.0.1:50000`. */
   readonly what: string;
+  /** Where it was tried, such as `apid of cp1 (10.0.0.1:50000)`. */
+  readonly where: string;
+  /** The name of the check in a short list, such as `apid of cp1`. */
+  readonly label: string;
   /**
    * How the endpoint responded. `unreachable`: no connection. `indirect`: no connection, but the node reports that the
    * old secret is gone.

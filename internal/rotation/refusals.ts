@@ -5,7 +5,7 @@ import { someNames } from './names.ts';
 import type { RefusalProof } from './observation.ts';
 
 /** An attempt to use an old credential, as it is observed or stored. */
-export type Probe = Readonly<Record<'what' | 'outcome' | 'message', string>>;
+export type Probe = Readonly<Record<'what' | 'label' | 'outcome' | 'message', string>>;
 
 /** Waits or blocks unless every endpoint refused the old secret that was tried on it. */
 export function allRefused(context: Context, proofs: readonly RefusalProof[]): Decision | undefined {
@@ -44,9 +44,7 @@ export function unverifiedChecks(proofs: readonly Probe[] = []): string | undefi
  * if there were none.
  */
 export function indirectChecks(refusals: readonly Probe[] = []): string | undefined {
-  const places = refusals
-    .filter(({ outcome }) => outcome === 'indirect')
-    .map(({ what }) => what.replace(/^.*? at | \(.*\)$/g, ''));
+  const places = refusals.filter(({ outcome }) => outcome === 'indirect').map(({ label }) => label);
   return places.length === 0 ? undefined : `verified indirectly, from what the nodes report: ${someNames(places, 20)}`;
 }
 

@@ -3,6 +3,25 @@ import { CLIENT_EVIDENCE_FIELDS } from './client-evidence.ts';
 import { type DocumentStore, isDocumentName } from './documents.ts';
 import { readTyped, writeTyped } from './typed-document.ts';
 
+const StoredProbe = z.object({
+  target: z.string().optional(),
+  what: z.string(),
+  where: z.string().optional(),
+  label: z.string().optional(),
+  outcome: z.string(),
+  message: z.string(),
+});
+
+/**
+ * Releases up to 0.8.0 stored only `what`. These patterns describe what they wrote, so they must not follow a change of
+ * wording.
+ */
+const Probe = StoredProbe.transform((probe) => ({
+  ...probe,
+  where: probe.where ?? probe.what.replace(/^.*? (at|in) /, ''),
+  label: probe.label ?? probe.what.replace(/^.*? at | \(.*\)$/g, ''),
+}));
+
 /** What was observed when an operation completed. It holds no secrets, and it outlives the operation. */
 const Evidence = z.object({
   operation: z.string(),
@@ -18,9 +37,7 @@ const Evidence = z.object({
     z.object({ name: z.string(), role: z.string(), talos: z.string().optional(), kubernetes: z.string().optional() }),
   ),
   /** Each attempt to use an old credential. `outcome` says whether the cluster refused it (see `RefusalProof`). */
-  probes: z.array(
-    z.object({ target: z.string().optional(), what: z.string(), outcome: z.string(), message: z.string() }),
-  ),
+  probes: z.array(Probe),
   /** Other checks that passed. */
   checks: z.array(z.object({ check: z.string(), time: z.string(), message: z.string() })),
   objectsRewritten: z.int().optional(),

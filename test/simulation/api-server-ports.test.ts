@@ -58,11 +58,11 @@ describe('API servers on other ports than 6443', () => {
     expect(closed).toEqual([
       {
         port: 7443,
-        text: 'kube-apiserver as front proxy of cp1 (10.5.0.1:7443): connect ECONNREFUSED 10.5.0.1:7443',
+        where: 'kube-apiserver as front proxy of cp1 (10.5.0.1:7443)',
       },
       {
         port: 6443,
-        text: 'kube-apiserver as front proxy of cp3 (10.5.0.3:6443): connect ECONNREFUSED 10.5.0.3:6443',
+        where: 'kube-apiserver as front proxy of cp3 (10.5.0.3:6443)',
       },
     ]);
   });

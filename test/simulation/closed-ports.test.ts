@@ -23,14 +23,14 @@ describe('a firewall that allows only the Talos and Kubernetes APIs', () => {
     const closed = await unreachableEndpoints({ connections, machines, targets: everything.targets });
     const open = await unreachableEndpoints({ connections, machines, targets: ['kubernetes-aggregator'] });
 
-    expect(closed.map(({ text }) => text.split(':')[0])).toEqual([
+    expect(closed.map(({ where }) => where.split(':')[0])).toEqual([
       ...['cp1', 'cp2', 'cp3'].map((name, at) => `trustd of ${name} (10.5.0.${at + 1}`),
       ...['cp1', 'cp2', 'cp3'].map((name, at) => `kubelet of ${name} (10.5.0.${at + 1}`),
       'kubelet of w1 (10.5.1.4',
       ...['cp1', 'cp2', 'cp3'].map((name, at) => `etcd of ${name} (10.5.0.${at + 1}`),
       ...['cp1', 'cp2', 'cp3'].map((name, at) => `etcd peers of ${name} (10.5.0.${at + 1}`),
     ]);
-    expect(closed[0]?.text).toBe('trustd of cp1 (10.5.0.1:50001): connect ECONNREFUSED 10.5.0.1:50001');
+    expect(closed[0]?.where).toBe('trustd of cp1 (10.5.0.1:50001)');
     expect(open).toEqual([]);
   });
 

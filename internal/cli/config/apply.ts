@@ -83,10 +83,9 @@ async function unchangedText(
 ): Promise<string> {
   if (blocked !== undefined) return `Blocked: ${blocked.message}\n${blocked.advice}`;
   const assessment = next === undefined ? await closingAssessment(invocation, cluster) : { findings: [] };
-  // Taking the lock encrypts the directory's other files for the bundle's recipients.
-  const mayReseal = !flag(invocation.options, 'dryRun') && (await cluster.store.readBundle()).encrypted;
+  const hasResealed = cluster.kind === 'directory' && cluster.store.hasResealed;
   return [
-    mayReseal ? 'No node was changed.' : 'Nothing was changed.',
+    hasResealed ? "No node was changed. Ichor's files are now encrypted like the bundle." : 'Nothing was changed.',
     ...assessmentLines(invocation, cluster, assessment),
   ].join('\n');
 }

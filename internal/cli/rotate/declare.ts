@@ -2,7 +2,6 @@ import { type TalosOperation, targetsOfOperation } from '../../../api/v1alpha1/i
 import { type ClusterView, createClusterView } from '../../operations/cluster-view.ts';
 import { openResponse, operationName, operationUnderWay } from '../../operations/operations.ts';
 import {
-  afterRecording,
   declareRequest,
   recordedLines,
   unansweredLines,
@@ -52,7 +51,7 @@ export async function declare(
     if (recorded === undefined) throw error;
     output.say(unansweredLines(recorded, store).join('\n'));
     const { exit, message, advice } = explainError(error);
-    throw new CliError(exit, message, afterRecording(advice), error);
+    throw new CliError(exit, message, [advice ?? [], 'The leak stays recorded.'].flat().join('\n'), error);
   };
 }
 

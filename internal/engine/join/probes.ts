@@ -62,7 +62,9 @@ async function tryToken(input: ProbeInput, trial: Trial, node: MachineObservatio
   const [oldToken, newToken] = [input.record.old[trial.field], input.record.new[trial.field]];
   if (oldToken === undefined || newToken === undefined) return undefined;
   const place = { host: node.address, port: trial.port(node) };
-  const about = { target: trial.target, what: `old token at ${trial.service} of ${node.name} (${joinAddress(place)})` };
+  const label = `${trial.service} of ${node.name}`;
+  const where = `${label} (${joinAddress(place)})`;
+  const about = { target: trial.target, what: `old token at ${where}`, where, label };
   // Check first that the new token works, because an API server that has just started refuses every bootstrap token.
   const next = await trial.probe(input, { ...place, token: newToken });
   // Treat an unclear result as unreachable if the node is only reached through another one. A different machine may

@@ -121,6 +121,8 @@ describe('the result of probing a kubelet with an old credential', () => {
     expect(await kubeletSaid({ kind: 'answered', status })).toEqual({
       target: 'kubernetes',
       what: 'old client certificate at kubelet of w1 (10.0.0.9:10250)',
+      where: 'kubelet of w1 (10.0.0.9:10250)',
+      label: 'kubelet of w1',
       outcome,
       message: `HTTP ${status}`,
     });
@@ -189,7 +191,7 @@ describe("an etcd member on a separate subnet from the node's address", () => {
       targets: ['etcd'],
     });
 
-    expect(client?.text).toBe('etcd of cp1 ([2001:db8::1]:2379): 2001:db8::1');
+    expect(client?.where).toBe('etcd of cp1 ([2001:db8::1]:2379)');
   });
 
   it.each([

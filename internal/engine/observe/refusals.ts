@@ -45,8 +45,11 @@ interface Endpoint {
   readonly port: number | 'configured';
   readonly alpn: readonly string[];
   readonly report: ServiceReport;
-  readonly trial: (attempt: Attempt) => Promise<RefusalProof>;
+  readonly trial: (attempt: Attempt) => Promise<Tried>;
 }
+
+/** The result of an attempt, without its place. */
+type Tried = Pick<RefusalProof, 'what' | 'outcome' | 'message'>;
 
 /** An endpoint of one machine. */
 interface Place extends Pick<Endpoint, 'what' | 'alpn'> {
@@ -89,9 +92,10 @@ async function tryEverywhere(input: RefusalInput, change: CaChange): Promise<Ref
       // Treat an unclear result as unreachable if the node is only reached through another one. A different machine may
       // have answered at its address.
       const isOutOfReach = proof.outcome === 'unreachable' || (proof.outcome === 'unknown' && seen?.via !== undefined);
-      if (!isOutOfReach || !reportsOnlyNew(endpoint.report, seen, ca)) return proof;
+      const about = { where: textOf(place), label: `${endpoint.what} of ${machine.name}` };
+      if (!isOutOfReach || !reportsOnlyNew(endpoint.report, seen, ca)) return { ...about, ...proof };
       const message = `not reachable from this host; the node's ${endpoint.report.source} has the new CA and not the old one`;
-      return { what: proof.what, outcome: 'indirect', message };
+      return { ...about, what: proof.what, outcome: 'indirect', message };
     }),
   );
   return (await Promise.all(runs)).map((proof) => ({ target: change.target, ...proof }));
@@ -102,8 +106,10 @@ async function tryEverywhere(input: RefusalInput, change: CaChange): Promise<Ref
  * there.
  */
 function unlocated({ what }: Endpoint, { name, address }: Located): RefusalProof {
+  const label = `${what} of ${name}`;
+  const where = `${label} (${address})`;
   return {
-    what: `old client certificate at ${what} of ${name} (${address})`,
+    ...{ what: `old client certificate at ${where}`, where, label },
     outcome: 'unknown',
     message: 'its configuration could not be read, so the port is not known',
   };
@@ -149,8 +155,8 @@ export interface ReachabilityInput {
 /** A port that this host cannot reach. */
 export interface UnreachableEndpoint {
   readonly port: number;
-  /** A description for the user, in the form `etcd of cp1 (10.0.0.1:2379): REASON`. */
-  readonly text: string;
+  /** For example `etcd of cp1 (10.0.0.1:2379)`. */
+  readonly where: string;
 }
 
 /**
@@ -174,7 +180,7 @@ export async function unreachableEndpoints({
       const probe = connections.probeTls({ host, port, alpn, trust: [] });
       asked.set(
         `${host} ${port}`,
-        probe.then((found) => (isUnreachable(found) ? { port, text: `${textOf(place)}: ${found.detail}` } : undefined)),
+        probe.then((found) => (isUnreachable(found) ? { port, where: textOf(place) } : undefined)),
       );
     }
   }
@@ -241,7 +247,7 @@ const TRIALS: Readonly<Record<CaTarget, Trials>> = {
 };
 
 /** The server must refuse the old client certificate in TLS. */
-async function clientRefused(attempt: Attempt): Promise<RefusalProof> {
+async function clientRefused(attempt: Attempt): Promise<Tried> {
   const { connections, change, old, place } = attempt;
   const { port, alpn, machine } = place;
   const trust = [change.new.certificate];
@@ -254,7 +260,7 @@ async function clientRefused(attempt: Attempt): Promise<RefusalProof> {
  * A client that trusts only the old CA must reject the server, which shows that it no longer serves a certificate from
  * that CA.
  */
-async function serverRefused(attempt: Attempt): Promise<RefusalProof> {
+async function serverRefused(attempt: Attempt): Promise<Tried> {
   const { connections, change, place } = attempt;
   const { port, alpn, machine } = place;
   const outcome = await connections.probeTls({ host: machine.address, port, trust: [change.old.certificate], alpn });
@@ -264,7 +270,7 @@ async function serverRefused(attempt: Attempt): Promise<RefusalProof> {
 
 /** The server must answer 401 to the old client certificate, or refuse it in TLS. */
 function requestRefused(path: string, headers: Readonly<Record<string, string>> = {}) {
-  return async ({ connections, old, place }: Attempt): Promise<RefusalProof> => {
+  return async ({ connections, old, place }: Attempt): Promise<Tried> => {
     const { port, machine } = place;
     const { address } = machine;
     const outcome = await connections.probeHttps({ address, port, path, credentials: old, headers });
@@ -292,7 +298,7 @@ interface Handshake {
   readonly refusal: 'untrusted-client' | 'untrusted-server';
 }
 
-function proofOf({ change, clock }: Attempt, { what, outcome, refusal }: Handshake): RefusalProof {
+function proofOf({ change, clock }: Attempt, { what, outcome, refusal }: Handshake): Tried {
   const { verdict, reason, detail } = outcome;
   if (verdict === 'accepted') return { what, outcome: 'accepted', message: 'the connection was accepted' };
   if (verdict === refusal && reason === 'wrong-name') {

@@ -77,8 +77,10 @@ function identityProof({ status }: TalosOperation, machines: Observation['machin
   const leftOut = status.caRotation.leftOutNodes ?? [];
   const nodes = machines.filter(({ name }) => !leftOut.includes(name)).length;
   const which = leftOut.length === 0 ? 'node' : 'updated node';
-  const what = `old cluster identity in the config and the discovery client of each ${which} (${nodes})`;
-  return [{ target, what, outcome: 'indirect', message: `no ${which} uses it` }];
+  const place = `the config and the discovery client of each ${which}`;
+  const label = `old cluster identity in ${place}`;
+  const about = { what: `${label} (${nodes})`, where: `${place} (${nodes})`, label };
+  return [{ target, ...about, outcome: 'indirect', message: `no ${which} uses it` }];
 }
 
 /** The workloads that had not restarted when the operation completed. */

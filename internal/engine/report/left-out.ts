@@ -4,7 +4,9 @@ import type { MachineObservation } from '../../rotation/observation.ts';
 import type { Evidence } from '../../store/evidence.ts';
 
 interface Place {
+  /** The old secret, with the preposition that leads to `where`. */
   readonly what: string;
+  readonly where: string;
   /** The fingerprints that this service or config of the node accepts; `undefined` if the node was not read. */
   read(node: MachineObservation): readonly (string | undefined)[] | undefined;
 }
@@ -15,16 +17,19 @@ interface Place {
  */
 const PLACES: Readonly<Record<string, Place>> = {
   talos: {
-    what: 'old Talos CA at apid',
+    what: 'old Talos CA at',
+    where: 'apid',
     read: ({ talos }) =>
       talos.known ? [...talos.value.pki.talosAccepted, ...talos.value.pki.talosRootAccepted] : undefined,
   },
   kubernetes: {
-    what: 'old Kubernetes CA at the kubelet',
+    what: 'old Kubernetes CA at',
+    where: 'the kubelet',
     read: ({ talos }) => (talos.known ? talos.value.pki.kubeletAccepted : undefined),
   },
   'cluster-identity': {
-    what: 'old cluster identity in the config',
+    what: 'old cluster identity in',
+    where: 'the config',
     read: (node) => nodeJoin(node) && [nodeJoin(node)?.config['cluster-identity']],
   },
 };
@@ -42,7 +47,9 @@ export function leftOutProbes(
     return replaced.flatMap(({ target, old }) => {
       const place = PLACES[target];
       if (place === undefined) return [];
-      const about = { target, what: `${place.what} of ${name}` };
+      const where = `${place.where} of ${name}`;
+      const what = `${place.what} ${where}`;
+      const about = { target, what, where, label: target === 'cluster-identity' ? what : where };
       const accepted = node && place.read(node);
       if (accepted === undefined) return { ...about, outcome: 'unknown', message: `${name} could not be read` };
       return accepted.includes(old)

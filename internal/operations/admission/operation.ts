@@ -169,7 +169,8 @@ export async function abortRefusal({ operation }: Abort, facts: Facts): Promise<
     return {
       ...refusal,
       message: `${metadata.name} is stored in stage ${status.stage}, but the nodes have reached ${stage}, past the point of no return: ${why}`,
-      advice: `This copy of the directory is out of date. Use the current one, or bring this one up to date with: ${facts.commandText(resumeArgs(spec))}\nNothing was changed.`,
+      advice: (unchanged) =>
+        `This copy of the directory is out of date. Use the current one, or bring this one up to date with: ${facts.commandText(resumeArgs(spec))}\n${unchanged}`,
     };
   }
   const message = `${metadata.name} is in stage ${stage}, past its point of no return: ${why}`;

@@ -28,7 +28,12 @@ export async function laterOperationRefusal({ store }: Facts): Promise<Refusal |
     if (problem === undefined) continue;
     const advice = 'Finish or abort it with the release that started it, or a later one.';
     const message = `the unfinished operation ${operation.metadata.name} ${problem}`;
-    return { reason: 'ForeignOperation', message, first: [byHand(advice)], advice: `Nothing was changed. ${advice}` };
+    return {
+      reason: 'ForeignOperation',
+      message,
+      first: [byHand(advice)],
+      advice: (unchanged) => `${unchanged} ${advice}`,
+    };
   }
   return undefined;
 }
@@ -42,7 +47,12 @@ export async function storeNotCurrent(
   const found = await outdatedForWrite(facts, machines, write);
   if (found === undefined) return undefined;
   const { message, advice } = found;
-  return { reason: 'BundleMismatch', message, first: [byHand(advice)], advice: `Nothing was changed. ${advice}` };
+  return {
+    reason: 'BundleMismatch',
+    message,
+    first: [byHand(advice)],
+    advice: (unchanged) => `${unchanged} ${advice}`,
+  };
 }
 
 /**

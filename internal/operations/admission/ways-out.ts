@@ -1,4 +1,5 @@
 import { adviceFor, adviceText, type NextStep, type Remedies, type Remedy } from '../../../api/v1alpha1/index.ts';
+import { isLeakResponse } from '../../rotation/queue.ts';
 import { fix, orElse } from '../../rotation/remedies/remedy.ts';
 import { OperationError } from '../error.ts';
 import { draftRepair, repairToResume } from '../recovery/draft-repair.ts';
@@ -92,12 +93,25 @@ export async function waysOut({ kind }: Move, refusal: Refusal, facts: Facts): P
   return orElse(found, fix(adviceFor(refusal.reason)));
 }
 
+/** Says what a refused action has left alone. A leak is recorded even if its response is refused, which is a change. */
+export function unchangedBy(move: Move): string {
+  const isLeak =
+    (move.kind === 'rotate' && isLeakResponse(move.operation)) ||
+    (move.kind === 'resume' && move.request?.rotation?.compromised === true);
+  return isLeak ? 'No secret was replaced.' : 'Nothing was changed.';
+}
+
+/** The text that a refusal has in place of its list of next steps, if any. */
+export function ownAdvice(move: Move, { advice }: Refusal): string | undefined {
+  return typeof advice === 'function' ? advice(unchangedBy(move)) : advice;
+}
+
 /** Converts a refusal to the error that a command throws, including the recommended next steps. */
 export async function refusalError(move: Move, refusal: Refusal, facts: Facts): Promise<OperationError> {
   const { reason, message } = refusal;
   const listed = async (): Promise<string> =>
-    `${adviceText({ reason, remedies: await waysOut(move, refusal, facts) }, facts.commandText)}\nNothing was changed.`;
-  const advice = (refusal.advice ?? (await listed())).trim();
+    `${adviceText({ reason, remedies: await waysOut(move, refusal, facts) }, facts.commandText)}\n${unchangedBy(move)}`;
+  const advice = (ownAdvice(move, refusal) ?? (await listed())).trim();
   return new OperationError(reason === 'InvalidSpec' ? 'usage' : 'refused', message, advice || undefined);
 }
 

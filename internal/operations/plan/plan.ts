@@ -28,7 +28,7 @@ import { admit } from '../admission/admit.ts';
 import { type Asking, type Facts, factsOf } from '../admission/facts.ts';
 import type { Refusal, Rotate } from '../admission/move.ts';
 import { limitsText, observeStart, possibleTargets } from '../admission/rotation.ts';
-import { waysOut } from '../admission/ways-out.ts';
+import { ownAdvice, unchangedBy, waysOut } from '../admission/ways-out.ts';
 import { readerNotes } from '../bundle-readers.ts';
 import type { ClientList } from '../clients/list.ts';
 import { type PreviewOptions, previewClients } from '../clients/preview.ts';
@@ -307,7 +307,11 @@ async function blockedBy(move: Rotate, refusal: Refusal, facts: Facts): Promise<
   const { reason, message, limits = [] } = refusal;
   const remedies = await waysOut(move, refusal, facts);
   if (limits.length === 0 || remedies[0].action === 'run')
-    return { message, advice: refusal.advice ?? adviceText({ reason, remedies }, facts.commandText), remedies };
+    return {
+      message,
+      advice: ownAdvice(move, refusal) ?? adviceText({ reason, remedies }, facts.commandText),
+      remedies,
+    };
   const possible = possibleTargets(move.operation, limits);
   // Offer remedies only if the number of control planes blocks a target: unlike the Talos version, it is quick to fix.
   const cures = limits
@@ -317,7 +321,7 @@ async function blockedBy(move: Rotate, refusal: Refusal, facts: Facts): Promise<
   return {
     message: `this cluster cannot rotate ${limitsText(limits)}`,
     advice: [
-      'Nothing was changed.',
+      unchangedBy(move),
       ...cures.map(({ description }) => description),
       `To rotate the other secrets, use --only ${possible.join(',')}`,
     ].join(' '),

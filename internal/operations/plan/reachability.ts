@@ -62,7 +62,7 @@ async function closedPorts(
 ): Promise<string[]> {
   const found = await view.unreachableEndpoints(machines.map(locate), targets);
   if (found.length === 0) return [];
-  const places = found.map(({ text }) => text.replace(/\): .*/s, ')'));
+  const places = found.map(({ where }) => where);
   const closed = `This host cannot reach ${someNames(places, NAMED)}.`;
   const unspared =
     reboots === 'Needed' && found.some(({ port }) => port === 2379)

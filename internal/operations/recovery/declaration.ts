@@ -54,11 +54,6 @@ export function unansweredLines({ mayBeOutdated }: RecordedLeak, { directory }: 
   ];
 }
 
-/** Corrects the advice of a refusal that came after the leak was recorded. */
-export function afterRecording(advice: string | undefined): string | undefined {
-  return advice?.replaceAll('Nothing was changed.', 'No secret was replaced.');
-}
-
 /** Declares the leak of a request, and starts its response. A refusal then also says what was recorded. */
 export async function whileDeclared<T>(
   cluster: ClusterContext,
@@ -69,11 +64,7 @@ export async function whileDeclared<T>(
   const recorded = await declareRequest(cluster, request, name);
   return start().catch((error: unknown) => {
     if (recorded === undefined || !(error instanceof OperationError)) throw error;
-    const lines = [
-      afterRecording(error.advice) ?? [],
-      recordedLines(recorded),
-      unansweredLines(recorded, cluster.store),
-    ];
+    const lines = [error.advice ?? [], recordedLines(recorded), unansweredLines(recorded, cluster.store)];
     throw new OperationError(error.exit, error.message, lines.flat().join('\n'), error);
   });
 }

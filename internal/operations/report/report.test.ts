@@ -58,6 +58,20 @@ describe('the content of an operation report', () => {
     );
   });
 
+  it('takes the place of a test from its field, and from its text only for an earlier release', async () => {
+    const refused = { target: 'talos', outcome: 'refused', message: 'unknown CA' };
+    const probes = [
+      { ...refused, what: 'a look in vain at apid', where: 'apid of cp1', label: 'apid' },
+      { ...refused, what: 'old client certificate at apid of w1 (10.0.0.2:50000)' },
+    ];
+    await writeEvidence(store, { ...evidence, operation: 'places', probes });
+
+    const { report } = JSON.parse((await reportOn('places')).json);
+
+    expect(report.secrets[0].where).toBe('apid of cp1, apid of w1 (10.0.0.2:50000)');
+    expect(report.rejected[0]).toEqual({ what: probes[0].what, response: 'unknown CA' });
+  });
+
   it('says how many lines of the audit trail were unreadable', async () => {
     await writeFile(join(folder.path, 'audit.jsonl'), '<<<<<<< HEAD\n{"time":');
 

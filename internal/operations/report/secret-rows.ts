@@ -63,7 +63,7 @@ function probed({ probes }: Pick<Evidence, 'probes'>, target: Target): Finding |
   return {
     result: resultOf(outcomes),
     how: HOW[target],
-    where: own.map(({ what }) => what.replace(/^.*? (at|in) /, '')).join(', '),
+    where: own.map(({ where }) => where).join(', '),
     answer: [...new Set(own.map(({ message }) => message))].join('; '),
   };
 }

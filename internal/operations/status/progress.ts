@@ -140,7 +140,7 @@ const KEY_CELLS = { Pending: 'pending', Deploying: 'applied', Success: 'done', U
 
 function currentCells({ spec, status }: TalosOperation, nodes: readonly NodeName[]): Map<string, Cell> {
   if (status.keyRotation?.nodes !== undefined && tracksOf(spec).length === 1)
-    return new Map(status.keyRotation.nodes.map(({ name, state }) => [name, KEY_CELLS[state]]));
+    return new Map(status.keyRotation.nodes.map(({ name, state }) => [name, KEY_CELLS[state] ?? 'pending']));
   const { targets, etcdRestarted, etcdDraining, etcdRebooting } = status.caRotation;
   const applied = rolloutOf(status).applied.filter(({ stage }) => stage === status.stage);
   // Only the latest batch of nodes can be unverified: each batch is verified before the next starts, and the last

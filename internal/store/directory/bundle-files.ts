@@ -193,12 +193,13 @@ export async function isSealedAlike(at: BundleFiles, path: string): Promise<bool
 }
 
 /** Re-encrypts the CA rotation record if its encryption or recipients differ from the bundle's. */
-export async function resealRecordFile(at: BundleFiles): Promise<void> {
+export async function resealRecordFile(at: BundleFiles): Promise<boolean> {
   const path = recordPath(at);
   const bytes = await at.files.read(path);
-  if (bytes === undefined || (await isSealedAlike(at, path))) return;
+  if (bytes === undefined || (await isSealedAlike(at, path))) return false;
   const plain = Buffer.from(await openBeside(at, bytes, path));
   await replaceFile(at, path, await (await readBundleFile(at)).seal(plain, path));
+  return true;
 }
 
 /** Archives or removes every previous bundle that a rotation saved. See `ClusterStore.settlePrevious`. */

@@ -78,6 +78,8 @@ export interface EmbeddedStore extends ClusterStore {
   readonly repairs: readonly string[];
   /** A warning for each replaced bundle that `acquireLock` could not encrypt for the bundle's recipients. */
   readonly resealWarnings: readonly string[];
+  /** Whether `acquireLock` has rewritten a file, so that it is encrypted like the bundle. */
+  readonly hasResealed: boolean;
   /**
    * Takes the cluster lock, so that only one process acts on the cluster, and removes files that a killed process left
    * half-written. `takeOver` takes the lock from an owner whose liveness cannot be checked: one on another host, or on
@@ -113,6 +115,7 @@ class DirectoryStore implements EmbeddedStore {
   readonly directory: string;
   readonly repairs: readonly string[];
   resealWarnings: readonly string[] = [];
+  hasResealed = false;
   readonly #reach: Pick<EmbeddedStoreOptions, 'access' | 'defaultKubeconfigs'>;
   readonly #files: StoreFileSystem;
   readonly #means: LockMeans;
@@ -198,12 +201,16 @@ class DirectoryStore implements EmbeddedStore {
       if (error instanceof BundleError || error instanceof StoreError) return [];
       throw error;
     };
+    const changed = (): void => {
+      this.hasResealed = true;
+    };
     for (const name of await sealedOtherwise(this.#bundles).catch(skip)) {
       const text = await this.#documentFiles.readDocument(name).catch(skip);
-      if (typeof text === 'string') await this.#documentFiles.writeDocument(name, text, { replaces: text }).catch(skip);
+      if (typeof text === 'string')
+        await this.#documentFiles.writeDocument(name, text, { replaces: text }).then(changed, skip);
     }
-    await this.#write(() => resealRecordFile(this.#bundles)).catch(skip);
-    this.resealWarnings = await this.#write(() => resealReplacedBundles(this.#bundles)).catch(skip);
+    if ((await this.#write(() => resealRecordFile(this.#bundles)).catch(skip)) === true) changed();
+    this.resealWarnings = await this.#write(() => resealReplacedBundles(this.#bundles, changed)).catch(skip);
   }
 
   async releaseLock(): Promise<void> {

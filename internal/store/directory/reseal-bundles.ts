@@ -10,7 +10,7 @@ const ARCHIVED = /^(secrets-(?:revoked-)?[0-9a-f]{12})\.(?:sops\.yaml|yaml\.age)
  * Encrypts the replaced bundles for the recipients of an encrypted bundle, because they hold every secret that has not
  * changed since. Each file is replaced in one step. Returns a warning for each that stays as it is.
  */
-export async function resealReplacedBundles(at: BundleFiles): Promise<string[]> {
+export async function resealReplacedBundles(at: BundleFiles, onChange: () => void): Promise<string[]> {
   const archive = join(at.directory, 'archive');
   const archived = (await at.files.list(archive)).filter((name) => ARCHIVED.test(name));
   const warnings: string[] = [];
@@ -19,7 +19,12 @@ export async function resealReplacedBundles(at: BundleFiles): Promise<string[]> 
     if (!bundle.encrypted) break;
     const folder = archived.includes(name) ? archive : at.directory;
     try {
-      await reseal(at, join(folder, name), join(folder, name.replace(ARCHIVED, `$1.${archiveSuffix(bundle)}`)));
+      await reseal(
+        at,
+        join(folder, name),
+        join(folder, name.replace(ARCHIVED, `$1.${archiveSuffix(bundle)}`)),
+        onChange,
+      );
     } catch (error) {
       if (!(error instanceof BundleError || error instanceof StoreError)) throw error;
       const [cause] = error.message.split('\n');
@@ -32,16 +37,18 @@ export async function resealReplacedBundles(at: BundleFiles): Promise<string[]> 
 }
 
 /** @param renamed the path that suits the bundle's kind of encryption */
-async function reseal(at: BundleFiles, path: string, renamed: string): Promise<void> {
+async function reseal(at: BundleFiles, path: string, renamed: string, onChange: () => void): Promise<void> {
   const bytes = await at.files.read(path);
   // The archive of a plain bundle has the backup key as its passphrase, and so no recipients of its own.
   if (bytes === undefined || readersOf(bytes, path) === 'scrypt') return;
   if (!(await isSealedAlike(at, path))) {
     const kept = await at.open(bytes, { path, ...at.credentials });
     await replaceFile(at, path, await (await readBundleFile(at)).seal(kept.expose(), path, 'yaml'));
+    onChange();
   }
   if ((await at.files.facts(renamed)) !== undefined) return;
   await at.files.rename(path, renamed).catch((cause: unknown) => {
     throw fromFileSystem(cause, path, { doing: 'rename it', outcome: 'not-done' });
   });
+  onChange();
 }

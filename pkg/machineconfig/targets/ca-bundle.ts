@@ -78,10 +78,12 @@ function driftOf(
     if (fingerprint === change.new.certificate.fingerprint) return `new CA ${short(fingerprint)}`;
     return `other CA ${short(fingerprint)}`;
   };
-  const isOurs = (text: string) => !text.startsWith('other');
+  const rotated = [change.old.certificate.fingerprint, change.new.certificate.fingerprint];
   const drift: Omit<DriftItem, 'target'>[] = [];
   const expected = ours.map(name).join(', then ');
-  const found = (ca?.certificates ?? []).map(name).filter((text, index) => index === 0 || isOurs(text));
+  const found = (ca?.certificates ?? [])
+    .filter(({ fingerprint }, index) => index === 0 || rotated.includes(fingerprint))
+    .map(name);
   if (found.join(', then ') !== expected) {
     drift.push({ field: `${path}.crt`, expected, found: found.join(', then ') || 'nothing' });
   }

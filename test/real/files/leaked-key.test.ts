@@ -77,6 +77,7 @@ describeReal('the key of an administrator who has left', { programs: ['sops', 'g
     const [, sops, ichor] = /Beside the bundle, run: (sops .*) && ichor (.*)/.exec(summary);
     await sh(`cd prod; echo y | ${sops}`);
     expect(exited(await run(ichor))).toContain('No node was changed.');
+    expect(exited(await run(ichor))).toContain('Nothing was changed.');
     expect(await sh(`grep -rl ${departed.recipient} prod || true`)).toBe('');
     expect(secretsIn(await sh('sops decrypt prod/archive/*'))).toHaveLength(9);
   });
