@@ -29,13 +29,17 @@ export function standbysOf(subject: Subject, pods: readonly WorkloadPod[]): Work
   const { readyBefore = 1 } = operation?.status.caRotation.workloads?.find((each) => each.owner === owner) ?? {};
   const startedAt = operation ? Date.parse(operation.metadata.creationTimestamp) : now;
   const isSuspect = ({ createdAt }: WorkloadPod): boolean =>
-    createdAt > Math.max(leader.createdAt + STANDBY_MS, startedAt - SUSPECT_MS) && createdAt < startedAt;
+    createdAt > Math.max(leader.createdAt + 2 * STANDBY_MS, startedAt - SUSPECT_MS) && createdAt < startedAt;
   const areStandbys = others.every((pod) => isStandby(pod, now) && !isSuspect(pod));
   return isUpdated && canReturn && readyBefore === 1 && areStandbys ? others : [];
 }
 
 /** The next step before the leader may be evicted, or `undefined` if its turn has come or passed. */
-export function beforeLeader(subject: Subject, request: RestartRequest, pods: readonly WorkloadPod[]): EvictionProgress | undefined {
+export function beforeLeader(
+  subject: Subject,
+  request: RestartRequest,
+  pods: readonly WorkloadPod[],
+): EvictionProgress | undefined {
   const { name, object, now, operation } = subject;
   const { old = [], fresh = [] } = Object.groupBy(pods, ({ uid }) => (request.pods.has(uid) ? 'old' : 'fresh'));
   const standby = old.find(({ trouble }) => trouble !== undefined && trouble.kind !== 'terminating');

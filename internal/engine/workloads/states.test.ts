@@ -81,6 +81,7 @@ it.each([
   ['was unknown, and its old pod is exiting', UPDATED, [EXITING], 'pending'],
   ['was unknown, and its new pod never starts', UPDATED, [pod({ age: 130, unreadyFor: 130 })], 'Down'],
   ['was unknown, and is updated much later', UPDATED, [STARTING], 'Unknown', { endedAgo: 7_000 }],
+  ['was restarted without a ready pod, and still crashes', { action: 'Restarted' }, [crashing(20, 3)], 'Unknown'],
   ['was left, and has crashed for days', LEFT, [crashing(20, 900)], 'Unknown'],
   ['was left, and is between two of its many crashes', LEFT, [UNSTABLE], 'Unknown'],
   ['was drained, and is between two crashes', DRAINED, [READY, UNSTABLE], 'Unknown'],

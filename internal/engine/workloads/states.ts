@@ -153,7 +153,7 @@ function stateOf(query: StateQuery, workload: Running, callers: Callers): Worklo
     procedure: facts.procedure,
     ...(verdict === 'yours' && { leftBecause: reason }),
   };
-  const readyBefore = pods.some(({ isKeptRunning }) => isKeptRunning) && inferredCount(query, pods);
+  const readyBefore = pods.some(({ isKeptRunning }) => isKeptRunning) && inferredCount(query, recorded, pods);
   const apiVersion = group.restartable ? undefined : group.traits[0]?.controller?.apiVersion;
   return {
     record: {

@@ -26,8 +26,14 @@ interface Assessment {
 const BACKOFF = { restarts: 7, pauseMs: 300_000 };
 
 /** How many ready pods a workload had at least, if Ichor stopped none and so has no count. */
-export function inferredCount(assessment: Assessment, pods: readonly PodHealth[]): number {
+export function inferredCount(
+  assessment: Assessment,
+  record: WorkloadRecord | undefined,
+  pods: readonly PodHealth[],
+): number {
   const ready = pods.filter(({ trouble }) => trouble === undefined).length;
+  // A restart without a count found no ready pod.
+  if (ready === 0 && record?.action === 'Restarted') return 0;
   if (ready === 0) return pods.filter((pod) => hasLapsed(assessment, pod) && !pod.isNodeDown).length;
   return pods.some(({ isOld }) => isOld) ? ready : 0;
 }
@@ -75,10 +81,11 @@ export function repairMsOf(record: WorkloadRecord, pods: readonly PodHealth[], n
 /** Whether a pod has stopped being ready since the operation, or its switch, began. */
 function hasLapsed({ operation, now }: Assessment, { createdAt, trouble, restarts, isUnstable }: PodHealth): boolean {
   const { metadata, status } = operation;
-  // Each crash renews the time of the trouble. Only their number shows that the loop is older than the operation.
-  const mostRestarts = BACKOFF.restarts + (now - Date.parse(metadata.creationTimestamp)) / BACKOFF.pauseMs;
-  if (isUnstable || (trouble?.kind === 'failing' && restarts > mostRestarts)) return false;
+  if (trouble === undefined || isUnstable) return false;
+  // Each crash renews the time of the trouble. Only their number shows that the loop is older.
+  const isOlderLoop = (time: number): boolean =>
+    trouble.kind === 'failing' && restarts > BACKOFF.restarts + (now - time) / BACKOFF.pauseMs;
   return [metadata.creationTimestamp, status.caRotation.workloadCheck?.issuingAt ?? '']
     .map(Date.parse)
-    .some((time) => trouble !== undefined && createdAt < time && time <= trouble.since);
+    .some((time) => createdAt < time && time <= trouble.since && !isOlderLoop(time));
 }
