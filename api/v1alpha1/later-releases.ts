@@ -1,4 +1,3 @@
-import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
 import { TalosOperation } from './operation.ts';
 
@@ -88,12 +87,13 @@ function earlierItem(schema: Schema, item: unknown, stored: readonly unknown[], 
   const id = (each: unknown): unknown => (isFields(each) ? (each.name ?? each.type) : undefined);
   const [before, after] = [stored, next].map((items) => items.filter((each) => id(each) === id(item)));
   if (id(item) !== undefined && before?.length === 1 && after?.length === 1) return before[0];
-  const plain: unknown = JSON.parse(JSON.stringify(item));
-  const mayMatch = (each: unknown): boolean =>
-    isFields(each) &&
-    isFields(plain) &&
-    Object.keys(plain).every((name) => typeof plain[name] === 'object' || plain[name] === each[name]);
-  return before?.find((each) => mayMatch(each) && isDeepStrictEqual(withUnknownFields(schema, each, plain), each));
+  return before?.find((each) => contains(each, item) && contains(withUnknownFields(schema, each, item), each));
+}
+
+/** Whether a value has every field of `part`, at every depth. */
+function contains(value: unknown, part: unknown): boolean {
+  if (typeof value !== 'object' || typeof part !== 'object' || value === null || part === null) return value === part;
+  return Object.entries(part).every(([name, each]) => contains((value as Fields)[name], each));
 }
 
 function isUnknown(issue: z.core.$ZodIssue): boolean {
