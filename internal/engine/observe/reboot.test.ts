@@ -237,6 +237,7 @@ describe('before the cordon', () => {
     ['an ordered set would not create its pod again', [db('u2 R1', { policy: 'OrderedReady' })], 'blocked'],
     ['the earlier pod of an ordered set is on this node too', [db('u1 R1', { policy: 'OrderedReady' })], 'blocked'],
     ['the earlier pod of an ordered set is starting', [db('s2 R1', { policy: 'OrderedReady' })], 'wait'],
+    ['the earlier pod of an ordered set is between two crashes', [db('c2 R1', { policy: 'OrderedReady' })], 'wait'],
     ['only a later pod of an ordered set is down', [db('R1 u2', { policy: 'OrderedReady' })], 'cordon'],
     ['a budget counts a failed pod', [db('R1 F2'), budget(1, 2)], 'blocked'],
     ['a sick replica has used up a budget', [db('R1 u2'), budget(1, 2)], 'blocked'],

@@ -59,6 +59,7 @@ it.each([
     [db('R1'), replicasOf('dns', 'R1', PINNED)],
     /^Down for a whole reboot of their node: \S+dns\. Down while they start on another node: \S+db\.$/,
   ],
+  ['a pod that is still starting', [db('s1', PINNED)], /^Down for a whole reboot/],
   [
     'a pod that its StatefulSet would not create',
     [db('u2 R1', { policy: 'OrderedReady' })],

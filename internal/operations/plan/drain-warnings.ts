@@ -72,12 +72,18 @@ function owners(pods: readonly DrainedPod[]): string {
   return someNames([...new Set(pods.map(({ owner }) => shownName(owner)))], 20);
 }
 
+/** Whether all pods of a workload are on one node, and will be ready only by the time of its drain. */
+function isStartingAlone({ state, replicas }: DrainedPod): boolean {
+  return state === 'starting' && replicas?.ready === 0 && replicas.here.length === replicas.size;
+}
+
 function outageNotes({ machines, operation }: Observation, pods: readonly DrainedPod[]): Note[] {
   const isAwaited = ({ owner }: DrainedPod): boolean => machines.length > 1 && !isExpendable(operation, owner);
   const isGuarded = (pod: DrainedPod): boolean => isAwaited(pod) && operation.spec.drain !== 'Never';
   const { outage, majority, degraded, turns } = Object.groupBy(
     pods.filter(({ servesVolumes }) => !servesVolumes && machines.length > 1),
     (pod) => {
+      if (isStartingAlone(pod)) return 'outage';
       const cost = costOf(pod, isGuarded(pod)) ?? (costOf(pod, false) ? 'turns' : 'none');
       return cost === 'degraded' && !isGuarded(pod) ? 'majority' : cost;
     },

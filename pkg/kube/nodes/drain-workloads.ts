@@ -6,7 +6,7 @@ import { type NoComeback, whyPodCannotReturn } from '../workloads/comeback.ts';
 import { createMemberReader, isKeptRunning, type MemberReader, type Members } from '../workloads/members.ts';
 import { earlierPodHolds } from '../workloads/ordered-sets.ts';
 import { type PodState, startMsOf, stateOf } from '../workloads/pod-start.ts';
-import { cannotStart, isServing, troubleOf } from '../workloads/pod-trouble.ts';
+import { cannotStart, isReady, troubleOf } from '../workloads/pod-trouble.ts';
 import { podsOnNode } from '../workloads/pods.ts';
 import { productOf } from '../workloads/signs.ts';
 import { type BudgetVerdict, readBudgets } from './budgets.ts';
@@ -124,7 +124,7 @@ export async function readPodsAtStake(
   }
 
   async function lossesOf(pod: PodObject, group: Members): Promise<Pick<PodAtStake, 'cannotReturn' | 'holdsDaemon'>> {
-    const ready = group.pods.filter(isServing);
+    const ready = group.pods.filter((each) => isReady(each, now));
     const isLast =
       ready.at(-1)?.metadata.uid === pod.metadata.uid && ready.every(({ metadata }) => evicted.has(metadata.uid));
     const isReplaced = group.kind !== 'Pod' && group.kind !== 'Job';

@@ -15,7 +15,7 @@ export interface NoComeback {
    * - `admission`: the API server refuses the new pod.
    * - `webhook`: an admission webhook is down, which may pass by itself.
    * - `order`: its StatefulSet creates pods in order, and an earlier one is down.
-   * - `turn`: the same, but the earlier pod is starting.
+   * - `turn`: the same, but the earlier pod is starting, or has only just restarted.
    */
   readonly kind: 'claim' | 'missing' | 'admission' | 'webhook' | 'order' | 'turn';
   /** One clause. */

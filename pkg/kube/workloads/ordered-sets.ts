@@ -5,7 +5,7 @@ import type { NoComeback } from './comeback.ts';
 import type { Members } from './members.ts';
 import { splitOwner } from './owner-name.ts';
 import { stateOf } from './pod-start.ts';
-import { isServing, troubleOf } from './pod-trouble.ts';
+import { isReady, isServing, troubleAt, troubleOf } from './pod-trouble.ts';
 import { readWorkload } from './workloads.ts';
 
 /**
@@ -21,14 +21,14 @@ export async function earlierPodHolds(
 ): Promise<NoComeback | undefined> {
   if (kind !== 'StatefulSet' || !isServing(pod)) return undefined;
   const unready = pods
-    .filter((each) => ordinalOf(each) < ordinalOf(pod) && !isServing(each))
+    .filter((each) => ordinalOf(each) < ordinalOf(pod) && !isReady(each, now))
     .filter((each) => !isDraining || troubleOf(each)?.kind !== 'unschedulable');
   const down = unready.find((each) => stateOf(each, now) === 'down');
   const earlier = down ?? unready[0];
   if (earlier === undefined) return undefined;
   const set = await readWorkload(client, { ...splitOwner(owner), kind }).catch(unlessMissing);
   if (set === undefined || set.spec.podManagementPolicy === 'Parallel') return undefined;
-  const text = `its pod ${earlier.metadata.name} ${troubleOf(earlier)?.text}, and it creates no later pod until that one is ready`;
+  const text = `its pod ${earlier.metadata.name} ${troubleAt(earlier, now)?.text}, and it creates no later pod until that one is ready`;
   return { kind: down ? 'order' : 'turn', text };
 }
 
