@@ -9,6 +9,12 @@ export function control(site: Site, app: App, now: number): void {
   for (const pod of livePods(app)) pod.node ??= schedule(site, pod);
 }
 
+/** A kubelet that shuts down reports its Node as not ready. */
+function isNodeReady({ world }: Site, name: string): boolean {
+  const { node, isUp } = world.find(name);
+  return isUp && node?.ready === 'True';
+}
+
 /** Adds a pending pod. */
 export function create(app: App, revision: number, now: number, slot?: string): void {
   const { name, kind } = app.spec;
@@ -31,7 +37,7 @@ export function create(app: App, revision: number, now: number, slot?: string): 
 
 /**
  * A slot gets its next pod only when the last one is gone, and a pod that has ended is deleted first. An ordered
- * StatefulSet does nothing beyond its first slot without a ready pod.
+ * StatefulSet does nothing beyond its first slot without a ready pod, and a DaemonSet waits until the node is ready.
  */
 function controlSlots(site: Site, app: App, now: number): void {
   const { spec, replicas } = app;
@@ -42,7 +48,7 @@ function controlSlots(site: Site, app: App, now: number): void {
   for (const slot of slots) {
     const finished = app.finished.find((pod) => pod.slot === slot);
     if (finished) deletePod(site, finished, 'deletion');
-    else if (!podIn(slot)) create(app, revision, now, slot);
+    else if (!podIn(slot) && (spec.kind !== 'DaemonSet' || isNodeReady(site, slot))) create(app, revision, now, slot);
     if (isOrdered(spec) && !podIn(slot)?.isReady) return;
   }
   const next = spec.strategy === 'OnDelete' ? undefined : nextToUpdate(app, slots.map(podIn));
@@ -97,15 +103,13 @@ function roll(app: App): void {
 }
 
 /** Mostly spreads an application's pods. The real scheduler also weighs free resources, so it does not always. */
-function schedule({ world }: Site, { app, slot }: Pod): string | undefined {
+function schedule(site: Site, { app, slot }: Pod): string | undefined {
   const { spec, random, disks } = app;
   if (spec.kind === 'DaemonSet') return slot;
   const podsOn = (name: string): number => app.pods.filter(({ node }) => node === name).length;
-  // A kubelet that shuts down reports its Node as not ready.
-  const fitting = nodesThatFit(world, { app, slot }).filter((name) => {
-    const { node, isUp } = world.find(name);
-    return isUp && node?.ready === 'True' && !node.unschedulable;
-  });
+  const fitting = nodesThatFit(site.world, { app, slot }).filter(
+    (name) => isNodeReady(site, name) && !site.world.find(name).node.unschedulable,
+  );
   if (fitting.length === 0) return undefined;
   const fewest = Math.min(...fitting.map(podsOn));
   const chosen = random.pick(random.chance(0.85) ? fitting.filter((name) => podsOn(name) === fewest) : fitting);
