@@ -35,6 +35,10 @@ export interface ControlPlaneOptions {
    * false.
    */
   readonly controllerManager?: boolean;
+  /** More flags for kube-controller-manager. */
+  readonly controllerManagerFlags?: readonly string[];
+  /** Whether to also run kube-scheduler, which the suite must list among its tools. Defaults to false. */
+  readonly scheduler?: boolean;
   /** More flags for each kube-apiserver. */
   readonly apiServerFlags?: readonly string[];
   /** More flags for etcd. */
@@ -119,8 +123,9 @@ export async function startControlPlane(options: ControlPlaneOptions = {}): Prom
     const first = apiServers[0];
     const controllerManager =
       options.controllerManager && first !== undefined
-        ? await startControllerManager(directory, start, first.url, material)
+        ? await startControllerManager(directory, start, first.url, material, options.controllerManagerFlags)
         : undefined;
+    if (options.scheduler && first !== undefined) await startScheduler(directory, start, first.url, material);
     return {
       directory,
       etcdUrl,
@@ -235,6 +240,7 @@ async function startControllerManager(
   start: Start,
   server: string,
   material: Material,
+  flags: readonly string[] = [],
 ): Promise<ManagedProcess> {
   const kubeconfig = join(directory, 'controller-manager.kubeconfig');
   await writeFile(kubeconfig, kubeconfigOf(server, material.kubernetesCa, material.controllerManager), { mode: 0o600 });
@@ -250,7 +256,14 @@ async function startControllerManager(
     '--leader-elect=false',
     '--bind-address=127.0.0.1',
     `--secure-port=${await freePort()}`,
+    ...flags,
   ]);
+}
+
+async function startScheduler(directory: string, start: Start, server: string, material: Material): Promise<void> {
+  const kubeconfig = join(directory, 'scheduler.kubeconfig');
+  await writeFile(kubeconfig, kubeconfigOf(server, material.kubernetesCa, material.admin), { mode: 0o600 });
+  await start('kube-scheduler', [`--kubeconfig=${kubeconfig}`, '--leader-elect=false', '--secure-port=0']);
 }
 
 /** A kubeconfig with one context, as Talos writes it: everything inline. */
