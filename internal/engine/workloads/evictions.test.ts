@@ -9,7 +9,14 @@ const STATES = {
   ready: () => ({ conditions: [{ type: 'Ready', status: 'True' }] }),
   starting: (at) => ({ conditions: [unready(at)] }),
   idle: (at) => ({ conditions: [unready(at)], containerStatuses: [{ state: { running: { startedAt: at } } }] }),
-  lapsed: (at) => ({ conditions: [unready(time(-900))], containerStatuses: [{ state: { running: { startedAt: at } } }] }),
+  lapsed: (at) => ({
+    conditions: [unready(time(-900))],
+    containerStatuses: [{ state: { running: { startedAt: at } } }],
+  }),
+  readyAgain: () => ({
+    ...STATES.ready(),
+    containerStatuses: [{ restartCount: 30, state: { running: { startedAt: time(-5) } } }],
+  }),
   pending: () => ({
     phase: 'Pending',
     conditions: [{ type: 'PodScheduled', status: 'False', message: '1 Insufficient cpu. preemption: not helpful' }],
@@ -251,6 +258,11 @@ describe('a reporter of storage', () => {
       expected,
     );
   });
+});
+
+it('does not restart a StatefulSet while one of its pods is between two crashes', async () => {
+  expect(await read(['ready', 'readyAgain', 'ready'], { kind: 'StatefulSet' })).toBe('wait');
+  expect(await read(['ready', 'readyAgain', 'ready'], { kind: 'StatefulSet', seconds: 60 })).toBe('rollout');
 });
 
 describe('a workload of which only the leader is ready', () => {

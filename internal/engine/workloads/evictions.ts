@@ -10,6 +10,8 @@ import {
   wantedPods,
 } from '../../../pkg/kube/index.ts';
 import { productTraits } from '../../../pkg/kube/products/table.ts';
+import { isUnstable } from '../../../pkg/kube/workloads/pod-trouble.ts';
+import { podsOfWorkload } from '../../../pkg/kube/workloads/workloads.ts';
 import type { StaleWorkload } from '../../rotation/workloads/model.ts';
 import type { RestartRequest } from './requests.ts';
 import { failedPods, mayHaveStalled, stuckPods, troubleText, whyNoPods, whyStalled } from './stalls.ts';
@@ -62,6 +64,13 @@ const CREATION_MS = 120_000;
 /** How the restart of a workload can begin: with a rollout, with an eviction, later, or not at all. */
 export async function firstRestartStep(subject: Subject): Promise<EvictionProgress> {
   const { client, placement, name, object, now } = subject;
+  // Its controller would stop the other members beside one that is only between two crashes.
+  if (name.kind === 'StatefulSet' && wantedPods(name.kind, object) > 1) {
+    const [unstable] = await podsOfWorkload(client, name, object, (pod) =>
+      isUnstable(pod, now) ? pod.metadata.name : undefined,
+    );
+    if (unstable !== undefined) return { restart: { message: `its pod ${unstable} has only just restarted` } };
+  }
   const rollout = rolloutState(name.kind, object);
   const contended = await placement.contendedBy(name, object);
   if (rollout.done && contended === undefined && !isAlwaysEvicted(object)) return {};

@@ -12,7 +12,7 @@ import {
   type StalePods,
   SYSTEM_ROLES,
 } from '../../../pkg/kube/index.ts';
-import { isReady, isServing } from '../../../pkg/kube/workloads/pod-trouble.ts';
+import { isUnstable } from '../../../pkg/kube/workloads/pod-trouble.ts';
 import { podsOfWorkload } from '../../../pkg/kube/workloads/workloads.ts';
 import { isRestartedBy, type StaleWorkload, sharesBudget } from '../../rotation/workloads/model.ts';
 import { isSkippedBy } from '../../rotation/workloads/names.ts';
@@ -225,7 +225,7 @@ async function withChecks(
 /** How many of a workload's available pods are ready, and not only between two crashes. */
 async function readyPods({ client, name, object, now }: Subject): Promise<number> {
   const available = object.status?.availableReplicas ?? object.status?.numberAvailable ?? 0;
-  const unstable = await podsOfWorkload(client, name, object, (pod) => isServing(pod) && !isReady(pod, now));
+  const unstable = await podsOfWorkload(client, name, object, (pod) => isUnstable(pod, now));
   return Math.max(0, available - unstable.filter(Boolean).length);
 }
 

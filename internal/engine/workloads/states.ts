@@ -14,7 +14,7 @@ import {
 import { productTraits } from '../../../pkg/kube/products/table.ts';
 import { restartableOwner } from '../../../pkg/kube/workloads/owner-name.ts';
 import type { PodTraits } from '../../../pkg/kube/workloads/pod-traits.ts';
-import { isServing, troubleAt } from '../../../pkg/kube/workloads/pod-trouble.ts';
+import { isUnstable, troubleAt } from '../../../pkg/kube/workloads/pod-trouble.ts';
 import { mountsRootCa } from '../../../pkg/kube/workloads/pods.ts';
 import { signsOf } from '../../../pkg/kube/workloads/signs.ts';
 import { rootCaFinalAt } from '../../rotation/ca/stages/root-ca-bundle.ts';
@@ -103,11 +103,10 @@ async function readRunning(
   >();
   const groups = await groupPodOwners(client, {}, (pod) => {
     const { nodeName = '', restartPolicy = 'Always' } = pod.spec;
-    const trouble = troubleAt(pod, now);
     byUid.set(pod.metadata.uid, {
       secrets: oldSecrets(pod, operation),
-      trouble,
-      isUnstable: trouble !== undefined && isServing(pod),
+      trouble: troubleAt(pod, now),
+      isUnstable: isUnstable(pod, now),
       restarts: Math.max(0, ...(pod.status?.containerStatuses ?? []).map(({ restartCount = 0 }) => restartCount)),
       isNodeDown: unreadyNodes.includes(nodeName),
       isKeptRunning: restartPolicy === 'Always' && controllerOf(pod) !== undefined,

@@ -80,6 +80,12 @@ describe('a workload with a pod from before the change', () => {
     ],
     ['closed its watch during the switch', [watch(-100, 5)], 'Unknown'],
     ['did so, and scrapes', [watch(-100, 5), ...SCRAPES], 'Unknown'],
+    [
+      'came back between two restarts, and then closed its watch',
+      [watch(-100, 4), watch(25, 35)],
+      'Unknown',
+      stoppedAt(4),
+    ],
     ['lost its watch when the log shows a stop', [watch(-100, 5)], 'CutOff', stoppedAt(4)],
     ['did not renew its watch while it could', [watch(-300, -200), watch(-200, -60)], 'Unknown'],
     ['may not have had the time to replace an old watch', [watch(-900), ...SCRAPES], 'Unknown', stoppedAt(-20)],

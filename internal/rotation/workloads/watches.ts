@@ -31,8 +31,12 @@ export function watchStateOf(program: Program, times: Times, log: RequestLog): W
   const watches = watchesOf(program, times);
   const isRecent = (end: number): boolean => end >= from || uptime(log, end, from) < REWATCH_MS;
   const recent = watches.filter((watch) => isRecent(earliestEnd(watch, times, log)));
-  if (recent.some((watch) => !isClosedByClient(watch, log))) return 'interrupted';
   const last = recent.at(-1);
+  // It came back after the switch had restarted its server, and then stopped by itself.
+  const hasReturned =
+    last && log.stops?.get(last.node)?.some((stop) => stop >= from && stop + SHUTDOWN_MS < last.start);
+  if (hasReturned && isClosedByClient(last, log)) return 'unclear';
+  if (recent.some((watch) => !isClosedByClient(watch, log))) return 'interrupted';
   const pauses = last ? pausesBefore(last, watches, log) : [];
   if (last && pauses.length > 0) {
     const renewalMs = 2 * (pauses.reduce((a, b) => Math.max(a, b)) + SHUTDOWN_MS);

@@ -49,14 +49,14 @@ export function isServing(pod: PodObject): boolean {
 /** The kubelet resets a container's back-off once it has run for this long. */
 const BACKOFF_RESET_MS = 600_000;
 
-/** By how much a container must outlast its previous run before its crash loop counts as over. */
+/** How long a restarted container must run. After a back-off this long, it must outlast its last run by as much. */
 const STABLE_MS = 60_000;
 
 /** After this many restarts, it must also outlast its last back-off, which is at most this long. */
 const LONG_LOOP = { restarts: 20, pauseMs: 300_000 };
 
 /** Until when a pod may only be between two crashes. Without a readiness probe, Kubernetes calls it ready then. */
-export function unstableUntil({ status }: PodObject): number {
+function unstableUntil({ status }: PodObject): number {
   const containers = [...(status?.initContainerStatuses ?? []), ...(status?.containerStatuses ?? [])];
   const ends = containers.flatMap(({ state, lastState, restartCount = 0 }) => {
     const startedAt = parseTime(state?.running?.startedAt);
@@ -64,8 +64,10 @@ export function unstableUntil({ status }: PodObject): number {
     if (startedAt === undefined || restartCount < (last ? 1 : 5)) return [];
     const [from, to] = [parseTime(last?.startedAt ?? undefined), parseTime(last?.finishedAt ?? undefined)];
     const ranMs = from && to ? to - from : 0;
-    const pausedMs = to && restartCount >= LONG_LOOP.restarts ? Math.min(startedAt - to, LONG_LOOP.pauseMs) : 0;
-    return ranMs < BACKOFF_RESET_MS ? startedAt + Math.max(ranMs + STABLE_MS, pausedMs) : [];
+    if (ranMs >= BACKOFF_RESET_MS) return [];
+    const pausedMs = to ? Math.min(startedAt - to, LONG_LOOP.pauseMs) : 0;
+    const neededMs = STABLE_MS + (pausedMs >= STABLE_MS ? ranMs : 0);
+    return startedAt + Math.max(neededMs, restartCount >= LONG_LOOP.restarts ? pausedMs : 0);
   });
   return Math.max(...ends);
 }
@@ -74,6 +76,11 @@ export function unstableUntil({ status }: PodObject): number {
 export function troubleAt(pod: PodObject, now: number): PodTrouble | undefined {
   const restarted = { kind: 'failing', since: now, text: 'has only just restarted' } as const;
   return troubleOf(pod) ?? (now < unstableUntil(pod) ? restarted : undefined);
+}
+
+/** Whether Kubernetes calls a pod ready, although it may only be between two crashes. */
+export function isUnstable(pod: PodObject, now: number): boolean {
+  return isServing(pod) && now < unstableUntil(pod);
 }
 
 /** Whether a pod counts as ready, both before Ichor stops a workload and when it checks the recovery. */
