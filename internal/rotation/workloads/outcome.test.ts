@@ -86,6 +86,12 @@ describe('a workload with a pod from before the change', () => {
       'Unknown',
       stoppedAt(4),
     ],
+    [
+      'last watched early in a long operation',
+      [watch(-4_000)],
+      'Unknown',
+      { pods: [{ switch: { ...SWITCH, operationAt: -4_100_000 } }] },
+    ],
     ['lost its watch when the log shows a stop', [watch(-100, 5)], 'CutOff', stoppedAt(4)],
     ['did not renew its watch while it could', [watch(-300, -200), watch(-200, -60)], 'Unknown'],
     ['may not have had the time to replace an old watch', [watch(-900), ...SCRAPES], 'Unknown', stoppedAt(-20)],

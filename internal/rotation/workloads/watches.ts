@@ -7,6 +7,9 @@ export const REWATCH_MS = 120_000;
 /** client-go replaces a healthy watch within ten minutes. */
 export const WATCH_SECONDS = 660;
 
+/** An API server ends a watch within this time, unless the client asks for longer. */
+const TIMEOUT_MS = 3_600_000;
+
 /** Watches are a habit once a program has replaced one that began this much earlier. */
 const RENEWAL_MS = 45_000;
 
@@ -63,7 +66,7 @@ export function watchesOnDemand(program: Program, times: Times, log: RequestLog)
 function earliestEnd(watch: Watch, { operationAt }: Times, log: RequestLog): number {
   const { start, end } = watch;
   if (end < Infinity) return end;
-  const assumed = start < operationAt ? Math.min(operationAt, start + WATCH_SECONDS * 1_000) : Infinity;
+  const assumed = start < operationAt ? Math.min(operationAt, start + WATCH_SECONDS * 1_000) : start + TIMEOUT_MS;
   return Math.min(stopAfter(watch, log) ?? Infinity, assumed);
 }
 
