@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { limitOf } from '../tally.ts';
 import { expectRules } from './expect-rules.ts';
 import { FOUND } from './found.ts';
 import { LIMITS } from './limits.ts';
@@ -7,9 +8,9 @@ import { scenarioOf } from './scenario.ts';
 
 it.each(Object.entries(FOUND))('keeps its promises when %s', (_, scenario) => expectRules(scenario, []));
 
-it.each(Object.entries(LIMITS))('still breaks a promise when %s', (_, { scenario, rules }) =>
-  expectRules(scenario, rules),
-);
+it.each(Object.entries(LIMITS))('still breaks a promise when %s', async (name, { scenario, rules }) => {
+  for (const failure of await expectRules(scenario, rules)) expect(limitOf(LIMITS, failure)).toBe(name);
+});
 
 it('does the same to the applications whenever it runs a seed', async () => {
   const events = async () => (await run(scenarioOf(7))).story.filter((line) => /^\S+ +\S*alder/.test(line));

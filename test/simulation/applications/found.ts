@@ -1,5 +1,8 @@
-import { aScenario, CA, KEY, POLL, REBOOTS, WATCH } from './builders.ts';
+import { anApp, aScenario, CA, KEY, POLL, REBOOTS, WATCH } from './builders.ts';
 import type { Scenario } from './scenario.ts';
+
+const PINNED = { placement: 'pinned' } as const;
+const SINGLES = ['birch', 'cedar', 'hazel', 'larch', 'maple', 'rowan'].map((name) => anApp({ name, startSeconds: 60 }));
 
 /** The fixed failures that `npm run test:full` repeats. */
 export const SAMPLE: Readonly<Record<string, Scenario>> = {
@@ -22,6 +25,42 @@ export const SAMPLE: Readonly<Record<string, Scenario>> = {
 
 /** The other fixed failures, which run nightly. */
 export const FOUND: Readonly<Record<string, Scenario>> = {
+  'a budget holds the only replica, which has long been unready': aScenario(
+    '1+1',
+    REBOOTS,
+    {},
+    {
+      apps: [
+        anApp(PINNED),
+        anApp({ ...PINNED, name: 'birch', kind: 'StatefulSet', past: 'sick-replica', budget: { maxUnavailable: 1 } }),
+      ],
+    },
+  ),
+  'an ordered StatefulSet has ready pods behind a broken one': aScenario('3+0', REBOOTS, {
+    kind: 'StatefulSet',
+    replicas: 5,
+    past: 'sick-replica',
+  }),
+  'a tied application shares its node with several that move': aScenario(
+    '3+0',
+    REBOOTS,
+    {},
+    { apps: [anApp(PINNED), ...SINGLES] },
+  ),
+  'an application that moves needs one that is tied': aScenario(
+    '3+0',
+    REBOOTS,
+    {},
+    {
+      apps: [anApp(PINNED), ...SINGLES.map((app) => ({ ...app, needs: 'alder' }))],
+    },
+  ),
+  'a replica is ready between two crashes before a drain': aScenario(
+    '3+1',
+    REBOOTS,
+    { name: 'cedar', kind: 'StatefulSet', replicas: 3, isParallel: true, placement: 'local', past: 'crash-loop' },
+    { seed: 1006 },
+  ),
   'a drained workload crashes later': aScenario(
     '1+1',
     REBOOTS,

@@ -1,5 +1,5 @@
 import type { Limit } from '../tally.ts';
-import { aScenario, CA, KEY, POLL, REBOOTS } from './builders.ts';
+import { aScenario, CA, KEY, POLL, REBOOTS, WATCH } from './builders.ts';
 import type { Finding } from './run.ts';
 import type { Scenario } from './scenario.ts';
 
@@ -18,6 +18,11 @@ const pin = (limit: Pin): Pin & Limit<Finding> => ({
 
 const told = ({ story }: Finding, text: string): boolean => story.some((line) => line.includes(text));
 
+const losesLogAtSwitch = ({ scenario: { mishap } }: Finding): boolean =>
+  mishap?.what === 'rollover' && mishap.stage === 'Issuing';
+
+const secondsOf = (line: string): number => Date.parse(`1970-01-01T${line.slice(0, 8)}Z`) / 1_000;
+
 const PINS: Readonly<Record<string, Pin>> = {
   'a rare caller caches its token under the user agent of one that rereads': {
     scenario: aScenario('1+0', KEY, {
@@ -27,6 +32,54 @@ const PINS: Readonly<Record<string, Pin>> = {
     }),
     rules: ['W2 working means connected', 'W2 a spared workload keeps the API'],
     when: ({ message }) => /\((poll 2400|demand \d+) s; rereads its token never/.test(message),
+  },
+  'one of two pollers under one user agent is cut off': {
+    scenario: aScenario('1+0', CA, { containers: [[POLL, { ...POLL, every: 30, ca: 'never' }]] }),
+    rules: ['W2 working means connected', 'W3 a lost API raises an alarm'],
+    when: ({ apps, message }) => {
+      const [, container] = /^container (\d) of \w+ \(poll/.exec(message) ?? [];
+      const pollers = apps[0].containers[container]?.filter(({ calls }) => calls === 'poll') ?? [];
+      return ['token', 'ca'].some((file) => new Set(pollers.map((each) => each[file] === 'never')).size > 1);
+    },
+  },
+  'the log loses the habit of a poller beside a watcher that works': {
+    scenario: aScenario(
+      '1+0',
+      CA,
+      { containers: [[WATCH, { ...POLL, ca: 'never' }]] },
+      { mishap: { what: 'rollover', stage: 'Issuing', seconds: 1 } },
+    ),
+    rules: ['W2 working means connected'],
+    when: (failure) => losesLogAtSwitch(failure) && failure.message.includes('(poll'),
+  },
+  'a poller began long after the first call of its user agent': {
+    scenario: aScenario('1+0', KEY, {
+      kind: 'Database',
+      past: 'young',
+      startSeconds: 120,
+      containers: [[WATCH, { ...POLL, token: 'never', leads: true }]],
+    }),
+    rules: ['W3 a lost API raises an alarm'],
+    when: ({ apps: [{ startSeconds, containers }], message }) =>
+      startSeconds >= 60 &&
+      containers[/^container (\d) of \w+ \(poll/.exec(message)?.[1]]?.some(({ leads }) => leads) &&
+      message.includes('has not been seen to reconnect'),
+  },
+  'a steady client stops by itself at the switch': {
+    scenario: aScenario('1+0', CA, { containers: [[{ ...POLL, endsAt: 415 }]] }),
+    rules: ['W3 a healthy workload raises no alarm'],
+    when: ({ apps: [{ name }], message, story }) => {
+      const timesOf = (pattern: RegExp) => story.filter((line) => pattern.test(line)).map(secondsOf);
+      const applies = timesOf(/ichor, (Issuing|Dropping): act: .*(applying|keys on)/);
+      const ends = timesOf(new RegExp(` ${name}-\\S+ the .* is done$`));
+      return message.includes(' is CutOff') && ends.some((end) => applies.some((at) => Math.abs(at - end) <= 120));
+    },
+  },
+  'an old crash loop looks ready in a new pod': {
+    scenario: aScenario('3+1', REBOOTS, { past: 'crash-loop', onControlPlanes: true }, { seed: 1061, onBlock: 'skip' }),
+    rules: ['W4 a block names its cause', 'W3 a healthy workload raises no alarm'],
+    when: ({ apps, story }) =>
+      apps.some(({ name }) => story.some((line) => line.includes(` ${name}-`) && line.endsWith('its first crash'))),
   },
   'a drained pod does not return, and the owner aborts and starts again': {
     scenario: aScenario(
@@ -107,7 +160,7 @@ const PINS: Readonly<Record<string, Pin>> = {
       onBlock: 'skip',
     },
     rules: ['W3 a lost API raises an alarm'],
-    when: ({ scenario: { mishap } }) => mishap?.what === 'rollover' && mishap.stage === 'Issuing',
+    when: losesLogAtSwitch,
   },
 };
 

@@ -18,6 +18,8 @@ const { values } = parseArgs({
     /** A single scenario to replay, as the JSON that a failure prints. */
     applications: { type: 'string' },
     shrink: { type: 'string', default: 'yes' },
+    /** Ignored, so that the same options serve every search. */
+    lines: { type: 'string' },
     /** Ends after this many failed runs. */
     stop: { type: 'string', default: '1' },
     /** Prints the story of every run. A single run always does. */

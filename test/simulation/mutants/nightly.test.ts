@@ -33,6 +33,14 @@ const SEARCHES = [
     options: ['--type', 'controller-journeys', '--seed', '263630091'],
     bug: LOSES_COMMENTS,
   },
+  {
+    type: 'applications',
+    options: ['--type', 'applications', '--seed', '1081'],
+    bug: {
+      name: 'a program that is cut off raises no alarm',
+      edits: [edit('internal/rotation/workloads/outcome.ts', 'if (worst?.program.isCutOff)', 'if (false)')],
+    },
+  },
 ];
 
 function search(options: readonly string[], bug?: Patch) {

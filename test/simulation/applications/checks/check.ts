@@ -2,6 +2,7 @@ import type { OperationStatus, WorkloadRow } from '../../../../api/v1alpha1/inde
 import {
   type App,
   isOrdered,
+  isServing,
   isSick,
   isStateful,
   livePods,
@@ -66,7 +67,8 @@ export function soundCount(app: App): number {
 
 /** Whether no controller would create this pod again: an ordered StatefulSet waits for an earlier pod that is broken. */
 export function wouldNotReturn({ app, slot }: Pod): boolean {
-  return isOrdered(app.spec) && livePods(app).some((pod) => pod.isBroken && Number(pod.slot) < Number(slot));
+  const earlier = livePods(app).filter((pod) => Number(pod.slot) < Number(slot));
+  return isOrdered(app.spec) && earlier.some((pod) => pod.isBroken && !isServing(pod));
 }
 
 /** Whether an application has a majority, and loses it with this many pods. */

@@ -1,5 +1,5 @@
 import { type App, isServing, isSick, livePods, nodesThatFit, type Pod, servingCount } from '../world/model.ts';
-import { type Check, type Fail, isLeakResponse, type Scene } from './check.ts';
+import { type Check, type Fail, isLeakResponse, isSkipped, type Scene } from './check.ts';
 
 /** What an outage may last beyond a pod's start and its node's reboot: the pod's termination, and Ichor's polls. */
 const SLACK_SECONDS = 60;
@@ -24,14 +24,11 @@ export function outagesAreShort(scene: Scene, fail: Fail): Check {
     });
   }
 
-  /** Ichor cannot know what an application needs, so a start may wait for another that moves too. */
-  function isStarting(app: App): boolean {
-    return !livePods(app).some(isSick) && !(app.needed && servingCount(app.needed) === 0 && !drained.has(app.needed));
-  }
-
   function followMove(app: App, seconds: number): void {
-    if (servingCount(app) > 0) return void moving.delete(app);
-    moving.set(app, isStarting(app) ? seconds + 1 : 0);
+    const { needed } = app;
+    if (servingCount(app) > 0 || livePods(app).some(isSick) || isSkipped(scene, app)) return void moving.delete(app);
+    // Ichor cannot know what an application needs, so a start may wait for another that moves too.
+    moving.set(app, needed && servingCount(needed) === 0 && !drained.has(needed) ? 0 : seconds + 1);
     if (seconds === app.spec.startSeconds + SLACK_SECONDS)
       fail('W5 a pod that moves is down for about its start', `${app.spec.name} has been down for ${seconds} s`);
   }

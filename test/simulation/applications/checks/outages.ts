@@ -39,7 +39,7 @@ export function noAvoidableOutage(scene: Scene, fail: Fail): Check {
 
   return {
     stopping(pod, cause) {
-      if (!isUp(pod) || isExempt(pod.app)) return;
+      if (!isUp(pod) || pod.isBroken || isExempt(pod.app)) return;
       if (wouldNotReturn(pod))
         fail('W1 a pod that nothing would create again keeps running', `the ${cause} of ${pod.name} on ${pod.node}`);
       const stake = atStake(pod.app);

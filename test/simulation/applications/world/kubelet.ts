@@ -3,6 +3,7 @@ import { once } from '../../../../internal/simulator/kube/shared.ts';
 import { readMachineConfig } from '../../../../pkg/machineconfig/index.ts';
 import {
   type Files,
+  isServing,
   isSick,
   NAMESPACE,
   type Pod,
@@ -44,7 +45,8 @@ function finish(site: Site, pod: Pod): void {
 }
 
 function stopContainers(site: Site, pod: Pod, cause: StopCause): void {
-  site.tell(`${pod.name} on ${pod.node ?? 'no node'} stops: ${cause}`);
+  const note = pod.isBroken && isServing(pod) ? ', before its first crash' : '';
+  site.tell(`${pod.name} on ${pod.node ?? 'no node'} stops: ${cause}${note}`);
   site.onStop?.(pod, cause);
   for (const client of pod.run?.clients ?? []) disconnect(client);
   pod.run = undefined;

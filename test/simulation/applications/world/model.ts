@@ -169,8 +169,8 @@ export const livePods = ({ pods }: App): Pod[] => pods.filter(({ deletedAt }) =>
 
 export const readyCount = ({ pods }: App): number => pods.filter(({ isReady }) => isReady).length;
 
-/** Whether a pod is of use. One in a crash loop is not, even while it is ready. */
-export const isServing = ({ isReady, isBroken }: Pod): boolean => isReady && !isBroken;
+/** Whether a pod is of use. One in a crash loop is not, from its first crash on, even while it is ready. */
+export const isServing = ({ isReady, isBroken, restarts }: Pod): boolean => isReady && !(isBroken && restarts > 0);
 
 export const servingCount = ({ pods }: App): number => pods.filter(isServing).length;
 
