@@ -42,9 +42,12 @@ function habitsOfProgram(program: Program, pod: CallingPod, times: Times, log: R
   const isHabit = steady !== undefined && isOwnHabit(steady, agent, pod, times, log);
   const limit = isHabit && { limitSeconds: Math.ceil(Math.max(SILENCE_MS, SILENT_GAPS * steady.gap) / 1_000) };
   if (state === 'finished') return [{ agent, ...limit }];
+  // A log that has just rolled over is too short to tell a poller from the lists that precede a watch.
+  const isShort = log.completeSince > Math.max(times.startedAt, times.from - BURST_MS);
+  const mayPoll = isHabit || (isShort && [...calls].some((time) => time >= times.startedAt));
   return [
     { agent, watches: true, ...(state === 'interrupted' && { limitSeconds: WATCH_SECONDS }) },
-    ...(limit ? [{ agent, watches: false, ...limit }] : []),
+    ...(mayPoll ? [{ agent, watches: false, ...limit }] : []),
   ];
 }
 

@@ -92,6 +92,12 @@ describe('a workload with a pod from before the change', () => {
       'Unknown',
       { pods: [{ switch: { ...SWITCH, operationAt: -4_100_000 } }] },
     ],
+    [
+      'polled and watched in a log that is too short for a habit',
+      [...every(9, -20, 10), watch(70)],
+      'Unknown',
+      { log: { completeSince: -20_000 } },
+    ],
     ['lost its watch when the log shows a stop', [watch(-100, 5)], 'CutOff', stoppedAt(4)],
     ['did not renew its watch while it could', [watch(-300, -200), watch(-200, -60)], 'Unknown'],
     ['may not have had the time to replace an old watch', [watch(-900), ...SCRAPES], 'Unknown', stoppedAt(-20)],
