@@ -10,6 +10,7 @@ describe('recognising an encrypted file', () => {
   it.each([
     ['SOPS', 'yaml', 'bundle', bundle(VALUE) + SOPS],
     ['SOPS', 'json', 'bundle', JSON.stringify({ trustdinfo: {}, certs: {}, sops: { mac: VALUE } })],
+    ['SOPS', 'yaml', 'bundle', `# prod\n${JSON.stringify({ trustdinfo: {}, certs: {}, sops: { mac: VALUE } })}`],
     ['SOPS', 'yaml', 'machine config', CONFIG],
     ['SOPS', 'yaml', 'machine config', `kind: ${VALUE}\n${SOPS}--- # main\n${CONFIG}`],
     ['SOPS', 'yaml', 'talosconfig', `context: ${VALUE}\ncontexts: {}\n${SOPS}`],

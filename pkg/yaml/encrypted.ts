@@ -38,7 +38,8 @@ const CONTENTS: readonly (readonly [EncryptedFile['holds'], readonly string[]])[
 /** Whether text has the metadata of a SOPS file. That of a manifest inside a plain machine config does not count. */
 export function looksLikeSops(text: string): boolean {
   return (
-    /(?<![\w-])mac["']?: *["']?ENC\[AES256_GCM,/.test(text) && (/^\uFEFF?["']?sops["']?:/m.test(text) || isJson(text))
+    /(?<![\w-])mac["']?: *["']?ENC\[AES256_GCM,/.test(text) &&
+    (/^\uFEFF?["']?sops["']?:|"sops": *\{/m.test(text) || isJson(text))
   );
 }
 

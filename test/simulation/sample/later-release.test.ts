@@ -2,6 +2,7 @@ import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { parse, stringify } from 'yaml';
+import { operationMessage } from '../../../internal/server/messages.ts';
 import { aCaCluster } from './ca-cluster.ts';
 import { exited } from './cli-cluster.ts';
 
@@ -55,6 +56,13 @@ it.each([{}, { stage: 'AddedLater' }])(
     const before = [configs(), read('talosconfig'), read('rotation.yaml')];
 
     for (const line of SHOWING) expect(exited(await run(line)), line).not.toContain('undefined');
+    const shown = operationMessage(
+      { namespace: '', cluster: 'prod', commandsFor: () => [] },
+      parse(stored),
+      undefined,
+      [],
+    );
+    expect(shown).toMatchObject({ reason: 'AddedLater', ...status });
     for (const line of [
       'cluster rotate-ca --ca talos --yes',
       'cluster rotate --all --compromised --yes',
