@@ -26,7 +26,7 @@ it('names a Secret with a copy in the plan, and with the external JWKS in the su
 it('mentions extension API servers in the status message, which is all that a user of kubectl sees', async () => {
   const { ichor } = await aCluster(1);
 
-  const summary = exited(await ichor('cluster rotate-ca --ca kubernetes-aggregator --yes'));
+  const summary = exited(await ichor('cluster rotate-ca --ca kubernetes-aggregator --yes --verbose'));
 
   expect(summary).toContain('Restart any extension API server');
   expect(exited(await ichor('operation get -o json'))).toContain('; restart any extension API server');
@@ -36,7 +36,7 @@ it('does not ask for a restart of the extension API servers that the policy rest
   const { world, ichor } = await aCluster(1, { mint: learningMint(mint, () => world.clock) });
   const options = '--ca kubernetes,kubernetes-aggregator --restart-policy needed --settle 1s';
 
-  const summary = exited(await ichor(`cluster rotate-ca ${options} --yes --follow`));
+  const summary = exited(await ichor(`cluster rotate-ca ${options} --yes --follow --verbose`));
 
   expect(summary + exited(await ichor('operation get -o json'))).not.toMatch(/restart any extension API server/i);
 });

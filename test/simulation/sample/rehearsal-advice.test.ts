@@ -19,9 +19,7 @@ it('guides a rehearsal on a terminal from the hand-off to the summary', async ()
   expect(exited(await ichor('cluster credentials --acknowledge'))).toContain('ichor cluster rotate --settle 2s');
 
   const summary = exited(await ichor('cluster rotate --settle 2s'));
-  expect(lastScreen(summary)).toMatch(
-    /rotated: operation.*--merge.*bundle-export.*etcd backup now.*extension API server/s,
-  );
+  expect(lastScreen(summary)).toMatch(/rotated: operation.*--merge.*bundle-export.*etcd backup now/s);
 });
 
 it('advises checking the route, and no reboot, if no node answers', async () => {

@@ -34,7 +34,7 @@ const SITUATIONS = [
     arrange: storeCopy,
     spec: { rotation: { targets: ['kubernetes'] }, restartWorkloads: 'System' },
     warning: 'default/user-data',
-    before: /Export the bundle.*Deployment\/web.*Give the new credentials.*user-data/s,
+    before: /Export the bundle.*Deployment\/web.*Give the new credentials(?!.*user-data)/s,
     after: /Deployment\/web.*user-data.*saved machine configs.*Back up etcd/s,
   },
   {
