@@ -1,5 +1,6 @@
 import { succeeded } from '../../talos/clients.ts';
 import type { TalosCluster } from '../../talos/cluster.ts';
+import { waitFor } from '../../talos/wait.ts';
 
 export const NAMESPACE = 'drains';
 
@@ -61,9 +62,15 @@ export async function deployWorkloads(cluster: TalosCluster): Promise<void> {
     workload('StatefulSet', STATEFUL_SET, {}, { serviceName: STATEFUL_SET }),
     ...SINGLES.map((name) => workload('Deployment', name, name === TIED ? { nodeSelector: { [HOSTNAME]: home } } : {})),
   ];
+  // Both commands are safe to repeat, and an API server that has just started on a busy host can time out.
   const timeoutMs = 300_000;
-  const remove = ['delete', 'namespace', NAMESPACE, '--ignore-not-found', '--request-timeout=0'];
-  succeeded('delete the workloads', await cluster.kubectl(remove, { timeoutMs }));
-  const input = JSON.stringify({ apiVersion: 'v1', kind: 'List', items });
-  succeeded('apply the workloads', await cluster.kubectl(['apply', '-f', '-'], { input, timeoutMs }));
+  const kubectl = (args: string[], input = ''): Promise<string> =>
+    waitFor(
+      `kubectl ${args[0]}`,
+      timeoutMs,
+      async () => succeeded(args[0], await cluster.kubectl(args, { input, timeoutMs })),
+      1_000,
+    );
+  await kubectl(['delete', 'namespace', NAMESPACE, '--ignore-not-found', '--request-timeout=0']);
+  await kubectl(['apply', '--validate=false', '-f', '-'], JSON.stringify({ apiVersion: 'v1', kind: 'List', items }));
 }
