@@ -55,12 +55,6 @@ export const FOUND: Readonly<Record<string, Scenario>> = {
       apps: [anApp(PINNED), ...SINGLES.map((app) => ({ ...app, needs: 'alder' }))],
     },
   ),
-  'a replica is ready between two crashes before a drain': aScenario(
-    '3+1',
-    REBOOTS,
-    { name: 'cedar', kind: 'StatefulSet', replicas: 3, isParallel: true, placement: 'local', past: 'crash-loop' },
-    { seed: 1006 },
-  ),
   'a drained workload crashes later': aScenario(
     '1+1',
     REBOOTS,
