@@ -82,14 +82,14 @@ describeReal('the key of an administrator who has left', { programs: ['sops', 'g
     expect(secretsIn(await sh('sops decrypt prod/archive/*'))).toHaveLength(9);
   });
 
-  it('is on the last screen of a leak response, with the steps', async () => {
+  it("is first among a leak response's warnings, with the steps", async () => {
     const { run } = await aRepository({ isTerminal: true, size: { columns: 80, rows: 24 }, answers: [false] });
 
     const { stdout } = await run('cluster rotate --dir prod --all --compromised');
 
-    const screen = stdout.split('\n').slice(-24).join('\n');
-    expect(screen).toContain(short(departed));
-    expect(screen).toContain('sops updatekeys secrets.sops.yaml && sops rotate -i secrets.sops.yaml\n');
+    const [, first, second] = stdout.split('\nWarnings:')[1].split(/^ {2}- /m);
+    expect(first).toContain(short(departed));
+    expect(second).toContain('sops updatekeys secrets.sops.yaml && sops rotate -i secrets.sops.yaml\n');
   });
 
   it.each([
