@@ -40,7 +40,7 @@ it.each([
   [
     'a lone CloudNativePG instance',
     [db('R1', { owner: CLUSTER }), STRICT],
-    /cannot finish.*enablePDB: false.*Down while they start.*default\/Cluster\/db/,
+    /cannot finish.*enablePDB: false.*Down while they start.*default\/db/,
   ],
   [
     "an operator's pod",

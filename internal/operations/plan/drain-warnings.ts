@@ -14,7 +14,7 @@ import { cutOffText } from '../../rotation/reboot/storage.ts';
 import { lastCopiesText, undeletableText } from '../../rotation/reboot/stuck-pods.ts';
 import { isStuck, wayOf } from '../../rotation/reboot/ways.ts';
 import { isExpendable, lostText } from '../../rotation/reboot/workloads.ts';
-import { shownName } from '../../rotation/workloads/names.ts';
+import { workloadNames } from '../../rotation/workloads/names.ts';
 import type { ClusterStore } from '../../store/index.ts';
 import type { ClusterView } from '../cluster-view.ts';
 
@@ -69,7 +69,7 @@ export async function drainWarnings(
 }
 
 function owners(pods: readonly DrainedPod[]): string {
-  return someNames([...new Set(pods.map(({ owner }) => shownName(owner)))], 20);
+  return workloadNames(pods.map(({ owner }) => owner));
 }
 
 /** Whether all pods of a workload are on one node, and will be ready only by the time of its drain. */
