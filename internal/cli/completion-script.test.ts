@@ -27,6 +27,7 @@ describe('completion in bash', () => {
     assert.deepEqual(await offered('cluster', 'rotate-ca', '--re'), [
       '--restart-workloads',
       '--restart-policy',
+      '--reboots',
       '--reboot-mode',
       '--recipient',
     ]);
