@@ -36,9 +36,9 @@ export async function encryptedBundleAdvice(files: StoreFileSystem, directory: s
   if (file === undefined) return undefined;
   const { name, tool, holds } = file;
   if (tool !== 'SOPS' && tool !== 'age') return `${name} ${encryptedProblem(file)}`;
-  const option = (flag: string, entry: string): string => ` ${flag} ${shellQuote(join(directory, entry))}`;
-  const talosconfig = names.includes('talosconfig') ? option('--talosconfig', 'talosconfig') : '';
+  const path = (entry: string): string => shellQuote(join(directory, entry));
   // Import into a folder of its own: here, the owner's next decrypt would overwrite the secrets.yaml that Ichor keeps.
-  const command = `ichor cluster import${option('--secrets', name)}${talosconfig}${option('--dir', 'ichor')}`;
+  const base = `ichor cluster import --secrets ${path(name)} --dir ${path('ichor')}`;
+  const command = names.includes('talosconfig') ? `${base} --talosconfig ${path('talosconfig')}` : base;
   return `${name} ${holds ? 'is' : 'may be'} one, encrypted with ${tool}. To use it, run: ${command}`;
 }
