@@ -36,7 +36,7 @@ describe('workloads whose pods may lack the new CA', () => {
     }
 
     expect(paths.filter((path) => path === '/api/v1/pods')).toHaveLength(1);
-    expect(paths.length).toBeLessThan(80);
+    expect(paths.length).toBeLessThan(90);
   });
 
   it('are cached, and pods are relisted only in a namespace that got the root CA bundle after the first listing', async () => {

@@ -1,10 +1,6 @@
-import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
 import {
-  type KubeClient,
   listWorkloadPods,
-  type Placement,
   rolloutState,
-  type WorkloadName,
   type WorkloadObject,
   type WorkloadPod,
   wantedPods,
@@ -12,45 +8,13 @@ import {
 import { productTraits } from '../../../pkg/kube/products/table.ts';
 import { isUnstable } from '../../../pkg/kube/workloads/pod-trouble.ts';
 import { podsOfWorkload } from '../../../pkg/kube/workloads/workloads.ts';
-import type { StaleWorkload } from '../../rotation/workloads/model.ts';
 import type { RestartRequest } from './requests.ts';
 import { failedPods, mayHaveStalled, stuckPods, troubleText, whyNoPods, whyStalled } from './stalls.ts';
 import { beforeLeader, ONLY_LEADER, standbysOf } from './standbys.ts';
+import type { EvictionProgress, Subject } from './subject.ts';
 
 // A workload whose rollout could not finish is restarted by evicting its pods one at a time. No rollout is requested for
 // it, because an evicted pod's own ReplicaSet would then compete with the new one for the place that became free.
-
-/** What is known about a workload's restart. Empty if a rollout can start. */
-export type EvictionProgress = Pick<
-  StaleWorkload,
-  | 'restart'
-  | 'heldBy'
-  | 'stalled'
-  | 'budgets'
-  | 'evict'
-  | 'replacements'
-  | 'obstacle'
-  | 'procedure'
-  | 'isSkipped'
-  | 'goesDown'
-  | 'ready'
-  | 'waitsFor'
->;
-
-/** A workload to restart, and what is needed to read its progress. Times are in ms since the epoch. */
-export interface Subject {
-  readonly client: KubeClient;
-  readonly placement: Placement;
-  readonly name: WorkloadName;
-  readonly object: WorkloadObject;
-  readonly now: number;
-  /** The time from which new pods get the new CA, or a token of the new service-account key. */
-  readonly changedAt: number;
-  /** Whether a workload without a ready pod is left alone. Otherwise its pods are evicted, and not waited for. */
-  readonly leavesUnready?: boolean | undefined;
-  /** It says which faults of the storage are tolerated. Without it, the storage is not checked. */
-  readonly operation?: TalosOperation | undefined;
-}
 
 /** Whether the workload is never given a rollout. */
 export function isAlwaysEvicted({ spec }: WorkloadObject): boolean {

@@ -1,11 +1,11 @@
 import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { isKubeError, type KubeClient, listWorkloadPods, readWorkload, wantedPods } from '../../../pkg/kube/index.ts';
 import { isSkippedBy } from '../../rotation/workloads/names.ts';
-import type { EvictionProgress } from './evictions.ts';
 import { declaredBy } from './facts.ts';
 import { parseOwner } from './owner.ts';
 import type { RestartRequests } from './requests.ts';
 import { whyStalled } from './stalls.ts';
+import type { EvictionProgress } from './subject.ts';
 
 // Only one workload is down at a time. Its name is in the status, because once its old pods are gone nothing else would
 // tell a new process that it has not come back.

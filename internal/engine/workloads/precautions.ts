@@ -16,8 +16,9 @@ import {
   withDryRun,
 } from '../../../pkg/kube/index.ts';
 import type { Eviction } from '../../rotation/workloads/model.ts';
-import { type EvictionProgress, type Subject, whyNoPlace } from './evictions.ts';
+import { whyNoPlace } from './evictions.ts';
 import { heldByStorage } from './reporters.ts';
+import type { EvictionProgress, Subject } from './subject.ts';
 
 /** The first of these budgets that allows no disruption, in one clause. */
 export function heldByBudget(budgets: readonly CoveringBudget[]): string | undefined {

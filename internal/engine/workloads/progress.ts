@@ -8,15 +8,10 @@ import {
   type WorkloadObject,
   wantedPods,
 } from '../../../pkg/kube/index.ts';
-import {
-  type EvictionProgress,
-  firstRestartStep,
-  isAlwaysEvicted,
-  nextRestartStep,
-  type Subject,
-} from './evictions.ts';
+import { firstRestartStep, isAlwaysEvicted, nextRestartStep } from './evictions.ts';
 import type { RestartRequest } from './requests.ts';
 import { mayHaveStalled, whyStalled } from './stalls.ts';
+import type { EvictionProgress, Subject } from './subject.ts';
 
 /** How far a workload's restart has come. */
 export type Rollout = EvictionProgress | 'replaced';

@@ -13,8 +13,8 @@ import { newFaults } from '../../rotation/reboot/storage.ts';
 import type { Eviction } from '../../rotation/workloads/model.ts';
 import { isUrgent } from '../../rotation/workloads/restart.ts';
 import type { ClusterStore } from '../../store/index.ts';
-import type { EvictionProgress, Subject } from './evictions.ts';
 import { ownerText } from './owner.ts';
+import type { EvictionProgress, Subject } from './subject.ts';
 
 // Rook's operator and Longhorn's managers report the health of the storage. They serve no data, so Ichor restarts them.
 

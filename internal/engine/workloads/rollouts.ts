@@ -16,13 +16,13 @@ import { isUnstable } from '../../../pkg/kube/workloads/pod-trouble.ts';
 import { podsOfWorkload } from '../../../pkg/kube/workloads/workloads.ts';
 import { isRestartedBy, type StaleWorkload, sharesBudget } from '../../rotation/workloads/model.ts';
 import { isSkippedBy } from '../../rotation/workloads/names.ts';
-import type { Subject } from './evictions.ts';
 import { declaredBy } from './facts.ts';
 import { type Stopped, turnAfter } from './last-stopped.ts';
 import { ownerText, parseOwner } from './owner.ts';
 import { checkStep, heldByBudget } from './precautions.ts';
 import { type ProgressQuery, progressOf, type Rollout } from './progress.ts';
 import type { RestartRequest, RestartRequests } from './requests.ts';
+import type { Subject } from './subject.ts';
 
 /** A workload that needs a restart, and what was last read about its rollout. */
 export interface Entry {

@@ -1,8 +1,8 @@
 import { type WorkloadPod, wantedPods } from '../../../pkg/kube/index.ts';
 import { isUrgent } from '../../rotation/workloads/restart.ts';
-import type { EvictionProgress, Subject } from './evictions.ts';
 import type { RestartRequest } from './requests.ts';
 import { failedPods, troubleText } from './stalls.ts';
+import type { EvictionProgress, Subject } from './subject.ts';
 
 // In some workloads only the leader is ready, so no rollout ever finishes. Their standbys look like pods that fail to
 // become ready. Those are therefore replaced first and given time, and the ready pod goes last, like a single replica.

@@ -10,9 +10,10 @@ import {
   whyNotRestartable,
 } from '../../../pkg/kube/index.ts';
 import { createLimiter } from '../../engine/reach/limit.ts';
-import { firstRestartStep, type Subject } from '../../engine/workloads/evictions.ts';
+import { firstRestartStep } from '../../engine/workloads/evictions.ts';
 import { ownerText, parseOwner } from '../../engine/workloads/owner.ts';
 import { checkStep } from '../../engine/workloads/precautions.ts';
+import type { Subject } from '../../engine/workloads/subject.ts';
 import { surveyOf } from '../../engine/workloads/survey.ts';
 import { someNames } from '../../rotation/names.ts';
 import { type Note, notes } from '../../rotation/notes.ts';

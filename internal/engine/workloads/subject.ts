@@ -1,0 +1,35 @@
+import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
+import type { KubeClient, Placement, WorkloadName, WorkloadObject } from '../../../pkg/kube/index.ts';
+import type { StaleWorkload } from '../../rotation/workloads/model.ts';
+
+/** What is known about a workload's restart. Empty if a rollout can start. */
+export type EvictionProgress = Pick<
+  StaleWorkload,
+  | 'restart'
+  | 'heldBy'
+  | 'stalled'
+  | 'budgets'
+  | 'evict'
+  | 'replacements'
+  | 'obstacle'
+  | 'procedure'
+  | 'isSkipped'
+  | 'goesDown'
+  | 'ready'
+  | 'waitsFor'
+>;
+
+/** A workload to restart, and what is needed to read its progress. Times are in ms since the epoch. */
+export interface Subject {
+  readonly client: KubeClient;
+  readonly placement: Placement;
+  readonly name: WorkloadName;
+  readonly object: WorkloadObject;
+  readonly now: number;
+  /** The time from which new pods get the new CA, or a token of the new service-account key. */
+  readonly changedAt: number;
+  /** Whether a workload without a ready pod is left alone. Otherwise its pods are evicted, and not waited for. */
+  readonly leavesUnready?: boolean | undefined;
+  /** It says which faults of the storage are tolerated. Without it, the storage is not checked. */
+  readonly operation?: TalosOperation | undefined;
+}
