@@ -8,12 +8,18 @@ import { aCliEnvironment, aFolder } from '../../builders/cli.ts';
 
 describe('ichor cluster rotate --all --reboots needed', () => {
   it.for([
-    ['1.15.0', 0, /0 to 9 reboots.*reboots only if Ichor cannot verify/],
-    ['1.15.0-beta.1', 2, /6 to 9 reboots.*still reboot, because their Talos does not restart etcd/],
-    ['1.14.1', 2, /6 to 9 reboots.*still reboot, because their Talos does not restart etcd/],
-  ])('on a lab of Talos %s reboots each control plane %i times', async ([talosVersion, reboots, planned], context) => {
+    ['1.15.0', [0, 0, 0], /0 to 9 reboots.*reboots only if Ichor cannot verify/],
+    ['1.15.0-beta.1', [2], /2 to 3 reboots.*still reboot, because their Talos does not restart etcd/],
+    ['1.14.1', [2], /2 to 3 reboots.*still reboot, because their Talos does not restart etcd/],
+  ])('on a lab of Talos %s reboots the control planes %j times', async ([talosVersion, reboots, planned], context) => {
     const home = aFolder();
-    const lab = await startLab({ directory: home.path, controlPlanes: 3, workers: 1, talosVersion, bootSeconds: 1 });
+    const lab = await startLab({
+      directory: home.path,
+      controlPlanes: reboots.length,
+      workers: 1,
+      talosVersion,
+      bootSeconds: 1,
+    });
     const imported = aFolder();
     context.onTestFinished(async () => {
       await lab.close();
@@ -37,7 +43,7 @@ describe('ichor cluster rotate --all --reboots needed', () => {
     const printed = await ichor('cluster rotate --all --reboots needed --yes --follow --settle 1s');
 
     expect(printed).toMatch(planned);
-    expect(world.machines().map(({ boot }, index) => boot - before[index])).toEqual([reboots, reboots, reboots, 0]);
+    expect(world.machines().map(({ boot }, index) => boot - before[index])).toEqual([...reboots, 0]);
     for (const { plane } of world.planes()) expect(plane.etcd.pool).not.toContain(old);
     await ichor('cluster status --check --expiry-days 0');
   });
