@@ -18,12 +18,12 @@ describeReal('Ichor on a 3+1 cluster whose Talos restarts etcd', { tools: RIG_TO
   let cluster: TalosCluster;
   let directory: OperatorDirectory;
 
-  const bootIds = () => Promise.all(cluster.machines.map((machine) => machine.bootId()));
+  const bootIds = () => cluster.machines.map((machine) => machine.bootId());
   const worksWith = async (secrets) => workingSecrets(await tryLeakedSecrets(cluster, secrets)).includes('etcd');
 
   /** Rotates the etcd CA, and returns which machines have another boot ID. */
   async function rotate(reboots) {
-    const [boots, old] = [await bootIds(), await readFile(cluster.secretsFile, 'utf8')];
+    const [boots, old] = [bootIds(), await readFile(cluster.secretsFile, 'utf8')];
     expect(await worksWith(old)).toBe(true);
     const args = ['--only', 'etcd', '--reboots', reboots];
     const request = { cluster, directory: directory.path, command: 'rotate', attemptMs: BUSY_ATTEMPT_MS };
@@ -34,7 +34,7 @@ describeReal('Ichor on a 3+1 cluster whose Talos restarts etcd', { tools: RIG_TO
     expect(traffic).toMatchObject({ failures: [], lostWrites: 0 });
     await expectHealthy(cluster);
     expect(await worksWith(old)).toBe(false);
-    return (await bootIds()).map((id, index) => id !== boots[index]);
+    return bootIds().map((id, index) => id !== boots[index]);
   }
 
   beforeAll(async () => {

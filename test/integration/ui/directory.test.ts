@@ -94,7 +94,8 @@ describeReal('ichor ui in Chromium', { programs: ['chromium'] }, () => {
     await tab.see(/^w1 \(127\./);
     const last = await page.getByText(/^w1 \(127\./).boundingBox();
     expect(last.y + last.height).toBeLessThan(860);
-    expect(await page.getByRole('dialog').textContent()).not.toMatch(/--[a-z]/);
+    // The only flag is that of the backup's command.
+    expect((await page.getByRole('dialog').textContent()).match(/--[a-z-]+/g)).toEqual(['--dir']);
     await tab.inspect('plan-leak');
     await tab.press('Back');
 
