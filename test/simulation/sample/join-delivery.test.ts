@@ -39,9 +39,8 @@ describe('a rotation of talos-token before Talos 1.14', () => {
     const cluster = await aCluster(3, { workers: 1, timing, ...OLD_TALOS });
     const rotate = 'cluster rotate --only etcd,talos-token,bootstrap-token --yes';
     const plan = exited(await cluster.ichor(`${rotate} --dry-run`));
-    expect(plan).toMatch(
-      /machine\.token changes only with a reboot.*7 to 10 reboots.*workers included.*accept all 16 configs/s,
-    );
+    expect(plan).toMatch(/7 to 10 reboots.*workers included.*accept all 16 configs/s);
+    expect(plan).toContain('machine.token changes only with a reboot');
 
     // Stops at the first apply of Issuing.
     await cluster.interrupted(rotate, () => traced(cluster, /up in boot/).length === 4);

@@ -182,7 +182,7 @@ it('sets aside the encrypted documents and the operations that are cut short, bu
   const operation = `operations/${readdirSync(join(cluster.path, 'operations'))[0]}`;
   const whole = cluster.read(operation);
 
-  writeFileSync(join(cluster.path, operation), whole.replace('stage: Done', 'stage: Later'));
+  writeFileSync(join(cluster.path, operation), whole.replace('phase: Completed', 'phase: Later'));
   exited(await respond(), 'directory');
 
   const files = [operation, 'documents/leaked-secrets.yaml', 'documents/retired-backup-keys.yaml'];

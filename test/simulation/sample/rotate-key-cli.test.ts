@@ -77,9 +77,8 @@ describe('ichor cluster rotate-key', () => {
     giveWebARole(world);
 
     const plan = exited(await ichor('cluster rotate-key --key service-account --dry-run --verbose'));
-    expect(plan).toMatch(
-      /tokens that a workload requests itself.*Ichor restarts, at most twice: kube-system\/\{kube-proxy, coredns\}\./s,
-    );
+    expect(plan).toContain('tokens that a workload requests itself');
+    expect(plan).toContain('Ichor restarts, at most twice: kube-system/{kube-proxy, coredns}.');
     expect(plan).toContain('kube-system/DaemonSet/kube-proxy: can be restarted');
     expect(plan).toContain('kube-system/Deployment/coredns: can be restarted');
     expect(plan.match(/default\/Deployment\/web.*/g)).toEqual([
