@@ -77,6 +77,7 @@ export const REBOOT_STATUS_FIELDS = {
         ready: z.int().positive(),
         unready: z.array(z.string()).optional(),
         apiVersion: z.string().optional(),
+        pods: z.int().positive().optional(),
       }),
     )
     .optional(),

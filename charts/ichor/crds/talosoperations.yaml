@@ -977,6 +977,10 @@ spec:
                               type: string
                           apiVersion:
                             type: string
+                          pods:
+                            type: integer
+                            minimum: 0
+                            exclusiveMinimum: true
                     clockJumpMs:
                       description: How far the host's clock jumped forward while Ichor ran. No settle time counts it.
                       type: integer

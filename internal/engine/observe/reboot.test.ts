@@ -267,6 +267,15 @@ describe('before the cordon', () => {
   });
 });
 
+it('the next drain waits until an operator has replaced the unready pod that a reboot ended', async () => {
+  const { readyBefore } = (await beforeCordon([db('u1 R2 R3', POSTGRES)])).mark;
+  const next = (layout) => decideReboot(clientOf(db(layout, POSTGRES)), 'cp2', { status: { readyBefore } });
+
+  expect(await next('F1 R2 R3')).toMatchObject({ kind: 'wait', message: expect.stringContaining('no new pod') });
+  expect((await next('s1 R2 R3')).message).toContain('would take the majority');
+  expect(stepOf(await next('R1 R2 R3'))).toBe('cordon');
+});
+
 it('a skipped pod stops with its node if a sick replica has used up its budget, but not if the drain has', async () => {
   const now = [db('u2 R1'), budget(1, 2)];
   expect(stepOf(await inDrain(now, now, { spec: SKIP }))).toBe('reboot');

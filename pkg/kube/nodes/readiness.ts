@@ -17,11 +17,13 @@ export interface Readiness {
   readonly unready?: string[] | undefined;
   /** Set unless the owner is a Deployment, StatefulSet or DaemonSet. */
   readonly apiVersion?: string | undefined;
+  /** How many pods an operator's workload had, if an unready one was on the node. Its majority is counted from them. */
+  readonly pods?: number | undefined;
 }
 
 /** The workloads that have a pod on a node. */
 export interface NodeReadiness {
-  /** Those whose pod there is ready. */
+  /** Those whose pod there is ready, and those that need an unready one to be created again. */
   readonly serving: readonly Readiness[];
   /** Their pods, on any node, that keep running but are no longer ready, and since when. */
   readonly lapses: readonly { readonly pod: string; readonly since: number }[];
@@ -40,7 +42,8 @@ export async function readReadiness(
   const all = await Promise.all([...new Set(here.flatMap(({ metadata }) => metadata.namespace ?? []))].map(membersIn));
   const workloads = all.flat().filter((each) => isKeptRunning(each) && each.pods.some(isHere));
   const serving = workloads.flatMap(({ owner, restartable, pods }) => {
-    const stopped = pods.find((pod) => isHere(pod) && isUp(pod));
+    const isCounted = !restartable && pods.length >= 3 && pods.some(isUp) && !pods.filter(isHere).every(isUp);
+    const stopped = pods.find((pod) => isHere(pod) && (isCounted || isUp(pod)));
     if (stopped === undefined) return [];
     const unready = pods.filter((pod) => !isHere(pod) && !isUp(pod));
     return {
@@ -48,6 +51,7 @@ export async function readReadiness(
       ready: pods.filter(isUp).length,
       ...(unready.length > 0 && { unready: unready.map(({ metadata }) => metadata.uid) }),
       ...(!restartable && { apiVersion: controllerOf(stopped)?.apiVersion }),
+      ...(isCounted && { pods: pods.length }),
     };
   });
   return { serving, lapses: workloads.flatMap(({ pods }) => pods.flatMap(lapseOf)) };
@@ -90,26 +94,37 @@ export async function readOutages(
   { excluded = [], membersIn = createMemberReader(client), now = Infinity }: OutageOptions = {},
 ): Promise<Outage[]> {
   const outages = workloads.map(async (before): Promise<Outage[]> => {
-    const { owner, unready = [] } = before;
+    const { owner } = before;
     const all = (await membersIn(splitOwner(owner).namespace)).find((each) => each.owner === owner)?.pods ?? [];
     const pods = all.filter((pod) => !excluded.includes(pod.spec.nodeName ?? ''));
     const ready = pods.filter((pod) => isReady(pod, now)).length;
-    if (ready >= before.ready) return [];
-    const wanted = Math.min(before.ready, (await readScale(client, before)) - (all.length - pods.length));
-    if (ready >= wanted) return [];
-    const count = wanted > 1 ? `${ready} of ${wanted} pods are ready, and ` : '';
-    const { unplaced = [], placed = [] } = Object.groupBy(
-      pods.filter((each) => !isReady(each, now) && !unready.includes(each.metadata.uid)),
-      (each) => (troubleOf(each)?.kind === 'unschedulable' ? 'unplaced' : 'placed'),
-    );
-    const [pod] = ready + unplaced.length >= wanted ? unplaced : [...placed, ...unplaced];
-    if (pod === undefined)
-      return [{ owner, missing: wanted - ready, state: 'starting', text: `${count}it has no new pod` }];
-    const trouble = troubleAt(pod, now);
-    const state = trouble?.kind === 'unschedulable' ? 'unplaced' : cannotStart(pod) ? 'broken' : 'starting';
-    return [{ owner, missing: wanted - ready, state, text: `${count}its pod ${pod.metadata.name} ${trouble?.text}` }];
+    if (ready >= before.ready && all.length >= (before.pods ?? 0)) return [];
+    const scale = await readScale(client, before);
+    const wanted = Math.min(before.ready, scale - (all.length - pods.length));
+    const missing = Math.min(before.pods ?? 0, scale) - all.length;
+    if (ready >= wanted) return missing > 0 ? [{ owner, missing, state: 'starting', text: 'it has no new pod' }] : [];
+    return [explain(before, pods, { ready, wanted, now })];
   });
   return (await Promise.all(outages)).flat();
+}
+
+/** Finds the pod that explains why fewer are ready than wanted. */
+function explain(
+  { owner, unready = [] }: Readiness,
+  pods: readonly PodObject[],
+  { ready, wanted, now }: { readonly ready: number; readonly wanted: number; readonly now: number },
+): Outage {
+  const missing = wanted - ready;
+  const count = wanted > 1 ? `${ready} of ${wanted} pods are ready, and ` : '';
+  const { unplaced = [], placed = [] } = Object.groupBy(
+    pods.filter((each) => !isReady(each, now) && !unready.includes(each.metadata.uid)),
+    (each) => (troubleOf(each)?.kind === 'unschedulable' ? 'unplaced' : 'placed'),
+  );
+  const [pod] = unplaced.length >= missing ? unplaced : [...placed, ...unplaced];
+  if (pod === undefined) return { owner, missing, state: 'starting', text: `${count}it has no new pod` };
+  const trouble = troubleAt(pod, now);
+  const state = trouble?.kind === 'unschedulable' ? 'unplaced' : cannotStart(pod) ? 'broken' : 'starting';
+  return { owner, missing, state, text: `${count}its pod ${pod.metadata.name} ${trouble?.text}` };
 }
 
 /** How many pods a workload should have now: 0 if it was deleted, and Infinity if its kind does not say. */
