@@ -41,6 +41,12 @@ export const FOUND: Readonly<Record<string, Scenario>> = {
     replicas: 5,
     past: 'sick-replica',
   }),
+  "a reboot ends the broken one of an operator's three pods": aScenario(
+    '3+1',
+    REBOOTS,
+    { kind: 'Database', replicas: 3, startSeconds: 60, past: 'crash-loop' },
+    { seed: 3175 },
+  ),
   'a tied application shares its node with several that move': aScenario(
     '3+0',
     REBOOTS,

@@ -70,7 +70,7 @@ const PINS: Readonly<Record<string, Pin>> = {
     rules: ['W3 a healthy workload raises no alarm'],
     when: ({ apps: [{ name }], message, story }) => {
       const timesOf = (pattern: RegExp) => story.filter((line) => pattern.test(line)).map(secondsOf);
-      const applies = timesOf(/ichor, (Issuing|Dropping): act: .*(applying|keys on)/);
+      const applies = timesOf(/ichor, (Issuing|Dropping): act: .*(applying|keys on|to apply was lost)/);
       const ends = timesOf(new RegExp(` ${name}-\\S+ the .* is done$`));
       return message.includes(' is CutOff') && ends.some((end) => applies.some((at) => Math.abs(at - end) <= 120));
     },
@@ -79,7 +79,48 @@ const PINS: Readonly<Record<string, Pin>> = {
     scenario: aScenario('3+1', REBOOTS, { past: 'crash-loop', onControlPlanes: true }, { seed: 1061, onBlock: 'skip' }),
     rules: ['W4 a block names its cause', 'W3 a healthy workload raises no alarm'],
     when: ({ apps, story }) =>
-      apps.some(({ name }) => story.some((line) => line.includes(` ${name}-`) && line.endsWith('its first crash'))),
+      apps.some(({ name, past }) =>
+        story.some(
+          (line) => past === 'crash-loop' && RegExp(` ${name}-.* stops: (reboot|.*its first crash)`).test(line),
+        ),
+      ),
+  },
+  'an operator never lifts the budget of its only pod': {
+    scenario: aScenario('1+1', REBOOTS, { kind: 'Database', onControlPlanes: true, budget: { minAvailable: 1 } }),
+    rules: ['W4 no drain begins that cannot end'],
+    when: ({ apps, message }) =>
+      message.includes('removed its own cordon') &&
+      apps.some(({ kind, replicas }) => kind === 'Database' && replicas === 1),
+  },
+  "a DaemonSet's only ready pod is on a control plane": {
+    scenario: aScenario('1+1', REBOOTS, { kind: 'DaemonSet', past: 'sick-replica' }, { seed: 3045 }),
+    rules: ['W1 the plan names an unavoidable outage'],
+    when: ({ apps: [{ kind, past }], message }) =>
+      kind === 'DaemonSet' && past !== undefined && message.startsWith('the reboot'),
+  },
+  'a workload that has long been unready caches its token': {
+    scenario: aScenario(
+      '1+0',
+      KEY,
+      { past: 'sick-replica', containers: [[{ ...WATCH, token: 'never' }]] },
+      { onAlarm: 'dismiss' },
+    ),
+    rules: ['W2 a spared workload keeps the API'],
+    when: ({ apps: [{ name }], story }) =>
+      story.some((line) => RegExp(`since before the rotation: .*/${name}\\b`).test(line)),
+  },
+  'a standby is younger than its leader after an abort': {
+    scenario: aScenario(
+      '1+1',
+      `${CA} --restart-policy needed`,
+      { replicas: 2, startSeconds: 25, containers: [[WATCH]], readiness: 'leader', strategy: 'Recreate' },
+      { seed: 2002, mishap: { what: 'abort', stage: 'Accepting', seconds: 87 }, onBlock: 'skip' },
+    ),
+    rules: ['W4 a healthy workload blocks nothing'],
+    when: (failure) =>
+      told(failure, 'ichor operation abort') &&
+      failure.apps.some(({ readiness }) => readiness === 'leader') &&
+      failure.message.includes('cannot finish a restart'),
   },
   'a drained pod does not return, and the owner aborts and starts again': {
     scenario: aScenario(
@@ -121,7 +162,7 @@ const PINS: Readonly<Record<string, Pin>> = {
     }),
     rules: ['W3 a healthy workload raises no alarm'],
     when: ({ apps: [{ past }], story }) =>
-      past === 'sick-replica' && story.some((line) => line.includes('the owner restarts')),
+      past === 'sick-replica' && story.some((line) => /the owner (restarts|fixes)|stops: owner/.test(line)),
   },
   'the log is lost while the API servers switch': {
     scenario: {
