@@ -1,6 +1,5 @@
 import type { PodObject } from '../objects.ts';
 import type { KubeClient } from '../transport/client.ts';
-import { isServing } from '../workloads/pod-trouble.ts';
 import { isFinished, podsOnNode } from '../workloads/pods.ts';
 import { productOf } from '../workloads/signs.ts';
 import { type BudgetKind, readBudgets } from './budgets.ts';
@@ -33,8 +32,7 @@ export async function readDrainRisks(
     .filter((pod) => !isFinished(pod));
   const evict = planDrain(pods).evict.filter(({ leaving }) => !leaving);
   const evicted = pods.filter(({ metadata }) => evict.some(({ uid }) => uid === metadata.uid));
-  const asked = evicted.filter((pod) => isServing(pod) || productOf(pod).servesVolumes);
-  const verdicts = await Promise.all(asked.map(await readBudgets(client, { isOnlyNode })));
+  const verdicts = await Promise.all(evicted.map(await readBudgets(client, { isOnlyNode })));
   const budgetsOf = (kind: BudgetKind): string[] => [
     ...new Set(
       verdicts
