@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { bundleIn } from '../../e2e/end-state.ts';
 import { startIchor, untilAudit } from '../../e2e/ichor-process.ts';
-import { aLab, CURRENT } from './released-lab.ts';
+import { aLab, CURRENT, isCordoned } from './released-lab.ts';
 
 const ROTATE = 'cluster rotate --only etcd --yes --settle 1s';
 
@@ -18,7 +18,7 @@ export function interruptedDrain(released: () => string): void {
     const stopped = (await lab.ask(released(), 'operation get')).json;
     expect(stopped.status.caRotation).toMatchObject({ etcdDraining: 'cp1', drainStartedAt: expect.any(String) });
     expect(stopped.status.caRotation.etcdRebooting).toBeUndefined();
-    expect((await lab.ask(CURRENT, 'cluster status')).json.cordoned).toEqual(['cp1']);
+    expect(await isCordoned(lab)).toBe(true);
     return stopped;
   }
 
@@ -32,7 +32,8 @@ export function interruptedDrain(released: () => string): void {
     expect(code, stderr).toBe(0);
     expect(json.operation).toMatchObject({ metadata: { uid: metadata.uid }, status: { phase: 'Completed' } });
     expect(record).toContain(btoa((await bundleIn(lab.directory)).etcd.certificate.pem));
-    expect(await lab.ask(CURRENT, 'cluster status --check')).toMatchObject({ code: 0, json: { cordoned: [] } });
+    expect((await lab.ask(CURRENT, 'cluster status --check')).code).toBe(0);
+    expect(await isCordoned(lab)).toBe(false);
   }, 900_000);
 
   it.concurrent('aborts a rotation that an older release left in the middle of a drain, and uncordons', async () => {
@@ -42,6 +43,7 @@ export function interruptedDrain(released: () => string): void {
     const { code, stderr } = await lab.ask(CURRENT, 'operation abort --yes');
 
     expect(code, stderr).toBe(0);
-    expect(await lab.ask(CURRENT, 'cluster status --check')).toMatchObject({ code: 0, json: { cordoned: [] } });
+    expect((await lab.ask(CURRENT, 'cluster status --check')).code).toBe(0);
+    expect(await isCordoned(lab)).toBe(false);
   }, 900_000);
 }

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll } from 'vitest';
-import { createKubeClient, fromKubeconfig } from '../../../pkg/kube/index.ts';
+import { createKubeClient, fromKubeconfig, readNode } from '../../../pkg/kube/index.ts';
 import { buildIchor } from '../../e2e/ichor-process.ts';
 import { folderOf } from '../../support/folder.ts';
 import { checkOutRelease } from '../../support/released-ichor.ts';
@@ -41,10 +41,21 @@ export async function aLab() {
   };
 }
 
+async function clientOf(directory: string) {
+  const where = join(directory, 'kubeconfig');
+  return createKubeClient(await fromKubeconfig(await readFile(where, 'utf8'), { where }));
+}
+
+/** Whether the lab's control plane is cordoned. */
+export async function isCordoned({ directory }: { readonly directory: string }): Promise<boolean> {
+  const client = await clientOf(directory);
+  const node = await readNode(client, 'cp1').finally(() => client.close());
+  return node.spec.unschedulable === true;
+}
+
 /** Gives the lab's web server a role. A plan has a `step` only for a workload that may use the API. */
 export async function bindWebRole({ directory }: { readonly directory: string }): Promise<void> {
-  const where = join(directory, 'kubeconfig');
-  const client = createKubeClient(await fromKubeconfig(await readFile(where, 'utf8'), { where }));
+  const client = await clientOf(directory);
   const apiGroup = 'rbac.authorization.k8s.io';
   const body = {
     metadata: { name: 'web' },

@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { JOIN_TARGETS } from '../../../api/v1alpha1/index.ts';
 import { startIchor, untilAudit } from '../../e2e/ichor-process.ts';
-import { aLab, CURRENT } from './released-lab.ts';
+import { aLab, bindWebRole, CURRENT } from './released-lab.ts';
 
 const DNS = 'kube-system/Deployment/coredns';
 const WEB = 'default/Deployment/web';
@@ -68,6 +68,7 @@ export function storedFields(released: () => string): void {
 export function storedOutcomes(released: () => string): void {
   it.concurrent('keeps the outcomes that an older release stored, and their alarm', async () => {
     await using lab = await aLab();
+    await bindWebRole(lab);
     const rotated = await lab.ask(released(), 'cluster rotate --only kubernetes --yes --follow --settle 1s');
     expect(rotated.code, rotated.stderr).toBe(0);
     const file = join(lab.directory, 'operations', `${rotated.json.operation.metadata.name}.yaml`);

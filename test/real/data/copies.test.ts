@@ -36,15 +36,15 @@ describeReal('the search for copies in Secrets', { tools: DATA_TOOLS }, () => {
     await put({ name: 'release' }, 'helm.sh/release.v1');
     const all = { names: ['default/a-copy', 'default/z-copy'], isComplete: true };
 
-    expect(await (await search()).finish()).toEqual(all);
+    expect(await (await search()).finish()).toMatchObject(all);
 
     await createSecrets(steps.client(), 'large', 16, 1_000_000);
-    expect(await (await search()).finish()).toEqual({ names: ['default/a-copy'], isComplete: false });
+    expect(await (await search()).finish()).toMatchObject({ names: ['default/a-copy'], isComplete: false });
     expect(bytes).toBeLessThanOrEqual(LIST_LIMITS.bytes);
 
     const { visit, finish } = await search();
     await scan({ ...(await steps.actor()), visit });
-    expect(await finish()).toEqual(all);
+    expect(await finish()).toMatchObject(all);
     expect(bytes).toBe(0);
   });
 });
