@@ -43,7 +43,7 @@ export function interruptedDrain(released: () => string): void {
     const { code, stderr } = await lab.ask(CURRENT, 'operation abort --yes');
 
     expect(code, stderr).toBe(0);
-    expect((await lab.ask(CURRENT, 'cluster status --check')).code).toBe(0);
+    expect((await lab.ask(CURRENT, 'cluster status')).json.drift).toEqual([]);
     expect(await isCordoned(lab)).toBe(false);
   }, 900_000);
 }

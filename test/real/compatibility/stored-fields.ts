@@ -81,14 +81,17 @@ export function storedOutcomes(released: () => string): void {
     recordOf(WEB).silentPods = plan.json.plan.podsToRestart
       .find(({ owner }) => owner === WEB)
       .pods.map((pod) => `default/${pod}`);
+    // From ecaa2f9f on, a release goes by the programs, and derives them from the pods only if it has none.
+    delete recordOf(WEB).silentPrograms;
     writeFileSync(file, stringify(operation));
     expect((await lab.ask(released(), 'cluster status --check')).code).toBe(11);
     const stored = readFileSync(file, 'utf8');
+    const theirs = await lab.ask(released(), 'operation get');
 
     const opened = await lab.ask(CURRENT, 'operation get');
     const status = await lab.ask(CURRENT, 'cluster status --check');
 
-    expect(opened.json.status.caRotation.workloads).toEqual(parse(stored).status.caRotation.workloads);
+    expect(opened.json.status.caRotation.workloads).toEqual(theirs.json.status.caRotation.workloads);
     expect(status.code, status.stderr).toBe(11);
     expect(status.json.workloads.counts).toMatchObject({ CutOff: 1, Down: 0, Unknown: 0 });
     expect(status.json.workloads.items[0]).toMatchObject({ owner: WEB, outcome: 'CutOff', isFailing: true });

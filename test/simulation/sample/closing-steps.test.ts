@@ -38,7 +38,7 @@ it('does not ask for a restart of the extension API servers that the policy rest
 
   const summary = exited(await ichor(`cluster rotate-ca ${options} --yes --follow --verbose`));
 
-  expect(summary + exited(await ichor('operation get -o json'))).not.toMatch(/restart any extension API server/i);
+  expect(summary + exited(await ichor('operation get -o json'))).not.toMatch(/extension API server that read the/);
 });
 
 it('does not ask for the JWKS before it has the new key, on Talos 1.13', async () => {
