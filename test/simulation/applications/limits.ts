@@ -1,7 +1,7 @@
 import type { Limit } from '../tally.ts';
 import { aScenario, CA, KEY, POLL, REBOOTS, WATCH } from './builders.ts';
 import type { Finding } from './run.ts';
-import type { Scenario } from './scenario.ts';
+import { type Scenario, scenarioOf } from './scenario.ts';
 
 interface Pin {
   /** A scenario that breaks exactly these rules. */
@@ -76,7 +76,7 @@ const PINS: Readonly<Record<string, Pin>> = {
     },
   },
   'an old crash loop looks ready in a new pod': {
-    scenario: aScenario('3+1', REBOOTS, { past: 'crash-loop', onControlPlanes: true }, { seed: 1061, onBlock: 'skip' }),
+    scenario: scenarioOf(3042),
     rules: ['W4 a block names its cause', 'W3 a healthy workload raises no alarm'],
     when: ({ apps, story }) =>
       apps.some(({ name, past }) =>
@@ -84,6 +84,25 @@ const PINS: Readonly<Record<string, Pin>> = {
           (line) => past === 'crash-loop' && RegExp(` ${name}-.* stops: (reboot|.*its first crash)`).test(line),
         ),
       ),
+  },
+  'two old crash loops look ready in new pods': {
+    scenario: scenarioOf(3116),
+    rules: ['W4 a remedy touches only the workload at fault'],
+    when: ({ apps, message }) =>
+      message.includes('CrashLoopBackOff') && apps.every(({ past }) => past === 'crash-loop'),
+  },
+  'a drained replica does not return, and the rotation after an abort counts the rest': {
+    scenario: aScenario(
+      '1+1',
+      '--only kubernetes,etcd',
+      { kind: 'StatefulSet', replicas: 3, containers: [[WATCH]] },
+      { seed: 3246, mishap: { what: 'no-return', stage: 'Pending', seconds: 0 }, onBlock: 'start-again' },
+    ),
+    rules: ['W2 working means ready', 'W3 a workload that is down raises an alarm'],
+    when: (failure) =>
+      failure.scenario.mishap?.what === 'no-return' &&
+      told(failure, '$ ichor operation abort') &&
+      failure.message.includes('it has called the API'),
   },
   'an operator never lifts the budget of its only pod': {
     scenario: aScenario('1+1', REBOOTS, { kind: 'Database', onControlPlanes: true, budget: { minAvailable: 1 } }),
