@@ -34,17 +34,19 @@ describeReal('the search for copies in Secrets', { tools: DATA_TOOLS }, () => {
     await put({ name: 'of-ichor', labels: { a: 'b', [CLUSTER_LABEL]: 'prod' } });
     await put({ name: 'of-talos', ownerReferences: [TALOS_ACCOUNT] });
     await put({ name: 'release' }, 'helm.sh/release.v1');
-    const all = { names: ['default/a-copy', 'default/z-copy'], isComplete: true };
+    const names = ['default/a-copy', 'default/z-copy'];
+    const all = { names, credentials: names, isComplete: true };
 
-    expect(await (await search()).finish()).toMatchObject(all);
+    expect(await (await search()).finish()).toEqual(all);
 
     await createSecrets(steps.client(), 'large', 16, 1_000_000);
-    expect(await (await search()).finish()).toMatchObject({ names: ['default/a-copy'], isComplete: false });
+    const first = ['default/a-copy'];
+    expect(await (await search()).finish()).toEqual({ names: first, credentials: first, isComplete: false });
     expect(bytes).toBeLessThanOrEqual(LIST_LIMITS.bytes);
 
     const { visit, finish } = await search();
     await scan({ ...(await steps.actor()), visit });
-    expect(await finish()).toMatchObject(all);
+    expect(await finish()).toEqual(all);
     expect(bytes).toBe(0);
   });
 });
