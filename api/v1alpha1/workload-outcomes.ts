@@ -16,6 +16,8 @@ export const SilentProgram = z.strictObject({
   agent: z.string().optional(),
   /** True if only a watch counts, and false if only another request does. */
   watches: z.boolean().optional(),
+  /** Set if only a poll of this resource or path counts. Its silence ends in `Unknown`, never in `CutOff`. */
+  resource: z.string().optional(),
   /** How long a complete log must lack it before it is cut off. Absent if it calls only on demand. */
   limitSeconds: z.int().nonnegative().optional(),
   isCutOff: z.boolean().optional(),

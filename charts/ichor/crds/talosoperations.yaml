@@ -1156,6 +1156,8 @@ spec:
                                   type: string
                                 watches:
                                   type: boolean
+                                resource:
+                                  type: string
                                 limitSeconds:
                                   type: integer
                                   minimum: 0

@@ -53,6 +53,10 @@ export function parseAuditEvent(line: string, node?: string): AuditEvent | undef
     pod: lastOf(pod).slice(0, 253) || undefined,
     podUid: lastOf(podUid).slice(0, 64) || undefined,
     isWatch: event.verb === 'watch',
+    resource: printable(
+      textOf(fieldsOf(event.objectRef).resource) || textOf(event.requestURI).replace(/\?.*/s, ''),
+      80,
+    ),
     node,
     // Use the last source IP. The earlier ones come from headers that the client chooses.
     address: printable(lastOf(event.sourceIPs), 45),

@@ -10,6 +10,8 @@ export interface Request extends Caller {
   readonly pod?: string | undefined;
   readonly podUid?: string | undefined;
   readonly isWatch?: boolean;
+  /** The resource that it asks for, such as `pods`, or else its path. */
+  readonly resource?: string;
   /** Set in the entry that was written when the request ended. */
   readonly endedAt?: number | undefined;
   /** The control plane whose audit log has the request. */

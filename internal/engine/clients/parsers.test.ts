@@ -39,6 +39,13 @@ describe('parsing a Kubernetes audit log event', () => {
     });
   });
 
+  it('names the resource of a request, or else its path without the query', () => {
+    const event = JSON.parse(anAuditLine({ uri: '/version?timeout=32s' }));
+
+    expect(parseAuditEvent(anAuditLine()).resource).toBe('pods');
+    expect(parseAuditEvent(JSON.stringify({ ...event, objectRef: undefined })).resource).toBe('/version');
+  });
+
   const account = (namespace: string) => `system:serviceaccount:${namespace}:a`;
   it.each([
     [{ user: 'system:node:w1' }, 'certificate', true],

@@ -1,13 +1,20 @@
 import { accountUser, type PodGroup } from '../../../pkg/kube/index.ts';
 import type { PodTraits } from '../../../pkg/kube/workloads/pod-traits.ts';
 import type { Coverage } from '../../rotation/clients/model.ts';
-import { type CallingPod, latest, type Program, type TokenUse, type Watch } from '../../rotation/workloads/program.ts';
+import {
+  type CallingPod,
+  callsOf,
+  latest,
+  type Program,
+  type TokenUse,
+  type Watch,
+} from '../../rotation/workloads/program.ts';
 import { type TokenHabit, tokenHabitOf } from '../../rotation/workloads/token-habit.ts';
 import type { Request } from '../clients/ledger.ts';
 
 /** The most that the index holds, counted in times of calls. Beyond it, the logs count as incomplete. */
 const CAPACITY = 2_000_000;
-const SIZES = { program: 40, token: 10, watch: 3 };
+const SIZES = { program: 40, token: 10, poll: 10, watch: 3 };
 
 /** Kubernetes cuts a generated name to this length before it adds the random part. */
 const MAX_PREFIX_LENGTH = 58;
@@ -18,7 +25,7 @@ interface Entry extends Program {
   readonly calledAt: Map<string, number>;
   readonly watchedAt: Map<string, number>;
   readonly polledAt: Map<string, number>;
-  readonly calls: Set<number>;
+  readonly polls: Map<string, { readonly calledAt: Map<string, number>; readonly calls: Set<number> }>;
   readonly watches: Map<number, Watch>;
 }
 
@@ -64,18 +71,31 @@ export class Callers {
     raise(this.#readUntil, node, time);
     const entry = this.#entryOf(request);
     if (entry === undefined) return;
-    const { tokens, calls, watches } = entry;
+    const { tokens, watches } = entry;
     this.#size -= sizeOf(entry);
     raise(entry.calledAt, node, time);
     raise(isWatch ? entry.watchedAt : entry.polledAt, node, time);
     const { first = time, last = time, watches: hasWatched = false } = tokens.get(credentialId) ?? {};
     const use = { first: Math.min(first, time), last: Math.max(last, time), watches: hasWatched || isWatch };
     if (credentialId !== '') tokens.set(credentialId, use);
-    if (this.#period && time >= this.#period.since && time <= this.#period.until) {
-      if (isWatch) watches.set(time, { start: time, end: Math.min(endedAt, watches.get(time)?.end ?? Infinity), node });
-      else calls.add(time - (time % 1_000));
-    }
+    if (!isWatch) this.#addPoll(entry, request);
+    else if (this.#isInPeriod(time))
+      watches.set(time, { start: time, end: Math.min(endedAt, watches.get(time)?.end ?? Infinity), node });
     this.#size += sizeOf(entry);
+  }
+
+  #addPoll({ polls }: Entry, { node = '', time, resource = '' }: Request): void {
+    if (this.#period === undefined) return;
+    const { calledAt, calls } = ensure(polls, resource, () => ({ calledAt: new Map(), calls: new Set<number>() }));
+    raise(calledAt, node, time);
+    const second = time - (time % 1_000);
+    if (!this.#isInPeriod(time) || calls.has(second)) return;
+    calls.add(second);
+    this.#size += 1;
+  }
+
+  #isInPeriod(time: number): boolean {
+    return this.#period !== undefined && time >= this.#period.since && time <= this.#period.until;
   }
 
   #entryOf({ user, pod = '', podUid, agent }: Request): Entry | undefined {
@@ -87,7 +107,7 @@ export class Callers {
     return ensure(programs, `${podUid}\n${agent}`, () => {
       this.#size += SIZES.program;
       const times = { calledAt: new Map(), watchedAt: new Map(), polledAt: new Map() };
-      return { podUid, agent, tokens: new Map(), calls: new Set<number>(), watches: new Map(), ...times };
+      return { podUid, agent, tokens: new Map(), polls: new Map(), watches: new Map(), ...times };
     });
   }
 
@@ -99,7 +119,7 @@ export class Callers {
     const programs = [...all].filter(({ podUid = uid, calledAt }) => podUid === uid && latest(calledAt) >= startedAt);
     const accountCalled = (agent: string, from: number, to: number): boolean =>
       [...(pods?.values() ?? [])].some((own) =>
-        [...own.values()].some((each) => each.agent === agent && [...each.calls].some((at) => at >= from && at < to)),
+        [...own.values()].some((each) => each.agent === agent && callsOf(each).some((at) => at >= from && at < to)),
       );
     return { startedAt, runningSince, tokenContainers, programs, accountCalled };
   }
@@ -126,8 +146,9 @@ export class Callers {
   }
 }
 
-function sizeOf({ tokens, calls, watches }: Program): number {
-  return tokens.size * SIZES.token + calls.size + watches.size * SIZES.watch;
+/** The size of a program without the times of its polls. */
+function sizeOf({ tokens, polls, watches }: Program): number {
+  return tokens.size * SIZES.token + polls.size * SIZES.poll + watches.size * SIZES.watch;
 }
 
 function raise(times: Map<string, number>, node: string, time: number): void {

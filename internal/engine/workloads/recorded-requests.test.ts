@@ -39,10 +39,12 @@ const PODS = rows(read('pods.tsv'))
 
 function loggedBetween(from: string, to: string): Callers {
   const callers = new Callers({ since: 0, until: Infinity });
-  for (const [time, node, name, agent, verb, credentialId] of REQUESTS.filter(([each]) => each >= from && each <= to)) {
+  for (const [time, node, name, agent, verb, resource, credentialId] of REQUESTS.filter(
+    ([each]) => each >= from && each <= to,
+  )) {
     const [namespace, pod] = name.split('/');
     const user = `system:serviceaccount:${namespace}:default`;
-    callers.add({ user, pod, node, agent, credentialId, time: at(time), isWatch: verb === 'watch' });
+    callers.add({ user, pod, node, agent, resource, credentialId, time: at(time), isWatch: verb === 'watch' });
   }
   return callers;
 }

@@ -55,24 +55,25 @@ function awaitedIn(pod: OldPod, log: RequestLog): SilentProgram[] | undefined {
   return accountsForContainers({ ...pod, programs: watchers }) ? programs.map(({ agent }) => ({ agent })) : undefined;
 }
 
-function hasReturned({ agent, watches }: SilentProgram, pod: OldPod, log: RequestLog): boolean {
+function hasReturned(awaited: SilentProgram, pod: OldPod, log: RequestLog): boolean {
   return pod.programs
-    .filter((each) => (agent ?? each.agent) === each.agent)
-    .flatMap((each) => [...timesOf(each, watches)])
+    .filter((each) => (awaited.agent ?? each.agent) === each.agent)
+    .flatMap((each) => [...timesOf(each, awaited)])
     .some(([node, time]) => time > switchedAt(log.startedAt.get(node), pod.switch));
 }
 
-function timesOf(program: Program, watches: boolean | undefined): ReadonlyMap<string, number> {
+function timesOf(program: Program, { watches, resource }: SilentProgram): ReadonlyMap<string, number> {
+  if (resource !== undefined) return program.polls.get(resource)?.calledAt ?? new Map();
   if (watches === undefined) return program.calledAt;
   return watches ? program.watchedAt : program.polledAt;
 }
 
 function judged(program: SilentProgram, pod: OldPod, log: RequestLog | undefined): Omit<Silence, 'secret'> {
   const { limitSeconds, ...withoutLimit } = program;
-  const { agent = '', watches, isCutOff } = program;
+  const { agent = '', watches, resource, isCutOff } = program;
   if (isCutOff || !limitSeconds || pod.isNodeDown || !log || log.completeSince === Infinity) return { program };
   const own = pod.programs.find((each) => each.agent === agent);
-  const lastAt = Math.max(latest(own && timesOf(own, watches)), log.completeSince);
+  const lastAt = Math.max(latest(own && timesOf(own, program)), log.completeSince);
   if (hasSuccessor(agent, lastAt, pod)) return { program: withoutLimit };
   const starts = [...log.startedAt.values()];
   // Every watch ended when its server last restarted. Logs that reach back so far would show its replacement.
@@ -81,7 +82,9 @@ function judged(program: SilentProgram, pod: OldPod, log: RequestLog | undefined
     watches && showsRestarts
       ? REWATCH_MS - uptime(log, Math.max(lastAt, ...starts), log.endsAt)
       : limitSeconds * 1_000 - uptime(log, lastAt, log.endsAt);
-  return leftMs > 0 ? { program, leftMs } : { program: { ...program, isCutOff: true } };
+  if (leftMs > 0) return { program, leftMs };
+  // One poll of several may have ended for a reason of its own, so its silence raises no alarm.
+  return { program: resource === undefined ? { ...program, isCutOff: true } : withoutLimit };
 }
 
 /** Whether a program may have exited and started again with other habits, as a leader does that loses its lease. */

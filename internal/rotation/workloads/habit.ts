@@ -1,6 +1,7 @@
 import type { SilentProgram } from '../../../api/v1alpha1/workload-outcomes.ts';
-import { accountsForContainers, type CallingPod, latest, type Program } from './program.ts';
+import { accountsForContainers, type CallingPod, callsOf, latest, type Program } from './program.ts';
 import { type RequestLog, type Times, uptime } from './request-log.ts';
+import { timersOf } from './timers.ts';
 import { WATCH_SECONDS, watchesOnDemand, watchStateOf } from './watches.ts';
 
 /** How far before a switch the gaps between calls count. All times in this file are in ms. */
@@ -36,26 +37,40 @@ export function habitsOf(pod: CallingPod, times: Times, log: RequestLog): Silent
 
 /** The watches and the polls of one program may have separate clients. */
 function habitsOfProgram(program: Program, pod: CallingPod, times: Times, log: RequestLog): SilentProgram[] {
-  const { agent, calls, watches } = program;
+  const { agent, watches } = program;
+  const calls = callsOf(program);
   const state = watchStateOf(program, times, log);
   const steady = steadyCalls([...calls, ...(state === 'finished' ? watches.keys() : [])], times, log);
   const isHabit = steady !== undefined && isOwnHabit(steady, agent, pod, times, log);
-  const limit = isHabit && { limitSeconds: Math.ceil(Math.max(SILENCE_MS, SILENT_GAPS * steady.gap) / 1_000) };
-  if (state === 'finished') return [{ agent, ...limit }];
+  const limit = isHabit && { limitSeconds: limitSecondsOf(steady.gap) };
+  const timers = timersOf(program, pod, { since: habitStart(times, log), until: times.from }, log).map(
+    ({ resource, interval }) => ({ agent, resource, limitSeconds: limitSecondsOf(interval) }),
+  );
+  if (state === 'finished') return [{ agent, ...limit }, ...timers];
   // A log that has just rolled over is too short to tell a poller from the lists that precede a watch.
   const isShort = log.completeSince > Math.max(times.startedAt, times.from - BURST_MS);
-  const mayPoll = isHabit || (isShort && [...calls].some((time) => time >= times.startedAt));
+  const mayPoll = isHabit || (isShort && calls.some((time) => time >= times.startedAt));
   return [
     { agent, watches: true, ...(state === 'interrupted' && { limitSeconds: WATCH_SECONDS }) },
     ...(mayPoll ? [{ agent, watches: false, ...limit }] : []),
+    ...timers,
   ];
+}
+
+function limitSecondsOf(gap: number): number {
+  return Math.ceil(Math.max(SILENCE_MS, SILENT_GAPS * gap) / 1_000);
+}
+
+/** From when the calls of a pod show its habits. */
+function habitStart({ startedAt, from }: Times, log: RequestLog): number {
+  return Math.max(startedAt, log.completeSince, from - HABIT_MS);
 }
 
 /** Whether a program, apart from a watch that is over, called only as a container started, well before the switch. */
 function hadFinished(program: Program, pod: CallingPod, times: Times, log: RequestLog): boolean {
   const { startedAt, from } = times;
   const starts = [startedAt, pod.runningSince ?? startedAt];
-  const calls = [...program.calls, latest(program.polledAt)].filter((time) => time >= startedAt);
+  const calls = [...callsOf(program), latest(program.polledAt)].filter((time) => time >= startedAt);
   return (
     log.completeSince <= Math.max(startedAt, from - HABIT_MS) &&
     from - latest(program.calledAt) >= SILENCE_MS &&
@@ -72,14 +87,14 @@ interface SteadyCalls {
 }
 
 /** Calls that were steady until the switch. */
-function steadyCalls(all: readonly number[], { startedAt, from }: Times, log: RequestLog): SteadyCalls | undefined {
-  const since = Math.max(startedAt, log.completeSince, from - HABIT_MS);
+function steadyCalls(all: readonly number[], times: Times, log: RequestLog): SteadyCalls | undefined {
+  const since = habitStart(times, log);
   const calls = all.filter((time) => time >= since).sort((a, b) => a - b);
   const [first = since, last = since] = [calls[0], calls.at(-1)];
   const gap = calls.reduce((most, time, index) => Math.max(most, uptime(log, calls[index - 1] ?? time, time)), 0);
   const silence = uptime(log, since, first);
   const isSteady = uptime(log, first, last) >= Math.max(STEADY_MS, STEADY_GAPS * gap, Math.min(silence, BURST_MS));
-  return isSteady && uptime(log, last, from) <= 2 * gap ? { first, gap, silence } : undefined;
+  return isSteady && uptime(log, last, times.from) <= 2 * gap ? { first, gap, silence } : undefined;
 }
 
 /**
@@ -88,9 +103,9 @@ function steadyCalls(all: readonly number[], { startedAt, from }: Times, log: Re
  */
 function isOwnHabit(steady: SteadyCalls, agent: string, pod: CallingPod, times: Times, log: RequestLog): boolean {
   const { first, gap, silence } = steady;
-  const { startedAt, operationAt, from } = times;
+  const { operationAt, from } = times;
   if (first < operationAt) return true;
-  if (Math.max(startedAt, log.completeSince, from - HABIT_MS) < operationAt) return silence <= 2 * gap;
+  if (habitStart(times, log) < operationAt) return silence <= 2 * gap;
   if (silence > Math.max(2 * gap, STARTUP_MS)) return false;
   const since = operationAt - Math.max(2 * gap, STARTUP_MS);
   const isUnseen = log.completeSince > since || from - first >= BURST_MS;

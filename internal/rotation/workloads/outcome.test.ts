@@ -36,6 +36,7 @@ const AROUND_REBOOT = STEADY.filter(({ at }) => at < -300 || at > -100);
 const SCRAPES = every(30, -700, 400);
 const SIDECAR = [watch(-100, 60, { agent: 'sidecar' }), watch(70, undefined, { agent: 'sidecar' })];
 const AT_START = every(1, -999, -996, { agent: 'Go-http-client/2.0' });
+const NODES = every(60, -880, 50, { resource: 'nodes' });
 const STARTED = { pods: [{ startedAt: -1_000_000 }] };
 const stoppedAt = (seconds) => ({ log: { stops: new Map([['cp2', [seconds * 1_000]]]) } });
 const FAILED = { completeSince: Infinity, hasFailed: true };
@@ -131,6 +132,21 @@ describe('a workload with a pod from before the change', () => {
       { pods: [{ restartedAt: 70_000 }] },
     ],
     ['polled too, and now only watches', [watch(-100, 60), watch(70), ...STEADY], 'CutOff'],
+    ['polled two resources, and now neither', [...NODES, ...STEADY], 'CutOff'],
+    ['polled two resources, and now only one', [...NODES, ...SCRAPES], 'Unknown'],
+    ['did so beside a watch that works', [...NODES, ...SCRAPES, watch(-100, 60), watch(70)], 'Unknown'],
+    ['did so with a missed call', [...NODES.toSpliced(5, 1), ...SCRAPES], 'Unknown'],
+    [
+      'did so, and may have lost the lead',
+      [...NODES, ...SCRAPES, ...every(2, -880, 400, { agent: 'main/1 leader-election', resource: 'leases' })],
+      'Working',
+    ],
+    ['had given up one of two polls before the switch', [...NODES.slice(0, 10), ...SCRAPES], 'Working'],
+    [
+      'polls, and asked for another resource in bursts',
+      [...[-900, -700, -400, -200, 0].flatMap((at) => every(3, at, at + 20, { resource: 'pods' })), ...SCRAPES],
+      'Working',
+    ],
     ['had closed its one watch', [watch(-20, -10), ...SCRAPES], 'Working'],
     ['had stopped watching', [watch(-900, -800), watch(-800, -700), ...SCRAPES], 'Working'],
     [
@@ -159,6 +175,17 @@ describe('a workload with a pod from before the change', () => {
   it('names the secret only if there is one that it can lack', () => {
     expect(judge(STEADY, { pods: [{ secret: 'key' }] }).reason).toContain('since the service-account key');
     expect(judge(STEADY, { pods: [{}, { secret: 'key' }] }).reason).toContain('since the rotation');
+  });
+
+  it('awaits the slower of two polls, and names it if it stays away, even after the log has rolled over', () => {
+    const first = judge([...NODES, ...every(30, -700, 100)], { now: 100 });
+    const later = { now: 600, log: { completeSince: 150_000 } };
+    const record = judge(every(30, 150, 600), { ...later, record: first });
+
+    expect(first).toMatchObject({ outcome: 'Unknown', isPending: true });
+    expect(rowOf(record)).toMatchObject({ outcome: 'Unknown', reason: expect.stringContaining('polling nodes') });
+    expect(rowOf(record).command).toContain('rollout restart');
+    expect(judge([{ at: 590, resource: 'nodes' }], { ...later, record }).outcome).toBe('Working');
   });
 
   it('says why a log was not read, while it waits and afterwards', () => {

@@ -133,7 +133,9 @@ function byRequests(state: WorkloadState, silences: readonly Silence[], hasHabit
   if (waitMs > 0) return { outcome: 'Unknown', reason: `it has not been seen to reconnect ${since}${cause}`, waitMs };
   const isBlind = !hasHabits || moment.log?.completeSince === Infinity;
   const gap = moment.log?.problem ?? 'an audit log is incomplete';
-  const why = isBlind ? `${gap}, so no alarm is possible` : 'not all of it has called the API';
+  const { resource } = worst.program;
+  const silence = resource === undefined ? 'not all of it has called the API' : `it has stopped polling ${resource}`;
+  const why = isBlind ? `${gap}, so no alarm is possible` : silence;
   return unknown(`it has not restarted ${since}, and ${why}`);
 }
 
@@ -148,18 +150,18 @@ function waitFor(silences: readonly Silence[], hasHabits: boolean, { now, comple
   );
 }
 
-function rank({ program: { isCutOff, watches, limitSeconds } }: Silence): number {
+function rank({ program: { isCutOff, watches, resource, limitSeconds } }: Silence): number {
+  if (resource !== undefined) return 6;
   return (isCutOff ? 0 : 3) + (watches ? 0 : limitSeconds ? 1 : 2);
 }
 
 /** What the next assessment must know of these programs, which are listed worst first. */
 function remembered(programs: readonly SilentProgram[]): Pick<WorkloadRecord, 'silentPrograms' | 'silentPods'> {
-  const silentPrograms = [...Map.groupBy(programs, ({ agent, watches }) => `${watches} ${agent}`).values()].flatMap(
-    (all) => {
-      const worst = [...Map.groupBy(all, ({ pod }) => pod).values()].flatMap((own) => own.slice(0, 1));
-      return worst.length > MAX_PODS ? worst.slice(0, 1).map(({ pod: _any, ...program }) => program) : worst;
-    },
-  );
+  const alike = Map.groupBy(programs, ({ agent, watches, resource }) => `${watches} ${resource} ${agent}`);
+  const silentPrograms = [...alike.values()].flatMap((all) => {
+    const worst = [...Map.groupBy(all, ({ pod }) => pod).values()].flatMap((own) => own.slice(0, 1));
+    return worst.length > MAX_PODS ? worst.slice(0, 1).map(({ pod: _any, ...program }) => program) : worst;
+  });
   const pods = new Set(programs.flatMap(({ pod, isCutOff }) => (isCutOff && pod) || []));
   return {
     silentPrograms: silentPrograms.slice(0, MAX_PROGRAMS),

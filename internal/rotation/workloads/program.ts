@@ -13,6 +13,14 @@ export interface Watch {
   readonly node: string;
 }
 
+/** The requests of one program for one resource, other than watches. */
+export interface Poll {
+  /** The latest, by node. */
+  readonly calledAt: ReadonlyMap<string, number>;
+  /** All of them, rounded to seconds. Like a program's watches, they cover only the period that the reader asked for. */
+  readonly calls: ReadonlySet<number>;
+}
+
 /** The authenticated requests of one user agent in one pod. Times are in ms since the epoch. */
 export interface Program {
   readonly agent: string;
@@ -22,8 +30,8 @@ export interface Program {
   readonly calledAt: ReadonlyMap<string, number>;
   readonly watchedAt: ReadonlyMap<string, number>;
   readonly polledAt: ReadonlyMap<string, number>;
-  /** When it made those others, rounded to seconds. Like `watches`, this covers only the period that the reader asked for. */
-  readonly calls: ReadonlySet<number>;
+  /** Those others, by resource. */
+  readonly polls: ReadonlyMap<string, Poll>;
   /** By their start. */
   readonly watches: ReadonlyMap<number, Watch>;
 }
@@ -43,6 +51,11 @@ export interface CallingPod {
 /** The latest of some times by node. */
 export function latest(times: ReadonlyMap<string, number> | undefined): number {
   return Math.max(...(times?.values() ?? []));
+}
+
+/** When a program polled any resource, in no order. */
+export function callsOf({ polls }: Program): number[] {
+  return [...polls.values()].flatMap(({ calls }) => [...calls]);
 }
 
 /** The first word of a user agent. One process may send several that share it, as for its leader election. */

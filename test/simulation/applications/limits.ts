@@ -23,6 +23,13 @@ const losesLogAtSwitch = ({ scenario: { mishap } }: Finding): boolean =>
 
 const secondsOf = (line: string): number => Date.parse(`1970-01-01T${line.slice(0, 8)}Z`) / 1_000;
 
+/** Whether the client in the message polls in a container where only some pollers reread a file. */
+function isBesidePollerThatWorks({ apps, message }: Finding): boolean {
+  const [, container] = /^container (\d) of \w+ \(poll/.exec(message) ?? [];
+  const pollers = apps[0].containers[container]?.filter(({ calls }) => calls === 'poll') ?? [];
+  return ['token', 'ca'].some((file) => new Set(pollers.map((each) => each[file] === 'never')).size > 1);
+}
+
 const PINS: Readonly<Record<string, Pin>> = {
   'a rare caller caches its token under the user agent of one that rereads': {
     scenario: aScenario('1+0', KEY, {
@@ -35,12 +42,8 @@ const PINS: Readonly<Record<string, Pin>> = {
   },
   'one of two pollers under one user agent is cut off': {
     scenario: aScenario('1+0', CA, { containers: [[POLL, { ...POLL, every: 30, ca: 'never' }]] }),
-    rules: ['W2 working means connected', 'W3 a lost API raises an alarm'],
-    when: ({ apps, message }) => {
-      const [, container] = /^container (\d) of \w+ \(poll/.exec(message) ?? [];
-      const pollers = apps[0].containers[container]?.filter(({ calls }) => calls === 'poll') ?? [];
-      return ['token', 'ca'].some((file) => new Set(pollers.map((each) => each[file] === 'never')).size > 1);
-    },
+    rules: ['W3 a lost API raises an alarm'],
+    when: (failure) => isBesidePollerThatWorks(failure) && failure.message.includes(' is Unknown'),
   },
   'the log loses the habit of a poller beside a watcher that works': {
     scenario: aScenario(
