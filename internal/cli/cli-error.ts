@@ -78,7 +78,7 @@ function adviceAbout(error: Error & { readonly kind?: unknown; readonly path?: u
     return 'To issue a new talosconfig from the bundle, run: ichor cluster credentials --endpoint CONTROL_PLANE_ADDRESS';
   }
   if (name === 'StoreError' && kind === 'missing' && isFile('secrets.yaml')) {
-    return 'Use --dir for a cluster directory or --cluster for a TalosCluster. To create a directory, run: ichor cluster import --dir DIRECTORY';
+    return 'Use --dir for a cluster directory, such as ./NAME after an import, or --cluster for a TalosCluster. To create a directory, run: ichor cluster import --dir DIRECTORY';
   }
   if (name === 'BundleError' && kind === 'identity') return 'Pass the age identity with --identity FILE.';
   if (name === 'BundleError' && kind === 'passphrase')

@@ -153,7 +153,7 @@ describe('the ichor command line', () => {
     assert.equal(run.code, 6);
     assert.equal(
       run.stderr,
-      `error: ${folder.path}/secrets.yaml: no secrets bundle found. Expected secrets.yaml, talsecret.sops.yaml or secrets.sops.yaml\nUse --dir for a cluster directory or --cluster for a TalosCluster. To create a directory, run: ichor cluster import --dir DIRECTORY\n`,
+      `error: ${folder.path}/secrets.yaml: no secrets bundle found. Expected secrets.yaml, talsecret.sops.yaml or secrets.sops.yaml\nUse --dir for a cluster directory, such as ./NAME after an import, or --cluster for a TalosCluster. To create a directory, run: ichor cluster import --dir DIRECTORY\n`,
     );
   });
 });

@@ -240,7 +240,7 @@ describe('ichor cluster import', () => {
     assert.deepEqual([live.code, compared.code, left], [4, 4, ['config']]);
     assert.equal(
       live.stderr,
-      'error: "prod" does not match: this cluster is "seed" according to 10.0.0.1\nCheck --talosconfig and --context. To choose the directory name, use --dir. Nothing was changed.\n',
+      'error: "prod" does not match: this cluster is "seed" according to 10.0.0.1\nUse the cluster\'s own name, or check --talosconfig and --context. To choose the directory name, use --dir. Nothing was changed.\n',
     );
     // An offline import cannot ask the nodes, so the cluster is named after the directory.
     assert.equal(offline.code, 0, offline.stderr);

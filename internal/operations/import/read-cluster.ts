@@ -126,7 +126,8 @@ async function readControlPlane(target: ImportTarget, midRotation = false): Prom
   const secrets = secretsIn(config, where, midRotation);
   const view = readMachineConfig(config, where);
   const { clusterName: name = 'cluster', endpoint = address } = view;
-  const advice = 'Check --talosconfig and --context. To choose the directory name, use --dir. Nothing was changed.';
+  const advice =
+    "Use the cluster's own name, or check --talosconfig and --context. To choose the directory name, use --dir. Nothing was changed.";
   checkClusterName(target.name, [{ name, by: address }], advice);
   if (isOmniEndpoint(endpoint)) {
     throw new OperationError('refused', `Omni manages the secrets of cluster ${name}`, 'Rotate its CAs in Omni.');
