@@ -96,6 +96,16 @@ it('counts the ready pods of a workload that it left, for the time after its rep
   expect(await judge(LEFT, [OLD, OLD])).toMatchObject([{ outcome: 'Unknown', readyBefore: 2 }]);
 });
 
+it('blames a failed repair only if the workload has had a ready pod', async () => {
+  const [broken] = await judge(LEFT, [crashing(8_000)]);
+  const [recovered] = await judge(broken, [OLD]);
+  const repair = async (record) => (await judge({ ...record, ...CUT_OFF }, [STARTING]))[0];
+
+  expect(await repair(broken)).toMatchObject({ outcome: 'Unknown', isUnready: true });
+  expect(await repair(broken)).not.toHaveProperty('isFailing');
+  expect(await repair(recovered)).toMatchObject({ outcome: 'Down', isFailing: true });
+});
+
 it('forgets a finished Job and a deleted pod', async () => {
   const job = { owner: { apiVersion: 'batch/v1', kind: 'Job', name: 'report' }, status: { phase: 'Succeeded' } };
 

@@ -21,7 +21,7 @@ import { rootCaFinalAt } from '../../rotation/ca/stages/root-ca-bundle.ts';
 import { CLOCKS_APART_MS } from '../../rotation/gates/clocks-agree.ts';
 import { hasFailed, type WorkloadState } from '../../rotation/workloads/outcome.ts';
 import { recordsOf } from '../../rotation/workloads/records.ts';
-import { inferredCount, type PodHealth, repairMsOf, shortfallOf } from '../../rotation/workloads/shortfall.ts';
+import { countBefore, type PodHealth, repairMsOf, shortfallOf } from '../../rotation/workloads/shortfall.ts';
 import { isStorage } from '../../rotation/workloads/steps.ts';
 import { type PodSecret, switchOf } from '../../rotation/workloads/switches.ts';
 import { isUnaffected, verdictOf, type WorkloadFacts } from '../../rotation/workloads/verdict.ts';
@@ -152,15 +152,16 @@ function stateOf(query: StateQuery, workload: Running, callers: Callers): Worklo
     procedure: facts.procedure,
     ...(verdict === 'yours' && { leftBecause: reason }),
   };
-  const readyBefore = pods.some(({ isKeptRunning }) => isKeptRunning) && inferredCount(query, recorded, pods);
+  const readyBefore = pods.some(({ isKeptRunning }) => isKeptRunning) ? countBefore(query, recorded, pods) : undefined;
   const apiVersion = group.restartable ? undefined : group.traits[0]?.controller?.apiVersion;
   return {
     record: {
       owner: facts.owner,
       action: 'Left',
       ...left,
-      ...(readyBefore && { readyBefore, apiVersion }),
+      ...(readyBefore && { apiVersion }),
       ...recorded,
+      ...(readyBefore !== undefined && { readyBefore }),
     },
     oldPods,
     isNetworking: facts.system === 'network' && Boolean(isKnownOld),

@@ -83,7 +83,8 @@ export function outcomeOf(state: WorkloadState, moment: Moment): WorkloadRecord 
   const recheckAt = waitMs && new Date(Math.ceil((moment.now + waitMs) / MINUTE_MS) * MINUTE_MS).toISOString();
   return {
     ...judged,
-    ...present({ readyBefore, apiVersion, wasSkipped }),
+    ...(readyBefore !== undefined && { readyBefore }),
+    ...present({ apiVersion, wasSkipped }),
     ...(!isDismissed && { ...present({ isFailing }), ...(recheckAt && { isPending: true, recheckAt }) }),
     ...(hasHabits && oldPods.length > 0 && remembered(silences.map(({ program }) => program))),
   };
@@ -97,10 +98,11 @@ export function hasFailed({ outcome }: WorkloadRecord): boolean {
 function withReadiness(contact: Judgement, { record, shortfall, repairMs }: WorkloadState, moment: Moment): Judgement {
   if (!shortfall && repairMs && contact.outcome === 'Working')
     return { outcome: 'Unknown', reason: 'its pods are being replaced', isUnready: true, waitMs: repairMs };
-  if (shortfall === undefined || (contact.outcome === 'CutOff' && shortfall.isOfOldPods)) return contact;
+  const wasDown = record.readyBefore === 0;
+  if (shortfall === undefined || (contact.outcome === 'CutOff' && (shortfall.isOfOldPods || wasDown))) return contact;
   const unready = { reason: shortfall.text, isUnready: true };
   const down = { ...unready, outcome: 'Down', isFailing: true } as const;
-  if (hasFailed(record) || contact.isFailing) return down;
+  if ((hasFailed(record) && !wasDown) || contact.isFailing) return down;
   const ageMs = moment.now - moment.completedAt;
   const isBlamed = ageMs < BLAME_MS || record.outcome === undefined || (record.isPending && record.isUnready);
   // A pod that is created later, as in a routine update, gets the same time to start.

@@ -25,12 +25,19 @@ interface Assessment {
 /** The kubelet restarts a crashing container this often, until its back-off has grown to this pause. */
 const BACKOFF = { restarts: 7, pauseMs: 300_000 };
 
-/** How many ready pods a workload had at least, if Ichor stopped none and so has no count. */
-export function inferredCount(
+/** How many ready pods a workload had before. 0 only if it is known to have had none, and has had none since. */
+export function countBefore(
   assessment: Assessment,
   record: WorkloadRecord | undefined,
   pods: readonly PodHealth[],
-): number {
+): number | undefined {
+  const operationAt = Date.parse(assessment.operation.metadata.creationTimestamp);
+  const wasDown = pods.every(({ trouble }) => trouble !== undefined && trouble.since < operationAt);
+  return record?.readyBefore || inferredCount(assessment, record, pods) || (wasDown ? 0 : record?.readyBefore);
+}
+
+/** How many ready pods a workload had at least, if Ichor stopped none and so has no count. */
+function inferredCount(assessment: Assessment, record: WorkloadRecord | undefined, pods: readonly PodHealth[]): number {
   const ready = pods.filter(({ trouble }) => trouble === undefined).length;
   // A restart without a count found no ready pod.
   if (ready === 0 && record?.action === 'Restarted') return 0;
@@ -63,7 +70,7 @@ export function shortfallOf(
   }
   // An inferred count may be too low. But only one pod may be meant to be ready, so this raises no alarm.
   const suspect = unready.find((pod) =>
-    record.readyBefore === undefined
+    !record.readyBefore
       ? unready.length === pods.length || (pod.trouble?.since ?? 0) >= Date.parse(metadata.creationTimestamp)
       : record.action === 'Left' && hasLapsed(assessment, pod) && !hasFailed(record),
   );

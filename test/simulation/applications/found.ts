@@ -210,6 +210,11 @@ export const FOUND: Readonly<Record<string, Scenario>> = {
     mishap: { what: 'no-return', stage: 'Accepting', seconds: 45 },
     onAlarm: 'delete',
   },
+  'a workload that was never ready is cut off, and then restarted': aScenario('1+0', CA, {
+    kind: 'DaemonSet',
+    past: 'sick-replica',
+    containers: [[{ ...POLL, ca: 'never' }]],
+  }),
   'a workload on a single node does not return': aScenario(
     '1+0',
     REBOOTS,

@@ -176,16 +176,6 @@ const PINS: Readonly<Record<string, Pin>> = {
     when: ({ apps: [{ strategy, past }], message }) =>
       strategy === 'Recreate' && past === 'sick-replica' && message.startsWith('the rollout'),
   },
-  'a workload that was never ready is cut off, and then restarted': {
-    scenario: aScenario('1+0', CA, {
-      kind: 'DaemonSet',
-      past: 'sick-replica',
-      containers: [[{ ...POLL, ca: 'never' }]],
-    }),
-    rules: ['W3 a healthy workload raises no alarm'],
-    when: ({ apps: [{ past }], story }) =>
-      past === 'sick-replica' && story.some((line) => /the owner (restarts|fixes)|stops: owner/.test(line)),
-  },
   'the log is lost while the API servers switch': {
     scenario: {
       seed: 1177,
