@@ -64,12 +64,18 @@ function unstableUntil({ status }: PodObject): number {
     if (startedAt === undefined || restartCount < (last ? 1 : 5)) return [];
     const [from, to] = [parseTime(last?.startedAt ?? undefined), parseTime(last?.finishedAt ?? undefined)];
     const ranMs = from && to ? to - from : 0;
-    if (ranMs >= BACKOFF_RESET_MS) return [];
+    if (ranMs >= healthyRunMs(status, to)) return [];
     const pausedMs = to ? Math.min(startedAt - to, LONG_LOOP.pauseMs) : 0;
     const neededMs = STABLE_MS + (pausedMs >= STABLE_MS ? ranMs : 0);
     return startedAt + Math.max(neededMs, restartCount >= LONG_LOOP.restarts ? pausedMs : 0);
   });
   return Math.max(...ends);
+}
+
+/** How long a run must have lasted to rule out a crash loop. A crash keeps the pod's sandbox, and a reboot replaces it. */
+function healthyRunMs(status: PodObject['status'], endedAt: number = Infinity): number {
+  const sandbox = status?.conditions?.find(({ type }) => type === 'PodReadyToStartContainers');
+  return endedAt <= (parseTime(sandbox?.lastTransitionTime) ?? 0) ? STABLE_MS : BACKOFF_RESET_MS;
 }
 
 /** Like `troubleOf`, but a pod that may only be between two crashes at the time `now` is not ready either. */
