@@ -234,6 +234,17 @@ describe('after a control plane has rebooted in a rotation with an evacuation ho
     expect(decision.kind === 'act' && Object.hasOwn(decision.after ?? {}, 'evacuation')).toBe(true);
   });
 
+  it.each([
+    ['evacuate', 'readmit'],
+    ['readmit', 'uncordon'],
+  ] as const)('a new process lets an earlier %s end before the %s', (call, kind) => {
+    const inherited = evacuation(call, answered('Done'), 'cp1', 100);
+
+    expect(decide(back(inherited, { watchedMs: 29_000 }))).toMatchObject({ kind: 'wait', reason: 'NotQuiescent' });
+    expect(decide(back(inherited, { watchedMs: 60_000 }))).toMatchObject({ effect: { kind } });
+    expect(decide(back({ ...inherited, since: ago(5) }, { watchedMs: 29_000 }))).toMatchObject({ effect: { kind } });
+  });
+
   it('storage is not moved back to the node until the cluster is healthy', () => {
     const node = { ...OURS.node, bootId: 'boot-2', ready: false };
     const except = { cp1: { boot: 'boot-2', node } };

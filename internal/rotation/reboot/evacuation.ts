@@ -2,6 +2,7 @@ import type { EvacuationStatus } from '../../../api/v1alpha1/index.ts';
 import { type Context, elapsedSince, timestamp } from '../context.ts';
 import { act, BLOCKED_RECHECK_MS, type Blocker, blockedBy, type Decision, waitOut } from '../decision.ts';
 import { hold } from '../hold.ts';
+import { CALL_DEADLINE_MS } from '../quiescence.ts';
 
 /** The interval between calls of a hook that is still working. */
 const HOOK_RETRY_MS = 5_000;
@@ -41,7 +42,10 @@ function ask(context: Context, machine: string, call: Call): Decision | undefine
     known?.machine === machine && known.call === call ? known : { machine, call, since: timestamp(context) };
   const { answer } = asked;
   const isHeard = answer !== undefined && Date.parse(answer.at) > observation.watchedSince;
-  if (isHeard && answer.outcome === 'Done') return undefined;
+  const isDone = isHeard && answer.outcome === 'Done';
+  // The status forgets a call when another replaces it, or a readmission ends.
+  const earlier = asked !== known || (isDone && call === 'readmit') ? awaitEarlierCall(context) : undefined;
+  if (isDone || earlier !== undefined) return earlier;
   const isLate = elapsedSince(context, asked.since) > settings.evacuationDeadlineMs;
   const needsSomebody = answer?.outcome === 'Refused' || isLate;
   const blocker = blockerOf(asked, `${evacuationHook} ${call}`, isLate);
@@ -54,6 +58,17 @@ function ask(context: Context, machine: string, call: Call): Decision | undefine
     mark,
     ...(needsSomebody && { isRetry: true }),
   });
+}
+
+/** Waits while the recorded call may still be running for an earlier process, because it would undo the opposite one. */
+function awaitEarlierCall({ observation: { now, watchedSince }, settings, status }: Context): Decision | undefined {
+  if (status.evacuation === undefined) return undefined;
+  const { machine, call, since } = status.evacuation;
+  const leftMs = watchedSince + CALL_DEADLINE_MS + settings.quiescenceMarginMs - now;
+  const message = `${machine}: waiting until an earlier process's call of the hook's ${call} must have ended`;
+  return Date.parse(since) <= watchedSince && leftMs > 0
+    ? waitOut({ reason: 'NotQuiescent', message }, leftMs)
+    : undefined;
 }
 
 function blockerOf({ machine, call, answer }: EvacuationStatus, asked: string, isLate: boolean): Blocker {
