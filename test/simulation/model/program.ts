@@ -47,7 +47,15 @@ export function programSteps(state: State, model: Model): Step[] {
   const marked = state.step === STEP.decided ? mark(state, model) : undefined;
   if (marked !== undefined) return [outcome(state, 'marked', marked), dies];
   if (state.step === STEP.decided || state.step === STEP.marked) return [...acts(state, model), dies];
-  return [outcome(state, 'written', after(state, model)), dies];
+  const written = after(state, model);
+  return [outcome(state, 'written', written), ...keepsNote(state, written), dies];
+}
+
+/** A refused reboot stays noted if the stop of the API server before it got no answer. */
+function keepsNote(state: State, written: State): Step[] {
+  if (state.doing !== DOING.reboot || state.step !== STEP.refused) return [];
+  const { note } = machineAt(state, state.target);
+  return [outcome(state, 'written, and still noted', withMachine(written, state.target, { note }), true)];
 }
 
 function looks(state: State, model: Model): Step[] {
