@@ -215,6 +215,12 @@ export const FOUND: Readonly<Record<string, Scenario>> = {
     past: 'sick-replica',
     containers: [[{ ...POLL, ca: 'never' }]],
   }),
+  'the log keeps only the last calls of a poller beside a watcher': aScenario(
+    '1+0',
+    CA,
+    { containers: [[WATCH, { ...POLL, ca: 'never' }]] },
+    { mishap: { what: 'rollover', stage: 'Issuing', seconds: 1 } },
+  ),
   'a workload on a single node does not return': aScenario(
     '1+0',
     REBOOTS,

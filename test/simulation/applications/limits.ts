@@ -50,7 +50,7 @@ const PINS: Readonly<Record<string, Pin>> = {
       '1+0',
       CA,
       { containers: [[WATCH, { ...POLL, ca: 'never' }]] },
-      { mishap: { what: 'rollover', stage: 'Issuing', seconds: 1 } },
+      { mishap: { what: 'rollover', stage: 'Issuing', seconds: 15 } },
     ),
     rules: ['W2 working means connected'],
     when: (failure) => losesLogAtSwitch(failure) && failure.message.includes('(poll'),
