@@ -23,6 +23,8 @@ export const LONG_FILES: readonly string[] = [
   // These wait for minutes while other tests use the processors.
   'test/lab/whole-rotation.test.ts',
   'test/lab/rotate.test.ts',
+  // The longest simulation. Vitest would start it last, because the file is small.
+  'test/simulation/journeys/journeys.test.ts',
 ];
 
 /** Returns a file's position in the start order. Unlisted files come after the listed ones. */
