@@ -18,6 +18,12 @@ it('finds a stop of one server, and an outage only while all are silent', () => 
   expect(outages).toEqual([{ from: 50_000, to: 90_000 }]);
 });
 
+it('tells a server that kept answering from one that may have restarted', () => {
+  const { continuesAfter } = uptimeOf([...leases('cp1', 10, 11, 12, 13), ...leases('cp2', 10, 11, 13, 14)]);
+
+  expect(['cp1', 'cp2', 'cp3'].map((node) => continuesAfter(node, 10_300))).toEqual([true, false, false]);
+});
+
 it.each([
   ['many of its own watches', ends(20), [12_000]],
   ['a few of them', ends(5), []],

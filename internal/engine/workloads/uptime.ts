@@ -7,6 +7,9 @@ const HEARTBEAT_MS = 15_000;
 /** A server that shuts down ends all of its own watches at once. Otherwise they time out at random. */
 const WATCHES_AT_SHUTDOWN = 20;
 
+/** A server that shuts down takes no more requests, and its successor needs time to start. One of these seconds is silent. */
+const SECONDS_AFTER_STOP = [1, 2, 3];
+
 /** Finds in the audit logs when the API servers were not running. */
 export class Uptime {
   /** By node, the seconds in which it logged something, and how many watches of its own ended in each. */
@@ -25,7 +28,7 @@ export class Uptime {
   }
 
   /** The stops of each server, and the periods without any, since a time. */
-  since(time: number): Pick<RequestLog, 'stops' | 'outages'> {
+  since(time: number): Pick<RequestLog, 'stops' | 'continuesAfter' | 'outages'> {
     const nodes = [...this.#seconds].map(([node, all]) => ({
       node,
       seconds: [...all.keys()].filter((second) => second >= time),
@@ -38,6 +41,8 @@ export class Uptime {
           [...shutdowns, ...silences(seconds).map(({ from }) => from)].sort((a, b) => a - b),
         ]),
       ),
+      continuesAfter: (node, at) =>
+        SECONDS_AFTER_STOP.every((later) => this.#seconds.get(node)?.has(at - (at % 1_000) + later * 1_000)),
       outages: silences(nodes.flatMap(({ seconds }) => seconds)).map(({ from, to }) => ({
         from: from + HEARTBEAT_MS,
         to,

@@ -39,6 +39,7 @@ const AT_START = every(1, -999, -996, { agent: 'Go-http-client/2.0' });
 const NODES = every(60, -880, 50, { resource: 'nodes' });
 const STARTED = { pods: [{ startedAt: -1_000_000 }] };
 const stoppedAt = (seconds) => ({ log: { stops: new Map([['cp2', [seconds * 1_000]]]) } });
+const ANSWERING = { log: { continuesAfter: () => true } };
 const FAILED = { completeSince: Infinity, hasFailed: true };
 
 describe('a workload with a pod from before the change', () => {
@@ -99,6 +100,8 @@ describe('a workload with a pod from before the change', () => {
       'Unknown',
       { log: { completeSince: -20_000 } },
     ],
+    ['closed its watch while the server still answered', [watch(-100, 50), ...SCRAPES], 'Unknown', ANSWERING],
+    ['did so between two watches', [watch(-300, -100), watch(-100, 50)], 'CutOff', ANSWERING],
     ['lost its watch when the log shows a stop', [watch(-100, 5)], 'CutOff', stoppedAt(4)],
     ['did not renew its watch while it could', [watch(-300, -200), watch(-200, -60)], 'Unknown'],
     ['may not have had the time to replace an old watch', [watch(-900), ...SCRAPES], 'Unknown', stoppedAt(-20)],

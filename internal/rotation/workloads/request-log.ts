@@ -4,6 +4,8 @@ export interface RequestLog {
   readonly startedAt: ReadonlyMap<string, number>;
   /** When its log shows that it stopped, by node and in order. A quick restart may be missing. */
   readonly stops?: ReadonlyMap<string, readonly number[]>;
+  /** Whether a node's log continues after a time without the pause that even a quick restart causes. */
+  readonly continuesAfter?: (node: string, time: number) => boolean;
   /** From when the logs have every request. Infinity if one is filtered or unreadable. */
   readonly completeSince: number;
   readonly endsAt: number;

@@ -77,7 +77,8 @@ function stopAfter({ start, node }: Watch, { stops }: RequestLog): number | unde
 
 /** Whether a watch ended while its server kept running. That includes the time-out which the client asked for. */
 function isClosedByClient({ end, node }: Watch, log: RequestLog): boolean {
-  const stops = [...(log.stops?.get(node) ?? []), log.startedAt.get(node) ?? Infinity];
+  const quickRestart = log.continuesAfter?.(node, end) ? undefined : log.startedAt.get(node);
+  const stops = [...(log.stops?.get(node) ?? []), quickRestart ?? Infinity];
   return end < Infinity && !stops.some((stop) => Math.abs(stop - end) <= SHUTDOWN_MS);
 }
 
