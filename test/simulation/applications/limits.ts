@@ -144,6 +144,20 @@ const PINS: Readonly<Record<string, Pin>> = {
       failure.apps.some(({ readiness }) => readiness === 'leader') &&
       failure.message.includes('cannot finish a restart'),
   },
+  'a replica is still starting from the drain before an abort': {
+    scenario: aScenario(
+      '3+0',
+      REBOOTS,
+      { name: 'cedar', kind: 'StatefulSet', replicas: 3, startSeconds: 180, isParallel: true },
+      { seed: 270010034, mishap: { what: 'abort', stage: 'Accepting', seconds: 14 } },
+    ),
+    rules: ['W4 a healthy workload blocks nothing'],
+    when: ({ apps, story, message }) => {
+      const beforeAbort = story.slice(0, story.findIndex((line) => line.includes('$ ichor operation abort')) + 1);
+      const wasEvicted = ({ name }) => beforeAbort.some((line) => RegExp(` ${name}-.* stops: eviction`).test(line));
+      return message.includes('would take the majority') && apps.some(wasEvicted);
+    },
+  },
   'a drained pod does not return, and the owner aborts and starts again': {
     scenario: aScenario(
       '1+1',

@@ -50,6 +50,17 @@ export const LIMITS: Readonly<Record<string, Limit<Failure> & { readonly journey
       isReckless: true,
     },
   },
+  // Fails because only the owner can say whose CA that is, so the status names an option and no command.
+  "leaked secrets remain, and the nodes trust a CA of the owner's": {
+    meets: (failure) =>
+      failure.text.startsWith('ends-clean: the advice ends with: Check failed: exposed: ') &&
+      failure.journey.cluster.past === 'owners-ca' &&
+      !ran(failure, /--keep-trusted .* => 4$/) &&
+      /Next: Ichor cannot rotate the secrets, because trusted, but not in the bundle/.test(failure.story.at(-1) ?? ''),
+    journey: journey([{ do: 'leak', only: ['cluster-identity'], triesFirst: false, fillsList: false }], {
+      past: 'owners-ca',
+    }),
+  },
   // Fails because the snapshot predates the leak, so neither the cluster nor a store knows that secrets have leaked.
   'etcd is restored from before a leak, and the store is lost without an export': {
     meets: (failure) =>
