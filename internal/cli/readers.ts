@@ -1,5 +1,5 @@
 import type { OperationSpec } from '../../api/v1alpha1/index.ts';
-import { readReaders } from '../operations/bundle-readers.ts';
+import { readReaders } from '../operations/stale/bundle-readers.ts';
 import { noteText } from '../rotation/notes.ts';
 import { commandFor, type OpenedTarget, type Suggesting } from './open-target.ts';
 

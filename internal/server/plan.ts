@@ -11,7 +11,7 @@ import { OperationError } from '../operations/error.ts';
 import { isFreshBackup } from '../operations/plan/backup-note.ts';
 import type { RotationPlan } from '../operations/plan/plan.ts';
 import type { RotationRequest } from '../operations/request.ts';
-import { COPIES_ELSEWHERE, type StaleCopy } from '../operations/stale-copies.ts';
+import { COPIES_ELSEWHERE, type StaleCopy } from '../operations/stale/stale-copies.ts';
 import { RESTART_MS } from '../rotation/keys/plan.ts';
 import { type Note, notes, noteText, ranked } from '../rotation/notes.ts';
 import type { Plan } from '../rotation/plan.ts';

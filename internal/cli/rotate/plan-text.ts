@@ -1,7 +1,7 @@
 import { TARGETS } from '../../../api/v1alpha1/index.ts';
 import type { ClientList } from '../../operations/clients/list.ts';
 import type { RotationPlan } from '../../operations/plan/plan.ts';
-import { COPIES_ELSEWHERE } from '../../operations/stale-copies.ts';
+import { COPIES_ELSEWHERE } from '../../operations/stale/stale-copies.ts';
 import { someNames } from '../../rotation/names.ts';
 import { type Note, noteText, type Rank } from '../../rotation/notes.ts';
 import type { Plan } from '../../rotation/plan.ts';

@@ -1,7 +1,12 @@
 import { existsSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { trackedByGit, visibleToGit } from '../../../pkg/files/index.ts';
-import { COPIES_ELSEWHERE, type Rotation, staleAnnotations, staleCopiesOf } from '../../operations/stale-copies.ts';
+import {
+  COPIES_ELSEWHERE,
+  type Rotation,
+  staleAnnotations,
+  staleCopiesOf,
+} from '../../operations/stale/stale-copies.ts';
 import { documentPath } from '../../store/directory/document-files.ts';
 import { bundleNames, ENCRYPTION_PATCH_DOCUMENT } from '../../store/index.ts';
 import type { OpenCluster } from '../open-cluster.ts';

@@ -4,7 +4,7 @@ import { type Completion, completionOf } from '../../operations/completion.ts';
 import { earlierResponseWarning } from '../../operations/recovery/declaration.ts';
 import { type SecretRow, secretRows } from '../../operations/report/secret-rows.ts';
 import type { RotateCommand } from '../../operations/request.ts';
-import { COPIES_ELSEWHERE } from '../../operations/stale-copies.ts';
+import { COPIES_ELSEWHERE } from '../../operations/stale/stale-copies.ts';
 import { apidFailures } from '../../rotation/ca/stages/apid-restarted.ts';
 import { NOT_ROTATED } from '../../rotation/keys/plan.ts';
 import { leftOutNote } from '../../rotation/membership/exclusions.ts';

@@ -7,7 +7,7 @@ import { createClusterView } from '../cluster-view.ts';
 import { OperationError } from '../error.ts';
 import { isBundleBackupStale } from '../export/directory.ts';
 import { findOperation, operationUnderWay } from '../operations.ts';
-import { COPIES_ELSEWHERE, staleCopiesOf } from '../stale-copies.ts';
+import { COPIES_ELSEWHERE, staleCopiesOf } from '../stale/stale-copies.ts';
 import { readMaterials } from '../status/materials.ts';
 import type { Stop } from '../status/progress.ts';
 import type { AssessmentPorts } from '../status/read-assessment.ts';

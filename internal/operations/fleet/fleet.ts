@@ -4,7 +4,7 @@ import type { ClusterStore } from '../../store/index.ts';
 import type { KubernetesStore } from '../../store/kubernetes/index.ts';
 import type { CredentialFiles } from '../handoff/credential-files.ts';
 import { isUnderWay } from '../operations.ts';
-import type { StaleCopy } from '../stale-copies.ts';
+import type { StaleCopy } from '../stale/stale-copies.ts';
 import type { Material } from '../status/materials.ts';
 import { type OperationState, operationStanding, type Stop } from '../status/progress.ts';
 

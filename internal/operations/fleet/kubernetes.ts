@@ -19,7 +19,7 @@ import {
 } from '../../store/kubernetes/index.ts';
 import { OperationError } from '../error.ts';
 import { approveRevision, getPolicy, pendingApproval } from '../policy/approve.ts';
-import { COPIES_ELSEWHERE } from '../stale-copies.ts';
+import { COPIES_ELSEWHERE } from '../stale/stale-copies.ts';
 import { materialsIn } from '../status/materials.ts';
 import { activeOperationOf, type ClusterOverview, type Fleet, type FleetCluster, type NodeOverview } from './fleet.ts';
 import { findingsByCluster, type PolicyFindings, policyOverview } from './policies.ts';

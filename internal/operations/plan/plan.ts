@@ -29,7 +29,6 @@ import { type Asking, type Facts, factsOf } from '../admission/facts.ts';
 import type { Refusal, Rotate } from '../admission/move.ts';
 import { limitsText, observeStart, possibleTargets } from '../admission/rotation.ts';
 import { ownAdvice, unchangedBy, waysOut } from '../admission/ways-out.ts';
-import { readerNotes } from '../bundle-readers.ts';
 import type { ClientList } from '../clients/list.ts';
 import { type PreviewOptions, previewClients } from '../clients/preview.ts';
 import { type CopySearch, searchCopies } from '../copies/search.ts';
@@ -40,6 +39,7 @@ import { draftOperation, openResponse, operationUnderWay } from '../operations.t
 import { withoutSharedKey } from '../policy/leak.ts';
 import { endingOf } from '../recovery/escalate.ts';
 import { type RotationRequest, settingsOf, specOf } from '../request.ts';
+import { readerNotes } from '../stale/bundle-readers.ts';
 import { planWorkloads } from '../workloads/plan.ts';
 import { backupNote } from './backup-note.ts';
 import { drainWarnings } from './drain-warnings.ts';

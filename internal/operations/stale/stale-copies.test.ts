@@ -1,12 +1,12 @@
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { expect, it } from 'vitest';
-import { bundleFingerprint, openBundle } from '../../pkg/bundle/index.ts';
-import { JOIN_TARGETS, newJoinSecrets } from '../../pkg/pki/index.ts';
-import { bundleFixture } from '../../test/builders/bundle.ts';
-import { folderOf } from '../../test/support/folder.ts';
-import { retireBackupKey } from '../store/backup-keys.ts';
-import { openEmbeddedStore } from '../store/index.ts';
+import { bundleFingerprint, openBundle } from '../../../pkg/bundle/index.ts';
+import { JOIN_TARGETS, newJoinSecrets } from '../../../pkg/pki/index.ts';
+import { bundleFixture } from '../../../test/builders/bundle.ts';
+import { folderOf } from '../../../test/support/folder.ts';
+import { retireBackupKey } from '../../store/backup-keys.ts';
+import { openEmbeddedStore } from '../../store/index.ts';
 import { staleCopiesOf } from './stale-copies.ts';
 import { findFiles, SEARCH_LIMITS } from './stale-files.ts';
 

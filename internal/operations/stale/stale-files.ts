@@ -3,12 +3,12 @@ import type { Dirent } from 'node:fs';
 import { opendir, stat } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { CA_TARGETS, caOf, type SecretsBundle, STATE_LIMITS } from '../../pkg/bundle/index.ts';
-import { readLimited } from '../../pkg/files/index.ts';
-import { decodeLossy } from '../../pkg/yaml/index.ts';
-import { readClusterIdDigests } from '../store/backup-keys.ts';
-import type { DocumentStore } from '../store/index.ts';
-import { readCurrentKeys, readRetiredKeys } from '../store/retired-keys.ts';
+import { CA_TARGETS, caOf, type SecretsBundle, STATE_LIMITS } from '../../../pkg/bundle/index.ts';
+import { readLimited } from '../../../pkg/files/index.ts';
+import { decodeLossy } from '../../../pkg/yaml/index.ts';
+import { readClusterIdDigests } from '../../store/backup-keys.ts';
+import type { DocumentStore } from '../../store/index.ts';
+import { readCurrentKeys, readRetiredKeys } from '../../store/retired-keys.ts';
 
 /** The limits of the search for stale files. It runs in every plan, so it must be quick even in a large repository. */
 export const SEARCH_LIMITS = { depth: 12, entries: 20_000, files: 2_000, bytes: 64 * 2 ** 20 } as const;

@@ -1,11 +1,11 @@
 import { basename, dirname, join, relative, sep } from 'node:path';
-import type { OperationSpec } from '../../api/v1alpha1/index.ts';
-import { gitTopOf, shellQuote } from '../../pkg/files/index.ts';
-import { type EncryptedFile, recogniseEncrypted } from '../../pkg/yaml/index.ts';
-import { likelyContent } from '../store/directory/encrypted-bundle.ts';
-import { ownFiles } from '../store/directory/layout.ts';
-import type { ClusterStore } from '../store/index.ts';
-import { readOrigin } from './import/origin.ts';
+import type { OperationSpec } from '../../../api/v1alpha1/index.ts';
+import { gitTopOf, shellQuote } from '../../../pkg/files/index.ts';
+import { type EncryptedFile, recogniseEncrypted } from '../../../pkg/yaml/index.ts';
+import { likelyContent } from '../../store/directory/encrypted-bundle.ts';
+import { ownFiles } from '../../store/directory/layout.ts';
+import type { ClusterStore } from '../../store/index.ts';
+import { readOrigin } from '../import/origin.ts';
 import { findFiles } from './stale-files.ts';
 
 /** An encrypted file of the owner's. Ichor does not decrypt it, so it may also be another cluster's. */

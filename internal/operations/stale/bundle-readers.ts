@@ -1,15 +1,15 @@
 import { existsSync, statSync } from 'node:fs';
 import { basename, dirname, relative } from 'node:path';
-import type { OperationSpec } from '../../api/v1alpha1/index.ts';
-import { type BundleDocument, STATE_LIMITS } from '../../pkg/bundle/index.ts';
-import { namedReaders, UNNAMED_READER } from '../../pkg/bundle/open-file.ts';
-import { configuredKeys, sopsConfigFor } from '../../pkg/bundle/sops/readers.ts';
-import { messageOf } from '../../pkg/errors/index.ts';
-import { readLimited, shellQuote } from '../../pkg/files/index.ts';
-import { YAML_LIMITS } from '../../pkg/yaml/index.ts';
-import { printable } from '../rotation/clients/printable.ts';
-import { type Note, notes } from '../rotation/notes.ts';
-import { bundleNames, type ClusterStore } from '../store/index.ts';
+import type { OperationSpec } from '../../../api/v1alpha1/index.ts';
+import { type BundleDocument, STATE_LIMITS } from '../../../pkg/bundle/index.ts';
+import { namedReaders, UNNAMED_READER } from '../../../pkg/bundle/open-file.ts';
+import { configuredKeys, sopsConfigFor } from '../../../pkg/bundle/sops/readers.ts';
+import { messageOf } from '../../../pkg/errors/index.ts';
+import { readLimited, shellQuote } from '../../../pkg/files/index.ts';
+import { YAML_LIMITS } from '../../../pkg/yaml/index.ts';
+import { printable } from '../../rotation/clients/printable.ts';
+import { type Note, notes } from '../../rotation/notes.ts';
+import { bundleNames, type ClusterStore } from '../../store/index.ts';
 import { encryptCommand, encryptedCopiesOf, isCertain } from './encrypted-copies.ts';
 
 /** A file with the keys that it names. */

@@ -1,9 +1,9 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { bundleFixture } from '../../test/builders/bundle.ts';
-import { folderOf } from '../../test/support/folder.ts';
-import { openEmbeddedStore } from '../store/index.ts';
+import { bundleFixture } from '../../../test/builders/bundle.ts';
+import { folderOf } from '../../../test/support/folder.ts';
+import { openEmbeddedStore } from '../../store/index.ts';
 import { readReaders } from './bundle-readers.ts';
 import { staleCopiesOf } from './stale-copies.ts';
 

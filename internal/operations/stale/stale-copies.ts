@@ -7,20 +7,20 @@ import {
   sourceName,
   type TalosOperation,
   targetsOfOperation,
-} from '../../api/v1alpha1/index.ts';
+} from '../../../api/v1alpha1/index.ts';
 import {
   encryptionOf,
   extractBundle,
   type SecretsBundle,
   STATE_LIMITS,
   secretsFingerprint,
-} from '../../pkg/bundle/index.ts';
-import { gitTopOf, readLimited } from '../../pkg/files/index.ts';
-import { documentPath } from '../store/directory/document-files.ts';
-import { ownFiles } from '../store/directory/layout.ts';
-import { bundleNames, type ClusterStore, type EmbeddedStore, ENCRYPTION_PATCH_DOCUMENT } from '../store/index.ts';
+} from '../../../pkg/bundle/index.ts';
+import { gitTopOf, readLimited } from '../../../pkg/files/index.ts';
+import { documentPath } from '../../store/directory/document-files.ts';
+import { ownFiles } from '../../store/directory/layout.ts';
+import { bundleNames, type ClusterStore, type EmbeddedStore, ENCRYPTION_PATCH_DOCUMENT } from '../../store/index.ts';
+import { type Origin, readOrigin } from '../import/origin.ts';
 import { type EncryptedCopy, encryptedCopiesOf } from './encrypted-copies.ts';
-import { type Origin, readOrigin } from './import/origin.ts';
 import { findFiles, secretsMatcher } from './stale-files.ts';
 
 const LISTED_FILES = 30;
