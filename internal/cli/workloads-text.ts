@@ -1,8 +1,8 @@
 import type { WorkloadOutcomes } from '../../api/v1alpha1/index.ts';
+import { countsText } from '../rotation/outcomes/rows.ts';
 import { type OwnerStep, outcomeSteps, staleSteps } from '../rotation/owner-steps/step.ts';
 import { type StaleWorkloads, stepLine } from '../rotation/workloads/listed.ts';
 import { shownName, workloadNames } from '../rotation/workloads/names.ts';
-import { countsText } from '../rotation/workloads/rows.ts';
 
 const CONTEXT = "Use this cluster's kubectl context.";
 

@@ -8,12 +8,12 @@ import { BEFORE_CHANGE } from './gates/index.ts';
 import { hold } from './hold.ts';
 import { approveNodes } from './membership/approvals.ts';
 import { merged } from './merged.ts';
+import { switchNoted } from './outcomes/switches.ts';
 import { pass } from './pass.ts';
 import { roll } from './reboot/roll.ts';
 import { sourceIsUsable } from './source/gate.ts';
 import { type OpenStage, openStages } from './summaries.ts';
 import { askTracks } from './track.ts';
-import { switchNoted } from './workloads/switches.ts';
 
 const ROLLOUT: readonly Step[] = [pass, roll, proved, settled];
 

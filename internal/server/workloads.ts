@@ -1,9 +1,9 @@
 import { create } from '@bufbuild/protobuf';
 import type { TalosOperation } from '../../api/v1alpha1/index.ts';
 import { type Operation, WorkloadRowSchema } from '../../proto/generated/ichor/v1/operation_pb.ts';
+import { outcomesOf } from '../rotation/outcomes/rows.ts';
 import { staleWorkloadsOf } from '../rotation/workloads/listed.ts';
 import { isSkippedBy, shownName } from '../rotation/workloads/names.ts';
-import { outcomesOf } from '../rotation/workloads/rows.ts';
 
 const NOT_AWAITED = 'it is skipped, so Ichor did not wait for it to come back; check that its pods are ready';
 

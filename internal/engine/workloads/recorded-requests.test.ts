@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import { traitsOf } from '../../../pkg/kube/workloads/pod-traits.ts';
 import { aPod } from '../../../test/builders/kube-objects.ts';
 import { anOperation } from '../../../test/builders/rotation.ts';
-import { outcomeOf } from '../../rotation/workloads/outcome.ts';
+import { outcomeOf } from '../../rotation/outcomes/outcome.ts';
 import { Callers } from './callers.ts';
 import { readWorkloadStates } from './states.ts';
 

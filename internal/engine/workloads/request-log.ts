@@ -2,7 +2,7 @@ import type { Clock } from '../../../pkg/clock/index.ts';
 import { readServerMetrics } from '../../../pkg/kube/index.ts';
 import { someNames } from '../../rotation/names.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
-import type { RequestLog } from '../../rotation/workloads/request-log.ts';
+import type { RequestLog } from '../../rotation/outcomes/request-log.ts';
 import type { OnActivity } from '../activity.ts';
 import type { Request } from '../clients/ledger.ts';
 import { createActivityReader } from '../clients/reader.ts';

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { aPod } from '../../../test/builders/kube-objects.ts';
 import { ago, anOperation, NOW } from '../../../test/builders/rotation.ts';
-import { outcomeOf } from '../../rotation/workloads/outcome.ts';
+import { outcomeOf } from '../../rotation/outcomes/outcome.ts';
 import { readWorkloadStates } from './states.ts';
 
 const owner = 'default/StatefulSet/queue';

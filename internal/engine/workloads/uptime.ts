@@ -1,4 +1,4 @@
-import type { RequestLog } from '../../rotation/workloads/request-log.ts';
+import type { RequestLog } from '../../rotation/outcomes/request-log.ts';
 import type { Request } from '../clients/ledger.ts';
 
 /** An API server that runs logs the renewal of its own Lease every ten seconds. */

@@ -1,6 +1,6 @@
 import type { Assessment, Finding, WorkloadRow } from '../../../api/v1alpha1/index.ts';
+import { outcomesOf } from '../../rotation/outcomes/rows.ts';
 import { shownName } from '../../rotation/workloads/names.ts';
-import { outcomesOf } from '../../rotation/workloads/rows.ts';
 import { stepClause } from '../../rotation/workloads/steps.ts';
 import type { Judged } from '../workloads/outcomes.ts';
 import type { Compared } from './facts.ts';

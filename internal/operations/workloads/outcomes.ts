@@ -10,10 +10,10 @@ import { viaAny } from '../../engine/observe/kubernetes.ts';
 import { type Requests, readRequestLog } from '../../engine/workloads/request-log.ts';
 import { readWorkloadStates } from '../../engine/workloads/states.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
-import { outcomeOf, type WorkloadState } from '../../rotation/workloads/outcome.ts';
+import { outcomeOf, type WorkloadState } from '../../rotation/outcomes/outcome.ts';
+import { worstFirst } from '../../rotation/outcomes/rows.ts';
+import { endOf, switchOf } from '../../rotation/outcomes/switches.ts';
 import { isUrgent } from '../../rotation/workloads/restart.ts';
-import { worstFirst } from '../../rotation/workloads/rows.ts';
-import { endOf, switchOf } from '../../rotation/workloads/switches.ts';
 import type { ClusterContext } from '../cluster-view.ts';
 import type { LogPace } from './log-pace.ts';
 

@@ -1,7 +1,7 @@
 import type { TalosOperation, WorkloadOutcomes } from '../../../api/v1alpha1/index.ts';
+import { countsText, OUTCOME_WORDS, outcomesOf } from '../outcomes/rows.ts';
 import { type StaleWorkloads, staleWorkloadsOf, stepLine } from '../workloads/listed.ts';
 import { shownName } from '../workloads/names.ts';
-import { countsText, OUTCOME_WORDS, outcomesOf } from '../workloads/rows.ts';
 
 /** Something that a cluster's owner must do. The CLI, `status.advice` and the UI render the same steps. */
 export interface OwnerStep {

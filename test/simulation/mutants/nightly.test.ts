@@ -38,7 +38,7 @@ const SEARCHES = [
     options: ['--type', 'applications', '--seed', '1081'],
     bug: {
       name: 'a program that is cut off raises no alarm',
-      edits: [edit('internal/rotation/workloads/outcome.ts', 'if (worst?.program.isCutOff)', 'if (false)')],
+      edits: [edit('internal/rotation/outcomes/outcome.ts', 'if (worst?.program.isCutOff)', 'if (false)')],
     },
   },
 ];

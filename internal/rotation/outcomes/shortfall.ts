@@ -1,5 +1,5 @@
 import type { TalosOperation, WorkloadRecord } from '../../../api/v1alpha1/index.ts';
-import { isSkippedBy } from './names.ts';
+import { isSkippedBy } from '../workloads/names.ts';
 import { hasFailed, RECOVERY_MS, type Shortfall } from './outcome.ts';
 
 /** How ready a pod is. Times are in ms since the epoch. */

@@ -9,8 +9,8 @@ import {
 } from '../../../api/v1alpha1/index.ts';
 import { KEPT_BY_FLUX } from '../../../pkg/kube/products/product.ts';
 import { restartableOwner } from '../../../pkg/kube/workloads/owner-name.ts';
+import { type Step, stepOf } from '../workloads/steps.ts';
 import { hasFailed } from './outcome.ts';
-import { type Step, stepOf } from './steps.ts';
 
 /** The part of an operation that holds its outcomes. */
 interface Judged {

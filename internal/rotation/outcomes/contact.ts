@@ -1,7 +1,7 @@
 import type { SilentProgram } from '../../../api/v1alpha1/workload-outcomes.ts';
 import { CLOCKS_APART_MS } from '../gates/clocks-agree.ts';
+import { accountsForContainers, type CallingPod, latest, type Program, productOf } from '../workloads/program.ts';
 import { habitsOf } from './habit.ts';
-import { accountsForContainers, type CallingPod, latest, type Program, productOf } from './program.ts';
 import { type RequestLog, uptime } from './request-log.ts';
 import type { PodSecret, Switch } from './switches.ts';
 import { REWATCH_MS } from './watches.ts';

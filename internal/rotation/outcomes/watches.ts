@@ -1,4 +1,4 @@
-import type { Program, Watch } from './program.ts';
+import type { Program, Watch } from '../workloads/program.ts';
 import { type RequestLog, type Times, uptime } from './request-log.ts';
 
 /** How long a client takes to replace a watch that has ended. It outlasts the backoff of client-go. */

@@ -1,4 +1,4 @@
-import { type CallingPod, type Program, productOf } from './program.ts';
+import { type CallingPod, type Program, productOf } from '../workloads/program.ts';
 import { type RequestLog, uptime } from './request-log.ts';
 
 /** A resource that a program asks for at a fixed interval. All times in this file are in ms. */
