@@ -1,8 +1,8 @@
 import { HANDOFF_ANNOTATION, handoffToken, isAtLeast, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import type { RunOutcome } from '../../operations/run.ts';
+import { drainsNodes } from '../../rotation/drain/policy.ts';
 import { hasHandoff } from '../../rotation/owner-steps/before-switch.ts';
 import { isBlocked } from '../../rotation/queue.ts';
-import { drainsNodes } from '../../rotation/reboot/drain-policy.ts';
 import { commandFor, type OpenedTarget, type Suggesting } from '../open-target.ts';
 import { storeCommandFor } from './suggest.ts';
 

@@ -1,7 +1,7 @@
 import type { OperationSpec } from '../../../api/v1alpha1/index.ts';
 import { anyTarget, type Context } from '../context.ts';
+import { drainsNodes } from '../drain/policy.ts';
 import { type Draft, type Note, notes, type Rank } from '../notes.ts';
-import { drainsNodes } from '../reboot/drain-policy.ts';
 import { mayReboot } from '../reboot/need.ts';
 
 const RESTARTS: Readonly<Record<OperationSpec['restartWorkloads'], readonly [Rank, string]>> = {

@@ -1,8 +1,8 @@
 import type { Fingerprint } from '../../../pkg/pki/index.ts';
 import { anyTarget, type Context, controlPlanes, isKnown } from '../context.ts';
+import { drainsNodes } from '../drain/policy.ts';
 import { someNames } from '../names.ts';
 import { type Note, notes } from '../notes.ts';
-import { drainsNodes } from '../reboot/drain-policy.ts';
 import { mayReboot, reportsEtcdCas } from '../reboot/need.ts';
 import { nodeNotes } from './plan-nodes.ts';
 import { certainReboots, restartsApiServer } from './plan-order.ts';

@@ -15,11 +15,11 @@ import {
   type Settings,
   workers,
 } from '../context.ts';
+import { drainsNodes } from '../drain/policy.ts';
 import { costsOf, countOf, timeOf, workOf } from '../estimate.ts';
 import { BEFORE_CHANGE, BEFORE_REBOOT, GATE_TEXTS, gatesOfStart, STAGE_PROVED } from '../gates/index.ts';
 import { noteText } from '../notes.ts';
 import type { Observation } from '../observation.ts';
-import { drainsNodes } from '../reboot/drain-policy.ts';
 import { rebootNeedOf } from '../reboot/need.ts';
 import { stageSummary } from '../summaries.ts';
 import { contextOf } from '../tracks.ts';

@@ -1,7 +1,7 @@
 import { certainReboots } from '../ca/plan-order.ts';
 import { type Context, controlPlanes } from '../context.ts';
+import { drainsNodes } from '../drain/policy.ts';
 import { type Note, notes } from '../notes.ts';
-import { drainsNodes } from '../reboot/drain-policy.ts';
 import { delivered } from './delivery.ts';
 import { MESH_INTERRUPTION } from './mesh.ts';
 import { joinTargets } from './state.ts';

@@ -1,10 +1,10 @@
 import type { CaRotationStatus } from '../../../api/v1alpha1/index.ts';
 import { type Context, type KnownMachine, timestamp } from '../context.ts';
 import { type Decision, updateStatus } from '../decision.ts';
+import { majoritiesSurvive, workloadsSurvive } from '../drain/workloads.ts';
 import type { MachineObservation } from '../observation.ts';
 import { lapsesPassed, workloadsReturned } from './readiness.ts';
 import { storageRecovered } from './storage.ts';
-import { majoritiesSurvive, workloadsSurvive } from './workloads.ts';
 
 /** Whether the status names this boot of the node as the next to end. */
 export function rebootsNext({ nextReboot }: CaRotationStatus, { name, talos }: MachineObservation): boolean {

@@ -1,12 +1,12 @@
 import { type Context, elapsedSince } from '../context.ts';
 import { type Decision, RECHECK_MS, type StatusPatch, updateStatus, waitFor } from '../decision.ts';
+import { notBack } from '../drain/workloads.ts';
 import { unreadable, waitAtMost } from '../hold.ts';
 import { someNames } from '../names.ts';
 import { isSkippedBy } from '../workloads/names.ts';
 import { withRecords } from '../workloads/records.ts';
 import { isUrgent } from '../workloads/restart.ts';
 import type { RebootWorkloads } from './model.ts';
-import { notBack } from './workloads.ts';
 
 /** How long after a reboot a leak response waits for the workloads that it stopped. */
 const URGENT_MS = 90_000;

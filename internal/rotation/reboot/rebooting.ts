@@ -9,6 +9,8 @@ import {
   timestamp,
 } from '../context.ts';
 import { act, type Blocker, blockedBy, type Decision, type StatusPatch, updateStatus, waitFor } from '../decision.ts';
+import { drainsNodes } from '../drain/policy.ts';
+import { NOT_DRAINING, releaseEffect } from '../drain/release.ts';
 import { whyUnknown } from '../gates/every-machine-known.ts';
 import { AFTER_REBOOT, BEFORE_REBOOT } from '../gates/index.ts';
 import { hold, passesByItself } from '../hold.ts';
@@ -16,9 +18,7 @@ import { kubeletRestartAfterBoot } from '../kubelet-restart.ts';
 import type { MachineObservation } from '../observation.ts';
 import { isServing } from '../restart.ts';
 import { withoutCutOff } from '../track.ts';
-import { drainsNodes } from './drain-policy.ts';
 import { readmit } from './evacuation.ts';
-import { NOT_DRAINING, releaseEffect } from './release.ts';
 import { rebootEffect } from './roll.ts';
 
 const MARKER_GONE: StatusPatch = {

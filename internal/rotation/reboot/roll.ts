@@ -1,6 +1,11 @@
 import { caImpact } from '../ca/behind.ts';
 import { type Context, controlPlanes, firstOf, isKnown, isLeader, type KnownMachine, timestamp } from '../context.ts';
 import { act, type Decision, type Effect, updateStatus } from '../decision.ts';
+import { drain } from '../drain/drain.ts';
+import { drainsNodes } from '../drain/policy.ts';
+import { NOT_DRAINING, releaseEffect } from '../drain/release.ts';
+import { stalled } from '../drain/stall.ts';
+import { drainCanEnd } from '../drain/stuck-pods.ts';
 import { BEFORE_REBOOT } from '../gates/index.ts';
 import { hold } from '../hold.ts';
 import { remember } from '../pass.ts';
@@ -8,15 +13,10 @@ import { appliedTo, awaitsReboot, startedTooEarly } from '../proof.ts';
 import { bootChangeFor, withoutCutOff } from '../track.ts';
 import { holdsVirtualIp } from '../virtual-ip.ts';
 import { clearance } from './clearance.ts';
-import { drain } from './drain.ts';
-import { drainsNodes } from './drain-policy.ts';
 import { evacuate, readmit } from './evacuation.ts';
 import { gatherEvidence, loadsByReboot, whyNotSpared } from './evidence.ts';
 import { rebootNeedOf } from './need.ts';
 import { lastRebootUndone, withReadiness } from './readiness.ts';
-import { NOT_DRAINING, releaseEffect } from './release.ts';
-import { stalled } from './stall.ts';
-import { drainCanEnd } from './stuck-pods.ts';
 
 /**
  * Reboots nodes one at a time: evacuate, cordon, drain, give up leadership, record the reboot in the status, reboot.

@@ -11,8 +11,8 @@ import {
 } from '../decision.ts';
 import { unreadable } from '../hold.ts';
 import { someNames } from '../names.ts';
+import type { DrainedPod, Outage } from '../reboot/model.ts';
 import { isUrgent } from '../workloads/restart.ts';
-import type { DrainedPod, Outage } from './model.ts';
 import { nextMoves, type Round, returning } from './moves.ts';
 import { stall } from './stall.ts';
 import { heldText, holdsStorageForGood, remediesFor } from './stuck-pods.ts';

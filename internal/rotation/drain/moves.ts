@@ -1,7 +1,7 @@
 import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
 import type { Context } from '../context.ts';
 import type { StatusPatch } from '../decision.ts';
-import type { DrainedPod, Outage } from './model.ts';
+import type { DrainedPod, Outage } from '../reboot/model.ts';
 import { majorityOf } from './replicas.ts';
 import { wayOf } from './ways.ts';
 import { isExpendable } from './workloads.ts';

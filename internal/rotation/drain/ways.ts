@@ -1,6 +1,6 @@
 import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
+import type { DrainedPod } from '../reboot/model.ts';
 import { isUrgent } from '../workloads/restart.ts';
-import type { DrainedPod } from './model.ts';
 import { isExpendable, isLostForGood } from './workloads.ts';
 
 /**

@@ -3,11 +3,11 @@ import type { Context } from '../context.ts';
 import { type Blocker, blockedBy, type Decision, RECHECK_MS } from '../decision.ts';
 import { waitAtMost } from '../hold.ts';
 import { someNames } from '../names.ts';
+import type { DrainedPod, RebootWorkloads } from '../reboot/model.ts';
 import { fix, resumeWith } from '../remedies/remedy.ts';
 import { isSkippedBy, shownName } from '../workloads/names.ts';
 import { isUrgent } from '../workloads/restart.ts';
-import { drainsNodes } from './drain-policy.ts';
-import type { DrainedPod, RebootWorkloads } from './model.ts';
+import { drainsNodes } from './policy.ts';
 import { costOf, readyText } from './replicas.ts';
 
 /** Whether a node reboots even if that leaves this workload down: after a leak, or if the owner has named it. */

@@ -1,12 +1,12 @@
 import { type Context, isCordonedByUs, timestamp } from '../context.ts';
 import { act, type Blocker, blockedBy, type Decision, updateStatus } from '../decision.ts';
 import { someNames } from '../names.ts';
+import { readmit } from '../reboot/evacuation.ts';
+import type { DrainedPod, Outage } from '../reboot/model.ts';
 import { fix, run } from '../remedies/remedy.ts';
 import { ADVISERS } from '../remedies/table.ts';
 import { shownName } from '../workloads/names.ts';
 import { isUrgent } from '../workloads/restart.ts';
-import { readmit } from './evacuation.ts';
-import type { DrainedPod, Outage } from './model.ts';
 import { NOT_DRAINING, releaseEffect } from './release.ts';
 import { heldText, remediesFor } from './stuck-pods.ts';
 import { notBack } from './workloads.ts';

@@ -1,6 +1,6 @@
 import { someNames } from '../names.ts';
+import type { DrainedPod, Replicas } from '../reboot/model.ts';
 import { shownName } from '../workloads/names.ts';
-import type { DrainedPod, Replicas } from './model.ts';
 
 /**
  * What a node's reboot costs a workload, although its pods leave one at a time.
