@@ -36,8 +36,6 @@ interface Owner {
   answerSecondLeak(): Promise<boolean>;
 }
 
-export type Desk = ReturnType<typeof createDesk>;
-
 /** A simulated user at a terminal, who knows only what Ichor prints. */
 export function createDesk(witness: Witness, terminal: Terminal, machines: Machines, owner: Owner) {
   const { story, sleep } = witness;
