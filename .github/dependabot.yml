@@ -8,6 +8,9 @@ updates:
     cooldown:
       default-days: 7
     groups:
+      # These change generated files, so their pull request needs `npm run generate`. The first group that matches wins.
+      generators:
+        patterns: ["@bufbuild/*", ts-proto]
       minor:
         update-types: [minor, patch]
     ignore:
