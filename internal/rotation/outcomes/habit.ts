@@ -1,5 +1,5 @@
 import type { SilentProgram } from '../../../api/v1alpha1/workload-outcomes.ts';
-import { accountsForContainers, type CallingPod, callsOf, latest, type Program } from '../workloads/program.ts';
+import { accountsForContainers, type CallingPod, callsOf, latest, type Program, productOf } from '../workloads/program.ts';
 import { type RequestLog, type Times, uptime } from './request-log.ts';
 import { timersOf } from './timers.ts';
 import { WATCH_SECONDS, watchesOnDemand, watchStateOf } from './watches.ts';
@@ -16,6 +16,12 @@ const BURST_MS = 600_000;
 
 /** How long a program may take to make its first calls, as when it waits for a leader's Lease to expire. */
 const STARTUP_MS = 60_000;
+
+/**
+ * The default user agent of Go. Some programs send it with their first calls, and their own with all later ones. Under
+ * any other name, a call at the start may be the first of a slow poll.
+ */
+const STARTUP_PRODUCT = 'Go-http-client';
 
 /** Silence counts after this long, and after this many times the longest gap. */
 const SILENCE_MS = 90_000;
@@ -66,10 +72,10 @@ function habitStart({ startedAt, from }: Times, log: RequestLog): number {
   return Math.max(startedAt, log.completeSince, from - HABIT_MS);
 }
 
-/** Whether a program, apart from a watch that is over, called only as a container started, well before the switch. */
+/** Whether a program, apart from a watch that is over, made only the first calls of a Go process, well before the switch. */
 function hadFinished(program: Program, pod: CallingPod, times: Times, log: RequestLog): boolean {
   const { startedAt, from } = times;
-  const starts = [startedAt, pod.runningSince ?? startedAt];
+  const starts = productOf(program.agent) === STARTUP_PRODUCT ? [startedAt, pod.runningSince ?? startedAt] : [];
   const calls = [...callsOf(program), latest(program.polledAt)].filter((time) => time >= startedAt);
   return (
     log.completeSince <= Math.max(startedAt, from - HABIT_MS) &&

@@ -60,6 +60,12 @@ describe('a workload with a pod from before the change', () => {
     ],
     ['did so unlike the pod before it', every(9, -140, 50), 'Unknown', { pods: [{ startedAt: -150_000 }] }],
     ['called only as it started, beside a program that works', [...AT_START, ...SIDECAR], 'Working', STARTED],
+    [
+      'did so under a name of its own, as a slow poller does',
+      [{ at: -999, agent: 'OpenAPI-Generator/python' }, ...SIDECAR],
+      'Unknown',
+      STARTED,
+    ],
     ['called only as it started', AT_START, 'Unknown', STARTED],
     ['called as it started, beside a program that is cut off', [...AT_START, watch(-100, 60)], 'CutOff', STARTED],
     [
