@@ -16,6 +16,7 @@ export const RELEASES = [
   'eb35aefc',
   '1b907d97',
   'ecaa2f9f',
+  '9e5bbeb2',
 ] as const;
 
 /** Replaces the first `find` in a file of the repository. */

@@ -51,13 +51,14 @@ const INTERRUPTED: Record<Release, Rotation[]> = {
   eb35aefc: ['all'],
   '1b907d97': ['all'],
   ecaa2f9f: ['all'],
+  '9e5bbeb2': ['all'],
 };
 
 /**
  * The cases that `npm run test:real` runs, one for each format of rotation record: the oldest for CAs, the oldest for
  * keys, and the newest for both.
  */
-const SAMPLE = ['fa625ab cas Accepting', '049db94 keys Rewriting', 'ecaa2f9f all Dropping'];
+const SAMPLE = ['fa625ab cas Accepting', '049db94 keys Rewriting', '9e5bbeb2 all Dropping'];
 
 export type Tier = 'real' | 'nightly';
 

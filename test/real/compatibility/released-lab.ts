@@ -4,17 +4,17 @@ import { afterAll, beforeAll } from 'vitest';
 import { createKubeClient, fromKubeconfig, readNode } from '../../../pkg/kube/index.ts';
 import { buildIchor } from '../../e2e/ichor-process.ts';
 import { folderOf } from '../../support/folder.ts';
-import { checkOutRelease } from '../../support/released-ichor.ts';
+import { checkOutRelease, type SourceEdit } from '../../support/released-ichor.ts';
 import { output, run } from '../../support/run.ts';
 
 /** The path of the `ichor` that is built from the current sources. */
 export const CURRENT = await buildIchor();
 
 /** Builds a release before the suite's tests and removes it after them. Gives the paths of its source and program. */
-export function releaseForSuite(commit: string) {
+export function releaseForSuite(commit: string, edit?: SourceEdit) {
   let release: Awaited<ReturnType<typeof checkOutRelease>>;
   beforeAll(async () => {
-    release = await checkOutRelease(commit);
+    release = await checkOutRelease(commit, edit);
   });
   afterAll(() => release?.[Symbol.asyncDispose]());
   return { tree: () => release.path, released: () => join(release.path, 'dist', 'ichor.js') };

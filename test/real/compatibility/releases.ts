@@ -6,6 +6,7 @@ import { interruptedRotations, stopsOf, type Tier } from './interrupted-rotation
 import { releaseForSuite } from './released-lab.ts';
 import { sameAnswers } from './same-answers.ts';
 import { sameInterface } from './same-interface.ts';
+import { stalledDrain } from './stalled-drain.ts';
 import { storedDocuments } from './stored-documents.ts';
 import { storedFields, storedLeak, storedOutcomes } from './stored-fields.ts';
 
@@ -25,6 +26,7 @@ export function compatibilitySuites(tier: Tier): void {
       if (isCompared) comparisons(commit, release);
     });
   }
+  if (tier === 'nightly') stalledDrain();
 }
 
 type Release = (typeof RELEASES)[number];

@@ -42,6 +42,7 @@ const COMMANDS_SINCE = {
   ],
   '1b907d97': ['config apply --dry-run --timeout 1h'],
   ecaa2f9f: [],
+  '9e5bbeb2': ['cluster rotate --only etcd --reboots needed --dry-run'],
 };
 
 /** Every field of a JSON value with its type, such as `.status.stage: string`. */

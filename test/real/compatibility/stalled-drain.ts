@@ -1,0 +1,55 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { bundleIn } from '../../e2e/end-state.ts';
+import { startIchor, untilAudit } from '../../e2e/ichor-process.ts';
+import { describeReal } from '../../support/real.ts';
+import { aLab, CURRENT, isCordoned, releaseForSuite } from './released-lab.ts';
+
+const ROTATE = 'cluster rotate --only etcd --yes --settle 1s';
+const SHORT_DEADLINE = {
+  file: 'internal/rotation/context.ts',
+  find: 'drainDeadlineMs: 300_000',
+  replace: 'drainDeadlineMs: 5_000',
+};
+
+/** Lets a PodDisruptionBudget stall a drain of 0.9.0, the first release that stores a stall. */
+export function stalledDrain(): void {
+  describeReal('a drain that stalled under the release 9e5bbeb2', { programs: ['git', 'tar'] }, () => {
+    const { released } = releaseForSuite('9e5bbeb2', SHORT_DEADLINE);
+
+    it('ends with the same keys once its cause is gone', async () => {
+      await using lab = await aLab();
+      const { directory } = lab;
+      expect((await lab.ask(CURRENT, 'lab break full-budget')).code).toBe(0);
+      const old = startIchor([...ROTATE.split(' '), '--dir', directory], { home: directory, program: released() });
+      try {
+        const uncordon = await untilAudit(
+          directory,
+          old,
+          0,
+          ({ effect, phase }) => effect === 'uncordon' && phase === 'after',
+        );
+        expect(uncordon, old.output()).toBeDefined();
+        await expect
+          .poll(async () => (await lab.ask(released(), 'operation explain')).json, { timeout: 120_000 })
+          .toMatchObject({ state: 'blocked', reason: 'DrainingControlPlane' });
+      } finally {
+        old.kill9();
+        await old.ended;
+      }
+      const { metadata } = (await lab.ask(released(), 'operation get')).json;
+      const record = readFileSync(join(directory, 'rotation.yaml'), 'utf8');
+      expect(await isCordoned(lab)).toBe(false);
+      expect((await lab.ask(CURRENT, 'lab mend')).code).toBe(0);
+
+      const { code, json, stderr } = await lab.ask(CURRENT, ROTATE);
+
+      expect(code, stderr).toBe(0);
+      expect(json.operation).toMatchObject({ metadata: { uid: metadata.uid }, status: { phase: 'Completed' } });
+      expect(record).toContain(btoa((await bundleIn(directory)).etcd.certificate.pem));
+      expect((await lab.ask(CURRENT, 'cluster status --check')).code).toBe(0);
+      expect(await isCordoned(lab)).toBe(false);
+    }, 900_000);
+  });
+}
