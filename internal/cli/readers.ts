@@ -9,12 +9,8 @@ export async function readerAdvice(
   target: OpenedTarget,
   spec: Pick<OperationSpec, 'rotation'> = {},
 ): Promise<{ readonly warnings: readonly string[]; readonly steps: readonly string[] }> {
-  const { found, step, encrypt } = await readReaders(
-    target.store,
-    spec,
-    commandFor(invocation, target, 'config apply'),
-  );
-  return { warnings: found.filter(({ rank }) => rank === 'risk').map(noteText), steps: [step ?? encrypt ?? []].flat() };
+  const { found, step } = await readReaders(target.store, spec, commandFor(invocation, target, 'config apply'));
+  return { warnings: found.filter(({ rank }) => rank === 'risk').map(noteText), steps: [step ?? []].flat() };
 }
 
 /** The field `warnings` of a result, which is absent without any. */

@@ -5,7 +5,9 @@ import { staleWorkloadsGap } from '../engine/report/evidence.ts';
 import type { FleetCluster } from '../operations/fleet/fleet.ts';
 import { secretRows } from '../operations/report/secret-rows.ts';
 import { readReaders } from '../operations/stale/bundle-readers.ts';
-import { otherCheckouts } from '../operations/stale/stale-copies.ts';
+import { encryptedCopiesOf } from '../operations/stale/encrypted-copies.ts';
+import { recordsWarning } from '../operations/stale/git-exposure.ts';
+import { otherCheckouts, unreadCopies } from '../operations/stale/stale-copies.ts';
 import { noteText } from '../rotation/notes.ts';
 import { outcomesOf } from '../rotation/outcomes/rows.ts';
 import type { OwnerStep } from '../rotation/owner-steps/step.ts';
@@ -42,13 +44,20 @@ export async function resultOf(
 /** The steps for an encrypted bundle: check who can open it, and get the new keys into it and into its repository. */
 async function custodySteps(
   { store, selection }: Pick<FleetCluster, 'store' | 'selection'>,
-  { spec }: TalosOperation,
+  { spec, metadata }: TalosOperation,
 ): Promise<OwnerStep[]> {
+  const { directory } = store;
+  if (directory === undefined) return [];
   try {
-    const { found, step, encrypt } = await readReaders(store, spec, `ichor ${commandWords('config apply', selection)}`);
+    const { found, step } = await readReaders(store, spec, `ichor ${commandWords('config apply', selection)}`);
     const warnings = found.filter(({ rank }) => rank === 'risk').map(noteText);
-    const pushes = (await otherCheckouts(store)).map((each) => each.step);
-    return [[...warnings, step ?? encrypt ?? []].flat().join(' '), ...pushes].flatMap((text) => (text ? { text } : []));
+    const unread = unreadCopies(await encryptedCopiesOf(store, directory, spec.rotation), { spec });
+    return [
+      [...warnings, step ?? []].flat().join(' '),
+      ...unread.map(({ what, refresh }) => `${what} may still hold the old keys. ${refresh}`),
+      ...(await otherCheckouts(store)).map((each) => each.step),
+      ...(await recordsWarning(directory, metadata)),
+    ].flatMap((text) => (text ? { text } : []));
   } catch {
     // The cluster's page reports a bundle that cannot be read.
     return [];

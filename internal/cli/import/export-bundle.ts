@@ -25,6 +25,7 @@ import { terraformSteps } from '../../operations/export/terraform-steps.ts';
 import type { StoreExport } from '../../operations/export/write-export.ts';
 import { isPlainFileThere } from '../../operations/handoff/private-file.ts';
 import { readOrigin } from '../../operations/import/origin.ts';
+import { terraformAddressOf } from '../../operations/stale/terraform-states.ts';
 import { CliError } from '../cli-error.ts';
 import { flag, type Invocation, list, text } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
@@ -244,7 +245,8 @@ async function exportForTool(
     const exported = await exportClusterApi((await store.readBundle()).bundle, name, how);
     return { exported, steps: clusterApiSteps(how.path, name) };
   }
-  const resource = origin?.kind === 'terraform' ? origin.resource : undefined;
+  const resource =
+    format === 'terraform' && directory !== undefined ? await terraformAddressOf(store, directory) : undefined;
   return {
     exported: await exportBundle(store, how),
     steps: format === 'terraform' ? terraformSteps(how.path, resource) : [],

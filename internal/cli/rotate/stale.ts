@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { trackedByGit, visibleToGit } from '../../../pkg/files/index.ts';
+import { recordsWarning } from '../../operations/stale/git-exposure.ts';
 import {
   COPIES_ELSEWHERE,
   type Rotation,
@@ -37,15 +38,14 @@ export async function staleCopiesFor(
     refresh,
     command: file && storeCommandFor(invocation, target, `cluster bundle-export --format ${file.format}`),
   }));
-  // `readerAdvice` has the warning and the step for a file that the bundle was decrypted from.
-  const sources = local.flatMap(({ source }) => source ?? []);
-  const warnings = isLocal ? [...(await unusedBundles(target, part, sources)), ...(await gitWarnings(target))] : [];
+  const warnings = isLocal ? [...(await unusedBundles(target, part)), ...(await gitWarnings(target))] : [];
   const label = part === 'plan' ? 'Will be stale' : 'Now stale';
   const lines = [
     ...warnings,
+    ...(isLocal && rotation?.metadata ? await recordsWarning(target.directory, rotation.metadata) : []),
     ...(part === 'plan' ? [] : local.flatMap(({ step }) => step ?? [])),
-    ...local.flatMap(({ what, refresh, step, source }, at) =>
-      step || source
+    ...local.flatMap(({ what, refresh, step }, at) =>
+      step
         ? []
         : [`${labelled(label, what, target.directory)}.`, refresh, staleCopies[at]?.command ?? []].flat().join(' '),
     ),
@@ -63,18 +63,14 @@ function labelled(label: string, what: string, directory: string): string {
  * Warns about other bundle files in the directory, which Ichor does not update. For example, a decrypted `secrets.yaml`
  * that was left beside a SOPS bundle takes precedence over it.
  */
-async function unusedBundles(
-  { directory, store }: OpenCluster,
-  part: Part,
-  named: readonly string[],
-): Promise<string[]> {
+async function unusedBundles({ directory, store }: OpenCluster, part: Part): Promise<string[]> {
   const used = relative(directory, (await store.readBundle()).path);
   const advice =
     part === 'plan'
       ? `If that is your source of truth, stop and move ${used} out of the directory.`
-      : `Update it from ${used} before you generate any config from it.`;
+      : `If that is your source of truth, update it from ${used} before you generate any config from it.`;
   return bundleNames(directory)
-    .filter((name) => name !== used && !named.includes(join(directory, name)) && existsSync(join(directory, name)))
+    .filter((name) => name !== used && existsSync(join(directory, name)))
     .map((name) => `Ichor keeps the new keys in ${used}, not in ${name}. ${advice}`);
 }
 

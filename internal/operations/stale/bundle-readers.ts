@@ -8,9 +8,10 @@ import { messageOf } from '../../../pkg/errors/index.ts';
 import { readLimited, shellQuote } from '../../../pkg/files/index.ts';
 import { YAML_LIMITS } from '../../../pkg/yaml/index.ts';
 import { printable } from '../../rotation/clients/printable.ts';
+import { someNames } from '../../rotation/names.ts';
 import { type Note, notes } from '../../rotation/notes.ts';
-import { bundleNames, type ClusterStore } from '../../store/index.ts';
-import { encryptCommand, encryptedCopiesOf, isCertain } from './encrypted-copies.ts';
+import type { ClusterStore } from '../../store/index.ts';
+import { encryptedCopiesOf, isBundle } from './encrypted-copies.ts';
 
 /** A file with the keys that it names. */
 interface KeyList {
@@ -26,8 +27,6 @@ export interface Readers {
   readonly found: readonly Note[];
   /** How to lock a key out, if one of them may be unsafe. */
   readonly step?: string;
-  /** After the rotation, how to write a plain bundle back to the encrypted file that it came from. */
-  readonly encrypt?: string;
 }
 
 /** The readers as notes of a plan. The step follows the first warning. */
@@ -51,7 +50,7 @@ export async function readReaders(
   const document = await store.readBundle();
   const { readers = [], encryption } = document;
   const isLeak = rotation?.compromised === true;
-  if (encryption === undefined) return decryptWarnings(store, directory, rotation);
+  if (encryption === undefined) return { found: isLeak ? await readersOfCopies(store, directory, rotation) : [] };
 
   const name = relative(directory, document.path);
   const [config, source] = [await configOf(document), await sourceOf(rotation?.to?.path)];
@@ -83,38 +82,19 @@ function removalStep({ path, encryption }: BundleDocument, isUnlisted: boolean, 
   return `${action} ${when}. Beside the bundle, run: ${commands}`;
 }
 
-/** Warns that the owner's next routine decrypt would overwrite a plain bundle, and says how to prevent that. */
-async function decryptWarnings(
+/** Warns that the owner may encrypt a plain bundle for a key that has leaked. */
+async function readersOfCopies(
   store: BundleStore,
   directory: string,
   rotation: OperationSpec['rotation'],
-): Promise<Readers> {
-  const { path } = await store.readBundle();
-  const { sources } = await encryptedCopiesOf(store, directory, rotation);
-  const [source] = sources;
-  if (source === undefined) return { found: [] };
-  const shownPath = (file: string): string => printable(relative(directory, file));
-  const [plain, names] = [shownPath(path), sources.map((each) => shownPath(each.path)).join(' or ')];
-  const certain = isCertain(sources, path);
-  const decrypt = certain ? `Another decrypt of ${names}` : `If ${plain} comes from ${names}, another decrypt`;
-  const isUsable =
-    certain && source.tool === 'SOPS' && bundleNames(directory).includes(relative(directory, source.path));
-  const found = notes(
+): Promise<Note[]> {
+  const copies = (await encryptedCopiesOf(store, directory, rotation)).filter(isBundle);
+  const names = someNames(copies.map(({ path }) => printable(relative(directory, path))));
+  return notes(
     'risk',
-    `${decrypt} would destroy the new keys: only ${plain} has them until you encrypt it.`,
-    rotation?.compromised === true &&
-      `Whoever can open ${names} will have the new secrets. If such a key has leaked, replace it before you encrypt.`,
+    copies.length > 0 &&
+      `If a key that opens ${names} has leaked, replace it before you encrypt the new secrets there.`,
   );
-  // The command overwrites the file, so it is given only for one that cannot be mistaken.
-  const command = sources.length === 1 && dirname(source.path) === dirname(path) && encryptCommand(source, path);
-  const encrypt = certain ? `Encrypt ${plain} into ${names}` : `If ${plain} comes from ${names}, encrypt it again`;
-  return {
-    found: [
-      ...found,
-      ...notes('check', isUsable && `To rotate ${names} itself, first move ${plain} out of the directory.`),
-    ],
-    encrypt: command ? `${encrypt}: ${command}` : `${encrypt}.`,
-  };
 }
 
 /** Says which of the bundle's readers another file lacks. Where age does not name them, only their number tells. */

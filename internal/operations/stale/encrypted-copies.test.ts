@@ -24,55 +24,55 @@ async function repository(files: Record<string, string | Uint8Array>) {
     writeFileSync(join(folder.path, name), content);
   }
   const open = () => openEmbeddedStore({ directory: join(folder.path, 'prod') });
-  const said = async (targets = ['talos']) => {
-    const [store, spec] = [await open(), { type: 'Rotation', rotation: { targets }, caRotation: { targets } }];
-    const { found, encrypt } = await readReaders(store, spec);
-    const stale = (await staleCopiesOf(store, { spec })).map(({ what }) => what.replaceAll(`${folder.path}/`, ''));
-    return { risks: found.filter(({ rank }) => rank === 'risk').map(({ text }) => text), encrypt, stale };
+  const said = async (targets = ['talos'], compromised = false) => {
+    const spec = { type: 'Rotation', rotation: { targets, compromised }, caRotation: { targets } };
+    const store = await open();
+    const copies = await staleCopiesOf(store, { spec });
+    return {
+      risks: (await readReaders(store, spec)).found.map(({ text }) => text),
+      advice: copies.map(({ refresh }) => refresh),
+      stale: copies.map(({ what }) => what.replaceAll(`${folder.path}/`, '')),
+    };
   };
   return { ...folder, open, said };
 }
 
 describe('a plain bundle beside an encrypted one', () => {
   it.each([
-    ['secrets.enc.yaml', sops, 'sops edit /'],
-    ['secrets.encrypted.yaml', sops, 'sops edit /'],
-    ['secrets.sops.yaml', keysOnly, 'sops edit /'],
-    ['bundle', sops, 'sops edit --input-type yaml --output-type yaml /'],
-    ['keys.yaml', talm, 'talm init --encrypt'],
-    ['vault.yml', vault, 'ansible-vault encrypt --output /'],
-    ['keys.bin', age, 'encrypt it again.'],
-    ['locked', gitCrypt, 'encrypt it again.'],
-  ])('gets one warning and one step that name %s', async (name, content, step) => {
+    ['staging.sops.yaml', sops],
+    ['secrets.sops.yaml', keysOnly],
+    ['bundle', sops],
+    ['keys.yaml', talm],
+    ['vault.yml', vault],
+    ['keys.bin', age],
+    ['locked', gitCrypt],
+  ])("names %s, which may be another cluster's, without a command that overwrites it", async (name, content) => {
     await using folder = await repository({ 'prod/secrets.yaml': plain, [`prod/${name}`]: content });
 
     expect(await folder.said()).toEqual({
-      risks: [expect.stringMatching(`${name}.* would destroy the new keys`)],
-      encrypt: expect.stringContaining(step),
+      risks: [],
+      advice: ["It is encrypted. If it is this cluster's, update it from the new bundle before you decrypt it again."],
       stale: [`prod/${name}`],
     });
   });
 
-  it("names the nearest, and not another cluster's", async () => {
+  it("names the one in the cluster directory, and not another cluster's", async () => {
     await using folder = await repository({ 'prod/secrets.yaml': plain, 'prod/git/a.yaml': sops, 'lab/b.yaml': sops });
 
     expect((await folder.said()).stale).toEqual(['prod/git/a.yaml']);
   });
 
-  it.each([[['secrets/prod.yaml']], [['prod/a.yaml', 'prod/b.yaml']]])(
-    'gets no command that overwrites %j, which may hold the keys of another cluster',
-    async (names) => {
-      await using folder = await repository({
-        'prod/secrets.yaml': plain,
-        ...Object.fromEntries(names.map((name) => [name, sops])),
-      });
+  it('names those of the whole work tree if the cluster directory has none', async () => {
+    await using folder = await repository({ 'prod/secrets.yaml': plain, 'a/b/c.yaml': sops, 'talos/d.yaml': sops });
 
-      const { risks, encrypt, stale } = await folder.said();
+    expect((await folder.said()).stale).toEqual(['a/b/c.yaml, talos/d.yaml']);
+  });
 
-      expect([risks.length, stale]).toEqual([1, names]);
-      expect(encrypt).toMatch(/^If secrets.yaml comes from .*, encrypt it again\.$/);
-    },
-  );
+  it('is warned after a leak of the keys that open it', async () => {
+    await using folder = await repository({ 'prod/secrets.yaml': plain, 'prod/a.yaml': sops });
+
+    expect((await folder.said(['talos'], true)).risks).toEqual([expect.stringContaining('opens a.yaml has leaked')]);
+  });
 
   it("is not warned of Ichor's own files, exports or unrelated secrets", async () => {
     await using folder = await repository({
@@ -85,7 +85,7 @@ describe('a plain bundle beside an encrypted one', () => {
       'apps/unrelated.age': age,
     });
 
-    expect(await folder.said()).toEqual({ risks: [], encrypt: undefined, stale: [] });
+    expect(await folder.said()).toEqual({ risks: [], advice: [], stale: [] });
   });
 });
 

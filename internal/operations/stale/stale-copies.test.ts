@@ -4,11 +4,15 @@ import { expect, it } from 'vitest';
 import { bundleFingerprint, openBundle } from '../../../pkg/bundle/index.ts';
 import { JOIN_TARGETS, newJoinSecrets } from '../../../pkg/pki/index.ts';
 import { bundleFixture } from '../../../test/builders/bundle.ts';
+import { aTerraformState } from '../../../test/builders/terraform.ts';
 import { folderOf } from '../../../test/support/folder.ts';
+import { output } from '../../../test/support/run.ts';
 import { retireBackupKey } from '../../store/backup-keys.ts';
 import { openEmbeddedStore } from '../../store/index.ts';
+import { recordsWarning } from './git-exposure.ts';
 import { staleCopiesOf } from './stale-copies.ts';
 import { findFiles, SEARCH_LIMITS } from './stale-files.ts';
+import { terraformAddressOf } from './terraform-states.ts';
 
 const bytes = bundleFixture('secrets-v1.14.txt');
 const { bundle } = await openBundle(bytes, { path: 'secrets.yaml' });
@@ -75,3 +79,56 @@ it.each([{ depth: 0 }, { entries: 1 }, { files: 1 }, { bytes: 1 }])(
     });
   },
 );
+
+const git = (cwd: string, line: string) => output('sh', ['-ec', `rm -r .git; git init -q; ${line}`], { cwd });
+
+it('warns of each plain copy that git would stage, also of the imported file', async () => {
+  const files = Object.fromEntries(['a/tracked', 'b/new', 'c/ignored', 'source'].map((name) => [name, worker]));
+  await using folder = await repository({ ...files, '.gitignore': 'ignored\ntracked\n' });
+  const origin = { kind: 'machine-config', path: join(folder.path, 'source') };
+  writeFileSync(join(folder.path, 'talos/imported-from.json'), JSON.stringify(origin));
+  await git(folder.path, 'git add -f a source');
+
+  expect((await staleCopiesOf(folder.store)).map(({ what, refresh }) => `${what}: ${refresh}`)).toEqual([
+    expect.stringMatching(/source: Git tracks it/),
+    expect.stringMatching(/a\/tracked: Git tracks it.*git rm --cached.*Regenerate it/),
+    expect.stringMatching(/b\/new: Git does not ignore it/),
+    expect.stringMatching(/c\/ignored: Regenerate it/),
+  ]);
+});
+
+it.each([
+  ['', [expect.stringMatching(/operations\/a.yaml and audit.jsonl .* public repository/)]],
+  ['talos/', []],
+])('says what a commit of the records reveals, unless git ignores them (%j)', async (rule, warnings) => {
+  await using folder = await repository({ '.gitignore': rule });
+  await git(folder.path, ':');
+
+  expect(await recordsWarning(folder.store.directory, { name: 'a' })).toEqual(warnings);
+});
+
+it("says to hold applies for a Terraform state, and finds this cluster's address in a module", async () => {
+  const other = bytes.toString().replaceAll(/: \S+/g, ': other');
+  const state = aTerraformState({ lab: other, prod: bytes.toString() });
+  await using folder = await repository({ 'infra/terraform.tfstate': state, 'infra/terraform.tfstate.backup': state });
+  const address = 'module.talos.talos_machine_secrets.this["prod"]';
+
+  expect(await staleCopiesOf(folder.store)).toMatchObject([
+    {
+      what: expect.stringContaining(`(${address})`),
+      refresh: expect.stringMatching(/^Do not apply/),
+      export: { format: 'terraform' },
+    },
+  ]);
+  await folder.store.acquireLock({ purpose: 'a test' });
+  await folder.store.replaceBundle(bundleFingerprint(bundle), { join: newJoinSecrets(JOIN_TARGETS) });
+  expect(await terraformAddressOf(folder.store, folder.store.directory)).toBe(address);
+});
+
+it('suggests no export for a Terraform state that only holds machine configs', async () => {
+  await using folder = await repository({ 'a.tfstate': JSON.stringify({ version: 4, resources: [{ worker }] }) });
+
+  const [copy] = await staleCopiesOf(folder.store);
+
+  expect([copy.refresh, copy.export]).toEqual([expect.stringMatching(/^Do not apply/), undefined]);
+});

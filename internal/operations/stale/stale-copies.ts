@@ -1,4 +1,5 @@
 import { existsSync } from 'node:fs';
+import { stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import {
@@ -15,13 +16,17 @@ import {
   STATE_LIMITS,
   secretsFingerprint,
 } from '../../../pkg/bundle/index.ts';
-import { gitTopOf, readLimited } from '../../../pkg/files/index.ts';
+import { readLimited } from '../../../pkg/files/index.ts';
+import { decodeLossy, recogniseEncrypted } from '../../../pkg/yaml/index.ts';
+import { printable } from '../../rotation/clients/printable.ts';
 import { documentPath } from '../../store/directory/document-files.ts';
 import { ownFiles } from '../../store/directory/layout.ts';
 import { bundleNames, type ClusterStore, type EmbeddedStore, ENCRYPTION_PATCH_DOCUMENT } from '../../store/index.ts';
 import { type Origin, readOrigin } from '../import/origin.ts';
-import { type EncryptedCopy, encryptedCopiesOf } from './encrypted-copies.ts';
-import { findFiles, secretsMatcher } from './stale-files.ts';
+import { type EncryptedCopy, encryptedCopiesOf, isBundle } from './encrypted-copies.ts';
+import { type Exposure, exposureAdvice, exposuresOf } from './git-exposure.ts';
+import { findFiles, secretsMatcher, withWorkTrees } from './stale-files.ts';
+import { resourcesIn } from './terraform-states.ts';
 
 const LISTED_FILES = 30;
 
@@ -42,8 +47,15 @@ export interface StaleCopy {
   readonly export?: { readonly format: string };
   /** Set if the copy follows by itself once the owner has taken this step after the rotation. */
   readonly step?: string;
-  /** The encrypted file that the bundle may have been decrypted from. `readReaders` has its warning and its step. */
-  readonly source?: string;
+}
+
+/** A file that holds one of the secrets. */
+interface StaleFile {
+  readonly path: string;
+  /** Set for a plain file that git would stage. */
+  readonly exposure?: Exposure | undefined;
+  /** Set for a Terraform state: the resources that generated this cluster's secrets. */
+  readonly resources?: readonly string[] | undefined;
 }
 
 /** A planned rotation, or a stored one. */
@@ -66,13 +78,13 @@ export async function staleCopiesOf(store: EmbeddedStore, rotation?: Rotation): 
   const document = await store.readBundle();
   const origin = await readOrigin(directory);
   const projects = [...new Set([directory, dirname(origin?.path ?? document.path)])];
-  const tops = await Promise.all(projects.map((project) => gitTopOf(project).catch(() => undefined)));
-  const roots = [...new Set([...projects, ...tops.filter((top) => top !== undefined)])];
-  const { sources, others } = await encryptedCopiesOf(store, directory, rotation?.spec.rotation);
+  const roots = await withWorkTrees(projects);
+  const encrypted = await encryptedCopiesOf(store, directory, rotation?.spec.rotation);
   const isOwn = ownFiles(directory);
-  const named = [document.path, origin?.path, ...sources.map(({ path }) => path)];
+  const named = [document.path, origin?.path, ...encrypted.filter(isBundle).map(({ path }) => path)];
   const skips = (path: string): boolean => named.includes(path) || isOwn(path);
-  const found = await findFiles({ roots, skips }, await secretsMatcher(store, document.bundle));
+  const matches = await secretsMatcher(store, document.bundle);
+  const found = await findFiles({ roots, skips }, matches);
   const unused = bundleNames(directory)
     .map((name) => join(directory, name))
     .filter((path) => existsSync(path) && !skips(path));
@@ -84,33 +96,81 @@ export async function staleCopiesOf(store: EmbeddedStore, rotation?: Rotation): 
   ])) {
     if (!(to && (await holdsSource(path, document.bundle, to)))) files.push(path);
   }
-  const has = (name: string): boolean => projects.some((project) => existsSync(join(project, name)));
-  const copies = origin === undefined ? [] : [sourceCopy(origin)].map((copy) => (to ? replacedBy(copy, to) : copy));
-  if (files.length > 0) {
-    const refresh = has('talconfig.yaml')
-      ? 'In a patch, update only the old value. Then regenerate machine configs with talhelper genconfig, and update any other copy.'
-      : `Regenerate ${files.length === 1 ? 'it' : 'them'} from the new bundle.`;
-    copies.push({ what: listed(files), refresh, files });
-  }
+  const hasTalhelper = projects.some((project) => existsSync(join(project, 'talconfig.yaml')));
+  const examined = await examine([origin?.path ?? [], files].flat(), matches);
+  const imported = examined.filter(({ path }) => path === origin?.path);
+  const alike = Map.groupBy(
+    examined.filter((file) => !imported.includes(file)),
+    ({ exposure, resources }) => JSON.stringify([exposure, resources]),
+  );
+  // A state that was piped into the import may be one of the files.
+  const isFound = !origin?.path && examined.some(({ resources }) => resources?.includes(origin?.resource ?? ''));
+  const copies = [
+    ...(origin && !isFound ? [withGitAdvice(sourceCopy(origin, to), imported)] : []),
+    ...[...alike.values()].map((group) => withGitAdvice(foundCopy(group, to, hasTalhelper), group)),
+  ];
   if (!found.isComplete) {
     copies.push({
       what: `Possibly more files in ${roots.join(' or ')}, where Ichor did not search every file`,
       refresh: 'Regenerate any other machine configs there.',
     });
   }
-  const unread = others.filter((each) => !files.includes(each.path) && mayChange(each, rotation));
-  if (unread.length > 0) {
-    const [subject, object] = unread.length === 1 ? ['It is', 'it'] : ['They are', 'them'];
-    const refresh = `${subject} encrypted. If this cluster uses ${object}, update ${object} from the new bundle.`;
-    copies.push({ what: listed(unread.map(({ path }) => path)), refresh });
+  const unread = encrypted.filter(({ path }) => !files.includes(path));
+  return [...copies, ...unreadCopies(unread, rotation), ...(await otherCheckouts(store))];
+}
+
+async function examine(paths: readonly string[], matches: (text: string) => boolean): Promise<StaleFile[]> {
+  const exposures = await exposuresOf(paths);
+  const files: StaleFile[] = [];
+  for (const path of paths) {
+    // An imported file may be gone, or may have been a pipe, which a read would wait for.
+    if (!(await stat(path).catch(() => undefined))?.isFile()) continue;
+    const file = { path, exposure: exposures.get(path) };
+    try {
+      const text = decodeLossy(await readLimited(path, STATE_LIMITS.bytes));
+      files.push(recogniseEncrypted(text) ? { path } : { ...file, resources: resourcesIn(text, path, matches) });
+    } catch {
+      // A file that cannot be read or parsed gets the general advice.
+      files.push(file);
+    }
   }
-  for (const { path } of sources)
-    copies.push({
-      what: path,
-      refresh: `If it is this cluster's, encrypt the new ${basename(document.path)} into it.`,
-      source: path,
-    });
-  return [...copies, ...(await otherCheckouts(store))];
+  return files;
+}
+
+/** The advice for files of one kind. */
+function foundCopy(group: readonly StaleFile[], to: RotationSource | undefined, hasTalhelper: boolean): StaleCopy {
+  const files = group.map(({ path }) => path);
+  const resources = group[0]?.resources;
+  if (resources === undefined) {
+    const refresh = hasTalhelper
+      ? 'In a patch, update only the old value. Then regenerate machine configs with talhelper genconfig, and update any other copy.'
+      : `Regenerate ${pronoun(files)} from the new bundle.`;
+    return { what: listed(files), refresh, files };
+  }
+  const what = `The Terraform state in ${listed(files)}`;
+  if (resources.length > 0)
+    return { ...sourceCopy({ kind: 'terraform' }, to), what: `${what} (${printable(resources.join(', '))})`, files };
+  return {
+    what,
+    refresh: 'Do not apply until Terraform reads the new bundle: it could restore the old configs.',
+    files,
+  };
+}
+
+function withGitAdvice(copy: StaleCopy, files: readonly StaleFile[]): StaleCopy {
+  const exposure = files[0]?.exposure;
+  return exposure ? { ...copy, refresh: `${exposureAdvice(exposure, pronoun(files))} ${copy.refresh}` } : copy;
+}
+
+/** The advice for encrypted files. It has no command, because that could overwrite the keys of another cluster. */
+export function unreadCopies(encrypted: readonly EncryptedCopy[], rotation: Rotation | undefined): StaleCopy[] {
+  const paths = encrypted.filter((each) => mayChange(each, rotation)).map(({ path }) => path);
+  if (paths.length === 0) return [];
+  const refresh =
+    paths.length === 1
+      ? "It is encrypted. If it is this cluster's, update it from the new bundle before you decrypt it again."
+      : "They are encrypted. Update those that are this cluster's from the new bundle before you decrypt them again.";
+  return [{ what: listed(paths), refresh }];
 }
 
 /** The copies of a directory's SOPS bundle that follow from a push. */
@@ -134,6 +194,10 @@ function mayChange({ holds }: EncryptedCopy, rotation: Rotation | undefined): bo
   if (rotation === undefined || (holds !== 'talosconfig' && holds !== 'kubeconfig')) return true;
   const targets = targetsOfOperation({ spec: rotation.spec, status: pendingStatus() });
   return targets.includes(holds === 'talosconfig' ? 'talos' : 'kubernetes');
+}
+
+function pronoun(files: readonly unknown[]): 'it' | 'them' {
+  return files.length === 1 ? 'it' : 'them';
 }
 
 function listed(files: readonly string[]): string {
@@ -164,12 +228,17 @@ async function holdsSource(path: string, current: SecretsBundle, { fingerprint }
   }
 }
 
-/** The advice for a stale copy in a `--to` rotation. It suggests no export, because the user has the new bundle. */
-function replacedBy({ what }: StaleCopy, to: RotationSource): StaleCopy {
-  return { what, refresh: `Apply no config from it. Once the cluster matches ${sourceName(to)}, switch to that.` };
+/** The advice for the source of a bundle. A `--to` rotation needs no export, because the user has the new bundle. */
+function sourceCopy(origin: Origin, to: RotationSource | undefined): StaleCopy {
+  const copy = exportedTo(origin);
+  if (to === undefined) return copy;
+  return {
+    what: copy.what,
+    refresh: `Apply no config from it. Once the cluster matches ${sourceName(to)}, switch to that.`,
+  };
 }
 
-function sourceCopy({ kind, path, resource }: Origin): StaleCopy {
+function exportedTo({ kind, path, resource }: Origin): StaleCopy {
   const exported = (format: string): Pick<StaleCopy, 'export'> => ({ export: { format } });
   if (kind === 'terraform') {
     const what = `The Terraform state (${resource ?? path ?? 'machine_secrets'})`;

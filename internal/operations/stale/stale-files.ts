@@ -4,7 +4,7 @@ import { opendir, stat } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { CA_TARGETS, caOf, type SecretsBundle, STATE_LIMITS } from '../../../pkg/bundle/index.ts';
-import { readLimited } from '../../../pkg/files/index.ts';
+import { gitTopOf, readLimited } from '../../../pkg/files/index.ts';
 import { decodeLossy } from '../../../pkg/yaml/index.ts';
 import { readClusterIdDigests } from '../../store/backup-keys.ts';
 import type { DocumentStore } from '../../store/index.ts';
@@ -90,6 +90,30 @@ export async function findFiles(search: Search, matches: (text: string, path: st
     }
   }
   return { files: files.sort(), isComplete };
+}
+
+/** Searches like {@link findFiles}, and returns what `read` makes of each file that it recognises. */
+export async function collectFiles<T>(
+  search: Search,
+  read: (text: string, path: string) => T | undefined,
+): Promise<T[]> {
+  const found = new Map<string, T | undefined>();
+  const { files } = await findFiles(search, (text, path) => {
+    found.set(path, read(text, path));
+    return true;
+  });
+  return files.map((path) => found.get(path)).filter((each) => each !== undefined);
+}
+
+/** These folders, followed by the tops of their git work trees. */
+export async function withWorkTrees(folders: readonly string[]): Promise<string[]> {
+  return [...new Set([...folders, ...(await workTreesOf(folders))])];
+}
+
+/** The tops of the git work trees that hold these folders. */
+export async function workTreesOf(folders: readonly string[]): Promise<string[]> {
+  const tops = await Promise.all(folders.map((folder) => gitTopOf(folder).catch(() => undefined)));
+  return [...new Set(tops.filter((top) => top !== undefined))];
 }
 
 async function listFiles({ roots, skips, limits = SEARCH_LIMITS }: Search): Promise<FoundFiles> {

@@ -1,5 +1,12 @@
 import type { SilentProgram } from '../../../api/v1alpha1/workload-outcomes.ts';
-import { accountsForContainers, type CallingPod, callsOf, latest, type Program, productOf } from '../workloads/program.ts';
+import {
+  accountsForContainers,
+  type CallingPod,
+  callsOf,
+  latest,
+  type Program,
+  productOf,
+} from '../workloads/program.ts';
 import { type RequestLog, type Times, uptime } from './request-log.ts';
 import { timersOf } from './timers.ts';
 import { WATCH_SECONDS, watchesOnDemand, watchStateOf } from './watches.ts';

@@ -11,7 +11,7 @@ import { output } from '../../support/run.ts';
 import { aSopsUser } from '../../support/sops.ts';
 
 const { env, recipient } = await aSopsUser();
-const AS_YAML = '--input-type yaml --output-type yaml';
+const GUIDE = readFileSync(new URL('../../../docs/guides/sops-and-terraform.md', import.meta.url), 'utf8');
 const keysIn = (text: string) => text.match(/(?:key|secret|token): \S+/g);
 
 async function aCheckout() {
@@ -20,21 +20,17 @@ async function aCheckout() {
 }
 
 describeReal('a SOPS file with a name that Ichor does not use', { programs: ['sops'] }, () => {
-  it.each([
-    ['secrets.enc.yaml', AS_YAML],
-    ["the owner's keys", AS_YAML],
-    ['secrets.bin', '--input-type binary --output-type binary'],
-  ])('gets the new keys from the command in the summary: %s', async (name, types) => {
+  it('is named in the summary, and gets the new keys from the command in the guide', async () => {
     const { run, sh, read } = await aCheckout();
-    await sh(`sops encrypt --age ${recipient} ${types} secrets.yaml > "${name}"`);
+    await sh(`sops encrypt --age ${recipient} secrets.yaml > secrets.enc.yaml`);
     const before = keysIn(read('secrets.yaml'));
 
     const said = exited(await run('cluster rotate --only talos-token --yes'));
-    await sh(/SOPS_EDITOR=.*/.exec(said)[0]);
+    await sh(/SOPS_EDITOR=.*/.exec(GUIDE)[0]);
 
-    expect(said.split(/^rotated: /m).map((part) => part.includes('would destroy the new keys'))).toEqual([true, true]);
+    expect(said).toMatch(/Now stale.*secrets\.enc\.yaml/);
     expect(keysIn(read('secrets.yaml'))).not.toEqual(before);
-    expect(keysIn(await sh(`sops decrypt ${types} "${name}"`))).toEqual(keysIn(read('secrets.yaml')));
+    expect(keysIn(await sh('sops decrypt secrets.enc.yaml'))).toEqual(keysIn(read('secrets.yaml')));
   });
 
   it('is imported by the command in the error of a directory without a bundle', async () => {

@@ -111,7 +111,9 @@ it('the plan and the summary warn a talm project against another decrypt', async
 
   const said = exited(await cluster.run('cluster rotate --only talos-token --yes'));
 
-  expect(said).toMatch(/encrypted.yaml would destroy.*\nrotated: .*encrypted.yaml would destroy.*talm init --encrypt/s);
+  expect(said).toMatch(
+    /Will be stale.*encrypted.yaml.*before you decrypt.*Now stale.*encrypted.yaml.*before you decrypt/s,
+  );
 });
 
 it.each(['cluster status', 'cluster import --talosconfig talosconfig --secrets secrets.yaml --dir new'])(
