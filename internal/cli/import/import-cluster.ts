@@ -7,6 +7,8 @@ import { replacingStep } from '../../store/lost-rotation.ts';
 import { CliError } from '../cli-error.ts';
 import { type Invocation, list, text } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
+import { warningsField } from '../readers.ts';
+import { betterSourceWarnings } from './better-source.ts';
 import { readImportSource } from './read-source.ts';
 
 /** `ichor cluster import` */
@@ -23,6 +25,7 @@ export async function importCluster(invocation: Invocation): Promise<ExitName> {
   const next = lost && [...replacingStep(lost).args, '--dir', directory];
   const recipients = list(options, 'recipient');
   const { encrypted, fingerprint, certificates } = await createClusterDirectory(directory, { ...source, recipients });
+  const warnings = await betterSourceWarnings(invocation, source, directory);
   await output.result(
     {
       directory,
@@ -32,6 +35,7 @@ export async function importCluster(invocation: Invocation): Promise<ExitName> {
       cluster: cluster.name,
       endpoint: cluster.endpoint,
       context,
+      ...warningsField(...warnings),
       ...(lost && { unfinished: { targets: lost.targets, args: next } }),
     },
     [
@@ -42,6 +46,7 @@ export async function importCluster(invocation: Invocation): Promise<ExitName> {
       origin === undefined
         ? `The bundle was read from a control plane. Back it up${source.encryptionPatch === undefined ? '' : ', together with documents/'}.`
         : `A rotation updates this copy only, not ${origin.path ?? 'its source'}.`,
+      ...warnings.map((warning) => `warning: ${warning}`),
       ...(next === undefined
         ? []
         : [

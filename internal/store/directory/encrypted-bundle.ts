@@ -9,7 +9,7 @@ const BUNDLE_BYTES = { least: 3_500, most: 16_384 } as const;
 const SEARCHED = { files: 500, bytes: 65_536 } as const;
 
 /** The default name of an export, which is a backup and not the source of the bundle. */
-const EXPORT_NAME = /-export-\d{8}-\d{6}-[0-9a-f]{6}\./;
+export const EXPORT_NAME = /-export-\d{8}-\d{6}-[0-9a-f]{6}\./;
 
 /** What an encrypted file probably holds. Where no field name is readable, its name and size must tell. */
 export function likelyContent({ holds, size }: EncryptedFile, name: string): EncryptedFile['holds'] {
