@@ -58,10 +58,9 @@ function immutable(path: string): ValidationRule {
   return { rule, message: 'is immutable', fieldPath: `.${path}` };
 }
 
-/** The CustomResourceDefinition of a resource. */
-export function crdOf(definition: ResourceDefinition): object {
-  const { kind, plural, shortNames, description, maxNameLength, selectableFields } = definition;
-  const [group, version] = API_VERSION.split('/');
+/** The schema of a whole object, with its defaults and CEL rules. */
+export function objectSchemaOf(definition: ResourceDefinition): Schema {
+  const { description, maxNameLength } = definition;
   const rules = [...(definition.immutable ?? []).map(immutable), ...(definition.rules ?? [])];
   const name = { type: 'string', maxLength: maxNameLength, pattern: '^[a-z0-9]([-a-z0-9]*[a-z0-9])?$' };
   const properties = {
@@ -71,6 +70,13 @@ export function crdOf(definition: ResourceDefinition): object {
     spec: { ...schemaOf(definition, 'spec'), ...(rules.length > 0 && { 'x-kubernetes-validations': rules }) },
     status: { ...schemaOf(definition, 'status'), default: definition.initialStatus },
   };
+  return { type: 'object', description, required: ['spec'], properties };
+}
+
+/** The CustomResourceDefinition of a resource. */
+export function crdOf(definition: ResourceDefinition): object {
+  const { kind, plural, shortNames, selectableFields } = definition;
+  const [group, version] = API_VERSION.split('/');
   return {
     apiVersion: 'apiextensions.k8s.io/v1',
     kind: 'CustomResourceDefinition',
@@ -90,9 +96,15 @@ export function crdOf(definition: ResourceDefinition): object {
             { name: 'Age', type: 'date', jsonPath: '.metadata.creationTimestamp' },
           ],
           selectableFields: selectableFields?.map((jsonPath) => ({ jsonPath })),
-          schema: { openAPIV3Schema: { type: 'object', description, required: ['spec'], properties } },
+          schema: { openAPIV3Schema: objectSchemaOf(definition) },
         },
       ],
     },
   };
+}
+
+/** The name of a kind's schema in an API server's OpenAPI document. */
+export function publishedName(kind: string): string {
+  const [group = '', version] = API_VERSION.split('/');
+  return [...group.split('.').reverse(), version, kind].join('.');
 }

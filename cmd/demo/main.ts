@@ -1,9 +1,10 @@
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import type { DemoOptions } from '../../internal/lab/demo/demo.ts';
+import { type DemoOptions, runDemo } from '../../internal/lab/demo/demo.ts';
+import { demoSummary } from '../../internal/lab/demo/summary.ts';
 import { runUiDemo } from '../../internal/lab/demo/ui-demo.ts';
-import { demoSummary, LabError, runDemo } from '../../internal/lab/index.ts';
+import { LabError } from '../../internal/lab/index.ts';
 
 // `npm run demo`: see docs/reference/lab.md.
 const leaving = new AbortController();

@@ -31,7 +31,7 @@ export function crashPath(directory: string): string {
 
 /** The files that the lab, or ichor while working on the lab, may create in the directory. */
 const CLUSTER_FILES =
-  /^(secrets\.yaml|secrets\.previous-[0-9a-f]{12}\.yaml|(key|join)?rotation\.yaml|(talosconfig|kubeconfig)(\.new|\.old|\.backup-[0-9a-f]{12})?|audit\.jsonl|registered-as\.json|operations|documents|archive|lock|lab|\..+\.tmp)$/;
+  /^(secrets\.yaml|secrets\.previous-[0-9a-f]{12}\.yaml|(key|join)?rotation\.yaml|(talosconfig|(management\.)?kubeconfig)(\.new|\.old|\.backup-[0-9a-f]{12})?|audit\.jsonl|registered-as\.json|operations|documents|archive|lock|lab|\..+\.tmp)$/;
 
 /** Reads the `lab.json` of the lab in a directory, and checks whether the process that it names is alive. */
 export async function readLabRecord(

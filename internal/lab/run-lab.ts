@@ -3,6 +3,7 @@ import { createSystemClock } from '../../pkg/clock/index.ts';
 import { type Control, serveControl } from './control-server.ts';
 import { type Lab, type LabOptions, startLab } from './lab.ts';
 import { claimDirectory, crashPath, releaseDirectory, watchDirectory } from './lab-directory.ts';
+import type { LabController } from './management/controller.ts';
 import type { LabStatus } from './status.ts';
 
 /** A lab that serves a control socket, and removes its files when it is closed. */
@@ -16,16 +17,24 @@ export interface OpenLab extends AsyncDisposable {
   close(): Promise<void>;
 }
 
+/** The options for a lab and the programs beside it. */
+export interface OpenLabOptions extends LabOptions {
+  /** Also runs a management API and the controller. `program` is the command that starts ichor. */
+  readonly controller?: { readonly program: readonly string[] };
+}
+
 /** Claims the directory, starts a lab in it and listens on its control socket. Errors: {@link LabError}. */
-export async function openLab(options: LabOptions): Promise<OpenLab> {
+export async function openLab(options: OpenLabOptions): Promise<OpenLab> {
   const { directory } = options;
   const { cleaned } = await claimDirectory(directory, (options.clock ?? createSystemClock()).now());
   const ended = Promise.withResolvers<void>();
   let lab: Lab | undefined;
+  let controller: LabController | undefined;
   let control: Control | undefined;
   let unwatch: (() => void) | undefined;
   const close = async (): Promise<void> => {
     unwatch?.();
+    await controller?.close();
     await lab?.close();
     // Remove the files before closing the socket, so that a client that waits for the socket finds them gone.
     await releaseDirectory(directory);
@@ -33,6 +42,12 @@ export async function openLab(options: LabOptions): Promise<OpenLab> {
   };
   try {
     lab = await startLab(options);
+    if (options.controller !== undefined) {
+      // Load it on demand, so that other labs and commands do not pay for the validators.
+      const { startLabController } = await import('./management/controller.ts');
+      controller = await startLabController(directory, options.controller.program);
+      lab = withController(lab, controller);
+    }
     control = await serveControl(lab, () => ended.resolve());
     unwatch = watchDirectory(directory, () => ended.resolve());
     return { lab, cleaned, ended: ended.promise, close, [Symbol.asyncDispose]: close };
@@ -42,8 +57,12 @@ export async function openLab(options: LabOptions): Promise<OpenLab> {
   }
 }
 
+function withController(lab: Lab, controller: LabController): Lab {
+  return { ...lab, status: () => ({ ...lab.status(), controller: controller.status() }) };
+}
+
 /** The options for running a lab in a dedicated process. */
-export interface RunLabOptions extends LabOptions {
+export interface RunLabOptions extends OpenLabOptions {
   /** Ends the lab. */
   readonly signal: AbortSignal;
   /** Called once, when every API is listening. */

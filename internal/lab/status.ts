@@ -38,6 +38,18 @@ export interface LabStatus {
   readonly faults: readonly FaultInForce[];
   /** Resident memory of the process in bytes. */
   readonly memoryBytes: number;
+  /** Present if the lab runs a controller. */
+  readonly controller?: ControllerStatus;
+}
+
+/** The controller of a lab. */
+export interface ControllerStatus {
+  /** The ID of its process. Absent between an exit and the next start. */
+  readonly pid: number | undefined;
+  /** The paths of the management API's kubeconfig, the controller's log, and a TalosOperation to try. */
+  readonly kubeconfig: string;
+  readonly log: string;
+  readonly example: string;
 }
 
 /** One machine as it is now. */

@@ -5,7 +5,7 @@ import { discover } from './kube/discovery.ts';
 import { type ApiReply, type ApiRequest, failure, notServed } from './kube/request.ts';
 import { type Route, routeOf } from './kube/route.ts';
 import { once } from './kube/shared.ts';
-import { create, list, read, remove } from './kube/verbs.ts';
+import { create, list, read, remove, type Target } from './kube/verbs.ts';
 import { plainView, type View } from './kube/view.ts';
 import { patch, replace } from './kube/writes.ts';
 import type { SimMachine } from './machine.ts';
@@ -45,13 +45,18 @@ export function answerRoute(
   request: ApiRequest,
   { resource, namespace, name, subresource }: Route,
 ): ApiReply {
-  const { method } = request;
-  const target = { world, view, resource, namespace, name: name ?? '', request };
-  if (name === undefined) {
+  const hasNamespace = (each: string): boolean => world.kubernetes.rootCas.has(each);
+  const target = { world, view, resource, namespace, name: name ?? '', request, hasNamespace };
+  return subresource === undefined ? answerVerb(target) : answerBelow(target, subresource);
+}
+
+/** Handles a request by its method. An empty name addresses the collection. */
+export function answerVerb(target: Target): ApiReply {
+  const { method } = target.request;
+  if (target.name === '') {
     if (method === 'GET') return list(target);
     return method === 'POST' ? create(target) : noSuchMethod();
   }
-  if (subresource !== undefined) return answerBelow(target, subresource);
   switch (method) {
     case 'GET':
       return read(target);
@@ -70,7 +75,7 @@ function noSuchMethod(): ApiReply {
   return failure(405, 'MethodNotAllowed', 'the server does not allow this method on the requested resource', {});
 }
 
-function answerBelow(target: Parameters<typeof read>[0], subresource: string): ApiReply {
+function answerBelow(target: Target, subresource: string): ApiReply {
   const { world, resource, request } = target;
   const below = resource.subresources?.[subresource];
   if (below === undefined) return notServed();

@@ -75,6 +75,9 @@ export const LAYERS: Readonly<Record<string, readonly string[]>> = {
     'pkg',
     'proto',
     '@grpc/grpc-js',
+    '@marcbachmann/cel-js',
+    'ajv',
+    'jsonpath-plus',
     'yaml',
   ],
   // `internal/lane` verifies a rotation from outside: it starts `ichor`, and shares only public code with it.

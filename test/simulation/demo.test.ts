@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'vitest';
-import { demoSummary, runDemo } from '../../internal/lab/index.ts';
+import { runDemo } from '../../internal/lab/demo/demo.ts';
+import { demoSummary } from '../../internal/lab/demo/summary.ts';
 
 describe('the demo', () => {
   it('replaces all nine secrets of a lab under traffic without a failed request', async () => {

@@ -1,5 +1,4 @@
-import { type Schema, schemaOf } from '../../../api/generate/crd.ts';
-import { API_VERSION } from '../../../api/v1alpha1/index.ts';
+import { publishedName, type Schema, schemaOf } from '../../../api/generate/crd.ts';
 import { DEFINITIONS } from '../../../api/v1alpha1/resources/index.ts';
 
 /** The OpenAPI v3 document that an API server publishes for one group and version. */
@@ -18,9 +17,7 @@ const UPPER_LIMITS = ['maximum', 'maxLength', 'maxItems'];
 
 /** Compares the installed CRDs with this release's schemas. The CRDs of a later release may have more. */
 export function crdGaps({ components }: PublishedSchemas): CrdGaps {
-  const [group = '', version] = API_VERSION.split('/');
-  const prefix = [...group.split('.').reverse(), version].join('.');
-  const installed = (kind: string): Schema | undefined => components?.schemas?.[`${prefix}.${kind}`];
+  const installed = (kind: string): Schema | undefined => components?.schemas?.[publishedName(kind)];
   return {
     kinds: DEFINITIONS.map(({ kind }) => kind).filter((kind) => installed(kind) === undefined),
     fields: DEFINITIONS.flatMap((definition) => {

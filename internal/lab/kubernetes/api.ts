@@ -1,26 +1,11 @@
 import type { Certificate } from '../../../pkg/pki/index.ts';
 import { answer, bootstrapUser, type SimMachine, type World } from '../../simulator/index.ts';
-import {
-  type ApiReply,
-  type ApiRequest,
-  type ApiUser,
-  apiVersionOf,
-  failure,
-  groupVersions,
-  historyOf,
-  KUBERNETES_VERSION,
-  notAllowed,
-  routeOf,
-  selectionOf,
-} from '../../simulator/kube/index.ts';
+import { type ApiReply, type ApiUser, failure, historyOf, RESOURCES, routeOf } from '../../simulator/kube/index.ts';
 import { auditRequest } from '../request-logs.ts';
-import { discovery, versionReply } from './discovery.ts';
-import { addressOf, type HttpReply, mediaTypeOf, readBody, send } from './http.ts';
+import { addressOf, send } from './http.ts';
 import { identify, isOpen, mayUse, type SpokenFor, spokenFor } from './identity.ts';
+import { type ObjectApi, serveUser } from './objects.ts';
 import type { Request, Response } from './port.ts';
-import { type Form, formOf, type Printing, represent } from './representation.ts';
-import { review } from './reviews.ts';
-import { watch } from './watch.ts';
 
 /** The context in which one API server handles requests. */
 export interface ApiOptions {
@@ -42,92 +27,24 @@ export async function serveRequest(
   response: Response,
   certificate: Certificate | undefined,
 ): Promise<void> {
-  const { path, query } = addressOf(request);
+  const { path } = addressOf(request);
   const user = admitted(options, request, path, certificate);
   if ('status' in user) {
     send(response, user);
     return;
   }
-  const body = await readBody(request);
-  const method = request.method ?? 'GET';
-  if (!body.ok) {
-    send(response, neverCreated(method, path) ?? body.reply);
-    return;
-  }
-  const { accept } = request.headers;
-  const told = method === 'GET' ? discovered(path, accept) : review(path, method, user, body.value);
-  if (told !== undefined) {
-    send(response, told);
-    return;
-  }
-  const contentType = mediaTypeOf(request) || undefined;
-  serveObjects(
-    options,
-    { method, path, query, body: body.value, contentType, user },
-    { response, form: formOf(accept) },
-  );
-}
-
-interface Wanted {
-  readonly response: Response;
-  readonly form: Form;
-}
-
-type ObjectRequest = ApiRequest & { readonly query: Readonly<Record<string, string>> };
-
-function serveObjects(options: ApiOptions, asked: ObjectRequest, { response, form }: Wanted): void {
-  const { world, machine } = options;
-  const { method, path, query } = asked;
-  const route = routeOf(path);
-  const printing = (): Printing => ({ now: world.clock.now(), includeObject: query.includeObject });
+  const { world, machine, beganAt } = options;
   const history = historyOf(world);
-  if (route !== undefined) history.refresh(route.resource);
-  const reply = answer(world, machine, asked, history);
-  if (method !== 'GET' && reply.status < 300) options.changed();
-  if (route === undefined) {
-    send(response, unrouted(reply, path));
-    return;
-  }
-  // Reply at once if this is not a watch, or if listing failed. A watch on one named object starts even after an error,
-  // because the object may be created later.
-  const isWatch = method === 'GET' && (query.watch === 'true' || query.watch === '1');
-  if (!isWatch || (reply.status !== 200 && route.name === undefined)) {
-    send(response, represent(reply, route.resource, form, printing()));
-    return;
-  }
-  const { resource, namespace, name } = route;
-  const fieldSelector = name === undefined ? query.fieldSelector : `metadata.name=${name}`;
-  const selected = selectionOf(resource, namespace, { ...query, fieldSelector });
-  if (!selected.ok) send(response, selected.reply);
-  else
-    watch(response, {
-      history,
-      resource,
-      selection: selected.selection,
-      query,
-      form,
-      printing,
-      beganAt: options.beganAt(),
-    });
-}
-
-function discovered(path: string, accept: string | undefined): HttpReply | undefined {
-  if (path === '/version' || path === '/version/') return versionReply(KUBERNETES_VERSION);
-  return discovery(path, accept);
-}
-
-/** The 405 reply to a POST for a resource that the lab cannot create. It does not depend on the request body. */
-function neverCreated(method: string, path: string): ApiReply | undefined {
-  const route = method === 'POST' ? routeOf(path) : undefined;
-  if (route === undefined || route.name !== undefined || route.resource.create !== undefined) return undefined;
-  return notAllowed(route.resource, 'create');
-}
-
-/** Replaces a JSON 404 reply with a plain-text one if the path is outside every API group. */
-function unrouted(reply: ApiReply, path: string): ApiReply {
-  const known = groupVersions().map((each) => `${each.group === '' ? '/api' : '/apis'}/${apiVersionOf(each)}/`);
-  const isInside = known.some((prefix) => path.startsWith(prefix));
-  return reply.status === 404 && !isInside ? { status: 404, body: '404 page not found\n' } : reply;
+  const api: ObjectApi = {
+    ...{ resources: RESOURCES, history, routeOf, beganAt },
+    now: () => world.clock.now(),
+    answer(asked) {
+      const reply = answer(world, machine, asked, history);
+      if (asked.method !== 'GET' && reply.status < 300) options.changed();
+      return reply;
+    },
+  };
+  await serveUser(api, user, request, response);
 }
 
 /** Authenticates and authorizes a request. Returns the user, or the error reply. */

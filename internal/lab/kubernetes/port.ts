@@ -34,6 +34,8 @@ export interface PortOptions {
   /** Returns the current time, in milliseconds since the epoch. */
   now(): number;
   onRequest(request: Request, response: Response, certificate: Certificate | undefined): void;
+  /** Called with the port that was bound, which the system chooses if the process asks for port 0. */
+  onListening?(port: number): void;
   /** Called if the port cannot be opened. */
   onFailure(error: Error): void;
 }
@@ -70,10 +72,13 @@ export function createPort(options: PortOptions): Port {
       },
     });
     open = { listener, instance: wanted.instance, isFrozen: false };
-    listener.ready.catch((error: Error) => {
-      open = undefined;
-      options.onFailure(error);
-    });
+    listener.ready.then(
+      () => options.onListening?.(listener.port()),
+      (error: Error) => {
+        open = undefined;
+        options.onFailure(error);
+      },
+    );
     freeze();
   }
 

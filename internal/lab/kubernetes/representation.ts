@@ -1,5 +1,5 @@
 import type { KubeObject } from '../../../pkg/kube/index.ts';
-import type { ApiReply, Change, Column, Resource } from '../../simulator/kube/index.ts';
+import type { ApiReply, Change, Column, ResourceType } from '../../simulator/kube/index.ts';
 
 /** In which form a client wants objects: whole, as the rows of a table, or their metadata alone. */
 export type Form = 'object' | 'table' | 'metadata';
@@ -30,11 +30,13 @@ export interface Printing {
 }
 
 /** Converts a reply to the form that the client requested. Error replies are unchanged. */
-export function represent(reply: ApiReply, resource: Resource, form: Form, printing: Printing): ApiReply {
+export function represent(reply: ApiReply, resource: ResourceType, form: Form, printing: Printing): ApiReply {
   if (reply.status >= 300) return reply;
   const body = reply.body as Partial<ListBody> & KubeObject;
   if (form === 'object')
-    return body.items === undefined ? reply : { ...reply, body: { ...body, items: body.items.map(bare) } };
+    return body.items === undefined || resource.isCustom
+      ? reply
+      : { ...reply, body: { ...body, items: body.items.map(bare) } };
   if (body.items === undefined && (body as { kind?: string }).kind === 'Status') return reply;
   if (form === 'table') {
     const metadata = body.items === undefined ? { resourceVersion: body.metadata.resourceVersion } : body.metadata;
@@ -49,7 +51,7 @@ export function represent(reply: ApiReply, resource: Resource, form: Form, print
 /** Converts a watch event to the requested form. Only the first Table includes the column definitions. */
 export function representEvent(
   event: { readonly type: Change['type'] | 'BOOKMARK'; readonly object: KubeObject },
-  resource: Resource,
+  resource: ResourceType,
   form: Form,
   printing: Printing & { readonly isFirst: boolean },
 ): object {
@@ -61,7 +63,7 @@ export function representEvent(
   return { type, object: tableOf(resource, rows, printing, { metadata, withColumns: printing.isFirst }) };
 }
 
-/** Removes `apiVersion` and `kind`, which list items do not carry. */
+/** Removes `apiVersion` and `kind`, which the list items of a built-in resource do not carry. */
 function bare(object: KubeObject): object {
   const {
     apiVersion: _apiVersion,
@@ -76,7 +78,7 @@ function metadataOf({ metadata }: KubeObject): object {
 }
 
 function tableOf(
-  { columns }: Resource,
+  { columns }: ResourceType,
   objects: readonly KubeObject[],
   { now, includeObject = 'Metadata' }: Printing,
   { metadata, withColumns }: { readonly metadata: object; readonly withColumns: boolean },

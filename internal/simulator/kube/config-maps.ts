@@ -5,7 +5,7 @@ import type { World } from '../world.ts';
 import { AGE_COLUMN, column, NAME_COLUMN } from './columns.ts';
 import { fieldOf, isFields } from './fields.ts';
 import { namespaceOf } from './namespaces.ts';
-import { invalid } from './resource.ts';
+import { type Admitted, invalid } from './resource.ts';
 import { once, shared } from './shared.ts';
 import { stored } from './stored.ts';
 
@@ -142,12 +142,15 @@ export const SECRETS = stored({
     column('Data', sizeOf),
     AGE_COLUMN,
   ],
-  admit(object) {
-    const { stringData = {}, data = {}, type = 'Opaque', ...rest } = object as KubeObject & SecretFields;
-    const written = Object.entries(stringData).map(([key, text]) => [key, Buffer.from(text).toString('base64')]);
-    return { object: { ...rest, data: { ...data, ...Object.fromEntries(written) }, type } as KubeObject };
-  },
+  admit: admitSecret,
 });
+
+/** Moves a Secret's `stringData` into `data`, and defaults its type. */
+export function admitSecret(object: KubeObject): Admitted {
+  const { stringData = {}, data = {}, type = 'Opaque', ...rest } = object as KubeObject & SecretFields;
+  const written = Object.entries(stringData).map(([key, text]) => [key, Buffer.from(text).toString('base64')]);
+  return { object: { ...rest, data: { ...data, ...Object.fromEntries(written) }, type } as KubeObject };
+}
 
 interface SecretFields {
   readonly data?: Readonly<Record<string, string>>;

@@ -1,7 +1,7 @@
 import type { KubeObject } from '../../../pkg/kube/index.ts';
 import type { World } from '../world.ts';
 import { RESOURCES } from './registry.ts';
-import { apiVersionOf, type Resource } from './resource.ts';
+import { apiVersionOf, type Resource, type ResourceType } from './resource.ts';
 import { keyOf } from './storage.ts';
 import type { View } from './view.ts';
 
@@ -10,7 +10,7 @@ export interface Change {
   /** The cluster-wide revision after this change. */
   readonly revision: number;
   readonly type: 'ADDED' | 'MODIFIED' | 'DELETED';
-  readonly resource: Resource;
+  readonly resource: ResourceType;
   /** The object after the change. For a deletion, its last state. */
   readonly object: KubeObject;
   /** The object before the change. Undefined for a new object. */
@@ -21,16 +21,16 @@ export interface Change {
  * The objects of a simulated cluster and the log of all their changes, from which watches are served. All API servers
  * share one history, because revisions come from etcd.
  */
-export interface History extends View {
+export interface History<W = World> extends View<W> {
   /** Returns the latest cluster-wide resourceVersion. */
   latest(): number;
   /** The changes to a resource after a revision, oldest first. Undefined if that revision is too old. */
-  since(resource: Resource, revision: number): readonly Change[] | undefined;
+  since(resource: Resource<W>, revision: number): readonly Change[] | undefined;
   /**
    * Calls `listener` after every refresh that finds a change. `watched` are the resources that it needs, all by default.
    * Returns a function that unsubscribes.
    */
-  subscribe(listener: () => void, watched?: readonly Resource[]): () => void;
+  subscribe(listener: () => void, watched?: readonly Resource<W>[]): () => void;
   /** Refreshes the resources that a listener needs. The others can wait until a request names them. */
   refreshWatched(): void;
 }
@@ -51,30 +51,34 @@ interface Seen {
 
 /** Starts recording the history of a simulated cluster. */
 export function createHistory(world: World, options: { readonly remembered?: number } = {}): History {
-  const remembered = options.remembered ?? REMEMBERED;
-  const seen = new Map<Resource, Map<string, Seen>>(RESOURCES.map((resource) => [resource, new Map()]));
-  const listeners = new Map<() => void, readonly Resource[]>();
+  return recordHistory(world, RESOURCES, options.remembered);
+}
+
+/** Starts recording the changes to some resources. */
+export function recordHistory<W>(world: W, resources: readonly Resource<W>[], remembered = REMEMBERED): History<W> {
+  const seen = new Map<Resource<W>, Map<string, Seen>>(resources.map((resource) => [resource, new Map()]));
+  const listeners = new Map<() => void, readonly Resource<W>[]>();
   // One change for each revision after `forgotten`.
   let changes: Change[] = [];
   let revision = FIRST_REVISION;
   let forgotten = FIRST_REVISION;
 
-  function note(type: Change['type'], resource: Resource, object: KubeObject, before: KubeObject | undefined): void {
+  function note(type: Change['type'], resource: Resource<W>, object: KubeObject, before: KubeObject | undefined): void {
     changes.push({ revision, type, resource, object, before });
   }
 
-  function stamped(resource: Resource, raw: KubeObject): KubeObject {
+  function stamped(resource: Resource<W>, raw: KubeObject): KubeObject {
     revision += 1;
     const metadata = { ...raw.metadata, resourceVersion: String(revision) };
     return { apiVersion: apiVersionOf(resource), kind: resource.kind, ...raw, metadata } as KubeObject;
   }
 
-  function drop(resource: Resource, key: string, { object }: Seen): void {
+  function drop(resource: Resource<W>, key: string, { object }: Seen): void {
     seen.get(resource)?.delete(key);
     note('DELETED', resource, stamped(resource, object), object);
   }
 
-  function compare(resource: Resource, key: string, raw: KubeObject, old: Seen | undefined): Seen {
+  function compare(resource: Resource<W>, key: string, raw: KubeObject, old: Seen | undefined): Seen {
     if (old?.raw === raw) return old;
     const text = JSON.stringify({ ...raw, metadata: { ...raw.metadata, resourceVersion: undefined } });
     if (old?.text === text) return { ...old, raw };
@@ -86,7 +90,7 @@ export function createHistory(world: World, options: { readonly remembered?: num
     return { raw, text, object };
   }
 
-  function look(resource: Resource, known: Map<string, Seen>): void {
+  function look(resource: Resource<W>, known: Map<string, Seen>): void {
     const present = new Set<string>();
     for (const raw of resource.list(world)) {
       const key = keyOf(raw.metadata.namespace, raw.metadata.name);
@@ -102,7 +106,7 @@ export function createHistory(world: World, options: { readonly remembered?: num
     forgotten = gone.at(-1)?.revision ?? forgotten;
   }
 
-  function refresh(only?: Resource): void {
+  function refresh(only?: Resource<W>): void {
     const before = revision;
     for (const [resource, known] of seen) if (only === undefined || resource === only) look(resource, known);
     if (revision === before) return;
@@ -119,7 +123,7 @@ export function createHistory(world: World, options: { readonly remembered?: num
     refreshWatched() {
       const watched = new Set([...listeners.values()].flat());
       // One at a time, so that the Events that a listener records about a Node or pod are found in the same pass.
-      for (const resource of RESOURCES) if (watched.has(resource)) refresh(resource);
+      for (const resource of resources) if (watched.has(resource)) refresh(resource);
     },
     latest: () => revision,
     revision: () => String(revision),
@@ -131,7 +135,7 @@ export function createHistory(world: World, options: { readonly remembered?: num
       if (after < forgotten) return undefined;
       return changes.slice(after - forgotten).filter((change) => change.resource === resource);
     },
-    subscribe(listener, watched = RESOURCES) {
+    subscribe(listener, watched = resources) {
       listeners.set(listener, watched);
       return () => listeners.delete(listener);
     },

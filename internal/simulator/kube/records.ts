@@ -51,7 +51,8 @@ function inNewWords(object: KubeObject): KubeObject {
   } as unknown as KubeObject;
 }
 
-function inOldWords(object: KubeObject): KubeObject {
+/** Converts an Event of `events.k8s.io` to the field names of the core group. */
+export function inOldWords(object: KubeObject): KubeObject {
   const { regarding, note, reportingController, ...rest } = object as unknown as Record<string, unknown>;
   const at = textOf(object, 'eventTime') || object.metadata.creationTimestamp;
   const times = { firstTimestamp: at, lastTimestamp: at, count: 1 };

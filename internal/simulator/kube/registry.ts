@@ -8,7 +8,7 @@ import { NAMESPACES, SERVICE_ACCOUNTS, SERVICES } from './namespaces.ts';
 import { NODES } from './nodes.ts';
 import { PODS } from './pods.ts';
 import { apiServices, EVENTS, NEW_EVENTS, SIGNING_REQUESTS } from './records.ts';
-import { apiVersionOf, type Resource } from './resource.ts';
+import { apiVersionOf, type Resource, type ResourceType } from './resource.ts';
 import { DAEMON_SETS, DEPLOYMENTS, REPLICA_SETS } from './workload-objects.ts';
 
 /** Every resource that a simulated API server has. */
@@ -38,9 +38,11 @@ export const RESOURCES: readonly Resource[] = [
 export const REVIEW_GROUPS = ['authentication.k8s.io', 'authorization.k8s.io'] as const;
 
 /** Every group with its one version, the core group first. */
-export function groupVersions(): readonly { readonly group: string; readonly version: string }[] {
+export function groupVersions(
+  resources: readonly ResourceType[] = RESOURCES,
+): readonly { readonly group: string; readonly version: string }[] {
   const groups = new Map<string, { group: string; version: string }>();
-  for (const { group, version } of RESOURCES) groups.set(group, { group, version });
+  for (const { group, version } of resources) groups.set(group, { group, version });
   for (const group of REVIEW_GROUPS) groups.set(group, { group, version: 'v1' });
   return [...groups.values()];
 }

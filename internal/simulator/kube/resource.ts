@@ -25,8 +25,18 @@ export interface Removal {
   readonly force: boolean;
 }
 
-/** One API resource: its names, how to list its objects, and how writes change the simulation. */
-export interface Resource {
+/** The object to store, or the reply that refuses it. */
+export type Admitted = { readonly object: KubeObject } | { readonly refusal: ApiReply };
+
+/** What is known about a create or an update before it is stored. */
+export interface Attempt {
+  readonly before?: KubeObject;
+  readonly request: ApiRequest;
+  readonly subresource?: string | undefined;
+}
+
+/** The names and columns of an API resource. */
+export interface ResourceType {
   /** The API group. Empty for the core group. */
   readonly group: string;
   readonly version: string;
@@ -34,30 +44,38 @@ export interface Resource {
   readonly singular: string;
   readonly kind: string;
   readonly namespaced: boolean;
+  /** Whether a CRD defines it. */
+  readonly isCustom?: boolean;
   readonly shortNames: readonly string[];
   readonly categories?: readonly string[];
   /** The fields that field selectors support, besides name and namespace. */
   readonly fields?: readonly string[];
   readonly columns: readonly Column[];
+}
+
+/** One API resource: how to list its objects, and how writes change the world `W` that holds them. */
+export interface Resource<W = World> extends ResourceType {
+  /** Defaults and validates an object. A dry run calls it too. */
+  prepare?(object: KubeObject, attempt: Attempt): Admitted;
   /** Every object as it is now, in any order. */
-  list(world: World): readonly KubeObject[];
+  list(world: W): readonly KubeObject[];
   /** Finds one object by name. Defined only if that is cheaper than listing all objects. */
-  find?(world: World, name: string): KubeObject | undefined;
+  find?(world: W, name: string): KubeObject | undefined;
   /** Stores a new object. Returns a reply only if it rejects the object. */
-  create?(world: World, object: KubeObject): ApiReply | undefined;
-  update?(world: World, write: Write): ApiReply | undefined;
-  remove?(world: World, removal: Removal): ApiReply | undefined;
+  create?(world: W, object: KubeObject): ApiReply | undefined;
+  update?(world: W, write: Write): ApiReply | undefined;
+  remove?(world: W, removal: Removal): ApiReply | undefined;
   /** The subresources, by the last segment of their path. */
-  readonly subresources?: Readonly<Record<string, Subresource>>;
+  readonly subresources?: Readonly<Record<string, Subresource<W>>>;
 }
 
 /** A subresource, such as a pod's eviction. */
-export interface Subresource {
+export interface Subresource<W = World> {
   readonly kind: string;
   readonly group?: string;
   readonly version?: string;
   readonly verbs: readonly string[];
-  serve(world: World, object: KubeObject, request: ApiRequest): ApiReply;
+  serve(world: W, object: KubeObject, request: ApiRequest): ApiReply;
 }
 
 /** The `apiVersion` of a resource, such as `v1` or `apps/v1`. */
@@ -66,19 +84,19 @@ export function apiVersionOf({ group, version }: Pick<Resource, 'group' | 'versi
 }
 
 /** The plural name of a resource with its group, such as `nodes` or `deployments.apps`. */
-export function qualifiedName({ group, plural }: Resource): string {
+export function qualifiedName({ group, plural }: ResourceType): string {
   return group === '' ? plural : `${plural}.${group}`;
 }
 
 /** The 404 reply for a missing object. */
-export function notFound(resource: Resource, name: string): ApiReply {
+export function notFound(resource: ResourceType, name: string): ApiReply {
   const { group, plural } = resource;
   const message = `${qualifiedName(resource)} "${name}" not found`;
   return failure(404, 'NotFound', message, { name, kind: plural, ...(group === '' ? {} : { group }) });
 }
 
 /** The 409 reply for a write whose precondition fails. */
-export function conflict(resource: Resource, name: string, why: string): ApiReply {
+export function conflict(resource: ResourceType, name: string, why: string): ApiReply {
   const { group, plural } = resource;
   const message = `Operation cannot be fulfilled on ${qualifiedName(resource)} "${name}": ${why}`;
   return failure(409, 'Conflict', message, { name, kind: plural, ...(group === '' ? {} : { group }) });
@@ -90,7 +108,7 @@ const REASONS = [
 ] as const;
 
 /** The 422 reply for an invalid field. */
-export function invalid(resource: Resource, name: string, field: string, why: string): ApiReply {
+export function invalid(resource: ResourceType, name: string, field: string, why: string): ApiReply {
   const reason = REASONS.find(([begin]) => why.startsWith(begin))?.[1] ?? 'FieldValueInvalid';
   const { group, kind } = resource;
   const message = `${group === '' ? kind : `${kind}.${group}`} "${name}" is invalid: ${field}: ${why}`;

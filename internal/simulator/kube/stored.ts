@@ -1,7 +1,7 @@
 import type { KubeObject } from '../../../pkg/kube/index.ts';
 import type { World } from '../world.ts';
 import type { ApiReply } from './request.ts';
-import type { Removal, Resource, Write } from './resource.ts';
+import type { Admitted, Removal, Resource, Write } from './resource.ts';
 
 /** Describes a resource whose objects clients can write. `stored` adds the storage methods. */
 export type StoredOptions = Omit<Resource, 'list' | 'find' | 'create' | 'update' | 'remove'> & {
@@ -12,7 +12,7 @@ export type StoredOptions = Omit<Resource, 'list' | 'find' | 'create' | 'update'
   /** Handles an update to a cluster-managed object. By default the update is discarded. */
   readonly updateOwn?: (world: World, after: KubeObject) => undefined;
   /** Applies defaults to an object before it is stored, or rejects it. */
-  readonly admit?: (object: KubeObject) => { readonly object: KubeObject } | { readonly refusal: ApiReply };
+  readonly admit?: (object: KubeObject) => Admitted;
 };
 
 /** Creates a resource that stores objects as clients write them, alongside those that the cluster manages. */

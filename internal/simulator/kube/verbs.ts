@@ -8,11 +8,18 @@ import { selectionOf } from './selection.ts';
 import { uidOf } from './storage.ts';
 import type { View } from './view.ts';
 
+/** What the verbs need from the world that holds the objects. */
+export interface Host extends Pick<World, 'random'> {
+  readonly clock: { now(): number };
+}
+
 /** The object that a request addresses, and its context. */
 export interface Target {
-  readonly world: World;
-  readonly view: View;
-  readonly resource: Resource;
+  readonly world: Host;
+  readonly view: View<Host>;
+  readonly resource: Resource<Host>;
+  readonly subresource?: string | undefined;
+  readonly hasNamespace: (name: string) => boolean;
   readonly namespace: string | undefined;
   readonly name: string;
   readonly request: ApiRequest;
@@ -51,7 +58,7 @@ export function create(target: Omit<Target, 'name'>): ApiReply {
     return failure(400, 'BadRequest', `a ${resource.kind} with metadata was expected in the body`);
   }
   const given = request.body as unknown as KubeObject;
-  const name = given.metadata.name ?? generatedName(world, request.body.metadata.generateName);
+  const name = given.metadata.name ?? generatedName(target, request.body.metadata.generateName);
   const wrong = misplaced(target, given, name) ?? wrongLabels(resource, given);
   if (wrong !== undefined) return wrong;
   if (view.find(resource, namespace, name) !== undefined) {
@@ -60,7 +67,7 @@ export function create(target: Omit<Target, 'name'>): ApiReply {
     return failure(409, 'AlreadyExists', message, { name, kind: plural, ...(group === '' ? {} : { group }) });
   }
   const now = world.clock.now();
-  const object = {
+  const born = {
     ...given,
     metadata: {
       ...given.metadata,
@@ -71,6 +78,9 @@ export function create(target: Omit<Target, 'name'>): ApiReply {
       resourceVersion: '',
     },
   };
+  const prepared = resource.prepare?.(born, { request }) ?? { object: born };
+  if ('refusal' in prepared) return prepared.refusal;
+  const { object } = prepared;
   if (isDryRun(request)) return { status: 201, body: object };
   const refusal = resource.create(world, object);
   if (refusal !== undefined) return refusal;
@@ -78,14 +88,14 @@ export function create(target: Omit<Target, 'name'>): ApiReply {
   return { status: 201, body: view.find(resource, namespace, name) ?? object };
 }
 
-function generatedName(world: World, prefix: unknown): string {
+function generatedName({ world, view }: Omit<Target, 'name'>, prefix: unknown): string {
   if (typeof prefix !== 'string' || prefix === '') return '';
-  const random = world.random(`name/${prefix}/${world.kubernetes.storage.revision}`);
+  const random = world.random(`name/${prefix}/${view.revision()}`);
   return prefix + Array.from({ length: 5 }, () => random.pick([...SUFFIX])).join('');
 }
 
 function misplaced(
-  { world, resource, namespace }: Omit<Target, 'name'>,
+  { hasNamespace, resource, namespace }: Omit<Target, 'name'>,
   given: KubeObject,
   name: string,
 ): ApiReply | undefined {
@@ -103,7 +113,7 @@ function misplaced(
     const why = 'the namespace of the provided object does not match the namespace sent on the request';
     return failure(400, 'BadRequest', why);
   }
-  if (!world.kubernetes.rootCas.has(namespace)) {
+  if (!hasNamespace(namespace)) {
     return failure(404, 'NotFound', `namespaces "${namespace}" not found`, { name: namespace, kind: 'namespaces' });
   }
   return undefined;

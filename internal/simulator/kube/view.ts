@@ -3,13 +3,13 @@ import type { World } from '../world.ts';
 import type { Resource } from './resource.ts';
 
 /** Read access to the simulated objects, with the versions that preconditions are checked against. */
-export interface View {
+export interface View<W = World> {
   /** Reloads the objects of one resource, or all, from the simulation. Call it after a write, before the next read. */
-  refresh(only?: Resource): void;
+  refresh(only?: Resource<W>): void;
   /** The cluster-wide resourceVersion. */
   revision(): string;
-  list(resource: Resource): readonly KubeObject[];
-  find(resource: Resource, namespace: string | undefined, name: string): KubeObject | undefined;
+  list(resource: Resource<W>): readonly KubeObject[];
+  find(resource: Resource<W>, namespace: string | undefined, name: string): KubeObject | undefined;
 }
 
 /** A view that reads objects directly from the simulation. It does not support watches. */

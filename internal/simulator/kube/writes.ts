@@ -85,7 +85,10 @@ function write(target: Target, make: (before: KubeObject) => unknown): ApiReply 
   const { creationTimestamp, resourceVersion: version, uid } = before.metadata;
   const place = namespace === undefined ? {} : { namespace };
   const kept = { uid, creationTimestamp, resourceVersion: version };
-  const after = { ...made, metadata: { ...made.metadata, ...place, ...kept } };
+  const object = { ...made, metadata: { ...made.metadata, ...place, ...kept } };
+  const prepared = resource.prepare?.(object, { before, request, subresource: target.subresource }) ?? { object };
+  if ('refusal' in prepared) return prepared.refusal;
+  const after = prepared.object;
   // A write that changes nothing keeps the resourceVersion.
   if (isDryRun(request) || isDeepStrictEqual(after, before)) return { status: 200, body: after };
   const refusal = resource.update(world, { before, after });

@@ -112,7 +112,10 @@ it.each(SITUATIONS)(
     expect(status.conditions.find(({ type }) => type === 'WorkloadsFailing').status).toBe(failing ? 'True' : 'False');
     for (const problems of Object.values(views)) expect(problems.length > 0).toBe(failing !== undefined);
 
-    const warnings = management.api.events.filter(({ reason }) => reason === 'PlanWarning').map(({ note }) => note);
+    const warnings = management.api
+      .all('events')
+      .filter(({ reason }) => reason === 'PlanWarning')
+      .map(({ message }) => message);
     expect(warnings.join()).not.toContain('may be missing');
     if (warning) expect(warnings.filter((note) => note.includes(warning))).toHaveLength(1);
   },

@@ -15,11 +15,15 @@ directory gets a secrets.yaml, talosconfig and kubeconfig, so ichor, talosctl an
 work as on any cluster. It must be new or empty, and is emptied when the lab stops.
 To stop it, run ichor lab down, press Ctrl-C under --foreground, or delete the directory.
 
+With --controller, the lab also runs ichor controller against a small management API, where
+it is the TalosCluster prod in ichor-system. Use DIR/management.kubeconfig with kubectl.
+
 A rehearsal (--from) copies the bundle and the machine configs of a cluster directory, and
 replaces the cluster endpoint in them. If the directory has no config for each node, Ichor reads
 the nodes, their configs and the Talos version from the running cluster. It changes nothing there.`,
   argument: { name: '<DIR>', summary: "the lab's directory", completes: 'directory' },
   options: [
+    { flags: '--controller', summary: 'also run the controller and a management API; for rehearsals only' },
     { flags: '--control-planes <number>', summary: 'control planes (default: 3, or as many as --from has)' },
     { flags: '--workers <number>', summary: 'workers (default: 1, or as many as --from has)' },
     {
@@ -28,8 +32,8 @@ the nodes, their configs and the Talos version from the running cluster. It chan
     },
     {
       flags: '--boot-seconds <seconds>',
-      summary: 'boot time of a node, 0.5 to 120; other delays scale with it (13 matches real Talos)',
-      default: '5',
+      summary:
+        'boot time of a node, 0.5 to 120; other delays scale with it (default: 5, or 0.5 with --controller; 13 matches real Talos)',
     },
     {
       flags: '--from <path>',

@@ -1,11 +1,12 @@
-import type { FaultInForce, LabStatus, MachineStatus } from '../../../lab/index.ts';
+import type { ControllerStatus, FaultInForce, LabStatus, MachineStatus } from '../../../lab/index.ts';
 import { textTable } from '../../text-table.ts';
 
 /** Formats a lab's status as text. */
 export function statusText(status: LabStatus): string {
-  const { directory, pid, endpoint, machines, etcdAlarms, faults, memoryBytes } = status;
+  const { directory, pid, endpoint, machines, etcdAlarms, faults, memoryBytes, controller } = status;
   return [
     `lab in ${directory} (process ${pid}, ${Math.round(memoryBytes / 1024 / 1024)} MiB), Kubernetes at ${endpoint}`,
+    ...(controller === undefined ? [] : [controllerText(controller)]),
     '',
     textTable([
       ['NAME', 'ROLE', 'ADDRESS', 'TALOS', 'STATE', 'REBOOTS', 'NODE', 'ETCD', 'API'],
@@ -14,6 +15,10 @@ export function statusText(status: LabStatus): string {
     ...(etcdAlarms.length === 0 ? [] : ['', `etcd alarms: ${etcdAlarms.join(', ')}`]),
     ...(faults.length === 0 ? [] : ['', 'injected faults:', ...faults.map((each) => `  ${faultText(each)}`)]),
   ].join('\n');
+}
+
+function controllerText({ pid, log }: ControllerStatus): string {
+  return `controller (${pid === undefined ? 'restarting' : `process ${pid}`}), log in ${log}`;
 }
 
 function rowOf(machine: MachineStatus): string[] {

@@ -13,7 +13,7 @@ import { labDirectory } from './lab-of.ts';
 export async function shell(invocation: Invocation): Promise<ExitName> {
   const { environment, output } = invocation;
   const directory = labDirectory(invocation, invocation.argument);
-  await askLab<LabStatus>(directory, { do: 'status' });
+  const { controller } = await askLab<LabStatus>(directory, { do: 'status' });
   const program = environment.env.SHELL ?? '/bin/sh';
   const programs = await ownProgram(directory, environment.program);
   output.say(`Opened a shell for the lab in ${directory}. Type exit to leave.`);
@@ -24,7 +24,7 @@ export async function shell(invocation: Invocation): Promise<ExitName> {
       ...environment.env,
       PATH: [programs, environment.env.PATH].filter((each) => each !== undefined).join(delimiter),
       TALOSCONFIG: join(directory, 'talosconfig'),
-      KUBECONFIG: join(directory, 'kubeconfig'),
+      KUBECONFIG: controller?.kubeconfig ?? join(directory, 'kubeconfig'),
     },
   });
   await new Promise<void>((resolve, reject) => {

@@ -2,12 +2,15 @@ import { resolve } from 'node:path';
 import { shellQuote } from '../../../../pkg/files/index.ts';
 import { TALOS_MINORS } from '../../../../pkg/machineconfig/index.ts';
 import {
+  type ControllerStatus,
   checkLabOptions,
-  type LabOptions,
+  LAB_CLUSTER,
   type LabStatus,
   launchLab,
+  type OpenLabOptions,
   type Rehearsal,
   runLab,
+  SETTLE_SECONDS,
 } from '../../../lab/index.ts';
 import { MAX_WORKERS } from '../../../lab/lab.ts';
 import { CliError } from '../../cli-error.ts';
@@ -45,7 +48,7 @@ export async function labUp(invocation: Invocation): Promise<ExitName> {
 }
 
 /** Runs the lab in this process until Ctrl-C, or until another process stops it. */
-async function serveHere({ environment, output }: Invocation, options: LabOptions): Promise<ExitName> {
+async function serveHere({ environment, output }: Invocation, options: OpenLabOptions): Promise<ExitName> {
   let isReady = false;
   // Aborts if the parent process exits before the lab is ready, because the user would not know that the lab exists.
   const orphaned = new AbortController();
@@ -69,13 +72,14 @@ async function serveHere({ environment, output }: Invocation, options: LabOption
 }
 
 /** The options of `lab up` that are passed on to the background process. */
-function forwarded({ options, environment }: Invocation, lab: LabOptions): string[] {
+function forwarded({ options, environment }: Invocation, lab: OpenLabOptions): string[] {
   const { workingDirectory } = environment;
   const values = [
     `--control-planes=${lab.controlPlanes}`,
     `--workers=${lab.workers}`,
     `--talos=${lab.talosVersion}`,
     `--boot-seconds=${lab.bootSeconds}`,
+    ...(lab.controller === undefined ? [] : ['--controller']),
   ];
   const paths = ['from', 'identity'].flatMap((name) => {
     const value = text(options, name);
@@ -86,7 +90,7 @@ function forwarded({ options, environment }: Invocation, lab: LabOptions): strin
 
 function topologyLine(
   { topology, controlPlanes, workers }: Rehearsal,
-  lab: LabOptions,
+  lab: OpenLabOptions,
   { options }: Invocation,
 ): string {
   const size = `The lab has ${lab.controlPlanes} control plane and ${lab.workers} worker nodes.`;
@@ -98,8 +102,9 @@ function topologyLine(
   return `Read ${controlPlanes}+${workers} nodes from ${source}. ${size}`;
 }
 
-function optionsOf(invocation: Invocation, directory: string, rehearsal: Rehearsal | undefined): LabOptions {
-  const { options } = invocation;
+function optionsOf(invocation: Invocation, directory: string, rehearsal: Rehearsal | undefined): OpenLabOptions {
+  const { options, environment } = invocation;
+  const hasController = flag(options, 'controller');
   const planes = numberOf(invocation, 'controlPlanes', '--control-planes');
   const workers = numberOf(invocation, 'workers', '--workers');
   return {
@@ -107,7 +112,8 @@ function optionsOf(invocation: Invocation, directory: string, rehearsal: Rehears
     controlPlanes: planes ?? rehearsal?.controlPlanes ?? 3,
     workers: workers ?? Math.min(rehearsal?.workers ?? 1, MAX_WORKERS),
     talosVersion: versionOf(text(options, 'talos') ?? rehearsal?.talosVersion ?? '1.14'),
-    bootSeconds: numberOf(invocation, 'bootSeconds', '--boot-seconds') ?? 5,
+    bootSeconds: numberOf(invocation, 'bootSeconds', '--boot-seconds') ?? (hasController ? 0.5 : 5),
+    ...(hasController && { controller: { program: environment.program } }),
     ...(rehearsal === undefined ? {} : { blueprint: rehearsal.blueprint }),
   };
 }
@@ -138,10 +144,34 @@ function upText(status: LabStatus): string {
   return [
     statusText(status),
     '',
-    'Rehearse a rotation, open a shell, list the faults, or stop the lab:',
-    `  ichor cluster rotate --all --restart-policy needed --follow --settle 2s --dir ${directory}`,
+    ...(status.controller === undefined
+      ? [
+          'Rehearse a rotation, open a shell, list the faults, or stop the lab:',
+          `  ichor cluster rotate --all --restart-policy needed --follow --settle 2s --dir ${directory}`,
+        ]
+      : [
+          ...controllerLines(status.controller, status.bootSeconds),
+          '',
+          'Open a shell, list the faults, or stop the lab:',
+        ]),
     `  ichor lab shell ${directory}`,
     '  ichor lab break --list',
     `  ichor lab down ${directory}`,
   ].join('\n');
+}
+
+function controllerLines({ kubeconfig, example }: ControllerStatus, bootSeconds: number): string[] {
+  const { name, namespace } = LAB_CLUSTER;
+  return [
+    `The lab is the TalosCluster ${name} in ${namespace}. It is for rehearsals only, and its waits are short: nodes boot in ${bootSeconds} s, and the controller's settle times and wait for tokens are cut to ${SETTLE_SECONDS} s.`,
+    '',
+    'Start a rotation, and read what it needs from you:',
+    `  export KUBECONFIG=${shellQuote(kubeconfig)}`,
+    `  kubectl apply -f ${shellQuote(example)}`,
+    "  kubectl wait talosoperation/rotate-all --for=jsonpath='{.status.reason}'=AwaitingCredentials --timeout=10m",
+    "  kubectl get talosoperation rotate-all -o jsonpath='{.status.advice}'",
+    '',
+    'Or rotate without kubectl:',
+    `  ichor cluster rotate-ca ${name} --follow --kubeconfig ${shellQuote(kubeconfig)}`,
+  ];
 }

@@ -1,10 +1,7 @@
-import { once } from 'node:events';
-import { createServer } from 'node:https';
-import type { AddressInfo } from 'node:net';
-import { text } from 'node:stream/consumers';
+import { EventEmitter, on } from 'node:events';
+import type { ManagementApi } from '../../../../internal/lab/management/api.ts';
+import type { Route } from '../../../../internal/simulator/kube/index.ts';
 import { type KubeClient, KubeError, type KubeErrorKind } from '../../../../pkg/kube/index.ts';
-import { createCa, issueLeaf } from '../../../../pkg/pki/index.ts';
-import type { ManagementApi } from './api.ts';
 
 const KINDS: Readonly<Record<string, KubeErrorKind>> = {
   NotFound: 'not-found',
@@ -18,53 +15,34 @@ export function clientOf(api: ManagementApi): KubeClient {
   return {
     server,
     async request<T>(request) {
-      const { status, body } = api.answer(request);
+      const { status, body } = api.answer({ ...request, query: request.query ?? {} });
       if (status < 300) return body as T;
       const { reason, message: found } = body as { reason: string; message: string };
       const kind = KINDS[reason] ?? 'invalid';
       throw new KubeError({ kind, server, doing: request.doing, found, outcome: 'not-done', status, reason });
     },
-    watch: ({ path, resourceVersion, signal }) => api.watch(path, resourceVersion, signal) as never,
+    watch: ({ path, resourceVersion, signal }) => watch(api, path, Number(resourceVersion), signal) as never,
     close() {},
   };
 }
 
-/** Serves the API on loopback for the CLI, which connects with a kubeconfig. */
-export async function serve(api: () => ManagementApi, now: number): Promise<{ kubeconfig: string } & Disposable> {
-  // The certificates must be valid in virtual and in real time.
-  const [from, until] = [Math.min(now, Date.now()) - 60_000, Math.max(now, Date.now()) + 30 * 86_400_000];
-  const ca = await createCa('kubernetes', { now: from });
-  const profile = { subject: { cn: 'management' }, usages: ['server'] as const, ips: ['127.0.0.1'] };
-  const leaf = await issueLeaf(ca, { ...profile, now: from, validityMs: until - from });
-  const server = createServer({ cert: leaf.certificate.pem, key: leaf.key.expose() }, async (request, response) => {
-    const { pathname: path, searchParams } = new URL(request.url ?? '', 'https://management');
-    const sent = await text(request);
-    const { status, body } = api().answer({
-      method: request.method ?? 'GET',
-      path,
-      query: Object.fromEntries(searchParams),
-      body: sent === '' ? undefined : JSON.parse(sent),
-      contentType: request.headers['content-type'],
-    });
-    response.writeHead(status, { 'content-type': 'application/json' }).end(JSON.stringify(body));
-  });
-  server.keepAliveTimeout = 0;
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  const cluster = {
-    server: `https://127.0.0.1:${(server.address() as AddressInfo).port}`,
-    'certificate-authority-data': Buffer.from(ca.certificate.pem).toString('base64'),
-  };
-  return {
-    kubeconfig: JSON.stringify({
-      apiVersion: 'v1',
-      kind: 'Config',
-      'current-context': 'management',
-      clusters: [{ name: 'management', cluster }],
-      users: [{ name: 'admin', user: { token: 'admin' } }],
-      contexts: [{ name: 'management', context: { cluster: 'management', user: 'admin' } }],
-    }),
-    [Symbol.dispose]() {
-      server.close().closeAllConnections();
-    },
-  };
+async function* watch(api: ManagementApi, path: string, after: number, signal?: AbortSignal) {
+  const { resource, namespace } = api.routeOf(path) as Route;
+  const changes = new EventEmitter();
+  const events = on(changes, 'change', signal && { signal });
+  let seen = after;
+  function pass(): void {
+    for (const { type, object } of api.history.since(resource, seen) ?? [])
+      if (namespace === undefined || object.metadata.namespace === namespace) changes.emit('change', { type, object });
+    seen = api.history.latest();
+  }
+  const unsubscribe = api.history.subscribe(pass);
+  pass();
+  try {
+    for await (const [event] of events) yield structuredClone(event);
+  } catch (error) {
+    if (!signal?.aborted) throw error;
+  } finally {
+    unsubscribe();
+  }
 }

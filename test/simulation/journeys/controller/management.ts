@@ -3,6 +3,8 @@ import { join } from 'node:path';
 import { ROTATION_POLICY, type TalosCluster } from '../../../../api/v1alpha1/resources/index.ts';
 import { startController } from '../../../../internal/controller/controller.ts';
 import { startInformer } from '../../../../internal/controller/informer.ts';
+import { createManagementApi } from '../../../../internal/lab/management/api.ts';
+import { serveManagement } from '../../../../internal/lab/management/server.ts';
 import { createKubernetesFleet } from '../../../../internal/operations/fleet/kubernetes.ts';
 import { settingsOf } from '../../../../internal/operations/request.ts';
 import { clusterMessage } from '../../../../internal/server/messages.ts';
@@ -18,8 +20,7 @@ import { bundleText } from '../../../builders/own-bundle.ts';
 import type { Views } from '../checks/facts.ts';
 import { OWN_BUNDLES } from '../cluster.ts';
 import type { Witness } from '../witness.ts';
-import { clientOf, serve } from './access.ts';
-import { createManagementApi } from './api.ts';
+import { clientOf } from './access.ts';
 
 export const CLUSTER = { namespace: 'ichor', name: 'prod' } as const;
 const RESYNC_MS = 120_000;
@@ -28,9 +29,9 @@ export type ManagementCluster = Awaited<ReturnType<typeof startManagement>>;
 
 /** An empty management cluster with the real controller. Writes its kubeconfig to `home`. */
 export async function startManagement({ time, world, connect, story }: Witness, home: string) {
-  const api = createManagementApi(world.clock);
+  const api = createManagementApi(world.clock, CLUSTER.namespace);
   const client = clientOf(api);
-  const server = await serve(() => api, world.clock.now());
+  const server = await serveManagement(api, { context: 'management', namespace: 'default' });
   mkdirSync(join(home, '.kube'), { recursive: true });
   writeFileSync(join(home, '.kube', 'config'), server.kubeconfig, { mode: 0o600 });
   const management: Management = {
@@ -105,7 +106,7 @@ export async function startManagement({ time, world, connect, story }: Witness, 
     },
     async [Symbol.asyncDispose](): Promise<void> {
       await time.during(stop());
-      server[Symbol.dispose]();
+      await server[Symbol.asyncDispose]();
     },
   };
 }

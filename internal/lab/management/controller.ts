@@ -1,0 +1,68 @@
+import { open, readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { stringify } from 'yaml';
+import { TALOS_CLUSTER, type TalosCluster } from '../../../api/v1alpha1/resources/index.ts';
+import { type Clock, createSystemClock } from '../../../pkg/clock/index.ts';
+import { keepOutOfGit } from '../../store/index.ts';
+import { labFolder } from '../lab-directory.ts';
+import { LabError } from '../lab-error.ts';
+import { writePrivate } from '../private-file.ts';
+import type { ControllerStatus } from '../status.ts';
+import { createManagementApi, type ManagementApi } from './api.ts';
+import { runIchor, supervise } from './processes.ts';
+import { serveManagement } from './server.ts';
+import { LAB_CLUSTER, operationManifest, SETTLE_SECONDS } from './set-up.ts';
+
+const CONTEXT = 'ichor-lab';
+const KUBECONFIG = 'management.kubeconfig';
+
+/** Ends only a start that hangs, even on an overloaded host. */
+const START_MS = 120_000;
+
+/** A management API, and the controller that runs against it. */
+export interface LabController {
+  status(): ControllerStatus;
+  close(): Promise<void>;
+}
+
+/**
+ * Starts a management API and `ichor controller`, and registers the lab in `directory` as a user would. Resolves when
+ * the controller has reported on the cluster. Errors: {@link LabError}.
+ */
+export async function startLabController(directory: string, program: readonly string[]): Promise<LabController> {
+  const { namespace, name } = LAB_CLUSTER;
+  const kubeconfig = join(directory, KUBECONFIG);
+  const log = join(labFolder(directory), 'controller.log');
+  const example = join(labFolder(directory), 'rotate-all.yaml');
+  const clock = createSystemClock();
+  const api = createManagementApi(clock, namespace);
+  await using stack = new AsyncDisposableStack();
+  const server = stack.use(await serveManagement(api, { context: CONTEXT, namespace }));
+  await keepOutOfGit(directory, { ignore: [`${KUBECONFIG}*`], plain: [] });
+  await writePrivate(kubeconfig, server.kubeconfig);
+  await writePrivate(
+    example,
+    stringify(operationManifest('rotate-all', { type: 'rotation', restartWorkloads: 'Needed' })),
+  );
+
+  const access = ['--kubeconfig', kubeconfig, '--context', CONTEXT, '-n', namespace];
+  const flags = ['--listen', '127.0.0.1:0', '--settle', `${SETTLE_SECONDS}s`];
+  const { fd } = stack.use(await open(log, 'a', 0o600));
+  const controller = stack.use(supervise([...program, 'controller', ...access, ...flags], fd));
+  await runIchor(program, ['cluster', 'register', name, '--dir', directory, '--yes', ...access]);
+  await untilReported(api, clock, log);
+
+  const started = stack.move();
+  return { status: () => ({ pid: controller.pid(), kubeconfig, log, example }), close: () => started.disposeAsync() };
+}
+
+async function untilReported(api: ManagementApi, clock: Clock, log: string): Promise<void> {
+  const until = clock.monotonic() + START_MS;
+  while (!api.all<TalosCluster>(TALOS_CLUSTER.plural)[0]?.status?.observedGeneration) {
+    if (clock.monotonic() > until) {
+      const tail = (await readFile(log, 'utf8')).trim().split('\n').slice(-5).join('\n');
+      throw new LabError('refused', `the controller did not read the lab within ${START_MS / 1_000} s`, tail);
+    }
+    await clock.sleep(100);
+  }
+}
