@@ -13,7 +13,7 @@ const ALL: Span = {};
 
 /**
  * Every call, resource and behaviour of Talos that Ichor relies on, by version. A field has a row only if it was added
- * after its resource. Ichor, the simulator and the lab all use this table (docs/reference/talos-versions.md).
+ * after its resource. Ichor, the simulator and the lab all use this table (docs/development/talos-observed.md).
  */
 export const TALOS_FEATURES = {
   // Talos API calls

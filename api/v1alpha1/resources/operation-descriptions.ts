@@ -39,7 +39,7 @@ export const OPERATION_DESCRIPTIONS: Readonly<Record<string, string>> = {
   'spec.restartWorkloads':
     'Which workloads are restarted for a new Kubernetes CA or service-account key: System (kube-proxy, CNI, DNS and CSR approvers), Needed (also those that may use the API; recommended), Rolling (all), Never, or Wait until their owners have restarted them.',
   'spec.skipWorkloads':
-    'Workloads that Ichor does not restart or wait for, as namespace/Kind/name or namespace/name. A name that matches nothing is an error.',
+    'Workloads that Ichor does not restart or wait for, as namespace/Kind/name or namespace/name. A name that matches nothing is refused at the start, but is not checked if you add it later with kubectl.',
   'spec.rootCaBundle':
     'Publish (the default) keeps both Kubernetes CAs in every kube-root-ca.crt during the rotation. Skip leaves the ConfigMaps alone.',
   'spec.drain':

@@ -348,7 +348,7 @@ spec:
                     - Wait
                     - Needed
                 skipWorkloads:
-                  description: Workloads that Ichor does not restart or wait for, as namespace/Kind/name or namespace/name. A name that matches nothing is an error.
+                  description: Workloads that Ichor does not restart or wait for, as namespace/Kind/name or namespace/name. A name that matches nothing is refused at the start, but is not checked if you add it later with kubectl.
                   maxItems: 500
                   type: array
                   items:

@@ -60,7 +60,8 @@ Examples:
     },
     {
       flags: '--restart-workloads',
-      summary: 'restart all workloads so that they load the new Kubernetes CA (same as --restart-policy rolling)',
+      summary:
+        'restart all workloads for a new Kubernetes CA or service-account key (same as --restart-policy rolling)',
     },
     ...WORKLOAD_OPTIONS,
     {

@@ -14,7 +14,7 @@ export interface ReportHeader {
   readonly signedBy: { readonly target: string; readonly fingerprint: string };
 }
 
-/** The content of an audit report. docs/guides/audit-report.md describes the fields. */
+/** The content of an audit report. docs/reference/formats.md describes the fields. */
 export interface Report extends ReportHeader, Omit<Evidence, 'probes' | 'gaps'> {
   readonly schemaVersion: 1;
   /** Absent in reports from before the join secrets could be rotated. */

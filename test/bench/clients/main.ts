@@ -1,4 +1,4 @@
-// Usage: node test/bench/clients/main.ts [FILES...]. See docs/benchmarks/clients.md.
+// Usage: node test/bench/clients/main.ts [FILES...]. See docs/development/benchmarks.md.
 import 'reflect-metadata';
 import { execFile } from 'node:child_process';
 import { open, rm } from 'node:fs/promises';

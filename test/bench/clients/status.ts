@@ -1,4 +1,4 @@
-// Usage: node test/bench/clients/status.ts [CONTROL_PLANES]. See docs/benchmarks/clients.md.
+// Usage: node test/bench/clients/status.ts [CONTROL_PLANES]. See docs/development/benchmarks.md.
 import 'reflect-metadata';
 import { execFile } from 'node:child_process';
 import { open } from 'node:fs/promises';

@@ -1,4 +1,4 @@
-// Counts the calls of an idle controller, and of one whose operation waits. Method: docs/benchmarks/controller.md.
+// Counts the calls of an idle controller, and of one whose operation waits. Method: docs/development/benchmarks.md.
 import 'reflect-metadata';
 import { subscribe } from 'node:diagnostics_channel';
 import { setTimeout as sleep } from 'node:timers/promises';

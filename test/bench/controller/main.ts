@@ -1,4 +1,4 @@
-// Measures the built controller on a real API server. Linux only. Method: docs/benchmarks/controller.md.
+// Measures the built controller on a real API server. Linux only. Method: docs/development/benchmarks.md.
 import 'reflect-metadata';
 import { fork } from 'node:child_process';
 import { readFileSync } from 'node:fs';

@@ -1,5 +1,5 @@
 // Measures the built controller while anonymous clients hold unfinished requests open. Linux only.
-// Method: docs/benchmarks/controller.md.
+// Method: docs/development/benchmarks.md.
 import 'reflect-metadata';
 import { fork } from 'node:child_process';
 import { once } from 'node:events';

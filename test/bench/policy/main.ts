@@ -1,4 +1,4 @@
-// Usage: node test/bench/policy/main.ts [CLUSTERS] [MAX_PARALLEL]. Linux only. See docs/benchmarks/controller.md.
+// Usage: node test/bench/policy/main.ts [CLUSTERS] [MAX_PARALLEL]. Linux only. See docs/development/benchmarks.md.
 import 'reflect-metadata';
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';

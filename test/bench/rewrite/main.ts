@@ -1,4 +1,6 @@
-// Usage: node test/bench/rewrite/main.ts [SECRETS] [METHOD...]. See docs/benchmarks/README.md.
+// Usage: node test/bench/rewrite/main.ts [SECRETS] [METHOD...].
+// Times one rewrite of that many Secrets of 1 KiB, beside a plain PUT of each, on a real API server without webhooks
+// and etcd without fsync. It needs an idle host, because the API server's CPU is the limit.
 import 'reflect-metadata';
 import { execFile } from 'node:child_process';
 import { writeFile } from 'node:fs/promises';

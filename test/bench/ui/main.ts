@@ -12,7 +12,7 @@ import { launchBrowser } from '../../real/ui/browser.ts';
 import { createCluster, createMachine, createUser, serveObjects, VIEWER } from '../../real/ui/kubernetes.ts';
 import { builtIchor } from '../../support/built-ichor.ts';
 
-// docs/benchmarks/controller.md describes the method.
+// docs/development/benchmarks.md describes the method.
 
 async function measure(name: string, runs: number, run: (index: number) => Promise<number>): Promise<void> {
   const times: number[] = [];

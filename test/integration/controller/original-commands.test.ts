@@ -15,7 +15,7 @@ import { describeReal } from '../../support/real.ts';
 const AT_HAND_OFF = 5;
 
 /**
- * Runs the command lines of the original design (docs/development/original-design.md). `run` adds only `-o json`,
+ * Runs the command lines of the original design. `run` adds only `-o json`,
  * gives the answers, checks the exit code and returns the result.
  */
 async function followDesign(run, beforeExport = async () => undefined): Promise<void> {
